@@ -9,6 +9,7 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
+from mcts.jit import compiled
 from muzero.envs.symmetry import Symmetries
 from muzero.replay.batch import Batch
 
@@ -34,18 +35,17 @@ class SymmetryAugmenter:
         """The batch with sample `b` turned by symmetry `which[b]`."""
         actions = self._symmetries.actions[which]
         places = self._places[which]
-        inverse = np.broadcast_to(self._inverse[which][:, None], batch.policy.shape)
 
         def turned(observation: npt.NDArray[Any] | None) -> npt.NDArray[Any] | None:
-            return None if observation is None else _turn_boards(observation, places)
+            return None if observation is None else _reordered(observation, places)
 
         return replace(
             batch,
-            observation=_turn_boards(batch.observation, places),
+            observation=_reordered(batch.observation, places),
             next_observation=turned(batch.next_observation),
             bootstrap_observation=turned(batch.bootstrap_observation),
             action=np.take_along_axis(actions, batch.action, axis=1),
-            policy=np.take_along_axis(batch.policy, inverse, axis=2),
+            policy=_reordered(batch.policy, self._inverse[which]),
         )
 
     def state(self) -> dict[str, Any]:
@@ -68,8 +68,18 @@ def _places(symmetries: Symmetries) -> npt.NDArray[np.int64]:
     return (channels[:, :, None] * cells.shape[1] + cells[:, None]).reshape(len(cells), -1)
 
 
-def _turn_boards(observation: npt.NDArray[Any], places: npt.NDArray[np.int64]) -> npt.NDArray[Any]:
-    """`[B, ..., H, W]` with the pictures of sample `b` in the order `places[b]`."""
-    flat = observation.reshape(len(observation), -1, places.shape[1])
-    index = np.broadcast_to(places[:, None], flat.shape)
-    return np.take_along_axis(flat, index, axis=2).reshape(observation.shape)
+def _reordered(x: npt.NDArray[Any], places: npt.NDArray[np.int64]) -> npt.NDArray[Any]:
+    """`[B, ...]` with every `P` entries of sample `b` in the order `places[b]`."""
+    flat = np.ascontiguousarray(x).reshape(len(places), -1, places.shape[1])
+    return _gather(flat, places).reshape(x.shape)
+
+
+@compiled(boundscheck=True)
+def _gather(x: npt.NDArray[Any], places: npt.NDArray[np.int64]) -> npt.NDArray[Any]:
+    """`take_along_axis` of `[B, n, P]` and `[B, P]`, which in NumPy is a twentieth of a small learner step."""
+    taken = np.empty_like(x)
+    for b in range(x.shape[0]):
+        for i in range(x.shape[1]):
+            for j in range(x.shape[2]):
+                taken[b, i, j] = x[b, i, places[b, j]]
+    return taken
