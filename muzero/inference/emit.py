@@ -1,9 +1,6 @@
-"""Helpers for code that is emitted as LLVM vectors, because no loop in Python is compiled into it.
+"""How the kernels of inference are compiled, and bfloat16 in their vectors (`muzero.network.vectors`)."""
 
-Addresses are int64 here: numba's kernels compute them from arrays that they hold.
-"""
-
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from functools import cache
 from pathlib import Path
 from typing import Any, TypeVar
@@ -11,16 +8,14 @@ from typing import Any, TypeVar
 import numpy as np
 import numpy.typing as npt
 from llvmlite import binding, ir
-from numba.core import cgutils, config
-from numba.extending import intrinsic as _intrinsic
+from numba.core import config
 
 from mcts import jit
 from muzero.network import kernels as network_kernels
+from muzero.network import vectors
+from muzero.network.vectors import FLOAT, INT16, INT32, Value, load, number, splat, store
 
 _F = TypeVar("_F", bound=Callable[..., Any])
-
-intrinsic: Any = _intrinsic
-"""Numba's decorator, which takes the typing context off the arguments: to mypy, anything can be called with anything."""
 
 
 def kernel(function: _F) -> _F:
@@ -34,9 +29,13 @@ inlined = jit.inlined
 
 @cache
 def sources_digest() -> str:
-    """A digest of the files that kernels are made of: those of this folder with code of theirs, and two elsewhere."""
-    here = jit.files_with(Path(__file__).parent, b"muzero.inference.emit", b"llvmlite")
-    return jit.digest_of({*here, *(Path(str(each.__file__)) for each in (jit, network_kernels))})
+    """A digest of the files that kernels are made of: those of this folder with code of theirs, and three elsewhere."""
+    here = jit.files_with(
+        Path(__file__).parent, b"muzero.inference.emit", b"muzero.network.vectors"
+    )
+    return jit.digest_of(
+        {*here, *(Path(str(each.__file__)) for each in (jit, network_kernels, vectors))}
+    )
 
 
 @cache
@@ -46,11 +45,6 @@ def compiles_for(*features: str) -> bool:
         return False  # it was told to compile for another processor
     host = binding.get_host_cpu_features()
     return all(host.get(feature) for feature in features)
-
-
-INT64, INT32, INT16, INT8 = (ir.IntType(bits) for bits in (64, 32, 16, 8))
-FLOAT = ir.FloatType()
-POINTER = INT8.as_pointer()
 
 
 class _BFloat16(ir.Type):
@@ -68,77 +62,6 @@ class _BFloat16(ir.Type):
 
 BFLOAT16 = _BFloat16()
 """Only for the arguments of instructions: in memory and between them a bfloat16 is an `INT16`."""
-
-Value = Any
-"""An LLVM value; llvmlite has no types to check."""
-
-
-def number(value: int) -> Value:
-    """An int64 constant."""
-    return ir.Constant(INT64, value)
-
-
-def splat(vector: Any, value: float) -> Value:
-    """A constant vector of equal entries."""
-    return ir.Constant(vector, [value] * vector.count)
-
-
-def broadcast(builder: Any, value: Value, lanes: int) -> Value:
-    """A vector of `lanes` copies of a scalar."""
-    vector = ir.VectorType(value.type, lanes)
-    nothing = ir.Constant(vector, ir.Undefined)
-    first = builder.insert_element(nothing, value, ir.Constant(INT32, 0))
-    return builder.shuffle_vector(first, nothing, splat(ir.VectorType(INT32, lanes), 0))
-
-
-def load(builder: Any, address: Value, kind: Any, align: int = 4) -> Value:
-    """What stands at an address."""
-    value = builder.load(builder.inttoptr(address, kind.as_pointer()))
-    value.align = align
-    return value
-
-
-def store(builder: Any, value: Value, address: Value, align: int = 4) -> None:
-    """Write a value to an address."""
-    written = builder.store(value, builder.inttoptr(address, value.type.as_pointer()))
-    written.align = align
-
-
-def call(builder: Any, name: str, result: Any, *arguments: Value) -> Value:
-    """Call an LLVM intrinsic by its mangled name."""
-    signature = ir.FunctionType(result, [argument.type for argument in arguments])
-    function = cgutils.get_or_insert_function(builder.module, signature, name)
-    return builder.call(function, arguments)
-
-
-def loop(
-    builder: Any,
-    count: Value,
-    carried: Sequence[Value],
-    body: Callable[[Value, list[Value]], list[Value]],
-) -> list[Value]:
-    """Emit `for index in range(count)`, `count` at least 1, which carries values from round to round.
-
-    `body(index, values)` emits a round and returns the values of the next; the last ones are returned.
-    """
-    before = builder.block
-    inside = builder.append_basic_block("loop")
-    builder.branch(inside)
-    builder.position_at_end(inside)
-    index = builder.phi(INT64)
-    values = [builder.phi(value.type) for value in carried]
-    following = body(index, values)
-    end = builder.block
-    next_index = builder.add(index, number(1))
-    for phi, first, later in zip(
-        (index, *values), (number(0), *carried), (next_index, *following), strict=True
-    ):
-        phi.add_incoming(first, before)
-        phi.add_incoming(later, end)
-    after = builder.append_basic_block("after")
-    builder.cbranch(builder.icmp_signed("<", next_index, count), inside, after)
-    builder.position_at_end(after)
-    return following
 
 
 def to_bfloat16(x: npt.NDArray[np.float32]) -> npt.NDArray[np.uint16]:

@@ -14,7 +14,8 @@ from numba.core.sigutils import normalize_signature
 
 from mcts.jit import keep
 from muzero.inference import panels, runs, tiles
-from muzero.inference.emit import FLOAT, INT64, intrinsic, sources_digest
+from muzero.inference.emit import sources_digest
+from muzero.network.vectors import FLOAT, INT64, intrinsic
 
 
 class Functions(NamedTuple):

@@ -8,28 +8,13 @@ from typing import Any
 
 import numpy as np
 import numpy.typing as npt
-from llvmlite import binding
 
 from muzero.inference.emit import compiles_for, to_bfloat16
+from muzero.network.vectors import PANEL
 
 Number = np.dtype[Any]
 FLOAT32, BFLOAT16_BITS = np.dtype(np.float32), np.dtype(np.uint16)
 """What networks multiply, as it lies in memory."""
-
-
-def _host_shape() -> tuple[int, int, int]:
-    """Lanes of a vector, vectors of a panel and most rows of a tile that fill the registers of this processor."""
-    features = binding.get_host_cpu_features()
-    if features.get("avx512f"):
-        return 16, 2, 12  # 24 sums of 32 registers
-    if features.get("avx2"):
-        return 8, 2, 6  # 12 sums of 16 registers
-    return 4, 4, 6  # 24 sums of 32 registers (NEON)
-
-
-LANES, PANEL_VECTORS, MAX_TILE_ROWS = _host_shape()
-PANEL = LANES * PANEL_VECTORS
-"""Columns of a full panel; a last one may have fewer vectors."""
 
 
 @cache

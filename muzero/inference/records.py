@@ -13,7 +13,7 @@ import numpy as np
 import numpy.typing as npt
 from numba import types
 
-from muzero.inference.emit import intrinsic
+from muzero.network.vectors import intrinsic
 
 Records = npt.NDArray[np.void]
 """Records of one kind; `records["field"]` reads or writes one of their fields."""

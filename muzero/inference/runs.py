@@ -12,18 +12,8 @@ from llvmlite import ir
 from numba import types
 from numba.core import cgutils
 
-from muzero.inference.emit import (
-    FLOAT,
-    INT32,
-    INT64,
-    POINTER,
-    broadcast,
-    intrinsic,
-    load_numbers,
-    number,
-    splat,
-    store_numbers,
-)
+from muzero.inference.emit import load_numbers, store_numbers
+from muzero.network.vectors import FLOAT, INT32, INT64, POINTER, broadcast, intrinsic, number, splat
 
 LANES = 16
 _FLOATS = ir.VectorType(FLOAT, LANES)

@@ -21,24 +21,25 @@ import numpy as np
 from llvmlite import ir
 from numba import types
 
-from muzero.inference.emit import (
-    BFLOAT16,
+from muzero.inference.emit import BFLOAT16, inlined, load_numbers, store_numbers
+from muzero.inference.records import job_at
+from muzero.network.vectors import (
     FLOAT,
     INT32,
     INT64,
+    LANES,
+    MAX_TILE_ROWS,
+    PANEL,
+    PANEL_VECTORS,
     broadcast,
     call,
-    inlined,
+    cases,
     intrinsic,
     load,
-    load_numbers,
     loop,
     number,
     splat,
-    store_numbers,
 )
-from muzero.inference.panels import LANES, MAX_TILE_ROWS, PANEL, PANEL_VECTORS
-from muzero.inference.records import job_at
 
 # x, x_step, taps, num_taps, depth, weight, bias, bias_rows, bias_step, extra, extra_step, out, out_step, rows, vectors
 _NUM_INTEGERS = 15
@@ -84,15 +85,8 @@ def _tile(
         chosen = builder.add(
             builder.mul(builder.sub(num_vectors, number(1)), number(MAX_TILE_ROWS)), num_rows
         )
-        end = builder.append_basic_block("end")
-        switch = builder.switch(chosen, end)
-        for case, (rows, vectors) in enumerate(shapes, 1):
-            block = builder.append_basic_block(f"tile_{rows}_{vectors}")
-            switch.add_case(number(case), block)
-            builder.position_at_end(block)
-            _emit_tile(builder, rows, vectors, integers, relu, to_float, is_float)
-            builder.branch(end)
-        builder.position_at_end(end)
+        for case in cases(builder, chosen, len(shapes)):
+            _emit_tile(builder, *shapes[case - 1], integers, relu, to_float, is_float)
         return context.get_dummy_value()
 
     return signature, generate

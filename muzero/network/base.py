@@ -177,11 +177,11 @@ class MuZeroNetwork(nn.Module, ABC):
             rewards.append(reward_logits)
             if turn_logit is not None:
                 turns.append(turn_logit)
-        stacked = torch.stack(latents)
-        policy_logits, value_logits = self.predict(stacked.flatten(0, 1))
-        steps = stacked.shape[:2]
+        joined = torch.cat(latents)  # keeps channels last, which a stack does not
+        policy_logits, value_logits = self.predict(joined)
+        steps = len(latents), len(latent)
         return Unrolled(
-            stacked,
+            joined.unflatten(0, steps),
             policy_logits.unflatten(0, steps),
             value_logits.unflatten(0, steps),
             torch.stack(rewards),

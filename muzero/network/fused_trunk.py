@@ -10,6 +10,7 @@ import numpy.typing as npt
 import torch
 from torch import Tensor, nn
 
+from muzero.network.fusing import empty
 from muzero.network.hidden_kernels import (
     activate,
     activate_backward,
@@ -22,12 +23,6 @@ from muzero.network.step_norm import StepNorm1d
 
 Array = npt.NDArray[np.float32]
 Indices = npt.NDArray[np.int64]
-
-
-def empty(*shape: int) -> Array:
-    """Not initialised, in torch's memory: an array of numpy's begins at another alignment in every run."""
-    array: Array = torch.empty(shape).numpy()
-    return array
 
 
 def numbers(parameter: Tensor | None) -> Array:

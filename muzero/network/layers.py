@@ -8,8 +8,11 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.network.factored import choices_of
+from muzero.network.fused_convolution import convolve
+from muzero.network.fused_scaling import FusedScaling
+from muzero.network.fusing import fuses_layer
 from muzero.network.kernels import MIN_LATENT_RANGE
-from muzero.network.step_norm import StepNorm2d
+from muzero.network.step_norm import StepNorm2d, norm_relu
 
 MAX_ONE_HOT_ACTIONS = 64
 """Largest number of actions, and of move types per square, that gets one plane each."""
@@ -20,6 +23,8 @@ def scale_latent(latent: Tensor) -> Tensor:
 
     Planes are scaled together, so that the ratio of two channels survives. A constant latent becomes 0.
     """
+    if fuses_layer(latent):
+        return FusedScaling.apply(latent)
     dims = tuple(range(1, latent.dim()))
     low = latent.amin(dims, keepdim=True)
     high = latent.amax(dims, keepdim=True)
@@ -77,6 +82,10 @@ class ConvNorm(nn.Module):
         """`[B, C_in, H, W]` -> `[B, C_out, H / stride, W / stride]`."""
         return self.norm(self.conv(x))
 
+    def activated(self, x: Tensor, skip: Tensor | None = None) -> Tensor:
+        """`relu(self(x) + skip)`."""
+        return norm_relu(self.norm, convolve(self.conv, x), skip)
+
     def fold(self) -> None:
         """Move the batch norm's running statistics into the convolution, for good. Other norms stay as they are."""
         if not isinstance(self.norm, nn.BatchNorm2d):
@@ -116,9 +125,7 @@ class ResidualBlock(nn.Module):
 
     def forward(self, x: Tensor) -> Tensor:
         """`[B, C, H, W]` -> the same shape; the identity where `x >= 0` and the branch gives 0."""
-        # In place: no layer in front needs its own output for the backward pass.
-        branch = self.second(F.relu(self.first(x), inplace=True))
-        return F.relu(branch.add_(x), inplace=True)
+        return self.second.activated(self.first.activated(x), skip=x)
 
 
 class Planes(nn.Module, ABC):

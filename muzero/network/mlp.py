@@ -7,15 +7,15 @@ from typing import Any
 
 import torch
 from torch import Tensor, nn
-from torch.nn import functional as F
 
 from muzero.network.base import MuZeroNetwork, NetworkSpec, Unrolled
 from muzero.network.factored import FactoredRows, action_outputs, action_rows, init_rows, scale_rows
 from muzero.network.fused_trunk import FusedTrunk
 from muzero.network.fused_unroll import FusedUnroll
+from muzero.network.fusing import fuses
 from muzero.network.layers import folded, norm_scale, scale_latent, zero_init
 from muzero.network.row_actions import RowInput, read_policy
-from muzero.network.step_norm import StepNorm1d
+from muzero.network.step_norm import StepNorm1d, norm_relu
 from muzero.network.support import Support
 from muzero.network.towers import LeanStem
 
@@ -47,7 +47,7 @@ class Trunk(nn.Module):
             x = layer(x)
             if offset is not None:
                 x, offset = x + offset, None
-            x = F.relu(norm(x))
+            x = norm_relu(norm, x)
         return x
 
     def fold(self, rows: nn.Embedding | nn.Linear | FactoredRows | None = None) -> None:
@@ -197,12 +197,11 @@ class MLPNetwork(MLPFunctions):
 
     def unroll(self, observation: Tensor, action: Tensor) -> Unrolled:
         """See `MuZeroNetwork.unroll`; the same numbers, faster where everything is float32 on the CPU."""
-        weight = self.dynamics_output.weight
-        plain = weight.is_cpu and weight.dtype == torch.float32 and not self.spec.action_factors
+        plain = fuses(self.dynamics_output.weight) and not self.spec.action_factors
         if isinstance(self.dynamics.norms[0], StepNorm1d):
             # A batch of one has no variance; torch says so.
             plain = plain and self.training and len(observation) > 1
-        if not plain or torch.is_autocast_enabled("cpu") or torch.compiler.is_compiling():
+        if not plain:
             return super().unroll(observation, action)
         rows = self.action.weight
         if isinstance(self.action, RowInput):

@@ -98,11 +98,11 @@ class ResNetNetwork(ResNetFunctions):
     def transition(self, latent: Tensor, action: Tensor) -> Tensor:
         """The state behind an action `[B, C, H, W]`, before it is scaled."""
         if self.action_table is None:
-            x = self.dynamics_input(self.action_planes.append_to(latent, action))
+            x = self.dynamics_input.activated(self.action_planes.append_to(latent, action), latent)
         else:
             added = self.added_by(action).unflatten(1, self.latent_shape[1:])
-            x = self.dynamics_input(latent).add_(added.permute(0, 3, 1, 2))
-        state: Tensor = self.dynamics_blocks(F.relu(x.add_(latent), inplace=True))
+            x = self.dynamics_input(latent).add_(added.permute(0, 3, 1, 2)).add_(latent).relu_()
+        state: Tensor = self.dynamics_blocks(x)
         return state
 
     def added_by(self, action: Tensor) -> Tensor:

@@ -11,6 +11,9 @@ import torch
 from torch import Tensor, nn
 from torch.nn.modules.batchnorm import _BatchNorm
 
+from muzero.network.fused_norm import FusedNorm
+from muzero.network.fusing import fuses_layer
+
 
 def _affine(x: Tensor, scale: Tensor, offset: Tensor) -> Tensor:
     """`x[n, C, ...] * scale[C] + offset[C]`, in one pass, where a product and a sum would be two: as a batch norm of mean 0 and variance 1."""
@@ -64,23 +67,35 @@ class _StepNorm(_BatchNorm):
         if not self.training or self.num_counted is None:
             return super().forward(x)
         if self.shared is None:
-            self.shared = self._measure(x[: self.num_counted])
+            counted = x[: self.num_counted]
+            self._share(counted, *_Moments.apply(counted.to(self.weight.dtype), self.eps))
+        assert self.shared is not None
         mean, inverse = self.shared
         scale = self.weight * inverse
         return _affine(x, scale, self.bias - mean * scale)
 
-    def _measure(self, x: Tensor) -> tuple[Tensor, Tensor]:
+    def fused(self, x: Tensor, skip: Tensor | None) -> Tensor:
+        """`norm_relu` by `FusedNorm`, inside of `shared_statistics`."""
+        known = self.shared or (None, None)
+        y, *made = FusedNorm.apply(
+            x, skip, self.weight, self.bias, self.eps, self.num_counted, *known
+        )
+        if made:
+            self._share(x[: self.num_counted], *made)
+        return y
+
+    def _share(self, counted: Tensor, mean: Tensor, inverse: Tensor) -> None:
+        """Keep the statistics of `counted` for this step's calls, and take them into the running ones."""
         assert self.running_mean is not None and self.running_var is not None
-        count = x.numel() // x.shape[1]
+        count = counted.numel() // counted.shape[1]
         if count < 2:
             raise ValueError("batch norm needs more than one position: take a larger batch")
-        mean, inverse = _Moments.apply(x.to(self.running_mean.dtype), self.eps)
         with torch.no_grad():
             share = self.begin_call().to(mean.dtype)
             variance = inverse.pow(-2) - self.eps
             self.running_mean.lerp_(mean, share)
             self.running_var.lerp_(variance * (count / (count - 1)), share)
-        return mean, inverse
+        self.shared = mean, inverse
 
 
 class StepNorm1d(_StepNorm, nn.BatchNorm1d):
@@ -89,6 +104,15 @@ class StepNorm1d(_StepNorm, nn.BatchNorm1d):
 
 class StepNorm2d(_StepNorm, nn.BatchNorm2d):
     """For `[n, C, H, W]`."""
+
+
+def norm_relu(norm: nn.Module, x: Tensor, skip: Tensor | None = None) -> Tensor:
+    """`relu(norm(x) + skip)` of `[n, C, ...]`, with any norm or an identity; `x` may be overwritten."""
+    if isinstance(norm, _StepNorm) and norm.training and norm.num_counted and fuses_layer(x):
+        return norm.fused(x, skip)
+    # In place: no layer in front needs its own output for the backward pass.
+    y: Tensor = norm(x)
+    return (y if skip is None else y.add_(skip)).relu_()
 
 
 @contextmanager

@@ -4,7 +4,6 @@ from typing import Any
 
 import torch
 from torch import Tensor, nn
-from torch.nn import functional as F
 
 from muzero.network.base import NetworkSpec
 from muzero.network.layers import scale_latent
@@ -43,8 +42,8 @@ class StochasticResNet(ResNetFunctions, StochasticNetwork):
 
     def afterstate(self, latent: Tensor, action: Tensor) -> Tensor:
         """See `StochasticNetwork.afterstate`."""
-        x = self.afterstate_input(self.action_planes.append_to(latent, action))
-        return scale_latent(self.afterstate_blocks(F.relu(x + latent)))
+        x = self.afterstate_input.activated(self.action_planes.append_to(latent, action), latent)
+        return scale_latent(self.afterstate_blocks(x))
 
     def predict_afterstate(self, afterstate: Tensor) -> tuple[Tensor, Tensor]:
         """See `StochasticNetwork.predict_afterstate`."""
@@ -53,8 +52,8 @@ class StochasticResNet(ResNetFunctions, StochasticNetwork):
     def outcome(self, afterstate: Tensor, code: Tensor) -> tuple[Tensor, Tensor, Tensor | None]:
         """See `StochasticNetwork.outcome`."""
         planes = code.to(afterstate.dtype)[:, :, None, None].expand(-1, -1, *self.latent_shape[1:])
-        x = self.dynamics_input(torch.cat((afterstate, planes), 1))
-        return self.read_state(self.dynamics_blocks(F.relu(x + afterstate)))
+        x = self.dynamics_input.activated(torch.cat((afterstate, planes), 1), afterstate)
+        return self.read_state(self.dynamics_blocks(x))
 
     def embed(self, seen: Tensor) -> Tensor:
         """See `StochasticNetwork.embed`."""

@@ -8,6 +8,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.network.base import NetworkSpec
+from muzero.network.fusing import fuses_layer
 from muzero.network.layers import ActionPlanes, ConvNorm, ResidualBlock, zero_init
 from muzero.network.row_actions import RowPlanes
 
@@ -35,11 +36,27 @@ class Head(nn.Module):
 
     def forward(self, x: Tensor) -> Tensor:
         """`[B, C, H, W]` -> `[B, num_outputs]`."""
-        x = F.relu(self.conv(x), inplace=True).flatten(1)
-        return self.output(F.relu(self.hidden(x), inplace=True))
+        x, weight = self.conv.activated(x), self.hidden.weight
+        if fuses_layer(x):  # channels are last: the weights are fewer to put in that order
+            x, weight = x.movedim(1, -1), weight.unflatten(1, x.shape[1:]).movedim(1, -1)
+        return self.output(F.linear(x.flatten(1), weight.flatten(1), self.hidden.bias).relu_())
 
 
-class Downsample(nn.Sequential):
+class Stem(nn.Sequential):
+    """Layers in a row, with a ReLU behind each `ConvNorm`."""
+
+    def forward(self, x: Tensor) -> Tensor:
+        """`[B, C_in, ...]` -> `[B, C, H, W]`."""
+        for layer in self:
+            if isinstance(layer, ConvNorm):
+                x = layer.activated(x)
+            # That was its ReLU too, which keeps its place: saved weights are named by places.
+            elif not isinstance(layer, nn.ReLU):
+                x = layer(x)
+        return x
+
+
+class Downsample(Stem):
     """Halves an image `log2(factor)` times: two strided convolutions, then average pooling (MuZero, appendix F).
 
     The first works at half the channels. Odd sizes are rounded up.
@@ -60,7 +77,7 @@ class Downsample(nn.Sequential):
         super().__init__(*layers)
 
 
-class LeanStem(nn.Sequential):
+class LeanStem(Stem):
     """Shrinks an image at little cost: DQN's 8x8 convolution of stride 4, then 3x3 ones that halve what is left.
 
     The first works at half the channels. Odd sizes are rounded up.

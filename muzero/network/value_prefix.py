@@ -43,7 +43,7 @@ class PrefixHead(nn.Module):
 
     def forward(self, x: Tensor, state: tuple[Tensor, Tensor]) -> tuple[Tensor, Tensor, Tensor]:
         """`[B, C, H, W]` and the LSTM's state, twice `[B, N]` -> `[B, num_outputs]` and its next state."""
-        read = F.relu(self.conv(x), inplace=True).flatten(1)
+        read = self.conv.activated(x).flatten(1)
         short, long = self.lstm(read, state)
         return self.output(F.relu(self.hidden(F.relu(self.norm(short))))), short, long
 

@@ -1,6 +1,7 @@
 """The unroll that is written out gives what modules and autograd give: outputs, gradients, running statistics."""
 
 import ctypes
+from contextlib import nullcontext
 from copy import deepcopy
 
 import numpy as np
@@ -11,7 +12,7 @@ from torch.nn.modules.batchnorm import _BatchNorm
 from muzero.config.networks import MLPConfig
 from muzero.envs.actions import ActionSpec
 from muzero.network import NetworkSpec, products
-from muzero.network.base import MuZeroNetwork
+from muzero.network.fusing import torch_alone
 from muzero.network.step_norm import shared_statistics
 from tests.network.small import moved
 
@@ -47,9 +48,9 @@ def test_it_equals_modules_and_autograd(monkeypatch, settings, spec, norm, momen
         observation = torch.from_numpy(rng.normal(size=(16, *spec.observation_shape))).float()
         action = torch.from_numpy(spec.actions.random(spec.num_actions, (3, 16), rng))
         results = []
-        for network, unroll in ((fused, type(fused).unroll), (plain, MuZeroNetwork.unroll)):
-            with shared_statistics(network, 16):
-                results.append([x for x in unroll(network, observation, action) if x is not None])
+        for network, way in ((fused, nullcontext), (plain, torch_alone)):
+            with way(), shared_statistics(network, 16):
+                results.append([x for x in network.unroll(observation, action) if x is not None])
         weights = [torch.from_numpy(rng.normal(size=part.shape)).float() for part in results[0]]
         for parts in results:
             sum((part * w).sum() for part, w in zip(parts, weights, strict=True)).backward()
