@@ -11,8 +11,10 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from muzero.config.learner import LearnerConfig
-from muzero.network.base import MuZeroNetwork, Unrolled
+from muzero.network.base import MuZeroNetwork
+from muzero.network.fusing import torch_alone
 from muzero.network.step_norm import shared_statistics
+from muzero.network.stochastic import StochasticNetwork
 from muzero.replay.batch import Batch
 
 
@@ -28,7 +30,7 @@ class PlainLearner:
 
     def step(self, batch: Batch) -> float:
         """Train on a batch; returns the loss."""
-        with shared_statistics(self.network, len(batch.weight)):
+        with torch_alone(), shared_statistics(self.network, len(batch.weight)):
             loss = self.loss(batch)
         self._optimizer.zero_grad()
         loss.backward()
@@ -39,7 +41,7 @@ class PlainLearner:
         return loss.item()
 
     def loss(self, batch: Batch) -> Tensor:
-        """Policy, value and reward, as the learner weighs them."""
+        """Policy, value, reward and what chance codes add, as the learner weighs them."""
         config, network = self._config, self.network
         action, reward, value, policy = (
             torch.from_numpy(np.ascontiguousarray(array.swapaxes(0, 1)))
@@ -49,9 +51,14 @@ class PlainLearner:
             torch.from_numpy(mask).mT
             for mask in (batch.reward_mask, batch.value_mask, batch.policy_mask)
         )
-        unrolled: Unrolled = MuZeroNetwork.unroll(
-            network, torch.from_numpy(batch.observation), action
-        )
+        observation = torch.from_numpy(batch.observation)
+        if isinstance(network, StochasticNetwork):
+            is_seen = torch.from_numpy(batch.observation_mask).mT.float()
+            following = torch.from_numpy(batch.next_observation).transpose(0, 1)
+            following = following * is_seen.view(*is_seen.shape, *[1] * (following.dim() - 2))
+            unrolled = network.unroll_codes(observation, action, following)
+        else:
+            unrolled = network.unroll(observation, action)
         scale = torch.full((len(value), 1), 1.0 / len(action))
         scale[0] = 1.0
         scale = scale * torch.from_numpy(batch.weight)
@@ -60,17 +67,23 @@ class PlainLearner:
             losses = F.cross_entropy(logits.flatten(0, 1), target.flatten(0, 1), reduction="none")
             return (losses * scale.flatten()).sum() / scale.shape[1]
 
-        return (
+        value, reward = network.value_support.two_hot(value), network.reward_support.two_hot(reward)
+        edges = scale[1:] * reward_mask
+        loss = (
             config.policy_loss_weight
             * weighted(unrolled.policy_logits, policy, scale * policy_mask)
-            + config.value_loss_weight
-            * weighted(
-                unrolled.value_logits, network.value_support.two_hot(value), scale * value_mask
-            )
-            + config.reward_loss_weight
-            * weighted(
-                unrolled.reward_logits,
-                network.reward_support.two_hot(reward),
-                scale[1:] * reward_mask,
-            )
+            + config.value_loss_weight * weighted(unrolled.value_logits, value, scale * value_mask)
+            + config.reward_loss_weight * weighted(unrolled.reward_logits, reward, edges)
+        )
+        if unrolled.chance is None:
+            return loss
+        chance_logits, value_logits, embedding, code = unrolled.chance
+        moved = edges * torch.cat((torch.ones_like(is_seen[:1]), is_seen[:-1]))
+        commitment = (moved * (code - embedding).square().sum(-1)).sum(0).mean()
+        return (
+            loss
+            + config.afterstate_value_loss_weight
+            * weighted(value_logits, value[:-1], edges * value_mask[:-1])
+            + config.chance_loss_weight * weighted(chance_logits, code, edges)
+            + config.commitment_loss_weight * commitment
         )

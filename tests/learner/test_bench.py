@@ -16,7 +16,10 @@ from muzero.network import NetworkSpec, make_network
 SCRIPTS = Path(__file__).parents[2] / "scripts"
 
 
-@pytest.mark.parametrize("config", [MLPConfig(), ResNetConfig(num_channels=4, num_blocks=1)])
+@pytest.mark.parametrize(
+    "config",
+    [MLPConfig(), MLPConfig(num_chance_codes=4), ResNetConfig(num_channels=4, num_blocks=1)],
+)
 def test_plain_pytorch_learns_the_same(config: NetworkConfig, make_batch):
     spec = importlib.util.spec_from_file_location("rival_torch", SCRIPTS / "rival_torch.py")
     rival = importlib.util.module_from_spec(spec)
@@ -26,7 +29,7 @@ def test_plain_pytorch_learns_the_same(config: NetworkConfig, make_batch):
     ours = Learner(make_network(config, network_spec, seed=0), settings)
     theirs = rival.PlainLearner(make_network(config, network_spec, seed=0), settings)
     for seed in range(3):
-        batch = make_batch(network_spec, seed=seed)
+        batch = make_batch(network_spec, seed=seed, with_next_observation=True)
         assert theirs.step(batch) == pytest.approx(ours.step(batch).metrics["loss"], rel=1e-4)
 
 
