@@ -20,8 +20,6 @@ replay:
 
 learner:
   num_steps: 5_000
-  schedule: cosine
-  average_decay: 0.99
 
 evaluation:
   interval: 1_000

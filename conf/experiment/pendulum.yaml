@@ -32,7 +32,9 @@ learner:
   batch_size: 256
   # Searches look one or two steps ahead, and that is what the dynamics learn.
   num_unroll_steps: 2
-  schedule: constant
+  # At a constant rate the newest weights now and then lose what was learned.
+  schedule: cosine
+  average_decay: 0.99
   value_loss_weight: 1.0
   reward_loss_weight: 1.0
 

@@ -27,6 +27,12 @@ def test_cartpole_reaches_475(tmp_path):
     assert min(scores[-3:]) >= 475.0
 
 
+def test_pendulum_holds_minus_200(tmp_path):
+    rows = train(tmp_path, "experiment=pendulum", "seed=0")
+    scores = [row["evaluation/score_mean"] for row in rows if "evaluation/score_mean" in row]
+    assert min(scores[-2:]) >= -200.0
+
+
 def test_tictactoe_leaves_no_losing_line(tmp_path):
     rows = train(tmp_path, "experiment=tictactoe", "seed=1")
     last = [row for row in rows if "evaluation/losing_lines" in row][-1]
