@@ -20,6 +20,7 @@ from typing import Any
 import numpy as np
 from llvmlite import ir
 from numba import types
+from numba.core import cgutils
 
 from muzero.inference.emit import BFLOAT16, inlined, load_numbers, store_numbers
 from muzero.inference.records import job_at
@@ -41,82 +42,53 @@ from muzero.network.vectors import (
     splat,
 )
 
-# x, x_step, taps, num_taps, depth, weight, bias, bias_rows, bias_step, extra, extra_step, out, out_step, rows, vectors
-_NUM_INTEGERS = 15
-
 _FLOAT32, _BFLOAT16 = np.float32(0.0), np.uint16(0)
 """Any number of a type: numba compiles what takes one for the type that it is."""
 
 
 @intrinsic
 def _tile(
-    typing: Any,
-    x: Any,
-    x_step: Any,
-    taps: Any,
-    num_taps: Any,
-    depth: Any,
-    weight: Any,
-    bias: Any,
-    bias_rows: Any,
-    bias_step: Any,
-    extra: Any,
-    extra_step: Any,
-    out: Any,
-    out_step: Any,
-    rows: Any,
-    vectors: Any,
-    relu: Any,
-    to_float: Any,
-    example: Any,
+    typing: Any, shape: Any, x: Any, weight: Any, bias: Any, extra: Any, out: Any, example: Any
 ) -> Any:
-    """One tile: `out[r] = bias[bias_rows[r]] + extra[r] + x[r] @ weight`, for `rows` rows and a panel of `vectors`.
+    """One tile: `out[r] = bias[bias_rows[r]] + extra[r] + x[r] @ weight`. Steps between rows are in numbers.
 
-    All are addresses and counts; steps between rows are in numbers. `x`, `weight`, `extra`, and `out` unless `to_float`, hold
-    numbers of the type of `example`; `bias` is float32.
+    Args:
+        shape: Rows, and vectors of the panel.
+        x: Address, address of the taps' offsets, number of taps, and `depth`, which is its step too.
+        weight: Address of the panel.
+        bias: Address (float32), address of `bias_rows`, step.
+        extra: Address, step.
+        out: Address, step, whether it gets a ReLU, whether it is float32.
+        example: A number of the type of all others.
     """
-    flags = types.boolean, types.boolean
-    signature = types.void(*[types.int64] * _NUM_INTEGERS, *flags, example)
+    pair, triple, four = (types.UniTuple(types.int64, count) for count in (2, 3, 4))
+    result = types.Tuple((*pair, types.boolean, types.boolean))
+    signature = types.void(pair, four, types.int64, triple, pair, result, example)
     is_float = example == types.float32
 
     def generate(context: Any, builder: Any, _: Any, arguments: Any) -> Any:
-        *integers, num_rows, num_vectors, relu, to_float, _ = arguments
+        shape, x, weight, bias, extra, out, _ = arguments
+        num_rows, num_vectors = cgutils.unpack_tuple(builder, shape)
+        matrices = [cgutils.unpack_tuple(builder, each) for each in (x, bias, extra, out)]
         shapes = [(r, v) for v in range(1, PANEL_VECTORS + 1) for r in range(1, MAX_TILE_ROWS + 1)]
         chosen = builder.add(
             builder.mul(builder.sub(num_vectors, number(1)), number(MAX_TILE_ROWS)), num_rows
         )
         for case in cases(builder, chosen, len(shapes)):
-            _emit_tile(builder, *shapes[case - 1], integers, relu, to_float, is_float)
+            _emit_tile(builder, *shapes[case - 1], weight, matrices, is_float)
         return context.get_dummy_value()
 
     return signature, generate
 
 
 def _emit_tile(
-    builder: Any,
-    rows: int,
-    vectors: int,
-    arguments: Sequence[Any],
-    relu: Any,
-    to_float: Any,
-    is_float: bool,
+    builder: Any, rows: int, vectors: int, weight: Any, matrices: Sequence[Any], is_float: bool
 ) -> None:
-    """`arguments` are those of `_tile`, up to `out_step`."""
-    (
-        x,
-        x_step,
-        taps,
-        num_taps,
-        depth,
-        weight,
-        bias,
-        bias_rows,
-        bias_step,
-        extra,
-        extra_step,
-        out,
-        out_step,
-    ) = arguments
+    """`matrices` are `x`, `bias`, `extra` and `out` of `_tile`."""
+    x, taps, num_taps, depth = matrices[0]
+    bias, bias_rows, bias_step = matrices[1]
+    extra, extra_step = matrices[2]
+    out, out_step, relu, to_float = matrices[3]
     vector = ir.VectorType(FLOAT, LANES)
     size = 4 if is_float else 2
     word = FLOAT if is_float else INT32
@@ -137,7 +109,7 @@ def _emit_tile(
             first = load_numbers(builder, own_bias, column, LANES, is_float=True)
             added = load_numbers(builder, own_extra, column, LANES, is_float)
             sums.append(builder.fadd(first, added))
-    starts = [after(x, builder.mul(number(r), x_step), size) for r in range(rows)]
+    starts = [after(x, builder.mul(number(r), depth), size) for r in range(rows)]
 
     def over_taps(tap: Any, carried: list[Any]) -> list[Any]:
         offset = load(builder, builder.add(taps, builder.mul(tap, number(8))), INT64, 8)
@@ -217,23 +189,12 @@ def _multiply_panel(
     for tile in range(num_tiles):
         rows = (num_rows - done) // (num_tiles - tile)
         _tile(
-            x + size * done * depth,
-            depth,
-            job.taps,
-            job.num_taps,
-            depth,
+            (rows, num_vectors),
+            (x + size * done * depth, job.taps, job.num_taps, depth),
             weight,
-            bias,
-            bias_rows + 8 * done,
-            width,
-            extra + size * done * extra_step,
-            extra_step,
-            out + out_size * done * width,
-            width,
-            rows,
-            num_vectors,
-            job.relu != 0,
-            job.to_float != 0,
+            (bias, bias_rows + 8 * done, width),
+            (extra + size * done * extra_step, extra_step),
+            (out + out_size * done * width, width, job.relu != 0, job.to_float != 0),
             example,
         )
         done += rows
