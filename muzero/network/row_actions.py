@@ -19,7 +19,7 @@ LOWEST_LOG_STD, HIGHEST_LOG_STD = -3.0, 0.5
 """A policy can neither collapse on a point, where its density has no end, nor on the bounds of the box."""
 SATURATION = 1e-6
 """As `mcts.sampled_box` has it: sampled actions keep this distance from the bounds."""
-_NUM_NODES = 16
+_NODES, _WEIGHTS = np.polynomial.hermite_e.hermegauss(16)
 _LOG_2PI = math.log(2.0 * math.pi)
 
 
@@ -108,10 +108,9 @@ def entropy(actions: ActionSpec, policy: Tensor) -> Tensor:
         logs = [F.log_softmax(logits, -1) for logits in parts]
         return torch.stack([-(log.exp() * log).sum(-1) for log in logs]).sum(0)
     mean, log_std = policy.chunk(2, -1)
-    nodes, weights = np.polynomial.hermite_e.hermegauss(_NUM_NODES)
     node, weight = (
         torch.tensor(part, dtype=policy.dtype, device=policy.device)
-        for part in (nodes, weights / weights.sum())
+        for part in (_NODES, _WEIGHTS / _WEIGHTS.sum())
     )
     drawn = mean.unsqueeze(-1) + torch.exp(log_std).unsqueeze(-1) * node
     # ln(1 - tanh(u)^2), in a form that does not underflow.
