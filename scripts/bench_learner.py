@@ -7,7 +7,7 @@ One thread. The cases are the recipes of tic-tac-toe, connect four and 2048, and
 holds made-up games, so no emulator is needed; sampling, symmetries and priorities are in the figure, as in a run.
 
 `share_of_peak` is the arithmetic of the network's products and convolutions (forward and backward, as PyTorch counts it) over
-what the core multiplies meanwhile in one large product, by the fastest library here, in the number type of the step.
+what the core multiplies meanwhile in one large product, in the fastest way here, in the number type of the step.
 `memory_mb` is what the learner adds to the process at its highest. `--against torch` trains the same network on the same
 batches in plain PyTorch (rival_torch.py). All take turns; figures are medians over the rounds, times are CPU seconds, which other
 jobs disturb less. The last line is one JSON object.
@@ -34,6 +34,7 @@ from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.inference.precision import bfloat16_unit
 from muzero.learner import Learner
+from muzero.network.panel_products import multiply_with_tiles
 from muzero.replay import ReplayBuffer
 from muzero.replay.augment import SymmetryAugmenter
 from muzero.replay.batch import Batch
@@ -109,13 +110,14 @@ def seconds_of(call: Callable[[], object], seconds: float) -> float:
 
 
 def product_rate(dtype: torch.dtype) -> float:
-    """Operations per second in a large product, by the fastest library here."""
+    """Operations per second in a large product, in the fastest way here."""
     size = PRODUCT_SIZE
     a, b = (torch.randn(size, size).to(dtype) for _ in range(2))
     products: list[Callable[[], object]] = [lambda: a @ b]
     if dtype == torch.float32:
         x, y, out = a.numpy(), b.numpy(), np.empty((size, size), np.float32)
         products.append(lambda: np.matmul(x, y, out=out))
+        products.append(lambda: multiply_with_tiles(x, y, out))
     return max(2.0 * size**3 / seconds_of(product, 0.1) for product in products)
 
 

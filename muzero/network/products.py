@@ -1,7 +1,8 @@
-"""Matrix products of float32 arrays by the faster library at hand.
+"""Matrix products of float32 arrays in the fastest way at hand.
 
-PyTorch's x86 builds multiply with MKL, which uses AVX-512 on Intel's processors only; where another has it, the OpenBLAS that NumPy
-brings is faster. With AVX2 alone it is not. The libraries are asked and not timed, so a machine always computes the same numbers.
+PyTorch's x86 builds multiply with MKL, which uses AVX-512 on Intel's processors only; where another has it, our own tiles are twice
+as fast on one thread, and the OpenBLAS that NumPy brings is faster on several. With AVX2 alone MKL is as good as any.
+The libraries are asked and not timed, so a machine always computes the same numbers.
 """
 
 import ctypes
@@ -13,6 +14,8 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 import torch
+
+from muzero.network.panel_products import multiply_with_tiles
 
 Array = npt.NDArray[np.float32]
 Multiply = Callable[[Array, Array, Array], None]
@@ -32,12 +35,16 @@ def multiply_with_numpy(a: Array, b: Array, out: Array) -> None:
 
 
 def choose_product() -> Multiply:
-    """The faster of the two functions above, told to use as many threads as PyTorch does."""
-    threads = _openblas_threads() if _mkl_lacks_avx512() else None
+    """The fastest one, told to use as many threads as PyTorch does."""
+    if not _mkl_lacks_avx512():
+        return multiply_with_torch
+    num_threads = torch.get_num_threads()
+    if num_threads == 1:
+        return multiply_with_tiles
+    threads = _openblas_threads()
     if threads is None:
         return multiply_with_torch
     get_threads, set_threads = threads
-    num_threads = torch.get_num_threads()
     if get_threads() != num_threads:
         set_threads(num_threads)
     return multiply_with_numpy

@@ -1,6 +1,5 @@
 """The unroll that is written out gives what modules and autograd give: outputs, gradients, running statistics."""
 
-import ctypes
 from contextlib import nullcontext
 from copy import deepcopy
 
@@ -11,7 +10,7 @@ from torch.nn.modules.batchnorm import _BatchNorm
 
 from muzero.config.networks import MLPConfig
 from muzero.envs.actions import ActionSpec
-from muzero.network import NetworkSpec, products
+from muzero.network import NetworkSpec
 from muzero.network.fusing import torch_alone
 from muzero.network.step_norm import shared_statistics
 from tests.network.small import moved
@@ -24,7 +23,6 @@ BOX, CHOICES = (
 )
 
 
-@pytest.mark.parametrize("multiply", [products.multiply_with_torch, products.multiply_with_numpy])
 @pytest.mark.parametrize(("norm", "momentum"), [("none", 0.1), ("batch", 0.1), ("batch", None)])
 @pytest.mark.parametrize(
     ("settings", "spec"),
@@ -37,8 +35,7 @@ BOX, CHOICES = (
     ],
     ids=["one layer", "residual", "pictures", "box", "choices"],
 )
-def test_it_equals_modules_and_autograd(monkeypatch, settings, spec, norm, momentum, multiply):
-    monkeypatch.setattr("muzero.network.fused_trunk.choose_product", lambda: multiply)
+def test_it_equals_modules_and_autograd(settings, spec, norm, momentum):
     fused = moved(MLPConfig(latent_size=12, norm=norm, **settings), spec, by=0.1)
     for module in fused.modules():
         if isinstance(module, _BatchNorm):
@@ -80,25 +77,3 @@ def test_an_action_that_does_not_exist_is_refused(norm):
     network = moved(MLPConfig(norm=norm), SPEC)
     with pytest.raises(IndexError, match="0 to 4"):
         network.unroll(torch.zeros(2, 3, 3), torch.tensor([[0, 5]]))
-
-
-def test_products_of_numpy_use_as_many_threads_as_torch(monkeypatch):
-    known = products._function(
-        np._core._multiarray_umath.__file__, "scipy_openblas_get_corename64_"
-    )
-    if known is None:
-        pytest.skip("NumPy has another library than OpenBLAS here")
-    known.restype = ctypes.c_char_p
-    monkeypatch.setattr(products, "AVX512_CORES", (known(),))
-    monkeypatch.setattr(products, "_mkl_lacks_avx512", lambda: True)
-    products._openblas_threads.cache_clear()
-    threads, before = products._openblas_threads(), torch.get_num_threads()
-    try:
-        for number in (2, 1):
-            torch.set_num_threads(number)
-            assert products.choose_product() is products.multiply_with_numpy
-            assert threads[0]() == number
-    finally:
-        torch.set_num_threads(before)
-        products.choose_product()
-        products._openblas_threads.cache_clear()
