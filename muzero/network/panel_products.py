@@ -39,7 +39,7 @@ def _multiply(a: Array, b: Array, out: Array, a_is_turned: bool, b_is_turned: bo
         raise ValueError("the shapes of a matrix product do not fit")
     row_step, term_step = left.strides
     room = np.empty(_LINE + (_DEPTH + num_rows) * PANEL, np.float32)
-    skip = -(np.int64(room.ctypes.data) // 4) % _LINE
+    skip = -(_address(room) // 4) % _LINE
     lines = room[skip : len(room) - _LINE + skip].reshape(-1, PANEL)
     # Tiles write whole panels: the columns behind the last whole one are summed beside `out`.
     panel, rest = lines[:_DEPTH], lines[_DEPTH:]
@@ -50,11 +50,11 @@ def _multiply(a: Array, b: Array, out: Array, a_is_turned: bool, b_is_turned: bo
             _pack(b, b_is_turned, (term, column), (num_terms, min(PANEL, width - column)), panel)
             multiply(
                 (num_rows, num_terms, PANEL),
-                (np.int64(a.ctypes.data) + term * term_step, row_step, term_step),
-                (np.int64(panel.ctypes.data), 4 * PANEL),
-                (np.int64(out.ctypes.data) + 4 * column, 4 * width)
+                (_address(a) + term * term_step, row_step, term_step),
+                (_address(panel), 4 * PANEL),
+                (_address(out) + 4 * column, 4 * width)
                 if column < whole
-                else (np.int64(rest.ctypes.data), 4 * PANEL),
+                else (_address(rest), 4 * PANEL),
                 term > 0,
             )
     for row in range(num_rows):
@@ -79,3 +79,9 @@ def _pack(
                 panel[k, n] = b[row, np.uint64(column + n)]
         for n in range(num_columns, PANEL):
             panel[k, np.uint64(n)] = 0.0
+
+
+@inlined
+def _address(array: Array) -> int:
+    """Signed, as the steps are that get added to it."""
+    return np.int64(array.ctypes.data)  # type: ignore[return-value]
