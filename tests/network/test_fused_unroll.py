@@ -10,7 +10,7 @@ from torch.nn.modules.batchnorm import _BatchNorm
 
 from muzero.config.networks import MLPConfig
 from muzero.envs.actions import ActionSpec
-from muzero.network import NetworkSpec
+from muzero.network import NetworkSpec, products
 from muzero.network.fusing import torch_alone
 from muzero.network.step_norm import shared_statistics
 from tests.network.small import moved
@@ -23,6 +23,10 @@ BOX, CHOICES = (
 )
 
 
+@pytest.mark.parametrize(
+    "multiply",
+    [products.multiply_with_torch, products.multiply_with_numpy, products.multiply_with_tiles],
+)
 @pytest.mark.parametrize(("norm", "momentum"), [("none", 0.1), ("batch", 0.1), ("batch", None)])
 @pytest.mark.parametrize(
     ("settings", "spec"),
@@ -35,7 +39,8 @@ BOX, CHOICES = (
     ],
     ids=["one layer", "residual", "pictures", "box", "choices"],
 )
-def test_it_equals_modules_and_autograd(settings, spec, norm, momentum):
+def test_it_equals_modules_and_autograd(monkeypatch, settings, spec, norm, momentum, multiply):
+    monkeypatch.setattr("muzero.network.fused_trunk.choose_product", lambda: multiply)
     fused = moved(MLPConfig(latent_size=12, norm=norm, **settings), spec, by=0.1)
     for module in fused.modules():
         if isinstance(module, _BatchNorm):
