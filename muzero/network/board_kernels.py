@@ -8,12 +8,10 @@ Letters: `n` boards, `H, W` their sides, `P, Q` points along these, `C` and `D` 
 
 from typing import NamedTuple
 
-import numpy as np
-
 from mcts.jit import compiled, inlined
 from muzero.network.fusing import empty
 from muzero.network.kernels import Array
-from muzero.network.small_products import multiply
+from muzero.network.small_products import address_of, multiply
 from muzero.network.vectors import prefetch
 
 GROUP = 24
@@ -56,17 +54,11 @@ def room_for(height: int, width: int, num_channels: int) -> Room:
 
 
 @inlined
-def _at(array: Array, index: int) -> int:
-    """Address of `array[index]`."""
-    return int(np.int64(array.ctypes.data) + index * array.strides[0])
-
-
-@inlined
 def _ask_for(x: Array, board: int, part: int, num_parts: int) -> None:
     """Prefetch a part of a board: asked for bit by bit, memory arrives while the one before is worked on."""
     size = x.strides[0] // num_parts
     for offset in range(part * size, (part + 1) * size, 64):
-        prefetch(_at(x, board) + offset)
+        prefetch(address_of(x, board) + offset)
 
 
 @compiled()
@@ -77,18 +69,21 @@ def _to_points(basis: Basis, x: Array, points: Array, half: Array) -> None:
     for board in range(num_boards):
         multiply(
             (len(down), height, width * num_channels),
-            (_at(down, 0), 4 * height, 4),
-            (_at(x, board), x.strides[1]),
-            (_at(half, 0), half.strides[0]),
+            (address_of(down, 0), 4 * height, 4),
+            (address_of(x, board), x.strides[1]),
+            (address_of(half, 0), half.strides[0]),
             False,
         )
         for row in range(len(down)):
             _ask_for(x, board + 1, row, len(down))
             multiply(
                 (len(along), width, num_channels),
-                (_at(along, 0), 4 * width, 4),
-                (_at(half, row), 4 * num_channels),
-                (_at(points, row * len(along)) + 4 * board * num_channels, points.strides[0]),
+                (address_of(along, 0), 4 * width, 4),
+                (address_of(half, row), 4 * num_channels),
+                (
+                    address_of(points, row * len(along)) + 4 * board * num_channels,
+                    points.strides[0],
+                ),
                 False,
             )
 
@@ -103,16 +98,19 @@ def _to_squares(basis: Basis, points: Array, x: Array, half: Array) -> None:
             _ask_for(x, board + 1, row, len(down))
             multiply(
                 (width, len(along), num_channels),
-                (_at(along, 0), 4, 4 * width),
-                (_at(points, row * len(along)) + 4 * board * num_channels, points.strides[0]),
-                (_at(half, row), 4 * num_channels),
+                (address_of(along, 0), 4, 4 * width),
+                (
+                    address_of(points, row * len(along)) + 4 * board * num_channels,
+                    points.strides[0],
+                ),
+                (address_of(half, row), 4 * num_channels),
                 False,
             )
         multiply(
             (height, len(down), width * num_channels),
-            (_at(down, 0), 4, 4 * height),
-            (_at(half, 0), half.strides[0]),
-            (_at(x, board), x.strides[1]),
+            (address_of(down, 0), 4, 4 * height),
+            (address_of(half, 0), half.strides[0]),
+            (address_of(x, board), x.strides[1]),
             False,
         )
 
@@ -130,9 +128,9 @@ def convolve_boards(
         for point in range(len(room.kernel)):
             multiply(
                 (len(group), before, after),
-                (_at(room.inputs, point), 4 * before, 4),
-                (_at(room.kernel, point), 4 * after),
-                (_at(room.outputs, point), 4 * after),
+                (address_of(room.inputs, point), 4 * before, 4),
+                (address_of(room.kernel, point), 4 * after),
+                (address_of(room.outputs, point), 4 * after),
                 False,
             )
         _to_squares(bases[2], room.outputs, y[first : first + GROUP], room.half)
@@ -151,9 +149,9 @@ def kernel_gradient(
         for point in range(len(room.kernel)):
             multiply(
                 (before, len(group), after),
-                (_at(room.inputs, point), 4, 4 * before),
-                (_at(room.outputs, point), 4 * after),
-                (_at(room.kernel, point), 4 * after),
+                (address_of(room.inputs, point), 4, 4 * before),
+                (address_of(room.outputs, point), 4 * after),
+                (address_of(room.kernel, point), 4 * after),
                 first > 0,
             )
     _to_squares(bases[1], room.kernel, to_kernel, room.half)

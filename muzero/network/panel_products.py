@@ -8,14 +8,13 @@ Letters: `M` rows, `K` terms of a sum, `N` columns.
 import numpy as np
 
 from mcts.jit import compiled, inlined
+from muzero.network.fusing import empty
 from muzero.network.kernels import Array
-from muzero.network.small_products import multiply
+from muzero.network.small_products import address_of, multiply
 from muzero.network.vectors import PANEL
 
 _DEPTH = 128
 """Rows of a panel: half of a first cache of 32 kB."""
-_LINE = 16
-"""Numbers in a line of the cache."""
 
 
 def multiply_with_tiles(a: Array, b: Array, out: Array) -> None:
@@ -25,24 +24,24 @@ def multiply_with_tiles(a: Array, b: Array, out: Array) -> None:
         np.ascontiguousarray(a.T) if a_is_turned else a,
         np.ascontiguousarray(b.T) if b_is_turned else b,
         out,
+        empty(_DEPTH + len(a), PANEL),
         a_is_turned,
         b_is_turned,
     )
 
 
 @compiled()
-def _multiply(a: Array, b: Array, out: Array, a_is_turned: bool, b_is_turned: bool) -> None:
+def _multiply(
+    a: Array, b: Array, out: Array, room: Array, a_is_turned: bool, b_is_turned: bool
+) -> None:
     """A factor that is turned is given as its transpose, so that one compiled form serves all."""
     left, right = (a.T if a_is_turned else a), (b.T if b_is_turned else b)
     (num_rows, depth), width = left.shape, right.shape[1]
     if len(right) != depth or out.shape != (num_rows, width):
         raise ValueError("the shapes of a matrix product do not fit")
     row_step, term_step = left.strides
-    room = np.empty(_LINE + (_DEPTH + num_rows) * PANEL, np.float32)
-    skip = -(_address(room) // 4) % _LINE
-    lines = room[skip : len(room) - _LINE + skip].reshape(-1, PANEL)
     # Tiles write whole panels: the columns behind the last whole one are summed beside `out`.
-    panel, rest = lines[:_DEPTH], lines[_DEPTH:]
+    panel, rest = room[:_DEPTH], room[_DEPTH:]
     whole = width - width % PANEL
     for term in range(0, depth, _DEPTH):
         num_terms = min(_DEPTH, depth - term)
@@ -50,11 +49,11 @@ def _multiply(a: Array, b: Array, out: Array, a_is_turned: bool, b_is_turned: bo
             _pack(b, b_is_turned, (term, column), (num_terms, min(PANEL, width - column)), panel)
             multiply(
                 (num_rows, num_terms, PANEL),
-                (_address(a) + term * term_step, row_step, term_step),
-                (_address(panel), 4 * PANEL),
-                (_address(out) + 4 * column, 4 * width)
+                (address_of(a, 0) + term * term_step, row_step, term_step),
+                (address_of(panel, 0), 4 * PANEL),
+                (address_of(out, 0) + 4 * column, 4 * width)
                 if column < whole
-                else (_address(rest), 4 * PANEL),
+                else (address_of(rest, 0), 4 * PANEL),
                 term > 0,
             )
     for row in range(num_rows):
@@ -79,9 +78,3 @@ def _pack(
                 panel[k, n] = b[row, np.uint64(column + n)]
         for n in range(num_columns, PANEL):
             panel[k, np.uint64(n)] = 0.0
-
-
-@inlined
-def _address(array: Array) -> int:
-    """Signed, as the steps are that get added to it."""
-    return np.int64(array.ctypes.data)  # type: ignore[return-value]

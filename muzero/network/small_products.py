@@ -5,11 +5,13 @@ Unlike the tiles of inference, which want weights packed for them, these read bo
 
 from typing import Any
 
+import numpy as np
 from llvmlite import ir
 from numba import types
 from numba.core import cgutils
 
 from mcts.jit import inlined
+from muzero.network.kernels import Array
 from muzero.network.vectors import (
     FLOAT,
     LANES,
@@ -27,6 +29,12 @@ from muzero.network.vectors import (
     splat,
     store,
 )
+
+
+@inlined
+def address_of(array: Array, index: int) -> int:
+    """Address of `array[index]`."""
+    return int(np.int64(array.ctypes.data) + index * array.strides[0])
 
 
 @inlined
