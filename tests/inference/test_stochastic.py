@@ -216,6 +216,7 @@ def test_bfloat16_rounds_what_is_multiplied_and_nothing_else(config, spec, num_r
     network = stochastic(config, spec)
     model = model_of(network, num_rows, bfloat16=True)
     assert type(model.evaluator) is FusedStochasticMLP
+    network.prepare_inference()  # folds a norm into the rows of the codes too
     codes = network.code.weight.clone()
     exact, rounds = stochastic(config, spec), rounding(network)
     assert isinstance(rounds, StochasticMLP)
