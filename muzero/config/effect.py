@@ -163,6 +163,10 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
                 yield (other,), f"{name} is 0"
     if not config.logger.wandb:
         yield ("logger.wandb_project", "logger.wandb_mode"), "logger.wandb is false"
+    if facts.num_players is not None and facts.max_episode_steps is None:
+        yield ("env.staggered",), "no length of episodes is known; set env.max_episode_steps"
+    elif config.env.kind == "open_spiel" and config.env.max_episode_steps is None:
+        yield ("env.staggered",), "board games end by their rules; set env.max_episode_steps"
     if facts.num_players == 1:
         # With its default, evaluation.opponents was not asked for; an empty list is what one player wants.
         yield (

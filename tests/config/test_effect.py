@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 
 from muzero.config.effect import warnings
+from muzero.config.environments import GymConfig
 from muzero.config.runtime import RayRuntimeConfig
 from tests.config.test_validate import make_config
 
@@ -71,6 +72,7 @@ def test_the_defaults_warn_of_nothing() -> None:
         ({"selfplay": {"max_opening_moves": 5}}, "selfplay.opening_fraction is 0"),
         ({"selfplay": {"fork_fraction": 0.5}}, "selfplay.max_fork_moves is 0"),
         ({"selfplay": {"max_fork_moves": 5}}, "selfplay.fork_fraction is 0"),
+        ({"env": {"staggered": True}}, "board games end by their rules"),
         ({"logger": {"wandb_project": "mine"}}, "logger.wandb is false"),
     ],
 )
@@ -84,6 +86,16 @@ def test_idle_settings(change: dict[str, dict[str, Any]], reason: str) -> None:
 @pytest.mark.parametrize("mixes", [{"epsilon": 0.4}, {"exploration": 0.1}])
 def test_corrections_are_for_random_moves_too(mixes: dict[str, float]) -> None:
     assert warnings(make_config(targets={"correction": "vtrace"}, selfplay=mixes)) == []
+
+
+def test_games_are_staggered_only_over_a_known_length() -> None:
+    config = make_config(evaluation={"opponents": []})
+    config.env = GymConfig(id="Pendulum-v1", name="pendulum", staggered=True)
+    (warning,) = warnings(config, num_players=1)
+    assert warning.startswith("env.staggered=True has no effect")
+    assert "env.max_episode_steps" in warning
+    assert warnings(config, num_players=1, max_episode_steps=200) == []
+    assert warnings(config) == []
 
 
 def test_a_fleet_has_ways_of_its_own_to_share_work_and_weights_out() -> None:
