@@ -3,8 +3,8 @@
 from typing import TYPE_CHECKING, Any
 
 from muzero.api import Run, make_env, train
+from muzero.host.version import __version__
 
-__version__ = "0.1.0"
 __all__ = ["Run", "__version__", "load_agent", "make_env", "train"]
 
 if TYPE_CHECKING:

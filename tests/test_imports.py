@@ -3,8 +3,10 @@
 import subprocess
 import sys
 import tomllib
+from graphlib import TopologicalSorter
 from pathlib import Path
 
+import grimp
 import pytest
 
 ROOT = Path(__file__).resolve().parents[1]
@@ -25,6 +27,16 @@ def test_import_contracts() -> None:
     )
     assert done.returncode == 0, done.stdout + done.stderr
     assert "0 broken" in done.stdout
+
+
+def test_no_files_import_each_other_in_a_circle() -> None:
+    """Not even within functions, where Python lets it pass. A CycleError names the files."""
+    graph = grimp.build_graph(
+        "muzero", "mcts", "reanalyze", exclude_type_checking_imports=True, cache_dir=None
+    )
+    imports = {name: graph.find_modules_directly_imported_by(name) for name in graph.modules}
+    order = list(TopologicalSorter(imports).static_order())
+    assert order.index("mcts") < order.index("muzero")
 
 
 def test_every_module_has_its_layer() -> None:

@@ -8,9 +8,9 @@ import re
 from pathlib import Path, PurePosixPath
 from typing import Any, NamedTuple
 
-import muzero
 from muzero.checkpoint.parts import ARRAYS, EMPTY, KINDS, DamagedFileError
 from muzero.host.durable import FileDigest, digest_of
+from muzero.host.version import __version__
 
 MANIFEST = "MANIFEST.json"
 FORMAT_VERSION = 1
@@ -63,7 +63,7 @@ class Manifest(NamedTuple):
 
 def current_versions() -> dict[str, str]:
     """Return the versions of Python, of muzero and of the packages that decide how a checkpoint is read."""
-    versions = {"python": platform.python_version(), "muzero": muzero.__version__}
+    versions = {"python": platform.python_version(), "muzero": __version__}
     for package in _PACKAGES:
         try:
             versions[package] = importlib.metadata.version(package)

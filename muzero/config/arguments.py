@@ -3,17 +3,18 @@
 import dataclasses
 import typing
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, TypeVar
 
 from omegaconf import MISSING, OmegaConf
 from omegaconf.errors import OmegaConfBaseException
 
-from muzero.config.command import Schema
 from muzero.config.describe import field_sentences
 from muzero.config.literal import is_quoted, split_list
 from muzero.config.runs import run_exists
 from muzero.config.store import parse_override
 from muzero.config.suggest import explain_unknown, setting_names
+
+Schema = TypeVar("Schema")
 
 
 def parse_arguments(

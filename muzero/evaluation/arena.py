@@ -16,8 +16,8 @@ import numpy as np
 import pyspiel
 
 from muzero.envs.open_spiel_game import sample_chance
+from muzero.evaluation.base import Player
 from muzero.evaluation.exact import TOLERANCE, ExactValues, position_key
-from muzero.evaluation.players import Player
 from muzero.evaluation.statistics import first_of_each, tally
 from muzero.host.durable import replace_file
 

@@ -16,13 +16,13 @@ from muzero.evaluation.arena import (
     slug,
     write_records,
 )
+from muzero.evaluation.base import Player
 from muzero.evaluation.connect_four import ConnectFourSolver, is_connect_four
 from muzero.evaluation.exact import exhaustive as play_exhaustively
 from muzero.evaluation.exact import require_solution
 from muzero.evaluation.players import (
     AlphaBetaPlayer,
     PerfectPlayer,
-    Player,
     RandomPlayer,
     RolloutPlayer,
 )

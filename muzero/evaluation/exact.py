@@ -9,12 +9,11 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from functools import lru_cache
 from itertools import islice
-from typing import TYPE_CHECKING, NamedTuple, Protocol
+from typing import NamedTuple, Protocol
 
 import pyspiel
 
-if TYPE_CHECKING:
-    from muzero.evaluation.players import Player
+from muzero.evaluation.base import Player
 
 MAX_POSITIONS = 200_000
 TOLERANCE = 1e-9
@@ -208,7 +207,7 @@ class ExhaustiveReport:
     """All lines."""
 
 
-def exhaustive(agent: "Player", solution: Solution) -> ExhaustiveReport:
+def exhaustive(agent: Player, solution: Solution) -> ExhaustiveReport:
     """Ask the agent for its move everywhere, and play it against every sequence of replies.
 
     The opponent may move several times in a row, and so may the agent.
@@ -245,7 +244,7 @@ def _window(state: pyspiel.State, num_frames: int) -> tuple[str, ...]:
 
 
 def _count_lines(
-    agent: "Player", solution: Solution, seat: int, moves: dict[tuple[str, ...], int]
+    agent: Player, solution: Solution, seat: int, moves: dict[tuple[str, ...], int]
 ) -> tuple[int, int]:
     """`ExhaustiveReport.losing_lines` in `seat`, and all lines; transpositions are searched once and counted as often as they occur."""
     Window = tuple[str, ...]

@@ -7,7 +7,7 @@ the same whether it is played by itself or among others, and whatever was played
 import functools
 from collections import deque
 from collections.abc import Mapping, Sequence
-from typing import Any, Protocol
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -26,17 +26,6 @@ from muzero.evaluation.exact import TOLERANCE, ExactValues, check_kind
 _PLAYER_STREAM, _EVALUATOR_STREAM = 1, 2
 _MAX_TREE_MEGABYTES = 1_000
 _UCT_C = 2.0
-
-
-class Player(Protocol):
-    """Chooses moves for a batch of games."""
-
-    num_frames: int
-    """Newest positions that a move hangs on: 1 if the position alone decides."""
-
-    def select(self, states: Sequence[pyspiel.State], seeds: Sequence[int]) -> list[int]:
-        """A legal action for every state; `seeds[i]` is the seed of the game that state `i` belongs to."""
-        ...
 
 
 class _DrawingPlayer:

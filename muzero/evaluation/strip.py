@@ -14,7 +14,7 @@ from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.base import EnvSpec
 from muzero.envs.stage import Scene, Stage, make_stage
 from muzero.host.durable import replace_file
-from muzero.metrics.writers import encode_png
+from muzero.metrics.png import encode_png
 
 logger = logging.getLogger(__name__)
 

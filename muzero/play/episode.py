@@ -9,7 +9,7 @@ import numpy as np
 from mcts.base import ROOT_INDEX
 from muzero.envs.stacking import FrameStack
 from muzero.envs.stage import Scene, Stage, make_stage
-from muzero.metrics.writers import encode_png
+from muzero.metrics.png import encode_png
 from muzero.play.analysis import Analysis
 from muzero.play.analyst import MAX_SIMULATIONS, Analyst, Seen
 from muzero.play.refusal import Refusal, Versioned

@@ -19,7 +19,7 @@ from muzero.evaluation.drawing import (
     shares,
 )
 from muzero.evaluation.pictures import NUM_POSITIONS, can_draw, draw_positions, move_targets
-from muzero.metrics.writers import encode_png
+from muzero.metrics.png import encode_png
 from muzero.runtime.build import Builder
 from muzero.runtime.evaluating.evaluator import PICTURE, make_pictures
 from muzero.runtime.local import LocalRuntime

@@ -13,9 +13,10 @@ from muzero.config.environments import OpenSpielConfig
 from muzero.config.schema import Config
 from muzero.envs.open_spiel import load_game
 from muzero.evaluation.arena import MatchResult, draw_setups, play_games, slug, write_records
+from muzero.evaluation.base import Player
 from muzero.evaluation.evaluator import make_opponent
 from muzero.evaluation.ladder import Entrant, Ladder, make_schedule
-from muzero.evaluation.players import AgentPlayer, Player
+from muzero.evaluation.players import AgentPlayer
 from muzero.runtime.build import Builder
 from muzero.runtime.building.seeds import Role, role_number
 from muzero.runtime.players import acting_weights, agent_player, load_player

@@ -1,0 +1,33 @@
+"""Pictures as PNG files, for TensorBoard, the report and the page."""
+
+import struct
+import zlib
+
+import numpy as np
+import numpy.typing as npt
+
+
+def encode_png(image: npt.NDArray[np.uint8]) -> bytes:
+    """A PNG file of a picture `[H, W, 3]`; so small a format needs no library.
+
+    Raises:
+        ValueError: If the array is no such picture.
+    """
+    if image.ndim != 3 or image.shape[2] != 3 or image.dtype != np.uint8 or image.size == 0:
+        raise ValueError(f"a picture is uint8 [H, W, 3]; this is {image.dtype} {image.shape}")
+    height, width, _ = image.shape
+
+    def chunk(kind: bytes, content: bytes) -> bytes:
+        check = zlib.crc32(kind + content)
+        return struct.pack(">I", len(content)) + kind + content + struct.pack(">I", check)
+
+    # Every line begins with the number of its filter; 0 is none.
+    lines = np.concatenate([np.zeros((height, 1), np.uint8), image.reshape(height, -1)], axis=1)
+    # 8 bits per colour, red, green and blue, not interlaced
+    header = struct.pack(">IIBBBBB", width, height, 8, 2, 0, 0, 0)
+    return (
+        b"\x89PNG\r\n\x1a\n"
+        + chunk(b"IHDR", header)
+        + chunk(b"IDAT", zlib.compress(lines.tobytes()))
+        + chunk(b"IEND", b"")
+    )
