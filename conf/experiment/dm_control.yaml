@@ -1,17 +1,42 @@
 # @package _global_
 # A pole to be swung up, of DeepMind's Control Suite (extra `dmcontrol`). Minutes on two cores.
 defaults:
-  - lunarlander_continuous
+  - pendulum
   - override /env: dm_control
+  - override /network: mlp_smooth_deep
   - _self_
 
+env:
+  # A step of this task lasts a hundredth of a second. Tasks with longer ones want fewer.
+  action_repeat: 8
+  # The suite's 1,000 steps, which its environments do not tell and `staggered` has to know.
+  max_episode_steps: 125
+  staggered: true
+
 network:
-  # Balancing takes a steady hand: with 0.05 the policy stays too wide for it.
-  entropy_bonus: 0.005
+  projection_size: 64
+  entropy_bonus: 0.3
+
+selfplay:
+  num_games: 16
+  segment_length: 25
 
 targets:
-  discount: 0.98
-  td_steps: 5
+  discount: 0.95
+  td_steps: 3
+
+replay:
+  # See `half_cheetah`.
+  capacity: 10_000
+  min_size: 1_000
+  samples_per_insert: 32.0
 
 learner:
-  num_steps: 8_000
+  num_steps: 6_000
+  target_network_interval: 25
+  policy_loss_weight: 0.1
+  consistency_loss_weight: 2.0
+
+evaluation:
+  # Whole episodes with any `env.action_repeat`.
+  max_episode_steps: 1_000

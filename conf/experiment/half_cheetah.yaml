@@ -1,24 +1,41 @@
 # @package _global_
 # HalfCheetah (extra `mujoco`): six motors. Ten minutes on two cores.
 defaults:
-  - lunarlander_continuous
+  - pendulum
   - override /env: half_cheetah
+  - override /network: mlp_smooth_deep
   - _self_
 
 env:
-  action_repeat: 2
+  reward_scale: 0.1
+  # A cheetah that has fallen over stays so: in long episodes it learns to run on its back.
+  max_episode_steps: 200
+  staggered: true
 
 network:
+  # Fine bins for the first steps, and room for a gallop.
+  support_transform: true
+  value_support_max: 7.0
+  reward_support_max: 0.75
+  projection_size: 64
   # Six numbers at once: without it, the policy narrows before it runs.
-  entropy_bonus: 0.3
+  entropy_bonus: 0.5
 
-targets:
-  discount: 0.98
-  td_steps: 5
+selfplay:
+  segment_length: 25
+
+replay:
+  # A search improves little on its policy, so old searches teach an old policy.
+  capacity: 20_000
+  min_size: 5_000
 
 learner:
   num_steps: 12_000
+  target_network_interval: 25
+  policy_loss_weight: 0.25
+  consistency_loss_weight: 2.0
 
 evaluation:
   interval: 2_000
   games: 5
+  max_episode_steps: 1_000
