@@ -1,5 +1,5 @@
 # @package _global_
-# HalfCheetah (extra `mujoco`): six motors. Ten minutes on two cores.
+# HalfCheetah (extra `mujoco`): six motors. Five to ten minutes on two cores.
 defaults:
   - pendulum
   - override /env: half_cheetah
