@@ -15,7 +15,6 @@ targets:
   td_steps: 10
 
 replay:
-  capacity: 500_000
   min_size: 5_000
 
 learner:

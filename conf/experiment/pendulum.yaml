@@ -24,6 +24,8 @@ targets:
   bootstrap: target_network
 
 replay:
+  # The whole run: once the first, clumsy games are gone, the agent gets worse.
+  capacity: 500_000
   min_size: 2_000
   samples_per_insert: 8.0
 
