@@ -1,4 +1,4 @@
-"""How kernels are compiled, those of this package and, with `compile_kernel`, those of others.
+"""How kernels are compiled, those of this package and of others.
 
 They run without numba's memory management: it would count references to every array at every call between kernels,
 several times the work of the call. So nothing can be allocated in them, which numba refuses when it compiles.
@@ -46,8 +46,8 @@ def _plain(kind: Any) -> Any:
 
 
 def kernel(function: _F) -> _F:
-    """Decorate what Python calls, in this package: see `compile_kernel`."""
-    return compile_kernel(function, _sources())
+    """Decorate what Python calls, made of files of its own folder: see `compile_kernel`."""
+    return compile_kernel(function, sources_beside(function))
 
 
 def compile_kernel(function: _F, sources: str) -> _F:
@@ -58,11 +58,11 @@ def compile_kernel(function: _F, sources: str) -> _F:
 
 
 def compiled(**options: Any) -> Callable[[_F], _F]:
-    """Decorate what may allocate arrays, with numba's `options`; otherwise as `compile_kernel`, made of files of one folder."""
+    """Decorate what may allocate arrays, with numba's `options`; otherwise as `kernel`."""
 
     def decorate(function: _F) -> _F:
         made = njit(nogil=True, **options)(function)
-        keep(made, _sources_in(Path(function.__code__.co_filename).parent))
+        keep(made, sources_beside(function))
         return cast(_F, made)
 
     return decorate
@@ -116,12 +116,12 @@ def files_with(folder: Path, *marks: bytes) -> list[Path]:
     return [path for path in files if any(mark in path.read_bytes() for mark in marks)]
 
 
+def sources_beside(function: Callable[..., Any]) -> str:
+    """A digest of the files with compiled code in a function's folder."""
+    return _sources_in(Path(function.__code__.co_filename).parent)
+
+
 @cache
 def _sources_in(folder: Path) -> str:
-    """A digest of a folder's files with compiled code."""
+    # This file holds the marks, and so is one of those of its package.
     return digest_of(files_with(folder, b"mcts.jit", b"llvmlite"))
-
-
-def _sources() -> str:
-    """A digest of the files that this package's kernels are made of; this one holds its own mark, and so is one of them."""
-    return _sources_in(Path(__file__).parent)

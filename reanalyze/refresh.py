@@ -8,8 +8,8 @@ from collections.abc import Callable
 import numpy as np
 
 from mcts import Model, Search, run
+from muzero.inference.central.remote import RemoteModel
 from muzero.inference.local import LocalModel
-from muzero.inference.remote import RemoteModel
 from muzero.inference.slots import EveryAction, Slots
 from muzero.replay.reanalysis import Refreshed
 from muzero.replay.storage import RootPositions

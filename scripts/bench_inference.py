@@ -26,8 +26,8 @@ from mcts import ModelOutput, Search, Selection, draw_noise, run
 from muzero.config.compose import compose
 from muzero.config.schema import Config
 from muzero.inference import InferenceServer, LocalModel, RemoteModel, RingTransport
-from muzero.inference.messages import RingTicket
-from muzero.inference.ring import ClientRing, Listener, Ticket
+from muzero.inference.central.messages import RingTicket
+from muzero.inference.central.ring import ClientRing, Listener, Ticket
 from muzero.runtime.build import Builder
 from muzero.runtime.building.devices import configure_torch
 from muzero.runtime.building.searches import search_settings

@@ -34,7 +34,7 @@ from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.inference.precision import bfloat16_unit
 from muzero.learner import Learner
-from muzero.network.panel_products import multiply_with_tiles
+from muzero.network.fused.panel_products import multiply_with_tiles
 from muzero.replay import ReplayBuffer
 from muzero.replay.augment import SymmetryAugmenter
 from muzero.replay.batch import Batch

@@ -73,7 +73,7 @@ HARMLESS = {
     # Names and tokens between processes, of which no result depends
     "muzero/config/lock.py": ["uuid.uuid4"],
     "muzero/host/durable.py": ["secrets"],
-    "muzero/inference/ring.py": ["secrets"],
+    "muzero/inference/central/ring.py": ["secrets"],
     "muzero/runtime/fleet/cluster.py": ["secrets"],
     "muzero/runtime/fleet/supervisor.py": ["uuid.uuid4"],
 }

@@ -12,8 +12,8 @@ from hydra.core.hydra_config import HydraConfig
 from hydra.types import RunMode
 from omegaconf import DictConfig
 
+from muzero.config.checks.effect import warnings
 from muzero.config.command import INTERRUPTED, fail, shows_traceback
-from muzero.config.effect import warnings
 from muzero.config.first_start import FirstStart, check_writable
 from muzero.config.literal import quote, quote_folder
 from muzero.config.lock import RunLock

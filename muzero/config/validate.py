@@ -3,17 +3,17 @@
 import math
 from collections.abc import Iterator
 
-from muzero.config.facts import Facts
-from muzero.config.gatekeeping import gatekeeping_problems
-from muzero.config.league_checks import league_problems
-from muzero.config.learning import learning_problems
+from muzero.config.checks.evaluation import evaluation_problems
+from muzero.config.checks.facts import Facts
+from muzero.config.checks.gatekeeping import gatekeeping_problems
+from muzero.config.checks.league import league_problems
+from muzero.config.checks.learning import learning_problems
+from muzero.config.checks.runtime import runtime_problems
+from muzero.config.checks.single import single_problems
+from muzero.config.checks.stages import simulation_problems, temperature_problems
 from muzero.config.networks import MLPConfig, ResNetConfig
-from muzero.config.opponents import evaluation_problems
 from muzero.config.runtime import RayRuntimeConfig
-from muzero.config.runtime_checks import runtime_problems
 from muzero.config.schema import Config
-from muzero.config.single import single_problems
-from muzero.config.stages import simulation_problems, temperature_problems
 from muzero.config.supports import fit_supports, transform
 
 

@@ -3,8 +3,8 @@
 import importlib
 from typing import Any
 
+from muzero.config.checks.single import field_problems
 from muzero.config.environments import EnvConfig, OpenSpielConfig
-from muzero.config.single import field_problems
 from muzero.envs.base import BatchedEnv, EnvSpec
 from muzero.envs.states import GameRules
 

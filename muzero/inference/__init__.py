@@ -1,12 +1,18 @@
 """Models that a search can call."""
 
-from muzero.inference.batching import BatchingRule
+from muzero.inference.central.batching import BatchingRule
+from muzero.inference.central.messages import (
+    CallReply,
+    CallRequest,
+    CallTransport,
+    RingTicket,
+    ServerInfo,
+)
+from muzero.inference.central.remote import RemoteModel, RingTransport
+from muzero.inference.central.ring import ServerLost
+from muzero.inference.central.server import InferenceServer
 from muzero.inference.local import LocalModel
-from muzero.inference.messages import CallReply, CallRequest, CallTransport, RingTicket, ServerInfo
-from muzero.inference.remote import RemoteModel, RingTransport
-from muzero.inference.ring import ServerLost
 from muzero.inference.rules import NetworkRulesModel, RulesModel
-from muzero.inference.server import InferenceServer
 from muzero.inference.stochastic import StochasticLocalModel
 from muzero.inference.valuation import NetworkValuation, RolloutValuation, Valuation
 

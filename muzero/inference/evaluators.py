@@ -15,9 +15,9 @@ import torch
 from torch import Tensor
 
 from mcts.base import IntArray, Selection
+from mcts.jit import kernel
 from muzero.envs.actions import ActionSpec
 from muzero.inference.base import too_many_nodes
-from muzero.inference.emit import kernel
 from muzero.network.base import MuZeroNetwork
 from muzero.network.row_actions import read_policy
 from muzero.network.stochastic import StochasticNetwork

@@ -14,6 +14,8 @@ from torch import Tensor
 
 from mcts.base import ROOT_INDEX, FloatArray, ModelOutput, RootOutput, Selection
 from muzero.inference.base import NetworkModel, NodeArray, check_sizes
+from muzero.inference.compiled.mlp import FusedMLP, FusedStochasticMLP
+from muzero.inference.compiled.resnet import FusedResNet, is_fusable
 from muzero.inference.evaluators import (
     Answer,
     Evaluator,
@@ -22,8 +24,6 @@ from muzero.inference.evaluators import (
     RowsOfActions,
     StochasticEvaluator,
 )
-from muzero.inference.fused import FusedMLP, FusedStochasticMLP
-from muzero.inference.fused_resnet import FusedResNet, is_fusable
 from muzero.inference.graph import GraphEvaluator
 from muzero.inference.precision import bfloat16_unit
 from muzero.network.base import MuZeroNetwork

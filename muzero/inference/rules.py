@@ -13,9 +13,9 @@ from torch import Tensor
 from mcts.base import ROOT_INDEX, FloatArray, IntArray, ModelOutput, RootOutput, Selection
 from muzero.envs.states import GameRules, State
 from muzero.inference.base import check_sizes, too_many_nodes
+from muzero.inference.central.remote import RemoteModel
 from muzero.inference.local import LocalModel
 from muzero.inference.pair import ModelPair
-from muzero.inference.remote import RemoteModel
 from muzero.inference.valuation import NetworkValuation, Valuation
 
 

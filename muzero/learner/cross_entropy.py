@@ -7,7 +7,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from muzero.network.kernels import cross_entropy_rows, two_hot_cross_entropy_rows
+from muzero.network.fused.kernels import cross_entropy_rows, two_hot_cross_entropy_rows
 from muzero.network.support import Support
 
 MAX_KERNEL_SIZE = 64

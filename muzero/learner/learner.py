@@ -10,8 +10,8 @@ from typing import Any
 import torch
 from torch import Tensor
 
+from muzero.config.checks.single import field_problems
 from muzero.config.learner import LearnerConfig
-from muzero.config.single import field_problems
 from muzero.learner.augment import make_augmentation
 from muzero.learner.averaging import WeightAverage
 from muzero.learner.contrast import make_contrast

@@ -7,8 +7,8 @@ from typing import Any
 
 import torch
 
+from muzero.config.checks.single import field_problems
 from muzero.config.networks import MLPConfig, NetworkConfig, ResNetConfig
-from muzero.config.single import field_problems
 from muzero.config.supports import fit_supports
 from muzero.network.auxiliary import SimSiam
 from muzero.network.base import MuZeroNetwork, NetworkSpec

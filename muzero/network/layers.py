@@ -8,10 +8,10 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.network.factored import choices_of
-from muzero.network.fused_convolution import convolve
-from muzero.network.fused_scaling import FusedScaling
-from muzero.network.fusing import fuses_layer
-from muzero.network.kernels import MIN_LATENT_RANGE
+from muzero.network.fused.convolution import convolve
+from muzero.network.fused.fusing import fuses_layer
+from muzero.network.fused.kernels import MIN_LATENT_RANGE
+from muzero.network.fused.scaling import FusedScaling
 from muzero.network.step_norm import StepNorm2d, norm_relu
 
 MAX_ONE_HOT_ACTIONS = 64

@@ -10,9 +10,9 @@ from torch import Tensor, nn
 
 from muzero.network.base import MuZeroNetwork, NetworkSpec, Unrolled
 from muzero.network.factored import FactoredRows, action_outputs, action_rows, init_rows, scale_rows
-from muzero.network.fused_trunk import FusedTrunk
-from muzero.network.fused_unroll import FusedUnroll
-from muzero.network.fusing import fuses
+from muzero.network.fused.fusing import fuses
+from muzero.network.fused.trunk import FusedTrunk
+from muzero.network.fused.unroll import FusedUnroll
 from muzero.network.layers import folded, norm_scale, scale_latent, zero_init
 from muzero.network.row_actions import RowInput, read_policy
 from muzero.network.step_norm import StepNorm1d, norm_relu

@@ -8,7 +8,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.network.base import NetworkSpec
-from muzero.network.fusing import fuses_layer
+from muzero.network.fused.fusing import fuses_layer
 from muzero.network.layers import ActionPlanes, ConvNorm, ResidualBlock, zero_init
 from muzero.network.row_actions import RowPlanes
 

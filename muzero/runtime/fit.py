@@ -3,8 +3,8 @@
 from typing import Any
 
 from muzero.checkpoint import Checkpoint
-from muzero.config.facts import Facts
-from muzero.config.learning import steps_to_fill
+from muzero.config.checks.facts import Facts
+from muzero.config.checks.learning import steps_to_fill
 from muzero.runtime.build import Builder
 
 

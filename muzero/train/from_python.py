@@ -9,8 +9,8 @@ from pathlib import Path
 
 from omegaconf import OmegaConf
 
+from muzero.config.checks.effect import warnings
 from muzero.config.compose import compose
-from muzero.config.effect import warnings
 from muzero.config.first_start import FirstStart
 from muzero.config.literal import quote_folder
 from muzero.config.lock import RunLock

@@ -6,11 +6,11 @@ from pathlib import Path
 
 import pytest
 
+from muzero.config.checks.effect import warnings
+from muzero.config.checks.single import settings
 from muzero.config.compose import compose
-from muzero.config.effect import warnings
 from muzero.config.limits import range_of
 from muzero.config.schema import Config
-from muzero.config.single import settings
 from muzero.config.store import config_dir, config_groups
 from muzero.config.suggest import setting_names
 from muzero.config.validate import check

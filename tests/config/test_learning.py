@@ -4,7 +4,7 @@ from typing import Any
 
 import pytest
 
-from muzero.config.effect import warnings
+from muzero.config.checks.effect import warnings
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.validate import problems
 from tests.config.test_validate import make_config

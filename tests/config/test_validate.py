@@ -10,8 +10,8 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from muzero.config.checks.facts import Facts
 from muzero.config.environments import AtariConfig, GymConfig, OpenSpielConfig
-from muzero.config.facts import Facts
 from muzero.config.limits import Range, choices_of, range_of
 from muzero.config.networks import MLPConfig, ResNetConfig
 from muzero.config.runtime import RayRuntimeConfig

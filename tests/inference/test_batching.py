@@ -4,8 +4,8 @@ from dataclasses import dataclass
 
 import pytest
 
-from muzero.inference.batching import BatchingRule, RequestQueue
-from muzero.inference.messages import Kind
+from muzero.inference.central.batching import BatchingRule, RequestQueue
+from muzero.inference.central.messages import Kind
 
 
 @dataclass

@@ -13,13 +13,13 @@ from torch import Tensor, nn
 
 from mcts.base import Selection
 from muzero.config.networks import MLPConfig, NetworkConfig, ResNetConfig
-from muzero.inference import functions as compiled
 from muzero.inference import local, precision
+from muzero.inference.compiled import functions as compiled
+from muzero.inference.compiled.functions import functions
+from muzero.inference.compiled.mlp import FusedMLP
+from muzero.inference.compiled.panels import BFLOAT16_BITS
+from muzero.inference.compiled.resnet import FusedResNet
 from muzero.inference.evaluators import ModuleEvaluator
-from muzero.inference.functions import functions
-from muzero.inference.fused import FusedMLP
-from muzero.inference.fused_resnet import FusedResNet
-from muzero.inference.panels import BFLOAT16_BITS
 from muzero.inference.precision import bfloat16_unit, choose_bfloat16
 from muzero.network import MuZeroNetwork, NetworkSpec
 from muzero.network.layers import ResidualBlock
@@ -150,8 +150,8 @@ def test_the_log_says_what_multiplies(monkeypatch, caplog):
 
 CHECK = """
 import pytest
-from muzero.inference.functions import functions
-from muzero.inference.panels import BFLOAT16_BITS
+from muzero.inference.compiled.functions import functions
+from muzero.inference.compiled.panels import BFLOAT16_BITS
 from muzero.inference.precision import bfloat16_unit
 assert bfloat16_unit() is None
 with pytest.raises(RuntimeError, match="search.bfloat16=true: this processor has no unit"):

@@ -6,11 +6,11 @@ import numpy as np
 import pytest
 import torch
 
-from muzero.inference import panels
-from muzero.inference.emit import to_bfloat16
-from muzero.inference.functions import functions
-from muzero.inference.images import Images
-from muzero.inference.layers import (
+from muzero.inference.compiled import panels
+from muzero.inference.compiled.emit import to_bfloat16
+from muzero.inference.compiled.functions import functions
+from muzero.inference.compiled.images import Images
+from muzero.inference.compiled.layers import (
     VECTOR,
     PackedLayer,
     Workspace,
@@ -18,8 +18,8 @@ from muzero.inference.layers import (
     aligned,
     round_up,
 )
-from muzero.inference.mlp_kernels import read_scalar
-from muzero.inference.records import PLACES, PLAN, Records
+from muzero.inference.compiled.mlp_kernels import read_scalar
+from muzero.inference.compiled.records import PLACES, PLAN, Records
 from muzero.network.support import Support
 
 needs_avx512_bf16 = pytest.mark.skipif(

@@ -9,9 +9,9 @@ import torch
 from mcts import Search, SearchSettings, Selection, run
 from muzero.config.networks import MLPConfig, NetworkConfig, ResNetConfig
 from muzero.inference import LocalModel
+from muzero.inference.compiled.mlp import FusedMLP
+from muzero.inference.compiled.resnet import FusedResNet
 from muzero.inference.evaluators import ModuleEvaluator
-from muzero.inference.fused import FusedMLP
-from muzero.inference.fused_resnet import FusedResNet
 from muzero.network import MuZeroNetwork, NetworkSpec
 from tests.network.small import observations, trained
 

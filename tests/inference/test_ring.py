@@ -15,8 +15,8 @@ from pathlib import Path
 
 import pytest
 
-from muzero.inference import ring
-from muzero.inference.ring import ClientRing, Listener, ServerLost, Ticket
+from muzero.inference.central import ring
+from muzero.inference.central.ring import ClientRing, Listener, ServerLost, Ticket
 
 SIZE = 1000
 LONG = 60.0

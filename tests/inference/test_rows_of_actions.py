@@ -9,9 +9,9 @@ import torch
 from mcts import Selection
 from muzero.config.networks import MLPConfig, NetworkConfig
 from muzero.envs.actions import ActionSpec
+from muzero.inference.compiled.mlp import FusedMLP
+from muzero.inference.compiled.resnet import FusedResNet
 from muzero.inference.evaluators import ModuleEvaluator
-from muzero.inference.fused import FusedMLP
-from muzero.inference.fused_resnet import FusedResNet
 from muzero.inference.local import LocalModel
 from tests.network.test_row_actions import BOX, CHOICES, SMALL_RESNET, make
 

@@ -10,7 +10,7 @@ from muzero.inference import (
     BatchingRule,
     CallRequest,
 )
-from muzero.inference.messages import Kind, arrays_in
+from muzero.inference.central.messages import Kind, arrays_in
 from tests.inference.served import (
     BOARD,
     LONG,
@@ -69,7 +69,7 @@ def test_it_answers_like_a_local_model_bit_for_bit(config, spec, way):
 
 
 def test_many_latents_take_several_requests(monkeypatch):
-    monkeypatch.setattr("muzero.inference.messages._LATENT_BYTES", 3 * 20 * 4)
+    monkeypatch.setattr("muzero.inference.central.messages._LATENT_BYTES", 3 * 20 * 4)
     with serving(server_of(network_of())) as server:
         remote = client_of(server)
         kept = np.full(ROWS, NODES, np.int32)

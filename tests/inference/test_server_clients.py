@@ -12,7 +12,7 @@ from muzero.inference import (
     RingTransport,
     ServerLost,
 )
-from muzero.inference.messages import Kind
+from muzero.inference.central.messages import Kind
 from tests.inference.served import (
     LONG,
     ROWS,

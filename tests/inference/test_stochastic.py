@@ -13,8 +13,8 @@ from mcts.chance import AlternatingModel
 from mcts.layout import DEPTH, FIRST_INT
 from muzero.config.networks import MLPConfig, NetworkConfig, ResNetConfig
 from muzero.inference import LocalModel, StochasticLocalModel
+from muzero.inference.compiled.mlp import FusedStochasticMLP
 from muzero.inference.evaluators import StochasticEvaluator
-from muzero.inference.fused import FusedStochasticMLP
 from muzero.inference.local import make_evaluator
 from muzero.inference.precision import bfloat16_unit
 from muzero.network import NetworkSpec

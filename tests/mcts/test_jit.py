@@ -10,7 +10,7 @@ import pytest
 from numba.core import caching
 
 from mcts import jit
-from muzero.inference import emit, functions, tiles
+from muzero.inference.compiled import emit, functions, tiles
 
 
 def load(path):
@@ -18,6 +18,12 @@ def load(path):
     module = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(module)
     return module
+
+
+def digest_in(folder):
+    """As a new process finds it, whose `mcts` is this folder."""
+    copy = load(folder / "jit.py")
+    return copy.sources_beside(copy.keep)
 
 
 def test_kernel_is_compiled_anew_when_the_sources_have_changed(tmp_path, monkeypatch):
@@ -33,7 +39,7 @@ def test_kernel_is_compiled_anew_when_the_sources_have_changed(tmp_path, monkeyp
 
     assert hits_and_misses() == (0, 1)
     assert hits_and_misses() == (1, 0)
-    monkeypatch.setattr(jit, "_sources", lambda: "another digest")
+    monkeypatch.setattr(jit, "sources_beside", lambda _: "another digest")
     assert hits_and_misses() == (0, 1)
     assert hits_and_misses() == (1, 0)
 
@@ -54,11 +60,11 @@ def test_kernel_is_compiled_anew_when_the_sources_have_changed(tmp_path, monkeyp
 def test_digest_is_that_of_all_files_with_kernels(tmp_path, name, is_watched):
     for path in Path(jit.__file__).parent.glob("*.py"):
         shutil.copy(path, tmp_path)
-    before = load(tmp_path / "jit.py")._sources()
-    assert before == jit._sources()
+    before = digest_in(tmp_path)
+    assert before == jit.sources_beside(jit.keep)
     with (tmp_path / f"{name}.py").open("a") as file:
         file.write("# changed\n")
-    assert (load(tmp_path / "jit.py")._sources() != before) == is_watched
+    assert (digest_in(tmp_path) != before) == is_watched
 
 
 @pytest.mark.parametrize(
@@ -70,7 +76,7 @@ def test_digest_is_that_of_all_files_with_kernels(tmp_path, name, is_watched):
         ("functions", True),
         ("mlp_kernels", True),
         ("resnet_kernels", True),
-        ("local", False),
+        ("mlp", False),
     ],
 )
 def test_kernels_of_inference_are_watched_in_the_same_way(tmp_path, name, is_watched):
@@ -87,7 +93,7 @@ def test_a_kernel_of_inference_is_compiled_anew_when_its_sources_have_changed(
 ):
     path = tmp_path / "some_kernel.py"
     path.write_text(
-        "from muzero.inference.emit import kernel\n\n\n@kernel\ndef twice(number):\n    return 2 * number\n"
+        "from muzero.inference.compiled.emit import kernel\n\n\n@kernel\ndef twice(number):\n    return 2 * number\n"
     )
 
     def misses():

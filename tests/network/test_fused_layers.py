@@ -8,8 +8,8 @@ from torch import nn
 
 from muzero.config.networks import MLPConfig, ResNetConfig
 from muzero.network import NetworkSpec
-from muzero.network.fused_convolution import convolve
-from muzero.network.fusing import torch_alone
+from muzero.network.fused.convolution import convolve
+from muzero.network.fused.fusing import torch_alone
 from muzero.network.layers import ResidualBlock, scale_latent
 from muzero.network.step_norm import StepNorm1d, StepNorm2d, norm_relu, shared_statistics
 from tests.network.small import moved

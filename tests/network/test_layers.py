@@ -3,7 +3,7 @@ import pytest
 import torch
 
 from muzero.network.factored import choices_of
-from muzero.network.kernels import scale_rows, scale_rows_backward
+from muzero.network.fused.kernels import scale_rows, scale_rows_backward
 from muzero.network.layers import (
     ActionPlanes,
     ResidualBlock,

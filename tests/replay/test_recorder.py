@@ -182,7 +182,7 @@ def test_signs_of_edges_and_the_state_behind_a_cut():
 
 
 def test_the_longest_segment_has_its_context_and_the_state_behind_a_cut():
-    """What `muzero.config.learning` asks of `replay.capacity`."""
+    """What `muzero.config.checks.learning` asks of `replay.capacity`."""
     recorder = make_recorder(segment_length=3, head=2, tail=4)
     for number in range(9):
         one_move(recorder, number)

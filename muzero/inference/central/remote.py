@@ -1,0 +1,186 @@
+"""A model whose network and latents are a server's: what a client's searches see.
+
+Letters: `B` rows, `b` of them in a call, `A` actions, `*O` observation shape, `*M` a latent in memory.
+"""
+
+import time
+from collections.abc import Mapping
+from types import TracebackType
+from typing import Any, Self
+
+import numpy as np
+import numpy.typing as npt
+from torch import Tensor
+
+from mcts.base import FloatArray, ModelOutput, RootOutput, Selection
+from muzero.inference.base import NetworkModel, NodeArray
+from muzero.inference.central.messages import (
+    COUNT,
+    KIND,
+    LENGTH,
+    REFUSED,
+    SENT,
+    STATUS,
+    VERSION,
+    Array,
+    Kind,
+    RingTicket,
+    SlotArrays,
+    Transport,
+)
+from muzero.inference.central.ring import ClientRing
+
+
+class RingTransport:
+    """Requests through shared memory, for clients on the server's host.
+
+    Args:
+        timeout_seconds: Of every wait. A server that loads weights or compiles answers later than usual.
+
+    Raises:
+        ServerLost: If no server answers the ticket in time.
+        ValueError: If the server has no room for another client.
+    """
+
+    def __init__(self, ticket: RingTicket, *, timeout_seconds: float = 10.0) -> None:
+        self.info = ticket.info
+        self._ring = ClientRing(ticket.ring, timeout_seconds=timeout_seconds)
+        self._arrays = SlotArrays(self._ring.slots, ticket.info)
+
+    def prepare(self, kind: Kind, count: int) -> list[Array]:
+        """See `Transport.prepare`."""
+        return self._arrays.of(kind, count)[0]
+
+    def ask(self, kind: Kind, count: int) -> tuple[int, list[Array]]:
+        """See `Transport.ask`."""
+        slots = self._ring.slots
+        header = slots.request_header
+        header[KIND], header[COUNT], header[SENT] = kind, count, time.monotonic_ns()
+        self._ring.call()
+        header = slots.reply_header
+        if header[STATUS] == REFUSED:
+            raise ValueError(slots.reply[: header[LENGTH]].tobytes().decode(errors="replace"))
+        return int(header[VERSION]), self._arrays.of(kind, count)[1]
+
+    def close(self) -> None:
+        """See `Transport.close`."""
+        self._ring.close()
+
+
+class RemoteModel(NetworkModel):
+    """Stands where a `LocalModel` stands in self-play and reanalyze; a server's network answers.
+
+    The server may take new weights between two calls, so in the middle of a search. The arrays of a `ModelOutput` are valid
+    until the next call. Every call but `close` may raise `ServerLost`: the trees are lost then, and whoever searches begins
+    anew with another model. For one thread at a time; two models in two threads wait side by side.
+
+    Example:
+        >>> model = RemoteModel(RingTransport(ticket))
+        >>> root = model.roots(observation)
+
+    Raises:
+        ServerLost: If the server does not answer.
+    """
+
+    def __init__(self, transport: Transport) -> None:
+        self._transport = transport
+        info = transport.info
+        self.spec, self.discount, self.num_nodes = info.spec, info.discount, info.num_nodes
+        self.batch_size, self.latent_format = info.rows_per_client, info.latent_format
+        self._dtype = np.dtype(info.observation_dtype)
+        self._outputs: dict[int, tuple[list[Array], ModelOutput]] = {}
+        transport.prepare(Kind.HELLO, 0)
+        self.version, _ = transport.ask(Kind.HELLO, 0)
+        """Version of the weights that answered `roots` last; of those that served at the beginning before."""
+
+    def load(self, state: Mapping[str, Tensor], version: int) -> None:
+        """Raise a ValueError: a client has no weights of its own, `InferenceServer.load` takes them for all."""
+        raise ValueError(
+            f"weights of version {version} were given to a client of central inference: the server loads them"
+        )
+
+    def roots(self, observation: npt.NDArray[Any]) -> RootOutput:
+        """See `LocalModel.roots`."""
+        self._check_roots(observation)
+        self.version, logits, value = self._observe(Kind.ROOTS, observation)
+        return RootOutput(logits.copy(), value.copy())
+
+    def recurrent(self, selection: Selection) -> ModelOutput:
+        """See `LocalModel.recurrent`."""
+        count = len(selection.action)
+        (edges,) = self._transport.prepare(Kind.RECURRENT, count)
+        edges[0], edges[1], edges[2], edges[3] = selection
+        _, arrays = self._transport.ask(Kind.RECURRENT, count)
+        known = self._outputs.get(count)
+        # Arrays that stay the same give the same record, which a search need not look at again.
+        if known is None or known[0] is not arrays:
+            logits, (value, reward, discount) = arrays
+            known = self._outputs[count] = arrays, ModelOutput(reward, discount, logits, value)
+        return known[1]
+
+    def copy_nodes(self, rows: NodeArray, source: NodeArray, target: NodeArray) -> None:
+        """See `NetworkModel`."""
+        if len(rows) > 0:
+            (moves,) = self._transport.prepare(Kind.MOVE, len(rows))
+            moves[0], moves[1], moves[2] = rows, source, target
+            self._transport.ask(Kind.MOVE, len(rows))
+
+    def read_nodes(self, rows: NodeArray, nodes: NodeArray) -> npt.NDArray[Any]:
+        """See `NetworkModel`."""
+        info = self._transport.info
+        latents = np.empty((len(rows), *info.latent_shape), info.latent_dtype)
+        for chunk in self._chunks(Kind.READ, len(rows)):
+            count = len(rows[chunk])
+            (places,) = self._transport.prepare(Kind.READ, count)
+            places[0], places[1] = rows[chunk], nodes[chunk]
+            _, (latents[chunk],) = self._transport.ask(Kind.READ, count)
+        return latents
+
+    def write_nodes(self, rows: NodeArray, nodes: NodeArray, latents: npt.NDArray[Any]) -> None:
+        """See `NetworkModel`."""
+        for chunk in self._chunks(Kind.WRITE, len(rows)):
+            count = len(rows[chunk])
+            places, values = self._transport.prepare(Kind.WRITE, count)
+            places[0], places[1], values[:] = rows[chunk], nodes[chunk], latents[chunk]
+            self._transport.ask(Kind.WRITE, count)
+
+    def close(self) -> None:
+        """Leave the server."""
+        self._transport.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(
+        self,
+        kind: type[BaseException] | None,
+        failure: BaseException | None,
+        trace: TracebackType | None,
+    ) -> None:
+        self.close()
+
+    def _predict(self, observation: npt.NDArray[Any]) -> tuple[FloatArray, FloatArray]:
+        _, logits, value = self._observe(Kind.PREDICT, observation)
+        return logits, value
+
+    def _observe(
+        self, kind: Kind, observation: npt.NDArray[Any]
+    ) -> tuple[int, FloatArray, FloatArray]:
+        """Version, logits and values, valid until the next call."""
+        count = len(observation)
+        (sent,) = self._transport.prepare(kind, count)
+        sent[:] = observation
+        version, (logits, value) = self._transport.ask(kind, count)
+        return version, logits, value
+
+    def _chunks(self, kind: Kind, count: int) -> list[slice]:
+        most = self._transport.info.most(kind)
+        return [slice(first, first + most) for first in range(0, count, most)]
+
+    def _check(self, observation: npt.NDArray[Any]) -> None:
+        super()._check(observation)
+        if not np.can_cast(observation.dtype, self._dtype, "same_kind"):
+            raise ValueError(
+                f"observations are {observation.dtype}; the server takes {self._dtype}, which cannot hold them: give it "
+                f"observation_dtype={observation.dtype}"
+            )

@@ -1,0 +1,140 @@
+"""Calls of compiled kernels: the rows of a call shared by threads, plans made once, answers in memory that stays.
+
+Letters: `n` rows of a call, `A` actions.
+"""
+
+from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
+from typing import NamedTuple
+
+import numpy as np
+import numpy.typing as npt
+from torch import Tensor
+
+from muzero.inference.compiled.layers import address, aligned
+from muzero.inference.compiled.records import PLACES, PLAN, Records
+from muzero.inference.evaluators import Answer, Rows
+from muzero.network.base import MuZeroNetwork
+
+
+class Part(NamedTuple):
+    """What one thread does of a call."""
+
+    plan: Records
+    """Its own, whose jobs point to buffers that no other thread uses."""
+    address: int
+    """Of the plan."""
+    places: npt.NDArray[np.int64]
+    """The plan's `PLACES`, in one piece."""
+    shift: int
+    """Bytes from the first number of an int64 array by rows to that of this part."""
+
+
+class CompiledCall:
+    """A kernel with a plan per thread.
+
+    Args:
+        workers: Each thread's plan, as far as it is the same in all calls.
+        min_rows: Fewer are not worth a thread.
+    """
+
+    def __init__(
+        self, kernel: Callable[[int], None], workers: list[Records], *, min_rows: int
+    ) -> None:
+        self._kernel, self._workers, self._min_rows = kernel, workers, min_rows
+        self._room = 0
+        self._found: dict[int, tuple[list[Part], Answer]] = {}
+        self._pool = (
+            ThreadPoolExecutor(len(workers) - 1, thread_name_prefix="network")
+            if len(workers) > 1
+            else None
+        )
+
+    def from_inputs(self, inputs: Tensor, slab: Tensor, rows: Rows | None) -> Answer:
+        """Read `inputs` `[n, ...]`, contiguous; latents go to `rows.target`, or nowhere without `rows`.
+
+        The answer is always the same record.
+        """
+        num_rows, read, written = len(inputs), inputs.data_ptr(), slab.data_ptr()
+        parts, answer = self._of(num_rows)
+        source, target = address(self._in_order), 0 if rows is None else rows.addresses[1]
+        for part in parts:
+            own_target = 0 if target == 0 else target + part.shift
+            part.places[:] = read, written, source + part.shift, own_target, 0
+        self._run(parts)
+        return answer
+
+    def from_latents(self, slab: Tensor, rows: Rows) -> Answer:
+        """From the latents of `rows.source` by `rows.action` to those of `rows.target`; the answer is always the same record."""
+        parts, answer = self._of(len(rows.action))
+        memory, (source, target, action) = slab.data_ptr(), rows.addresses
+        for part in parts:
+            shift = part.shift
+            part.places[:] = memory, memory, source + shift, target + shift, action + shift
+        self._run(parts)
+        return answer
+
+    def _run(self, parts: list[Part]) -> None:
+        """Do all parts; this thread takes the first."""
+        first, *others = parts
+        if self._pool is None or not others:
+            self._kernel(first.address)
+            return
+        pending = [self._pool.submit(self._kernel, part.address) for part in others]
+        self._kernel(first.address)
+        for each in pending:
+            each.result()
+
+    def _of(self, num_rows: int) -> tuple[list[Part], Answer]:
+        """The parts of a call with so many rows, and what it will answer."""
+        found = self._found.get(num_rows)
+        if found is None:
+            if num_rows > self._room:
+                self._grow(num_rows)
+            logits, value, reward, turn = (array[:num_rows] for array in self._memory)
+            plan = self._workers[0]
+            answer = Answer(
+                logits,
+                value,
+                reward if plan["reward_first"] >= 0 else None,
+                turn if plan["turn_at"] >= 0 else None,
+            )
+            found = self._found[num_rows] = self._parts(num_rows), answer
+        return found
+
+    def _grow(self, num_rows: int) -> None:
+        self._found.clear()
+        self._room = num_rows
+        self._memory = [
+            aligned((num_rows, int(self._workers[0]["num_actions"])), np.float32),
+            *(aligned(num_rows, np.float32) for _ in range(3)),
+        ]
+        self._in_order = np.arange(num_rows)
+
+    def _parts(self, num_rows: int) -> list[Part]:
+        count = max(1, min(len(self._workers), num_rows // self._min_rows))
+        bounds = [num_rows * part // count for part in range(count + 1)]
+        parts = []
+        for common, first, last in zip(self._workers, bounds, bounds[1:], strict=False):
+            plan = common.copy()
+            plan["num_rows"] = last - first
+            for name, array in zip(
+                ("logits", "value", "reward", "turn"), self._memory, strict=True
+            ):
+                plan[name] = address(array) + array.strides[0] * first
+            places = plan.reshape(1).view(np.int64)[: len(PLACES)]
+            parts.append(Part(plan, address(plan), places, 8 * first))
+        return parts
+
+
+def make_plan(program: Records, network: MuZeroNetwork, **fields: int) -> Records:
+    """A plan that is the same in all calls: jobs, how rewards and values are read, and `fields`."""
+    plan: Records = aligned((), PLAN)
+    reward, value = network.reward_support, network.value_support
+    plan["program"], plan["num_jobs"] = address(program), len(program)
+    plan["reward_atoms"], plan["value_atoms"] = reward.size, value.size
+    plan["reward_step"], plan["value_step"] = reward.atom_width, value.atom_width
+    plan["squashes_rewards"], plan["squashes_values"] = reward.transform, value.transform
+    for name, number in fields.items():
+        plan[name] = number
+    return plan

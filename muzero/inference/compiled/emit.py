@@ -1,0 +1,104 @@
+"""How the kernels of inference are compiled, and bfloat16 in their vectors (`muzero.network.fused.vectors`)."""
+
+from collections.abc import Callable
+from functools import cache
+from pathlib import Path
+from typing import Any, TypeVar
+
+import numpy as np
+import numpy.typing as npt
+from llvmlite import binding, ir
+from numba.core import config
+
+from mcts import jit
+from muzero.network.fused import kernels as network_kernels
+from muzero.network.fused import vectors
+from muzero.network.fused.vectors import FLOAT, INT16, INT32, Value, load, number, splat, store
+
+_F = TypeVar("_F", bound=Callable[..., Any])
+
+
+def kernel(function: _F) -> _F:
+    """Decorate what Python calls: see `mcts.jit.compile_kernel`."""
+    return jit.compile_kernel(function, sources_digest())
+
+
+inlined = jit.inlined
+"""Decorates what kernels call: becomes part of each of them."""
+
+
+@cache
+def sources_digest() -> str:
+    """A digest of the files that kernels are made of: those of this folder with code of theirs, and three elsewhere."""
+    here = jit.files_with(
+        Path(__file__).parent, b"muzero.inference.compiled.emit", b"muzero.network.fused.vectors"
+    )
+    return jit.digest_of(
+        {*here, *(Path(str(each.__file__)) for each in (jit, network_kernels, vectors))}
+    )
+
+
+@cache
+def compiles_for(*features: str) -> bool:
+    """Whether this processor has all of LLVM's `features` and numba, which keeps compiled code by processor, uses them."""
+    if any(getattr(config, name) for name in ("CPU_NAME", "CPU_FEATURES")):
+        return False  # it was told to compile for another processor
+    host = binding.get_host_cpu_features()
+    return all(host.get(feature) for feature in features)
+
+
+class _BFloat16(ir.Type):
+    """LLVM's type, which llvmlite does not have."""
+
+    def __str__(self) -> str:
+        return "bfloat"
+
+    def __eq__(self, other: object) -> bool:
+        return isinstance(other, _BFloat16)
+
+    def __hash__(self) -> int:
+        return hash(_BFloat16)
+
+
+BFLOAT16 = _BFloat16()
+"""Only for the arguments of instructions: in memory and between them a bfloat16 is an `INT16`."""
+
+
+def to_bfloat16(x: npt.NDArray[np.float32]) -> npt.NDArray[np.uint16]:
+    """Round to the nearest, ties to even; the same shape."""
+    bits = np.ascontiguousarray(x, np.float32).view(np.uint32)
+    rounded: npt.NDArray[np.uint16] = ((bits + 0x7FFF + ((bits >> 16) & 1)) >> 16).astype(np.uint16)
+    return rounded
+
+
+def rounded(builder: Any, value: Value) -> Value:
+    """A float vector to bfloat16: to the nearest, ties to even."""
+    wide = ir.VectorType(INT32, value.type.count)
+    bits = builder.bitcast(value, wide)
+    odd = builder.and_(builder.lshr(bits, splat(wide, 16)), splat(wide, 1))
+    bits = builder.add(builder.add(bits, splat(wide, 0x7FFF)), odd)
+    return builder.trunc(builder.lshr(bits, splat(wide, 16)), ir.VectorType(INT16, wide.count))
+
+
+def widened(builder: Any, value: Value) -> Value:
+    """A bfloat16 vector to float."""
+    wide = ir.VectorType(INT32, value.type.count)
+    bits = builder.shl(builder.zext(value, wide), splat(wide, 16))
+    return builder.bitcast(bits, ir.VectorType(FLOAT, wide.count))
+
+
+def load_numbers(builder: Any, run: Value, index: Value, lanes: int, is_float: bool) -> Value:
+    """A float vector of the numbers at `run` from `index` on, which are float32 or else bfloat16."""
+    if is_float:
+        address = builder.add(run, builder.mul(index, number(4)))
+        return load(builder, address, ir.VectorType(FLOAT, lanes), 4)
+    address = builder.add(run, builder.mul(index, number(2)))
+    return widened(builder, load(builder, address, ir.VectorType(INT16, lanes), 2))
+
+
+def store_numbers(builder: Any, value: Value, run: Value, index: Value, is_float: bool) -> None:
+    """Write a float vector as the numbers at `run` from `index` on."""
+    if is_float:
+        store(builder, value, builder.add(run, builder.mul(index, number(4))), 4)
+    else:
+        store(builder, rounded(builder, value), builder.add(run, builder.mul(index, number(2))), 2)

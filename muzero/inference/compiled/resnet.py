@@ -1,0 +1,95 @@
+"""A residual network on the CPU as compiled kernels: one call for a whole step.
+
+Images pass all layers in small groups that stay in the cache, channels last, with norms folded into the convolutions;
+policy and value head are computed together.
+
+Letters: `n` rows of a call, `m` of a chunk, `A` actions, `C` channels, `H` and `W` of the latent.
+"""
+
+import math
+from collections.abc import Mapping
+
+import torch
+from torch import Tensor, nn
+
+from muzero.inference.compiled.panels import BFLOAT16_BITS, FLOAT32
+from muzero.inference.compiled.resnet_layers import ResNetLayers
+from muzero.inference.evaluators import Answer, Rows, RowsOfActions, folded, read_answer, unfolded
+from muzero.network.resnet import MAX_TABLE_SIZE, ResNetNetwork
+from muzero.network.value_prefix import ValuePrefixResNet
+
+
+def is_fusable(network: ResNetNetwork) -> bool:
+    """Whether `FusedResNet` can serve a network: one without an LSTM, whose norms fold and whose actions fit a table."""
+    return (
+        not isinstance(network, ValuePrefixResNet)
+        and not isinstance(network.dynamics_input.norm, nn.GroupNorm)
+        and network.spec.num_actions * math.prod(network.latent_shape) <= MAX_TABLE_SIZE
+    )
+
+
+class FusedResNet:
+    """A `ResNetNetwork` on the CPU that `is_fusable`.
+
+    A row's answer is the same bit for bit whatever rows are beside it; but where the representation shrinks images, torch
+    computes that, for all rows at once. With bfloat16, layers multiply and latents are kept in bfloat16; sums and what the
+    heads say are float32.
+
+    Args:
+        batch_size: Most rows of a step.
+        bfloat16: Needs a `bfloat16_unit()`.
+        num_threads: Threads that share the rows of a call.
+    """
+
+    num_spare_rows = 0
+
+    def __init__(
+        self,
+        network: ResNetNetwork,
+        *,
+        batch_size: int,
+        bfloat16: bool,
+        num_threads: int = 1,
+    ) -> None:
+        channels, height, width = network.latent_shape
+        self.memory_shape: tuple[int, ...] = (height, width, channels)
+        self.memory_dtype = torch.bfloat16 if bfloat16 else torch.float32
+        self._unfolded = unfolded(network)
+        self._layers = ResNetLayers(network, BFLOAT16_BITS if bfloat16 else FLOAT32, batch_size)
+        self._root, self._step = self._layers.calls(network, num_threads)
+        self._pack()
+
+    def load(self, state: Mapping[str, Tensor]) -> None:
+        """See `Evaluator.load`."""
+        self._unfolded.load_state_dict(state)
+        self._pack()
+
+    def _pack(self) -> None:
+        self.network = folded(self._unfolded)
+        self._layers.write(self.network)
+        if not self._layers.reads_planes:
+            self.network.to(  # type: ignore[call-overload]
+                dtype=self.memory_dtype, memory_format=torch.channels_last
+            )
+
+    @torch.inference_mode()
+    def initial(self, observation: Tensor, slab: Tensor, rows: Rows | None) -> Answer:
+        """See `Evaluator.initial`."""
+        if self._layers.reads_planes:
+            inputs = self._unfolded.scaled(observation, torch.float32).contiguous()
+        else:
+            inputs = self.network.represent(observation).permute(0, 2, 3, 1).contiguous()
+            if rows is not None:
+                slab.index_copy_(0, rows.on_device()[1], inputs)
+                rows = None
+        answer = self._root.from_inputs(inputs, slab, rows)
+        return read_answer(answer, self.network.spec.actions)
+
+    def recurrent(self, slab: Tensor, rows: Rows) -> Answer:
+        """See `Evaluator.recurrent`."""
+        if not isinstance(rows, RowsOfActions):
+            return self._step.from_latents(slab, rows)
+        with torch.inference_mode():
+            self._layers.write_choices(self.network.added_by(rows.numbers))
+            answer = self._step.from_latents(slab, rows)
+            return read_answer(answer, self.network.spec.actions)

@@ -1,0 +1,188 @@
+"""The layers of a residual network, packed once, and its calls: a program per thread over buffers of its own.
+
+Letters: `C` channels, `H` and `W` of the latent, `A` actions.
+"""
+
+import numpy as np
+from torch import Tensor, nn
+
+from muzero.inference.compiled.calls import CompiledCall, make_plan
+from muzero.inference.compiled.functions import functions
+from muzero.inference.compiled.images import HeadLayers, Images, bias_of, convolution_matrix
+from muzero.inference.compiled.layers import (
+    VECTOR,
+    PackedLayer,
+    Workspace,
+    address,
+    aligned,
+    round_up,
+)
+from muzero.inference.compiled.panels import Number
+from muzero.inference.compiled.records import Records
+from muzero.inference.compiled.resnet_kernels import resnet_call
+from muzero.network.layers import ConvNorm, ResidualBlock
+from muzero.network.resnet import ResNetNetwork
+
+MIN_ROWS_PER_THREAD = 8
+"""Handing rows to another thread takes about as long as computing so many."""
+
+CHUNK_BYTES = 2**18
+"""Of a buffer of images, of which there are three."""
+
+MAX_CHUNK = 32
+"""Rows of a chunk."""
+
+
+class Tower:
+    """The layers of residual blocks."""
+
+    def __init__(self, num_blocks: int, depth: int, dtype: Number) -> None:
+        self._layers = [
+            PackedLayer(9, depth, depth, relu=True, dtype=dtype) for _ in range(2 * num_blocks)
+        ]
+
+    def jobs(self, images: Images, state: int, branch: int) -> list[Records]:
+        """Over a buffer of images, in place; `branch` is another, for what lies between."""
+        made = []
+        for first, second in zip(self._layers[::2], self._layers[1::2], strict=True):
+            made.append(images.convolution(first, state, branch))
+            made.append(images.convolution(second, branch, state, extra=state))
+        return made
+
+    def write(self, blocks: list[ResidualBlock]) -> None:
+        """Take the weights of blocks whose norms are folded."""
+        convolutions = [part.conv for block in blocks for part in (block.first, block.second)]
+        for layer, conv in zip(self._layers, convolutions, strict=True):
+            layer.write(convolution_matrix(conv.weight), bias_of(conv))
+
+
+class ResNetLayers:
+    """All layers of a network. A step goes by way of one convolution and the tower to the heads, whose input is scaled.
+
+    Where actions are rows of numbers, `write_choices` tells what those of a call, `batch_size` at most, add to the convolution.
+    """
+
+    def __init__(self, network: ResNetNetwork, dtype: Number, batch_size: int) -> None:
+        channels, *shape = network.latent_shape
+        self._height, self._width = shape
+        self._dtype = dtype
+        self._spaces: list[Workspace] = []
+        self._depth = depth = round_up(channels, VECTOR)
+        planes = network.spec.observation_shape[0]
+        self._plane_depth = round_up(planes, VECTOR)
+        # Boards keep their size; torch computes the representations that shrink images.
+        self.reads_planes = first_convolution(network).stride == (1, 1)
+        num_blocks = len(residual_blocks(network.representation)) if self.reads_planes else 0
+
+        def convolution(inputs: int) -> PackedLayer:
+            return PackedLayer(9, inputs, depth, relu=True, dtype=dtype)
+
+        self._entry, self._planes = convolution(depth), convolution(self._plane_depth)
+        self._dynamics = Tower(len(network.dynamics_blocks), depth, dtype)
+        self._representation = Tower(num_blocks, depth, dtype)
+        num_rows = batch_size if network.spec.actions.is_row else network.spec.num_actions
+        self._table = aligned((num_rows * self._height * self._width, depth), np.float32)
+        rewards, predictions = [network.reward_head], [network.policy_head, network.value_head]
+        size = (self._height, self._width)
+        self._reward = HeadLayers(rewards, size, depth, dtype)
+        self._prediction = HeadLayers(predictions, size, depth, dtype)
+
+    def write(self, network: ResNetNetwork) -> None:
+        """Take the weights of a network that `prepare_inference` has folded."""
+        if not network.spec.actions.is_row:
+            assert network.action_table is not None
+            self.write_choices(network.action_table)
+        self._entry.write(convolution_matrix(network.dynamics_input.conv.weight), None)
+        self._dynamics.write(residual_blocks(network.dynamics_blocks))
+        self._reward.write([network.reward_head])
+        self._prediction.write([network.policy_head, network.value_head])
+        if self.reads_planes:
+            first = first_convolution(network)
+            self._planes.write(convolution_matrix(first.weight), bias_of(first))
+            self._representation.write(residual_blocks(network.representation))
+
+    def write_choices(self, table: Tensor) -> None:
+        """Let actions 0 to `n - 1` add `table` `[n, H W, C]` to the first convolution of a step."""
+        rows = table.flatten(0, 1)
+        self._table[: len(rows), : rows.shape[1]] = rows.float().numpy()
+
+    def calls(self, network: ResNetNetwork, num_threads: int) -> tuple[CompiledCall, CompiledCall]:
+        """Root and step."""
+        workers = [self._worker(network) for _ in range(num_threads)]
+        roots, steps = zip(*workers, strict=True)
+        root = CompiledCall(resnet_call, list(roots), min_rows=MIN_ROWS_PER_THREAD)
+        return root, CompiledCall(resnet_call, list(steps), min_rows=MIN_ROWS_PER_THREAD)
+
+    def _worker(self, network: ResNetNetwork) -> tuple[Records, Records]:
+        """Plans of root and step, over buffers that no other worker uses."""
+        dtype, spec = self._dtype, network.spec
+        num_pixels = (self._height + 1) * (self._width + 1)
+        chunk = CHUNK_BYTES // (num_pixels * self._depth * dtype.itemsize)
+        chunk = min(max(chunk, 1), MAX_CHUNK)
+        space = Workspace(chunk * num_pixels)
+        self._spaces.append(space)
+        images = Images(self._height, self._width, chunk, space, dtype)
+        stream, state, branch = (images.buffer(self._depth) for _ in range(3))
+        bias_rows = space.keep(aligned(chunk * num_pixels, np.int64))
+        entry = images.convolution(self._entry, stream, state, extra=stream)
+        entry["bias"], entry["bias_rows"] = address(self._table), address(bias_rows)
+        reward, prediction = self._reward.jobs(images, state), self._prediction.jobs(images, state)
+        to_state = [entry, *self._dynamics.jobs(images, state, branch)]
+
+        compiled = functions(dtype)
+        fields = {
+            "chunk": chunk,
+            "height": self._height,
+            "width": self._width,
+            "channels": network.latent_shape[0],
+            "whole_channels": self._depth,
+            "entry_bias_rows": address(bias_rows),
+            "bounds": address(space.keep(aligned(2, np.float32))),
+            "num_actions": spec.num_actions,
+            "value_first": spec.num_actions,
+            "size": dtype.itemsize,
+            "run_layer": compiled.run_layer,
+            "round_run": compiled.round_run,
+            "scale_run": compiled.scale_run,
+            "bounds_of_run": compiled.bounds,
+        }
+        step = make_plan(
+            space.program([*to_state, *reward, *prediction]),
+            network,
+            **fields,
+            image=stream,
+            num_first=len(to_state),
+            num_reward=len(reward),
+            turn_at=network.reward_support.size if spec.has_turn_head else -1,
+        )
+        fields |= {"reward_first": -1, "turn_at": -1}
+        if not self.reads_planes:
+            # Latents that torch made go straight to where the heads read them.
+            return make_plan(space.program(prediction), network, **fields, image=state), step
+        num_planes = spec.observation_shape[0]
+        planes = images.buffer(self._plane_depth)
+        to_root = [
+            images.convolution(self._planes, planes, state),
+            *self._representation.jobs(images, state, branch),
+        ]
+        root = make_plan(
+            space.program([*to_root, *prediction]),
+            network,
+            **fields,
+            image=planes,
+            num_first=len(to_root),
+            num_planes=num_planes,
+            whole_planes=self._plane_depth,
+            pixel=address(space.keep(aligned(num_planes, np.float32))),
+        )
+        return root, step
+
+
+def residual_blocks(module: nn.Module) -> list[ResidualBlock]:
+    """All in a module, in their order."""
+    return [block for block in module.modules() if isinstance(block, ResidualBlock)]
+
+
+def first_convolution(network: ResNetNetwork) -> nn.Conv2d:
+    """What reads the observation."""
+    return next(m for m in network.representation.modules() if isinstance(m, ConvNorm)).conv

@@ -1,0 +1,240 @@
+"""Matrix products by register tiles: some rows times a panel of columns, summed in float32 in vector registers.
+
+Numbers are float32, or bfloat16 where the processor multiplies pairs of those (AVX512_BF16): one instruction then adds two
+products to every sum, in the time of one in float32. A *word* is what is multiplied at once, four bytes: one float32, or two
+bfloat16 that follow each other among a row's inputs.
+
+A product of a few rows with a small weight is over before a library has looked at it. Here a tile is compiled for every
+number of rows; each entry of the result is summed in one fixed order, so that it depends neither on the rows beside it nor
+on where arrays begin in memory.
+
+The inputs of a row are `taps` runs of `depth` numbers each: one run for a linear layer, nine for a 3x3 convolution over an
+image that lies in memory as rows of channels.
+
+Letters: `K` inputs (taps times depth), `W` columns.
+"""
+
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+from llvmlite import ir
+from numba import types
+from numba.core import cgutils
+
+from muzero.inference.compiled.emit import BFLOAT16, inlined, load_numbers, store_numbers
+from muzero.inference.compiled.records import job_at
+from muzero.network.fused.vectors import (
+    FLOAT,
+    INT32,
+    INT64,
+    LANES,
+    MAX_TILE_ROWS,
+    PANEL,
+    PANEL_VECTORS,
+    broadcast,
+    call,
+    cases,
+    intrinsic,
+    load,
+    loop,
+    number,
+    splat,
+)
+
+_FLOAT32, _BFLOAT16 = np.float32(0.0), np.uint16(0)
+"""Any number of a type: numba compiles what takes one for the type that it is."""
+
+
+@intrinsic
+def _tile(
+    typing: Any, shape: Any, x: Any, weight: Any, bias: Any, extra: Any, out: Any, example: Any
+) -> Any:
+    """One tile: `out[r] = bias[bias_rows[r]] + extra[r] + x[r] @ weight`. Steps between rows are in numbers.
+
+    Args:
+        shape: Rows, and vectors of the panel.
+        x: Address, address of the taps' offsets, number of taps, and `depth`, which is its step too.
+        weight: Address of the panel.
+        bias: Address (float32), address of `bias_rows`, step.
+        extra: Address, step.
+        out: Address, step, whether it gets a ReLU, whether it is float32.
+        example: A number of the type of all others.
+    """
+    pair, triple, four = (types.UniTuple(types.int64, count) for count in (2, 3, 4))
+    result = types.Tuple((*pair, types.boolean, types.boolean))
+    signature = types.void(pair, four, types.int64, triple, pair, result, example)
+    is_float = example == types.float32
+
+    def generate(context: Any, builder: Any, _: Any, arguments: Any) -> Any:
+        shape, x, weight, bias, extra, out, _ = arguments
+        num_rows, num_vectors = cgutils.unpack_tuple(builder, shape)
+        matrices = [cgutils.unpack_tuple(builder, each) for each in (x, bias, extra, out)]
+        shapes = [(r, v) for v in range(1, PANEL_VECTORS + 1) for r in range(1, MAX_TILE_ROWS + 1)]
+        chosen = builder.add(
+            builder.mul(builder.sub(num_vectors, number(1)), number(MAX_TILE_ROWS)), num_rows
+        )
+        for case in cases(builder, chosen, len(shapes)):
+            _emit_tile(builder, *shapes[case - 1], weight, matrices, is_float)
+        return context.get_dummy_value()
+
+    return signature, generate
+
+
+def _emit_tile(
+    builder: Any, rows: int, vectors: int, weight: Any, matrices: Sequence[Any], is_float: bool
+) -> None:
+    """`matrices` are `x`, `bias`, `extra` and `out` of `_tile`."""
+    x, taps, num_taps, depth = matrices[0]
+    bias, bias_rows, bias_step = matrices[1]
+    extra, extra_step = matrices[2]
+    out, out_step, relu, to_float = matrices[3]
+    vector = ir.VectorType(FLOAT, LANES)
+    size = 4 if is_float else 2
+    word = FLOAT if is_float else INT32
+    words = ir.VectorType(word, LANES)
+    num_words = depth if is_float else builder.lshr(depth, number(1))
+    places = [(r, v) for r in range(rows) for v in range(vectors)]
+
+    def after(address: Any, count: Any, num_bytes: int) -> Any:
+        return builder.add(address, builder.mul(count, number(num_bytes)))
+
+    sums = []
+    for r in range(rows):
+        row = load(builder, builder.add(bias_rows, number(8 * r)), INT64, 8)
+        own_bias = after(bias, builder.mul(row, bias_step), 4)
+        own_extra = after(extra, builder.mul(number(r), extra_step), size)
+        for v in range(vectors):
+            column = number(LANES * v)
+            first = load_numbers(builder, own_bias, column, LANES, is_float=True)
+            added = load_numbers(builder, own_extra, column, LANES, is_float)
+            sums.append(builder.fadd(first, added))
+    starts = [after(x, builder.mul(number(r), depth), size) for r in range(rows)]
+
+    def over_taps(tap: Any, carried: list[Any]) -> list[Any]:
+        offset = load(builder, builder.add(taps, builder.mul(tap, number(8))), INT64, 8)
+        inputs = [after(start, offset, size) for start in starts]
+        panel = after(weight, builder.mul(builder.mul(tap, num_words), number(LANES * vectors)), 4)
+
+        def over_depth(k: Any, carried: list[Any]) -> list[Any]:
+            row = after(panel, builder.mul(k, number(LANES * vectors)), 4)
+            columns = [
+                load(builder, builder.add(row, number(4 * LANES * v)), words)
+                for v in range(vectors)
+            ]
+            scalars = [
+                broadcast(builder, load(builder, after(start, k, 4), word), LANES)
+                for start in inputs
+            ]
+            return [
+                _multiply_add(builder, scalars[r], columns[v], total)
+                for (r, v), total in zip(places, carried, strict=True)
+            ]
+
+        return loop(builder, num_words, carried, over_depth)
+
+    sums = loop(builder, num_taps, sums, over_taps)
+    zero = splat(vector, 0.0)
+    # A NaN passes: it compares as unordered.
+    positive = [
+        builder.select(builder.fcmp_unordered(">", total, zero), total, zero) for total in sums
+    ]
+    sums = [builder.select(relu, *each) for each in zip(positive, sums, strict=True)]
+
+    def write(is_float: bool) -> None:
+        for (r, v), total in zip(places, sums, strict=True):
+            row = after(out, builder.mul(number(r), out_step), 4 if is_float else 2)
+            store_numbers(builder, total, row, number(LANES * v), is_float)
+
+    if is_float:
+        write(is_float=True)
+        return
+    with builder.if_else(to_float) as (then, otherwise):
+        with then:
+            write(is_float=True)
+        with otherwise:
+            write(is_float=False)
+
+
+def _multiply_add(builder: Any, words: Any, others: Any, total: Any) -> Any:
+    """`total` plus the products of two vectors of words."""
+    if words.type.element == FLOAT:
+        name = f"llvm.fmuladd.v{LANES}f32"
+        return call(builder, name, total.type, words, others, total)
+    pairs = ir.VectorType(BFLOAT16, 2 * LANES)
+    words, others = (builder.bitcast(each, pairs) for each in (words, others))
+    name = f"llvm.x86.avx512bf16.dpbf16ps.{32 * LANES}"
+    return call(builder, name, total.type, total, words, others)
+
+
+@inlined
+def _multiply_panel(
+    job: Any,
+    weight: int,
+    bias: int,
+    bias_rows: int,
+    x: int,
+    extra: int,
+    extra_step: int,
+    out: int,
+    num_vectors: int,
+    size: int,
+    out_size: int,
+    example: Any,
+) -> None:
+    """Rows that follow each other, times one panel."""
+    depth, width, num_rows = job.depth, job.width, job.row_length
+    num_tiles = -(-num_rows // MAX_TILE_ROWS)
+    done = 0
+    for tile in range(num_tiles):
+        rows = (num_rows - done) // (num_tiles - tile)
+        _tile(
+            (rows, num_vectors),
+            (x + size * done * depth, job.taps, job.num_taps, depth),
+            weight,
+            (bias, bias_rows + 8 * done, width),
+            (extra + size * done * extra_step, extra_step),
+            (out + out_size * done * width, width, job.relu != 0, job.to_float != 0),
+            example,
+        )
+        done += rows
+
+
+@inlined
+def _multiply(job: Any, size: int, example: Any) -> None:
+    """Do a job whose numbers have the type of `example`, so many bytes each."""
+    inputs, width = job.num_taps * job.depth, job.width
+    has_extra = job.extra != 0
+    extra_step = width if has_extra else 0
+    out_size = 4 if job.to_float != 0 else size
+    for first in range(0, width, PANEL):
+        vectors = min(PANEL, width - first) // LANES
+        for image in range(job.num_images):
+            for row in range(job.height):
+                place = job.first + image * job.image_step + row * job.row_step
+                to = job.out_first + image * job.out_image_step + row * job.out_row_step
+                column = to * width + first
+                _multiply_panel(
+                    job,
+                    job.weights + size * inputs * first,
+                    job.bias + 4 * first,
+                    job.bias_rows + 8 * place,
+                    job.x + size * place * job.depth,
+                    job.extra + size * column if has_extra else job.zeros,
+                    extra_step,
+                    job.out + out_size * column,
+                    vectors,
+                    size,
+                    out_size,
+                    example,
+                )
+
+
+def run_layer(address: int) -> None:
+    """Do the job at an address in float32."""
+    _multiply(job_at(address), 4, _FLOAT32)
+
+
+def run_layer_bfloat16(address: int) -> None:
+    """The same in bfloat16; needs `has_avx512_bf16()`."""
+    _multiply(job_at(address), 2, _BFLOAT16)

@@ -1,0 +1,137 @@
+"""What follows the matrix product of a hidden layer, compiled: offset, batch norm, ReLU, and their way back.
+
+Letters: `n` rows, `H` hidden units, `R` rows of a table of offsets.
+"""
+
+import numpy as np
+import numpy.typing as npt
+
+from mcts.jit import compiled
+from muzero.network.fused.kernels import ONE, ZERO
+
+Array = npt.NDArray[np.float32]
+Indices = npt.NDArray[np.int64]
+
+
+@compiled(error_model="numpy")
+def activate(x: Array, offsets: Array, index: Indices) -> None:
+    """`relu(x + offsets[index])` in place of `x` `[n, H]`; `index` `[n]` names rows of `offsets` `[R, H]`."""
+    for i in range(len(x)):
+        row = x[i]
+        offset = offsets[index[i]]
+        for j in range(len(row)):
+            total = row[j] + offset[j]
+            row[j] = ZERO if total <= ZERO else total  # a NaN passes
+
+
+@compiled(error_model="numpy")
+def activate_backward(outputs: Array, gradient: Array) -> None:
+    """Gradient of `outputs` `[n, H]` of `activate` -> that of its sum, in place."""
+    for i in range(len(outputs)):
+        row = outputs[i]
+        to = gradient[i]
+        for j in range(len(row)):
+            to[j] = ZERO if row[j] <= ZERO else to[j]
+
+
+@compiled(error_model="numpy", fastmath={"contract"})
+def normalise(
+    x: Array,
+    num_counted: int,
+    offsets: Array,
+    index: Indices,
+    weight: Array,
+    bias: Array,
+    epsilon: np.float32,
+    momentum: np.float32,
+    running_mean: Array,
+    running_variance: Array,
+    mean: Array,
+    inverse: Array,
+    outputs: Array,
+) -> None:
+    """`outputs = relu(batch_norm(x + offsets[index]))`, all `[n, H]`, in training mode.
+
+    The statistics are those of the first `num_counted` rows, at least 2: `mean` and `inverse` `[H]`, one over the deviation, are
+    written, and the running statistics take them in, as those of `torch.nn.BatchNorm1d`. With `num_counted` 0 `mean` and `inverse`
+    are given. `x` becomes the normalised sum.
+    """
+    num_rows, size = x.shape
+    for i in range(num_rows):
+        row = x[i]
+        offset = offsets[index[i]]
+        for j in range(size):
+            row[j] += offset[j]
+    if num_counted > 0:
+        count = np.float32(num_counted)
+        variance = np.zeros(size, np.float32)
+        mean[:] = ZERO
+        for i in range(num_counted):
+            row = x[i]
+            for j in range(size):
+                mean[j] += row[j]
+        for j in range(size):
+            mean[j] /= count
+        for i in range(num_counted):
+            row = x[i]
+            for j in range(size):
+                distance = row[j] - mean[j]
+                variance[j] += distance * distance
+        for j in range(size):
+            inverse[j] = ONE / np.sqrt(variance[j] / count + epsilon)
+            unbiased = variance[j] / (count - ONE)
+            running_mean[j] = momentum * mean[j] + (ONE - momentum) * running_mean[j]
+            running_variance[j] = momentum * unbiased + (ONE - momentum) * running_variance[j]
+    for i in range(num_rows):
+        row = x[i]
+        to = outputs[i]
+        for j in range(size):
+            row[j] = (row[j] - mean[j]) * inverse[j]
+            total = row[j] * weight[j] + bias[j]
+            to[j] = ZERO if total <= ZERO else total
+
+
+@compiled(error_model="numpy", fastmath={"contract"})
+def normalise_backward(
+    normalised: Array,
+    outputs: Array,
+    gradient: Array,
+    num_counted: int,
+    weight: Array,
+    inverse: Array,
+    weight_gradient: Array,
+    bias_gradient: Array,
+) -> None:
+    """Gradient of `outputs` `[n, H]` of `normalise` -> that of its sum, in place; those of weight and bias `[H]` are added.
+
+    The call that made the statistics comes last: by then the gradients of weight and bias hold what all that used them have to say.
+    """
+    num_rows, size = gradient.shape
+    total = np.zeros(size, np.float32)
+    weighted = np.zeros(size, np.float32)
+    for i in range(num_rows):
+        row = outputs[i]
+        x = normalised[i]
+        to = gradient[i]
+        for j in range(size):
+            to[j] = ZERO if row[j] <= ZERO else to[j]
+            total[j] += to[j]
+            weighted[j] += to[j] * x[j]
+    scale = np.empty(size, np.float32)
+    for j in range(size):
+        weight_gradient[j] += weighted[j]
+        bias_gradient[j] += total[j]
+        scale[j] = weight[j] * inverse[j]
+    if num_counted > 0:
+        for j in range(size):
+            total[j] = bias_gradient[j] / np.float32(num_counted)
+            weighted[j] = weight_gradient[j] / np.float32(num_counted)
+    for i in range(num_counted):
+        x = normalised[i]
+        to = gradient[i]
+        for j in range(size):
+            to[j] = scale[j] * (to[j] - total[j] - x[j] * weighted[j])
+    for i in range(num_counted, num_rows):
+        to = gradient[i]
+        for j in range(size):
+            to[j] *= scale[j]

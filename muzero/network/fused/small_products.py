@@ -1,0 +1,112 @@
+"""Products of matrices of a few rows, inside of kernels: a library takes longer to look at them than they take.
+
+Unlike the tiles of inference, which want weights packed for them, these read both factors where and as they lie.
+"""
+
+from typing import Any
+
+import numpy as np
+from llvmlite import ir
+from numba import types
+from numba.core import cgutils
+
+from mcts.jit import inlined
+from muzero.network.fused.kernels import Array
+from muzero.network.fused.vectors import (
+    FLOAT,
+    LANES,
+    MAX_TILE_ROWS,
+    PANEL,
+    PANEL_VECTORS,
+    Value,
+    broadcast,
+    call,
+    cases,
+    intrinsic,
+    load,
+    loop,
+    number,
+    splat,
+    store,
+)
+
+
+@inlined
+def address_of(array: Array, index: int) -> int:
+    """Address of `array[index]`."""
+    return int(np.int64(array.ctypes.data) + index * array.strides[0])
+
+
+@inlined
+def multiply(
+    shape: tuple[int, int, int],
+    a: tuple[int, int, int],
+    b: tuple[int, int],
+    out: tuple[int, int],
+    adds: bool,
+) -> None:
+    """`out = a @ b` in float32, or `out += a @ b`.
+
+    Args:
+        shape: Rows of `a`, rows of `b`, columns of `b`. The last are at least `PANEL`, and a multiple of it if `adds`.
+        a: Address, bytes from row to row, and from column to column.
+        b: Address, and bytes from row to row.
+        out: Likewise.
+    """
+    num_rows, depth, width = shape
+    for column in range(0, width, PANEL):
+        # A last panel overlaps the one before it, instead of reaching past the end.
+        first = 4 * min(column, width - PANEL)
+        for row in range(0, num_rows, MAX_TILE_ROWS):
+            _tile(
+                (min(MAX_TILE_ROWS, num_rows - row), depth),
+                (a[0] + row * a[1], a[1], a[2]),
+                (b[0] + first, b[1]),
+                (out[0] + row * out[1] + first, out[1]),
+                adds,
+            )
+
+
+@intrinsic
+def _tile(typing: Any, shape: Any, a: Any, b: Any, out: Any, adds: Any) -> Any:
+    """`multiply` for one panel and as many rows as have their sums in registers."""
+    pair, triple = (types.UniTuple(types.int64, count) for count in (2, 3))
+
+    def generate(context: Any, builder: Any, _: Any, arguments: Any) -> Any:
+        *tuples, adds = arguments
+        (num_rows, depth), *matrices = (cgutils.unpack_tuple(builder, each) for each in tuples)
+        for rows in cases(builder, num_rows, MAX_TILE_ROWS):
+            _emit_tile(builder, rows, depth, matrices, adds)
+        return context.get_dummy_value()
+
+    return types.void(pair, triple, pair, pair, types.boolean), generate
+
+
+def _emit_tile(builder: Any, rows: int, depth: Value, matrices: list[Value], adds: Value) -> None:
+    (a, a_row, a_column), b, out = matrices
+    vector, name = ir.VectorType(FLOAT, LANES), f"llvm.fmuladd.v{LANES}f32"
+
+    def at(index: Value, address: Value, step: Value) -> Value:
+        return builder.add(address, builder.mul(index, step))
+
+    def panel(address: Value) -> list[Value]:
+        return [builder.add(address, number(4 * LANES * v)) for v in range(PANEL_VECTORS)]
+
+    def add_term(k: Value, sums: list[Value]) -> list[Value]:
+        columns = [load(builder, address, vector) for address in panel(at(k, *b))]
+        before, after = iter(sums), []
+        for row in range(rows):
+            factor = load(builder, at(number(row), at(k, a, a_column), a_row), FLOAT)
+            factors = broadcast(builder, factor, LANES)
+            after += [call(builder, name, vector, factors, x, next(before)) for x in columns]
+        return after
+
+    sums = loop(builder, depth, [splat(vector, 0.0)] * (rows * PANEL_VECTORS), add_term)
+    places = [address for row in range(rows) for address in panel(at(number(row), *out))]
+    with builder.if_else(adds) as (then, otherwise):
+        with then:
+            for place, total in zip(places, sums, strict=True):
+                store(builder, builder.fadd(total, load(builder, place, vector)), place)
+        with otherwise:
+            for place, total in zip(places, sums, strict=True):
+                store(builder, total, place)

@@ -1,0 +1,108 @@
+"""`MuZeroNetwork.unroll` of an MLP on the CPU, with its backward pass written out.
+
+At these sizes autograd spends as long on nodes, copies and broadcasts as on matrix products. Here both passes are
+products and compiled loops. g goes step by step; f sees all steps at once, and so do the weight gradients of both.
+
+Letters: `B` samples, `K` unrolled steps, `L` latent size, `H` hidden units, `W` outputs of a function, `O` inputs.
+"""
+
+from typing import Any
+
+import numpy as np
+import torch
+from torch import Tensor
+
+from muzero.network.fused.kernels import scale_rows, scale_rows_backward
+from muzero.network.fused.trunk import FusedTrunk
+
+
+class FusedUnroll(torch.autograd.Function):
+    """Observations, actions and parameters -> latents, outputs of f, outputs of g.
+
+    Arguments: flat observation `[B, O]`, action `[K, B]`, whether g is residual, the functions h, g and f with room for
+    `B`, `K B` and `(K+1) B` rows, action rows `[A, H]`, then the functions' parameters in the order of
+    `FusedTrunk.parameter_gradients`. Returns `[K+1, B, L]`, `[K+1, B, W_f]`, `[K, B, W_g]`.
+    """
+
+    @staticmethod
+    def forward(
+        ctx: Any,
+        observation: Tensor,
+        action: Tensor,
+        residual: bool,
+        functions: tuple[FusedTrunk, FusedTrunk, FusedTrunk],
+        action_rows: Tensor,
+        *parameters: Tensor,
+    ) -> tuple[Tensor, Tensor, Tensor]:
+        """See the class."""
+        h, g, f = functions
+        num_steps, batch_size = action.shape
+        h_width, g_width, f_width = (function.num_outputs for function in functions)
+        latents = torch.empty(num_steps + 1, batch_size, h_width)
+        g_outputs = torch.empty(num_steps, batch_size, g_width)
+        f_outputs = torch.empty(num_steps + 1, batch_size, f_width)
+        x, results, spreads = (
+            latents.numpy(),
+            g_outputs.numpy(),
+            np.empty(latents.shape[:2], np.float32),
+        )
+
+        if num_steps > 0 and not 0 <= int(action.min()) <= int(action.max()) < len(action_rows):
+            raise IndexError(
+                f"actions go from 0 to {len(action_rows) - 1}; some of the batch do not"
+            )
+        outputs = torch.empty(batch_size, h_width).numpy()
+        h.forward(observation.numpy(), outputs)
+        offsets, index = action_rows.numpy() + g.hidden[0].offsets, action.numpy()
+        for k in range(num_steps + 1):
+            scale_rows(outputs, x[k], spreads[k])
+            if k < num_steps:
+                outputs = results[k]
+                g.forward(x[k], outputs, k * batch_size, offsets, index[k])
+                if residual:
+                    outputs[:, :h_width] += x[k]
+        f.forward(x.reshape(-1, h_width), f_outputs.flatten(0, 1).numpy())
+
+        ctx.save_for_backward(observation, action, action_rows, latents)
+        ctx.functions, ctx.residual, ctx.spreads = functions, residual, spreads
+        return latents, f_outputs, g_outputs
+
+    @staticmethod
+    def backward(ctx: Any, *gradients: Tensor) -> tuple[Tensor | None, ...]:
+        """See the class."""
+        observation, action, action_rows, latents = ctx.saved_tensors
+        h, g, f = ctx.functions
+        num_steps, batch_size = action.shape
+        latent_size = latents.shape[2]
+        to_latents, f_gradient, g_gradient = (gradient.contiguous() for gradient in gradients)
+        f_gradients = f_gradient.flatten(0, 1).numpy()
+        # Both take in more on the way back.
+        to_latent, to_outputs = to_latents.clone().numpy(), g_gradient.clone().numpy()
+        h_gradient = torch.empty(batch_size, latent_size).numpy()
+        x, spreads = latents.numpy(), ctx.spreads
+
+        to_latent += f.to_inputs(f.backward(f_gradients)).reshape(to_latent.shape)
+        for k in range(num_steps, -1, -1):
+            outputs = to_outputs[k - 1] if k > 0 else h_gradient
+            scale_rows_backward(to_latent[k], x[k], spreads[k], outputs)
+            if k > 0:
+                before = g.to_inputs(g.backward(outputs, (k - 1) * batch_size))
+                if ctx.residual:
+                    before += outputs[:, :latent_size]
+                # The halved gradient into a dynamics call (MuZero, appendix G).
+                before *= np.float32(0.5)
+                to_latent[k - 1] += before
+        to_features = None
+        hidden = h.backward(h_gradient)
+        if ctx.needs_input_grad[0]:  # convolutions stand in front
+            to_features = torch.from_numpy(h.to_inputs(hidden))
+
+        inner = torch.from_numpy(g.hidden[0].gradient)
+        row_gradients = torch.zeros_like(action_rows).index_add_(0, action.flatten(), inner)
+        flat = x.reshape(-1, latent_size)
+        parameters = [
+            *h.parameter_gradients(observation.numpy(), h_gradient),
+            *g.parameter_gradients(flat[:-batch_size], to_outputs.reshape(len(inner), -1)),
+            *f.parameter_gradients(flat, f_gradients),
+        ]
+        return (to_features, None, None, None, row_gradients, *parameters)
