@@ -8,6 +8,7 @@ import torch
 
 from muzero.inference.compiled import panels
 from muzero.inference.compiled.emit import to_bfloat16
+from muzero.inference.compiled.executor import read_scalar
 from muzero.inference.compiled.functions import functions
 from muzero.inference.compiled.images import Images
 from muzero.inference.compiled.layers import (
@@ -18,7 +19,6 @@ from muzero.inference.compiled.layers import (
     aligned,
     round_up,
 )
-from muzero.inference.compiled.mlp_kernels import read_scalar
 from muzero.inference.compiled.records import PLACES, PLAN, Records
 from muzero.network.support import Support
 

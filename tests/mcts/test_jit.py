@@ -74,8 +74,9 @@ def test_digest_is_that_of_all_files_with_kernels(tmp_path, name, is_watched):
         ("records", True),
         ("runs", True),
         ("functions", True),
-        ("mlp_kernels", True),
-        ("resnet_kernels", True),
+        ("executor", True),
+        ("vector_latents", True),
+        ("image_latents", True),
         ("mlp", False),
     ],
 )

@@ -1,9 +1,8 @@
-"""Calls of compiled kernels: the rows of a call shared by threads, plans made once, answers in memory that stays.
+"""Calls of the executor: the rows of a call shared by threads, plans made once, answers in memory that stays.
 
 Letters: `n` rows of a call, `A` actions.
 """
 
-from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 
@@ -11,7 +10,10 @@ import numpy as np
 import numpy.typing as npt
 from torch import Tensor
 
+from muzero.inference.compiled.executor import execute
+from muzero.inference.compiled.functions import functions
 from muzero.inference.compiled.layers import address, aligned
+from muzero.inference.compiled.panels import Number
 from muzero.inference.compiled.records import PLACES, PLAN, Records
 from muzero.inference.evaluators import Answer, Rows
 from muzero.network.base import MuZeroNetwork
@@ -31,17 +33,15 @@ class Part(NamedTuple):
 
 
 class CompiledCall:
-    """A kernel with a plan per thread.
+    """A call of a network, with a plan per thread.
 
     Args:
         workers: Each thread's plan, as far as it is the same in all calls.
         min_rows: Fewer are not worth a thread.
     """
 
-    def __init__(
-        self, kernel: Callable[[int], None], workers: list[Records], *, min_rows: int
-    ) -> None:
-        self._kernel, self._workers, self._min_rows = kernel, workers, min_rows
+    def __init__(self, workers: list[Records], *, min_rows: int) -> None:
+        self._workers, self._min_rows = workers, min_rows
         self._room = 0
         self._found: dict[int, tuple[list[Part], Answer]] = {}
         self._pool = (
@@ -78,10 +78,10 @@ class CompiledCall:
         """Do all parts; this thread takes the first."""
         first, *others = parts
         if self._pool is None or not others:
-            self._kernel(first.address)
+            execute(first.address)
             return
-        pending = [self._pool.submit(self._kernel, part.address) for part in others]
-        self._kernel(first.address)
+        pending = [self._pool.submit(execute, part.address) for part in others]
+        execute(first.address)
         for each in pending:
             each.result()
 
@@ -127,14 +127,16 @@ class CompiledCall:
         return parts
 
 
-def make_plan(program: Records, network: MuZeroNetwork, **fields: int) -> Records:
-    """A plan that is the same in all calls: jobs, how rewards and values are read, and `fields`."""
+def make_plan(program: Records, network: MuZeroNetwork, dtype: Number, **fields: int) -> Records:
+    """A plan that is the same in all calls: jobs, the functions for `dtype`, how rewards and values are read, and `fields`."""
     plan: Records = aligned((), PLAN)
     reward, value = network.reward_support, network.value_support
     plan["program"], plan["num_jobs"] = address(program), len(program)
     plan["reward_atoms"], plan["value_atoms"] = reward.size, value.size
     plan["reward_step"], plan["value_step"] = reward.atom_width, value.atom_width
     plan["squashes_rewards"], plan["squashes_values"] = reward.transform, value.transform
-    for name, number in fields.items():
+    plan["size"] = dtype.itemsize
+    plan["channels"] = network.latent_shape[0]
+    for name, number in (functions(dtype)._asdict() | fields).items():
         plan[name] = number
     return plan

@@ -27,7 +27,7 @@ class Functions(NamedTuple):
     """`(run, out, count, offset, factor)`: `out = (run - offset) * factor`, from float32."""
     scale_run: int
     """The same within the type."""
-    bounds: int
+    bounds_of_run: int
     """`(run, count, result)`: smallest and largest number, as two floats."""
 
 
@@ -117,7 +117,7 @@ def call_on_run(
 
 @intrinsic
 def call_for_bounds(typing: Any, function: Any, run: Any, count: Any, result: Any) -> Any:
-    """Call `Functions.bounds`."""
+    """Call `Functions.bounds_of_run`."""
     return _caller(types.int64, types.int64, types.int64)
 
 

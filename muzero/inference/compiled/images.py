@@ -24,7 +24,7 @@ from muzero.network.towers import Head
 
 
 class Images:
-    """Buffers of `m` images with a border, and jobs over them; see `muzero.inference.compiled.resnet_kernels`."""
+    """Buffers of `m` images with a border, and jobs over them; see `muzero.inference.compiled.image_latents`."""
 
     def __init__(
         self, height: int, width: int, num_images: int, space: Workspace, dtype: Number

@@ -1,4 +1,4 @@
-"""MLP networks on the CPU as compiled kernels: one call for a whole step.
+"""MLP networks on the CPU for the executor: one call for a whole step.
 
 Small networks spend their time between the products: in modules, dispatch and allocation. Here a call leaves Python once,
 writes to arrays that are allocated once, and holds no lock meanwhile.
@@ -84,7 +84,7 @@ class FusedMLP(_Fused[MLPNetwork]):
     A row's answer is the same bit for bit whatever rows are beside it. With bfloat16, the steps inside the tree multiply
     in that; sums, latents and heads are float32, and so is all of the root.
 
-    The kernels look up what an action adds to the first layer; where actions are rows of numbers, each call has a table of its own.
+    The executor looks up what an action adds to the first layer; where actions are rows of numbers, each call has a table of its own.
 
     Args:
         options: Of all compiled MLPs.

@@ -9,7 +9,6 @@ import numpy as np
 from torch import Tensor, nn
 
 from muzero.inference.compiled.calls import CompiledCall, make_plan
-from muzero.inference.compiled.functions import functions
 from muzero.inference.compiled.layers import (
     VECTOR,
     PackedLayer,
@@ -18,11 +17,13 @@ from muzero.inference.compiled.layers import (
     aligned,
     round_up,
 )
-from muzero.inference.compiled.mlp_kernels import CHUNK, mlp_call
 from muzero.inference.compiled.panels import Number
 from muzero.inference.compiled.records import Records
 from muzero.network.factored import weight_of
 from muzero.network.mlp import MLPFunctions, Trunk
+
+CHUNK = 64
+"""Rows that pass all layers together: their hidden units stay in the second-level cache."""
 
 MIN_ROWS_PER_THREAD = 64
 """Handing rows to another thread takes about as long as computing so many."""
@@ -72,29 +73,26 @@ class TrunkPair:
             self._offsets = aligned((len(choices()), self.layers[0].width), np.float32)
             for program in programs:
                 program[0]["bias"] = address(self._offsets)
-        size, compiled = network.latent_shape[0], functions(dtype)
+        size = network.latent_shape[0]
         num_logits = second[1].out_features - network.value_support.size
         turn_at = size + network.reward_support.size
         workers = [
             make_plan(
                 program,
                 network,
-                # Whatever the logits are of, the kernel calls them actions.
+                dtype,
+                chunk=CHUNK,
+                # Whatever the logits are of, the executor calls them actions.
                 num_actions=num_logits,
-                value_first=num_logits,
                 reward_first=size if first[1].out_features > size else -1,
                 turn_at=turn_at if first[1].out_features > turn_at else -1,
                 num_first=len(linear_layers(*first)),
                 num_inputs=self._sources[0].in_features,
-                latent_size=size,
                 is_residual=network.residual_dynamics and choices is not None,
-                size=dtype.itemsize,
-                run_layer=compiled.run_layer,
-                round_run=compiled.round_run,
             )
             for program in programs
         ]
-        self.call = CompiledCall(mlp_call, workers, min_rows=MIN_ROWS_PER_THREAD)
+        self.call = CompiledCall(workers, min_rows=MIN_ROWS_PER_THREAD)
         self.pack()
 
     def _make_program(self, space: Workspace, dtype: Number) -> Records:

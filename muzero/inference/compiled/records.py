@@ -73,7 +73,6 @@ PLAN: np.dtype[np.void] = np.dtype(
             "reward_first",  # column of the reward's first atom; below 0 if there is none
             "reward_atoms",
             "turn_at",  # column of the turn logit; below 0 if there is none
-            "value_first",
             "value_atoms",
             "squashes_rewards",
             "squashes_values",
@@ -82,24 +81,14 @@ PLAN: np.dtype[np.void] = np.dtype(
             "round_run",
             "scale_run",
             "bounds_of_run",
-            "num_first",  # jobs that lead to a latent
-            # Of fully connected networks:
-            "num_inputs",
-            "latent_size",
-            "is_residual",
-            # Of residual networks:
             "chunk",  # m
-            "height",
+            "num_first",  # jobs that lead to a latent and a reward; the others are the prediction
+            "num_inputs",  # numbers of a vector that is read; planes of observations [n, planes, H, W]; 0 for images that are latents
+            "channels",  # of a latent; all numbers of one that is a vector
+            "height",  # H; 0 where latents are vectors
             "width",
-            "channels",
-            "whole_channels",  # step from pixel to pixel
-            "num_reward",  # jobs of the reward head
-            "num_planes",  # of observations [n, planes, H, W]; 0 where latents are read
-            "whole_planes",  # step from pixel to pixel
-            "image",  # address of the images that `inputs` become
-            "pixel",  # address of float32 [planes]
-            "entry_bias_rows",  # address of int64, one for each pixel of a chunk
-            "bounds",  # address of two floats
+            "is_residual",  # of vectors: whether the first jobs give what is added to the latent that was read
+            "scratch",  # of images: address of float32, one for each plane and two at least
         ),
         ("reward_step", np.float32),  # from atom to atom
         ("value_step", np.float32),

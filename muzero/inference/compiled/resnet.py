@@ -1,4 +1,4 @@
-"""A residual network on the CPU as compiled kernels: one call for a whole step.
+"""A residual network on the CPU for the executor: one call for a whole step.
 
 Images pass all layers in small groups that stay in the cache, channels last, with norms folded into the convolutions;
 policy and value head are computed together.

@@ -7,7 +7,6 @@ import numpy as np
 from torch import Tensor, nn
 
 from muzero.inference.compiled.calls import CompiledCall, make_plan
-from muzero.inference.compiled.functions import functions
 from muzero.inference.compiled.images import HeadLayers, Images, bias_of, convolution_matrix
 from muzero.inference.compiled.layers import (
     VECTOR,
@@ -19,7 +18,6 @@ from muzero.inference.compiled.layers import (
 )
 from muzero.inference.compiled.panels import Number
 from muzero.inference.compiled.records import Records
-from muzero.inference.compiled.resnet_kernels import resnet_call
 from muzero.network.layers import ConvNorm, ResidualBlock
 from muzero.network.resnet import ResNetNetwork
 
@@ -110,8 +108,8 @@ class ResNetLayers:
         """Root and step."""
         workers = [self._worker(network) for _ in range(num_threads)]
         roots, steps = zip(*workers, strict=True)
-        root = CompiledCall(resnet_call, list(roots), min_rows=MIN_ROWS_PER_THREAD)
-        return root, CompiledCall(resnet_call, list(steps), min_rows=MIN_ROWS_PER_THREAD)
+        root = CompiledCall(list(roots), min_rows=MIN_ROWS_PER_THREAD)
+        return root, CompiledCall(list(steps), min_rows=MIN_ROWS_PER_THREAD)
 
     def _worker(self, network: ResNetNetwork) -> tuple[Records, Records]:
         """Plans of root and step, over buffers that no other worker uses."""
@@ -129,53 +127,32 @@ class ResNetLayers:
         reward, prediction = self._reward.jobs(images, state), self._prediction.jobs(images, state)
         to_state = [entry, *self._dynamics.jobs(images, state, branch)]
 
-        compiled = functions(dtype)
-        fields = {
-            "chunk": chunk,
-            "height": self._height,
-            "width": self._width,
-            "channels": network.latent_shape[0],
-            "whole_channels": self._depth,
-            "entry_bias_rows": address(bias_rows),
-            "bounds": address(space.keep(aligned(2, np.float32))),
-            "num_actions": spec.num_actions,
-            "value_first": spec.num_actions,
-            "size": dtype.itemsize,
-            "run_layer": compiled.run_layer,
-            "round_run": compiled.round_run,
-            "scale_run": compiled.scale_run,
-            "bounds_of_run": compiled.bounds,
-        }
-        step = make_plan(
-            space.program([*to_state, *reward, *prediction]),
-            network,
-            **fields,
-            image=stream,
-            num_first=len(to_state),
-            num_reward=len(reward),
-            turn_at=network.reward_support.size if spec.has_turn_head else -1,
-        )
-        fields |= {"reward_first": -1, "turn_at": -1}
-        if not self.reads_planes:
-            # Latents that torch made go straight to where the heads read them.
-            return make_plan(space.program(prediction), network, **fields, image=state), step
         num_planes = spec.observation_shape[0]
-        planes = images.buffer(self._plane_depth)
+        scratch = space.keep(aligned(max(num_planes, 2), np.float32))
+
+        def plan(first_jobs: list[Records], **fields: int) -> Records:
+            return make_plan(
+                space.program([*first_jobs, *prediction]),
+                network,
+                dtype,
+                chunk=chunk,
+                num_first=len(first_jobs),
+                height=self._height,
+                width=self._width,
+                scratch=address(scratch),
+                num_actions=spec.num_actions,
+                **fields,
+            )
+
+        turn_at = network.reward_support.size if spec.has_turn_head else -1
+        step = plan([*to_state, *reward], reward_first=0, turn_at=turn_at)
+        if not self.reads_planes:
+            return plan([], reward_first=-1, turn_at=-1), step
         to_root = [
-            images.convolution(self._planes, planes, state),
+            images.convolution(self._planes, images.buffer(self._plane_depth), state),
             *self._representation.jobs(images, state, branch),
         ]
-        root = make_plan(
-            space.program([*to_root, *prediction]),
-            network,
-            **fields,
-            image=planes,
-            num_first=len(to_root),
-            num_planes=num_planes,
-            whole_planes=self._plane_depth,
-            pixel=address(space.keep(aligned(num_planes, np.float32))),
-        )
-        return root, step
+        return plan(to_root, num_inputs=num_planes, reward_first=-1, turn_at=-1), step
 
 
 def residual_blocks(module: nn.Module) -> list[ResidualBlock]:
