@@ -13,7 +13,8 @@ STAMP := $(VENV)/.installed
 EXTRAS ?= dev,tensorboard,atari,box2d,mujoco,dmcontrol,oracle,plots,solver
 
 # One thread per process: the tests are run side by side, and torch would take every core for each.
-TEST_ENV := OMP_NUM_THREADS=1 MKL_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1
+# Bytecode is kept, which containers often forbid: each of some hundred processes would compile the source again.
+TEST_ENV := OMP_NUM_THREADS=1 MKL_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1 PYTHONDONTWRITEBYTECODE=
 # Many wait more than they compute, and some take a minute: one worker more than cores, and work is passed on.
 TEST_WORKERS ?= 3
 

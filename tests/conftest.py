@@ -14,6 +14,10 @@ for _name in ("OMP_NUM_THREADS", "MKL_NUM_THREADS", "OPENBLAS_NUM_THREADS"):
 import pytest  # noqa: E402
 from hypothesis import settings  # noqa: E402
 
+from muzero.host.garbage import spare_collections  # noqa: E402
+
+spare_collections()
+
 # Property tests take the same examples every time, so that a change is blamed for its own faults alone;
 # `make test-slow` takes fresh ones (HYPOTHESIS_PROFILE=fresh).
 settings.register_profile("fixed", derandomize=True)

@@ -12,6 +12,8 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any, NoReturn, TypeVar
 
+from muzero.host.garbage import spare_collections
+
 Schema = TypeVar("Schema")
 
 USER_ERROR, INTERRUPTED = 2, 130
@@ -46,6 +48,7 @@ def answered() -> Iterator[None]:
     cannot be read or written is told with its name, and the status is 1. After Ctrl-C it is 130.
     """
     global _is_interrupted
+    spare_collections()
     try:
         with _on_ctrl_c(_interrupt):
             yield

@@ -16,8 +16,9 @@ from muzero.envs.registered import register, registration
 from muzero.runtime.building.devices import configure_torch
 
 _JOIN_SECONDS = 10.0
-_COMMAND = (  # signals first: the other import takes seconds
+_COMMAND = (  # signals first: the last import takes seconds
     "from muzero.host.second_process import leave_signals_to_parent as leave; leave(); "
+    "from muzero.host.garbage import spare_collections; spare_collections(); "
     "from muzero.runtime.child import serve; serve({}, {!r}, {})"
 )
 
