@@ -1,14 +1,10 @@
 """Ray on this machine, or a cluster that is there: started and left without a trace."""
 
-import fcntl
 import logging
 import os
 import secrets
-import shutil
-import tempfile
 from collections.abc import Iterator
 from contextlib import contextmanager
-from pathlib import Path
 from typing import Any
 
 import ray
@@ -17,11 +13,10 @@ from ray.autoscaler.sdk import request_resources
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.host.machine import usable_cores
 from muzero.runtime.fleet.health import FleetStalled
+from muzero.runtime.fleet.ray_folder import RayFolder
 
 logger = logging.getLogger(__name__)
 
-_LONGEST_FOLDER = 40  # Ray appends some 65 characters, and a socket's name has at most 107
-_PREFIX, _OWNER = "muzero-", "owner.lock"
 _STORE_SHARE = 0.3  # of the free memory, Ray's own choice
 _SMALLEST_STORE = 200_000_000
 _ENVIRONMENT = {
@@ -50,8 +45,7 @@ class Cluster:
 
     def __init__(self, config: RayRuntimeConfig, namespace: str, store_bytes: int) -> None:
         self._address = config.address
-        self._folder: str | None = None
-        self._owner: int | None = None
+        self._folder: RayFolder | None = None
         self._cores_asked = 0
         options: dict[str, Any] = {
             "namespace": namespace,
@@ -75,13 +69,11 @@ class Cluster:
             # Ray protects a new cluster by a token, and tells so at each start; this one need not be kept in a file.
             os.environ.setdefault("RAY_AUTH_TOKEN", secrets.token_hex(32))
             logging.getLogger("ray._private.authentication").setLevel(logging.ERROR)
-            _remove_abandoned()
-            self._folder = _make_folder()
-            self._owner = _own(self._folder)
+            self._folder = RayFolder()
             options |= {
                 "address": "local",
                 "include_dashboard": False,
-                "_temp_dir": self._folder,
+                "_temp_dir": self._folder.path,
                 "object_store_memory": store_bytes,
                 "num_cpus": usable_cores(),
             }
@@ -147,11 +139,8 @@ class Cluster:
 
     def _remove_folder(self) -> None:
         if self._folder is not None:
-            shutil.rmtree(self._folder, ignore_errors=True)
+            self._folder.remove()
             self._folder = None
-        if self._owner is not None:
-            os.close(self._owner)
-            self._owner = None
 
 
 @contextmanager
@@ -171,44 +160,6 @@ def _only_gpu(device: str) -> Iterator[None]:
         del os.environ["CUDA_VISIBLE_DEVICES"]
         if visible is not None:
             os.environ["CUDA_VISIBLE_DEVICES"] = visible
-
-
-def _make_folder() -> str:
-    """A folder for Ray's files, with a name short enough for its sockets."""
-    folder = tempfile.mkdtemp(prefix=_PREFIX)
-    if len(folder) > _LONGEST_FOLDER:
-        os.rmdir(folder)
-        folder = tempfile.mkdtemp(prefix=_PREFIX, dir="/tmp")
-    return folder
-
-
-def _own(folder: str) -> int:
-    """Hold the lock of a folder, which ends with this process; returns its descriptor."""
-    path = Path(folder, _OWNER)
-    aside = path.with_suffix(".new")
-    descriptor = os.open(aside, os.O_RDWR | os.O_CREAT, 0o600)
-    fcntl.flock(descriptor, fcntl.LOCK_EX)
-    aside.rename(path)  # there, it is locked from its first moment
-    return descriptor
-
-
-def _remove_abandoned() -> None:
-    """Remove the folders of this user's fleets that were killed: those whose lock nobody holds."""
-    for place in {tempfile.gettempdir(), "/tmp"}:
-        for path in Path(place).glob(f"{_PREFIX}*/{_OWNER}"):
-            try:
-                if path.lstat().st_uid != os.getuid():
-                    continue
-                descriptor = os.open(path, os.O_RDWR | os.O_NOFOLLOW)
-            except OSError:  # another user's, or gone meanwhile
-                continue
-            try:
-                fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
-                shutil.rmtree(path.parent, ignore_errors=True)
-            except BlockingIOError:  # its fleet is running
-                pass
-            finally:
-                os.close(descriptor)
 
 
 def store_bytes(available: int, replay_bytes: int, weight_bytes: int, num_workers: int) -> int:

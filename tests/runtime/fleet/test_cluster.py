@@ -12,22 +12,25 @@ from muzero.config.compose import compose
 from muzero.runtime.build import Builder
 from muzero.runtime.fleet import cluster, placement
 from muzero.runtime.fleet.health import FleetStalled
+from muzero.runtime.fleet.ray_folder import RayFolder
 
 
 def test_folders_of_killed_fleets_are_removed_and_no_others(tmp_path, monkeypatch):
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
-    names = ("muzero-killed", "muzero-running", "muzero-compiled-0", "other")
-    killed, running, compiled, other = (tmp_path / name for name in names)
-    for folder in (killed, running, compiled, other):
+    running = RayFolder()
+    killed, compiled, other = (tmp_path / f"muzero-{name}" for name in ("a", "compiled-0", "b"))
+    for folder in (killed, compiled, other):
         folder.mkdir()
-    os.close(cluster._own(str(killed)))  # as the kernel does when a process ends
-    held = cluster._own(str(running))
-    cluster._remove_abandoned()
-    assert sorted(tmp_path.iterdir()) == sorted([running, compiled, other])
-    os.close(held)
-    monkeypatch.setattr(os, "getuid", lambda: 12345)  # another user's are left alone
-    cluster._remove_abandoned()
-    assert running.exists()
+    (killed / "owner.lock").touch()  # which nobody holds
+    with monkeypatch.context() as another_user:
+        another_user.setattr(os, "getuid", lambda: 12345)
+        RayFolder().remove()
+    assert killed.exists()
+    RayFolder().remove()
+    assert not killed.exists() and compiled.exists() and other.exists()
+    assert os.listdir(running.path) == ["owner.lock"]
+    running.remove()
+    assert not os.path.exists(running.path)
 
 
 def test_a_dead_process_of_rays_ends_the_run_with_its_name(monkeypatch):
