@@ -6,6 +6,7 @@ import pytest
 
 from muzero.inference.central.batching import BatchingRule, RequestQueue
 from muzero.inference.central.messages import Kind
+from tests.clock import Clock
 
 
 @dataclass
@@ -16,15 +17,10 @@ class Asked:
     num_rows: int = 10
 
 
-class Clock:
-    now = 0.0
-
-    def __call__(self) -> float:
-        return self.now
-
-
-def queue_of(num_clients: int, forward_seconds: float = 1.0, **rule) -> RequestQueue:
-    queue: RequestQueue = RequestQueue(BatchingRule(**rule), clock=Clock())
+def queue_of(
+    num_clients: int, forward_seconds: float = 1.0, clock=lambda: 0.0, **rule
+) -> RequestQueue:
+    queue: RequestQueue = RequestQueue(BatchingRule(**rule), clock=clock)
     queue.num_clients, queue.forward_seconds = num_clients, forward_seconds
     return queue
 
@@ -61,16 +57,16 @@ def test_a_death_lowers_what_is_enough():
 
 @pytest.mark.parametrize(("forward", "wait"), [(0.0005, 0.0005), (0.05, 0.002), (0.0, 0.0)])
 def test_the_oldest_waits_as_long_as_the_network_took_last_and_2_ms_at_most(forward, wait):
-    queue = queue_of(8, forward_seconds=forward)
-    queue._clock.now = 5.0
+    clock = Clock(5.0)
+    queue = queue_of(8, forward, clock)
     queue.put(Asked(0, arrived=5.0))
     assert queue.seconds_left() == pytest.approx(wait)
     if wait > 0.0:
-        queue._clock.now = 5.0 + 0.9 * wait
-        queue.put(Asked(1, arrived=queue._clock.now))
+        clock.now = 5.0 + 0.9 * wait
+        queue.put(Asked(1, arrived=clock.now))
         assert queue.take() is None
         assert queue.seconds_left() == pytest.approx(0.1 * wait)
-    queue._clock.now = 5.0 + 1.1 * wait
+    clock.now = 5.0 + 1.1 * wait
     batch = queue.take()
     assert batch is not None and batch.timed_out
     assert batch.requests[0].client == 0

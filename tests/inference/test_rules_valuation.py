@@ -40,9 +40,8 @@ def test_a_value_hangs_on_the_position_and_the_seed_alone():
 
 def test_positions_that_differ_in_zeros_draw_differently():
     """Action 0 is a zero in the seed: histories [8] and [8, 0] must not share their draws."""
-    valuation = RolloutValuation(rules_of(), num_rollouts=1, seed=0)
-    drawn = []
-    rules = valuation._rules
+    rules, drawn = rules_of(), []
+    valuation = RolloutValuation(rules, num_rollouts=1, seed=0)
     rules.playout = lambda state, rng, discount: drawn.append(rng.random()) or 0.0
     valuation.evaluate(states_behind([8], [8, 0], [0], []), None)
     assert len(set(drawn)) == 4

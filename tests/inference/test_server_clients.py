@@ -8,6 +8,7 @@ import pytest
 from muzero.inference import (
     BatchingRule,
     CallRequest,
+    LocalModel,
     RemoteModel,
     RingTransport,
     ServerLost,
@@ -118,7 +119,7 @@ def test_a_network_that_fails_ends_the_server_and_tells_everybody(monkeypatch):
     def fail(*_: object) -> None:
         raise MemoryError("no room on the device")
 
-    monkeypatch.setattr(server._model, "recurrent", fail)
+    monkeypatch.setattr(LocalModel, "recurrent", fail)
     raised: list[BaseException] = []
 
     def serve() -> None:

@@ -7,7 +7,7 @@ import torch
 
 from muzero.config.learner import LearnerConfig
 from muzero.learner import Learner, TrainingDiverged
-from muzero.learner.learner import compute_loss
+from muzero.learner.learner import compute_loss, loss_weights
 from muzero.network import make_network
 from muzero.network.step_norm import shared_statistics
 from tests.learner.small import (
@@ -248,9 +248,9 @@ def test_the_fused_update_equals_the_plain_one_whatever_the_layout(make_batch, o
     learner, other = (learner_of(RESNET, BOARD, **settings) for _ in range(2))
     learner.step(make_batch(BOARD))
     assert other.network.dynamics_input.conv.weight.is_contiguous(memory_format=torch.channels_last)
-    inputs = other._inputs(make_batch(BOARD))
+    inputs = other.prepare(make_batch(BOARD))
     with shared_statistics(other.network, len(inputs.weight)):
-        compute_loss(other.network, inputs, other._weights).total.backward()
+        compute_loss(other.network, inputs, loss_weights(other.config)).total.backward()
     gradients = {n: p.grad for n, p in other.network.named_parameters() if p.grad is not None}
     plain = make_network(RESNET, BOARD, 0)
     parameters = dict(plain.named_parameters())

@@ -1,13 +1,7 @@
 """When training ends, and what the schedules follow."""
 
 from muzero.learner.pace import Pace
-
-
-class Clock:
-    now = 0.0
-
-    def __call__(self) -> float:
-        return self.now
+from tests.clock import Clock
 
 
 def test_a_number_of_steps_is_the_end_whatever_the_time():

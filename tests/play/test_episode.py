@@ -76,10 +76,9 @@ def test_the_agent_plays_what_its_search_says_and_the_picture_follows(episode):
             break
 
 
-def test_an_episode_ends_is_refused_and_begins_anew_with_the_next_seed(episode):
-    scene_actions = iter([1, 1, 1])
-    step = episode._stage.step
-    episode._stage.step = lambda _: step(next(scene_actions))  # the shortest way
+def test_an_episode_ends_is_refused_and_begins_anew_with_the_next_seed(episode, monkeypatch):
+    step = Corridor.step
+    monkeypatch.setattr(Corridor, "step", lambda env, _: step(env, 1))  # the shortest way
     for _ in range(3):
         episode.advance(episode.version)
     assert episode.view()["episode"] | {"name": ""} == {
@@ -93,10 +92,11 @@ def test_an_episode_ends_is_refused_and_begins_anew_with_the_next_seed(episode):
         episode.restart(episode.version, -1)
 
 
-def test_a_long_episode_is_cut_as_in_evaluations():
+def test_a_long_episode_is_cut_as_in_evaluations(monkeypatch):
     limits = ("env.max_episode_steps=1", "evaluation.max_episode_steps=2")
     episode = make_episode("PlayCorridor-v0", Corridor, *limits)
-    episode._stage.step, step = lambda _: step(0), episode._stage.step
+    step = Corridor.step
+    monkeypatch.setattr(Corridor, "step", lambda env, _: step(env, 0))
     for is_over in (False, True):
         episode.advance(episode.version)
         assert episode.scene.is_over is is_over

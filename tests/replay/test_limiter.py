@@ -6,14 +6,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
 
 from muzero.replay.limiter import RateLimiter, default_error_buffer, smallest_error_buffer
-
-
-class Clock:
-    def __init__(self) -> None:
-        self.now = 100.0
-
-    def __call__(self) -> float:
-        return self.now
+from tests.clock import Clock
 
 
 def limiter(**settings: object) -> RateLimiter:
@@ -84,7 +77,7 @@ def test_impossible_settings_are_refused(settings: dict, message: str) -> None:
 
 
 def test_waiting_is_counted_per_side() -> None:
-    clock = Clock()
+    clock = Clock(100.0)
     limit = limiter(clock=clock)
     assert not limit.can_sample(4)
     clock.now += 2.0
@@ -102,7 +95,7 @@ def test_waiting_is_counted_per_side() -> None:
 
 
 def test_state_continues() -> None:
-    clock = Clock()
+    clock = Clock(100.0)
     limit = limiter(clock=clock)
     limit.record_insert(12)
     limit.record_sample(5)

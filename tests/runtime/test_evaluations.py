@@ -78,7 +78,13 @@ class LateEvaluation:
 
 @pytest.fixture
 def late(monkeypatch):
-    monkeypatch.setattr("muzero.runtime.evaluating.outcomes.EvaluationInTurn", LateEvaluation)
+    """Those that runs have made, the newest last."""
+    made = []
+    monkeypatch.setattr(
+        "muzero.runtime.evaluating.outcomes.EvaluationInTurn",
+        lambda builder: made.append(LateEvaluation(builder)) or made[-1],
+    )
+    return made
 
 
 def outcomes(run_dir: Path) -> list[tuple[int, float]]:
@@ -165,8 +171,8 @@ def test_what_was_due_when_a_run_was_stopped_is_evaluated_by_the_resumed_one(tmp
     assert outcomes(tmp_path) == []
     assert open_checkpoint(tmp_path).json("state")["evaluations_due"] == [10]
     resumed = make_run(tmp_path, *SMALL, *settings)
-    assert resumed.evaluations._evaluation.begun == [10]
-    (task,) = resumed.evaluations._evaluation.tasks
+    assert late[-1].begun == [10]
+    (task,) = late[-1].tasks
     saved = CheckpointManager(tmp_path / "checkpoints", owner=False).load(10).tensors("acting")
     assert all((task.weights[name] == value.numpy()).all() for name, value in saved.items())
     resumed.train()

@@ -1,5 +1,6 @@
 """What the fleet's tests share: a small config, whole games drawn at random, and calls to roles in this process."""
 
+import threading
 from collections import Counter
 from dataclasses import replace
 from functools import cache
@@ -26,16 +27,6 @@ from muzero.runtime.fleet.messages import (
 from muzero.runtime.fleet.shard import ReplayShard
 from muzero.weights import Arrays
 from reanalyze import Refreshed
-
-
-class Clock:
-    """Stands still until a test sets it on."""
-
-    def __init__(self) -> None:
-        self.now = 0.0
-
-    def __call__(self) -> float:
-        return self.now
 
 
 @cache
@@ -191,3 +182,8 @@ def fill_shard(shard: ReplayShard, num_games: int) -> int:
     """Insert so many games; returns their positions."""
     made = block(np.random.default_rng(shard.index), num_games)
     return shard.insert(Stamp(999, shard.incarnation, 1), made).inserted
+
+
+def loader_threads() -> set[threading.Thread]:
+    """Those of all loaders that live in this process."""
+    return {thread for thread in threading.enumerate() if thread.name == "loader"}

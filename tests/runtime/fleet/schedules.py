@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 from muzero.replay.limiter import smallest_error_buffer
 from muzero.runtime.fleet.limiter import FleetLimiter
-from tests.runtime.fleet.roles import Clock
+from tests.clock import Clock
 
 
 def limiter(**settings: object) -> FleetLimiter:

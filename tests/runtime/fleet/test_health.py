@@ -8,7 +8,7 @@ from muzero.runtime.fleet.health import (
     RoleFailed,
     Watchdog,
 )
-from tests.runtime.fleet.roles import Clock
+from tests.clock import Clock
 
 
 def test_back_off_doubles_up_to_a_minute() -> None:

@@ -14,8 +14,8 @@ from muzero.replay.episode import AS_POLICY
 from muzero.replay.segment_block import SegmentBlock
 from muzero.runtime.fleet import insert_log
 from muzero.runtime.fleet.insert_log import SYNC_SECONDS, InsertLog, Stamp, cuts, read_log
+from tests.clock import Clock
 from tests.runtime.fleet import roles
-from tests.runtime.fleet.roles import Clock
 
 
 def tiny(number: int) -> SegmentBlock:

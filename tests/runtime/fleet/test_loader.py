@@ -20,7 +20,8 @@ from muzero.runtime.fleet.loader import (
     WaitAccount,
 )
 from muzero.runtime.fleet.messages import Samples, ShardAddress, ShardLost
-from tests.runtime.fleet.roles import address
+from tests.clock import Clock
+from tests.runtime.fleet.roles import address, loader_threads
 from tests.runtime.runs import until
 
 SIZE = 8  # positions of a batch
@@ -86,9 +87,12 @@ class Fixture(SimpleNamespace):
 def made(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..., Fixture]]:
     monkeypatch.setattr(loader_module, "_PAUSE_SECONDS", 0.002)
     loaders: list[Loader] = []
+    before = loader_threads()
 
-    def make(*, depth: int = 4, threads: int = 1, prepare: Any = None) -> Fixture:
-        shards, waits = Shards(), WaitAccount()
+    def make(
+        *, depth: int = 4, threads: int = 1, prepare: Any = None, waits: WaitAccount | None = None
+    ) -> Fixture:
+        shards, waits = Shards(), waits or WaitAccount()
         loader = Loader(
             shards,
             prepare or (lambda batch: (batch, -batch)),
@@ -104,7 +108,7 @@ def made(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..., Fixture]]:
     yield make
     for loader in loaders:
         loader.close()
-        assert not any(thread.is_alive() for thread in loader._threads)
+    assert loader_threads() <= before
 
 
 def test_batches_come_oldest_first_with_their_inputs_and_shard(made) -> None:
@@ -269,29 +273,37 @@ def test_shards_are_told_the_learners_version(made) -> None:
 
 
 def test_waits_are_charged_to_their_cause(made) -> None:
-    """The account's clock is replaced by one that counts the seconds in which a stage is entered."""
-    gate = threading.Event()
+    """The account's clock is turned once the wait, and then each stage, has begun."""
+    gate, clock, begun = threading.Event(), Clock(), set()
+
+    class Watched(WaitAccount):
+        def begin(self) -> None:
+            super().begin()
+            begun.add(LIMITER)
+
+        def enter(self, stage: str) -> None:
+            super().enter(stage)
+            begun.add(stage)
 
     def prepare(batch: Any) -> tuple[Any, Any]:
         assert gate.wait(20.0)
         return batch, None
 
-    fixture = made(prepare=prepare)
-    clock, waits = SimpleNamespace(now=0.0), fixture.waits
-    waits._clock = lambda: clock.now
+    waits = Watched(clock)
+    fixture = made(prepare=prepare, waits=waits)
     fixture.shards.gate = threading.Event()
     found: list[Any] = []
     learner = threading.Thread(target=lambda: found.append(fixture.next()))
     learner.start()
 
-    until(lambda: waits._since is not None)
+    until(lambda: LIMITER in begun)
     clock.now += 3.0
     fixture.loader.connect([address()])
     fixture.loader.allow(SIZE)
-    until(lambda: waits._active[ASSEMBLY] == 1)
+    until(lambda: ASSEMBLY in begun)
     clock.now += 5.0
     fixture.shards.gate.set()
-    until(lambda: waits._active[TRANSFER] == 1)
+    until(lambda: TRANSFER in begun)
     clock.now += 7.0
     gate.set()
     learner.join(10.0)

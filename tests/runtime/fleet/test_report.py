@@ -12,7 +12,8 @@ from muzero.runtime.fleet.messages import REANALYZE, SELFPLAY, LearnerStatus
 from muzero.runtime.fleet.report import FleetReporter, _merge
 from muzero.runtime.fleet.scheduler import Scheduler
 from muzero.selfplay import Totals
-from tests.runtime.fleet.roles import Clock, Store, lease, small
+from tests.clock import Clock
+from tests.runtime.fleet.roles import Store, lease, small
 
 
 class Case:

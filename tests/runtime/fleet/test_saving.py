@@ -85,7 +85,11 @@ class Metrics:
 
 
 def make_saver(
-    folder: Path, members: Members, checkpoints: CheckpointManager, metrics=None
+    folder: Path,
+    members: Members,
+    checkpoints: CheckpointManager,
+    metrics=None,
+    tell=lambda _: None,
 ) -> Saver:
     config = small("evaluation.games=4")
     by_actor = EvaluationByActor(members)
@@ -98,12 +102,12 @@ def make_saver(
             folder,
             checkpoints,
             metrics or Metrics(),
-            lambda *_: None,
+            lambda text, *_: tell(text),
             by_actor,
         ),
         state=dict,
         gatekeeping=dict,
-        tell=lambda _: None,
+        tell=tell,
     )
 
 
@@ -255,9 +259,7 @@ def finish(folder: Path, *, stops: int, evaluations_end: int) -> list[str]:
             members.answer(Evaluated([REPORT], None), "evaluate")
 
     with CheckpointManager(folder / "checkpoints", kept=1) as checkpoints:
-        saver = make_saver(folder, members, checkpoints)
-        saver._tell = told.append
-        saver.evaluations._tell = lambda text, _: told.append(text)
+        saver = make_saver(folder, members, checkpoints, tell=told.append)
         save(saver, members, 30, evaluates=True)
         saver.finish(turn, stops=lambda: rounds >= stops)
     outcomes = [saver.take_evaluation() for _ in range(saver.num_outcomes)]

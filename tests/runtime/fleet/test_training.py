@@ -10,14 +10,15 @@ import numpy as np
 import pytest
 
 from muzero.config.schema import Config
-from muzero.learner import TrainingDiverged
+from muzero.learner import Learner, TrainingDiverged
 from muzero.runtime.build import Builder
 from muzero.runtime.fleet import loader as loader_module
 from muzero.runtime.fleet.messages import ShardLost
 from muzero.runtime.fleet.shard import ReplayShard
 from muzero.runtime.fleet.training import Training
+from muzero.runtime.replicas import Replicas, make_replicas
 from muzero.weights import Arrays, to_arrays
-from tests.runtime.fleet.roles import FleetCalls, address, fill_shard, small, spec
+from tests.runtime.fleet.roles import FleetCalls, address, fill_shard, loader_threads, small, spec
 from tests.runtime.runs import until
 
 BATCH, STEPS = 16, 20
@@ -29,9 +30,13 @@ class Case:
     def __init__(self, config: Config, incarnation: int = 0) -> None:
         self.calls = FleetCalls(ReplayShard(config, spec(), 0, 1, 0))
         fill_shard(self.calls.shards[0], 40)
-        self.training = Training(config, incarnation, self.calls)
+
+        def replicate(learner: Learner, config: Config) -> Replicas:
+            self.learner: Any = learner
+            return make_replicas(learner, config)
+
+        self.training = Training(config, incarnation, self.calls, replicate)
         self.training.connect([address()])
-        self.learner: Any = self.training._learner
         self._threads = ThreadPoolExecutor(2)
         self.run: Future[int] | None = None
 
@@ -48,7 +53,8 @@ class Case:
 
     def wait_until_it_waits(self, step: int) -> None:
         until(lambda: self.learner.num_steps_done == step)
-        until(lambda: self.training._waits._since is not None)
+        self.training.status()  # takes the waits so far
+        until(lambda: any(self.training.status().wait_seconds.values()))
 
     def close(self) -> None:
         self.training.stop()
@@ -63,9 +69,9 @@ def make(monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[..., Case]]:
     monkeypatch.setattr(loader_module, "_PAUSE_SECONDS", 0.002)
     cases: list[Case] = []
 
-    def make(*overrides: str, incarnation: int = 0) -> Case:
+    def make(*overrides: str, incarnation: int = 0, publish_seconds: float = 0.0) -> Case:
         config = small(f"learner.num_steps={STEPS}", *overrides)
-        config = replace(config, runtime=replace(config.runtime, publish_seconds=0.0))
+        config = replace(config, runtime=replace(config.runtime, publish_seconds=publish_seconds))
         cases.append(Case(config, incarnation))
         return cases[-1]
 
@@ -109,8 +115,7 @@ def test_weights_are_published_with_rising_versions_from_the_first_to_the_last(m
 
 
 def test_weights_are_not_published_more_often_than_wished(make) -> None:
-    case = make()
-    case.training._publish_seconds = 1e9
+    case = make(publish_seconds=1e9)
     case.train()
     assert [version for version, _ in case.calls.published] == [0, STEPS]
 
@@ -151,8 +156,7 @@ def test_it_goes_no_further_than_allowed_and_can_be_stopped_while_it_waits(make)
 
 
 def test_a_store_that_comes_later_gets_the_weights_while_the_learner_waits(make) -> None:
-    case = make()
-    case.training._publish_seconds = 1e9
+    case = make(publish_seconds=1e9)
     case.training.allow(3 * BATCH)
     case.start()
     case.wait_until_it_waits(3)
@@ -288,6 +292,7 @@ def test_errors_of_a_skipped_step_are_not_sent(make) -> None:
 
 
 def test_training_that_diverges_ends_the_run_and_leaves_no_question_open(make) -> None:
+    before = loader_threads()
     case = make()
     begun, gate = threading.Event(), threading.Event()
 
@@ -306,7 +311,7 @@ def test_training_that_diverges_ends_the_run_and_leaves_no_question_open(make) -
     with pytest.raises(TrainingDiverged, match="5 steps in a row"):
         run.result(20.0)
     assert snapshot.result(20.0).step == 0
-    assert not any(thread.is_alive() for thread in case.training._loader._threads)
+    assert loader_threads() <= before
 
 
 def test_a_loaders_error_ends_the_run(make, monkeypatch) -> None:

@@ -5,7 +5,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from muzero.runtime.fleet.loader import ASSEMBLY, CAUSES, LIMITER, TRANSFER, WaitAccount
-from tests.runtime.fleet.roles import Clock
+from tests.clock import Clock
 
 EVENTS = st.lists(
     st.tuples(

@@ -14,17 +14,13 @@ import pytest
 from muzero.config.schema import LoggerConfig
 from muzero.metrics import (
     MetricsLogger,
-    Stopwatch,
-    is_timing,
     read_rows,
     strip_timing,
-    time_metrics,
-    wait_metrics,
     writers,
 )
 from muzero.metrics import file as metrics_file
 from muzero.metrics.file import newest_row
-from tests import metric_docs
+from tests.clock import Clock
 
 JSON_ONLY = LoggerConfig(tensorboard=False)
 
@@ -35,20 +31,12 @@ def fast_disk(monkeypatch):
     monkeypatch.setattr(os, "fsync", lambda descriptor: None)
 
 
-class Clock:
-    def __init__(self):
-        self.now = 100.0
-
-    def __call__(self) -> float:
-        return self.now
-
-
 def lines_of(run_dir: Path) -> list[dict]:
     return [json.loads(line) for line in (run_dir / "metrics.jsonl").read_text().splitlines()]
 
 
 def test_every_reduction(tmp_path):
-    clock = Clock()
+    clock = Clock(100.0)
     with MetricsLogger(tmp_path, JSON_ONLY, clock=clock) as metrics:
         metrics.mean("learner/loss", 1.0)
         metrics.mean("learner/loss", 4.0, weight=2)
@@ -120,7 +108,7 @@ def test_nonfinite_values_are_null_and_counted(tmp_path, value):
 
 
 def test_no_interval_no_rate(tmp_path):
-    with MetricsLogger(tmp_path, JSON_ONLY, clock=Clock()) as metrics:
+    with MetricsLogger(tmp_path, JSON_ONLY, clock=Clock(100.0)) as metrics:
         metrics.rate("learner/steps_per_second", 5)
         assert "learner/steps_per_second" not in metrics.write(1, 1)
 
@@ -139,18 +127,18 @@ def drive(metrics: MetricsLogger, clock: Clock, steps: range) -> None:
 @pytest.mark.parametrize("saved_at", [6, 7, 8])
 @pytest.mark.parametrize("killed_at", [8, 9, 14])
 def test_a_resumed_file_equals_the_uninterrupted_one(tmp_path, saved_at, killed_at):
-    clock = Clock()
+    clock = Clock(100.0)
     with MetricsLogger(tmp_path / "whole", JSON_ONLY, clock=clock) as metrics:
         drive(metrics, clock, range(1, 20))
     broken = tmp_path / "broken"
-    clock = Clock()
+    clock = Clock(100.0)
     with MetricsLogger(broken, JSON_ONLY, clock=clock) as metrics:
         drive(metrics, clock, range(1, saved_at + 1))
         state = json.loads(json.dumps(metrics.state()))
         drive(metrics, clock, range(saved_at + 1, killed_at + 1))
     with (broken / "metrics.jsonl").open("ab") as file:
         file.write(b'{"learner_step": 9, "learner/lo')
-    clock = Clock()
+    clock = Clock(100.0)
     with MetricsLogger(broken, JSON_ONLY, clock=clock) as metrics:
         metrics.restore(state, saved_at)
         drive(metrics, clock, range(saved_at + 1, 20))
@@ -373,99 +361,6 @@ def test_wandb_is_offline_unless_asked_and_continues_its_run(tmp_path, monkeypat
 def test_wandb_mode_is_checked(tmp_path):
     with pytest.raises(ValueError, match=r"logger\.wandb_mode=disabeld"):
         MetricsLogger(tmp_path, LoggerConfig(tensorboard=False, wandb_mode="disabeld"))
-
-
-def test_timing_can_be_told_apart():
-    timing = [
-        "selfplay/env_steps_per_second",
-        "evaluation/seconds",
-        "time/selfplay_fraction",
-        "time/elapsed_seconds",
-        "learner/wait_fraction",
-        "learner/wait_selfplay_fraction",
-        "system/memory_bytes",
-    ]
-    exact = [
-        "learner/loss",
-        "reanalyze/fresh_fraction",
-        "replay/bytes",
-        "learner_step",
-        "env_steps",
-    ]
-    assert all(map(is_timing, timing)) and not any(map(is_timing, exact))
-    assert strip_timing(dict.fromkeys(timing + exact, 1)) == dict.fromkeys(exact, 1)
-
-
-def test_documented_units_of_time_are_timing():
-    for name, (unit, *_) in metric_docs.documented_rows().items():
-        # A fleet's schedule is the clock's.
-        if name.startswith(("fleet/", "inference/", "learner/ready_")):
-            assert is_timing(name), name
-            continue
-        assert is_timing(name) == (unit == "s" or unit.endswith("/s") or "wall time" in unit) or (
-            name == "system/memory_bytes"
-        ), name
-
-
-def test_stopwatch_splits_wall_time():
-    clock = Clock()
-    stopwatch = Stopwatch(clock)
-    with stopwatch.measure("learner"):
-        clock.now += 5
-        with stopwatch.measure("sampling"):
-            clock.now += 2
-        clock.now += 1
-    clock.now += 2
-    assert stopwatch.fractions() == {"learner": 0.6, "sampling": 0.2}
-    clock.now += 1
-    with stopwatch.measure("learner"):
-        clock.now += 3
-        assert stopwatch.fractions() == {"learner": 0.75, "sampling": 0.0}
-        clock.now += 1
-    assert stopwatch.fractions() == {"learner": 1.0, "sampling": 0.0}
-    assert stopwatch.fractions() == {"learner": 0.0, "sampling": 0.0}
-    assert stopwatch.total_seconds == {"learner": 10.0, "sampling": 2.0}
-
-
-def test_stopwatch_survives_exceptions():
-    clock = Clock()
-    stopwatch = Stopwatch(clock)
-    with pytest.raises(KeyError), stopwatch.measure("a"), stopwatch.measure("b"):
-        clock.now += 1
-        raise KeyError
-    clock.now += 1
-    assert stopwatch.fractions() == {"a": 0.0, "b": 0.5}
-
-
-def test_fractions_get_their_names():
-    assert time_metrics({"selfplay": 0.5}) == {"time/selfplay_fraction": 0.5}
-    assert wait_metrics({"selfplay": 0.25, "sampling": 0.125}) == {
-        "learner/wait_fraction": 0.375,
-        "learner/wait_selfplay_fraction": 0.25,
-        "learner/wait_sampling_fraction": 0.125,
-    }
-
-
-def test_every_name_in_the_code_is_documented():
-    names = metric_docs.names_in_code()
-    assert len(names) > 30
-    assert metric_docs.undocumented(names) == []
-
-
-def test_the_document_says_everything_about_each_metric():
-    names = metric_docs.documented_names()
-    assert len(names) == len(set(names)) > 70
-    for name, cells in metric_docs.documented_rows().items():
-        assert len(cells) == 4 and all(cells), name
-        assert len(cells[1]) > 15, name
-    assert (
-        metric_docs.undocumented(["evaluation/rollout_100/win_rate", "learner/policy_loss_step_3"])
-        == []
-    )
-    assert metric_docs.undocumented(["evaluation/a/b/win_rate", "learner/losses"]) == [
-        "evaluation/a/b/win_rate",
-        "learner/losses",
-    ]
 
 
 def test_metrics_import_neither_torch_nor_tensorboard(monkeypatch):

@@ -9,6 +9,7 @@ from rich.logging import RichHandler
 from muzero.config.schema import LoggerConfig
 from muzero.metrics import progress
 from muzero.metrics.progress import Progress, rich_handler, shared_console
+from tests.clock import Clock
 
 ROW = {
     "learner_step": 1200,
@@ -36,14 +37,6 @@ ROW = {
     "evaluation/random/loss_rate": 0.01,
     "evaluation/score_mean": None,
 }
-
-
-class Clock:
-    def __init__(self):
-        self.now = 0.0
-
-    def __call__(self) -> float:
-        return self.now
 
 
 def make(mode="auto", terminal=False, total_steps=10_000, interval=5.0, width=100):

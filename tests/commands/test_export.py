@@ -1,16 +1,16 @@
 """`muzero-export` where something goes wrong; tests/integration/test_commands.py has what it makes."""
 
-import json
 import shutil
 from pathlib import Path
 
 import pytest
 import torch
 
-from muzero.checkpoint import CheckpointManager, manifest
+from muzero.checkpoint import CheckpointManager
 from muzero.config.compose import compose
 from muzero.config.store import save_config
 from muzero.export import ExportArguments, export
+from tests.checkpoint.saved import rewrite_manifest
 
 
 @pytest.fixture
@@ -37,9 +37,7 @@ def test_after_a_full_disk_the_same_command_goes_through(
 
 
 def test_a_checkpoint_of_another_version_is_told(run: Path, tmp_path: Path) -> None:
-    (file,) = run.glob("checkpoints/*/MANIFEST.json")
-    fields = json.loads(file.read_bytes()) | {"format_version": 9}
-    del fields["sha256"]
-    file.write_text(json.dumps({"sha256": manifest._checksum(fields), **fields}))
+    (path,) = run.glob("checkpoints/step_*")
+    rewrite_manifest(path, lambda fields: fields.update(format_version=9))
     with pytest.raises(ValueError, match="its format is version 9, this muzero reads version 1"):
         export(ExportArguments(run=str(run), to=str(tmp_path / "agent")), [])
