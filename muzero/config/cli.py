@@ -13,7 +13,7 @@ from hydra.types import RunMode
 from omegaconf import DictConfig
 
 from muzero.config.checks.effect import warnings
-from muzero.config.command import INTERRUPTED, fail, shows_traceback
+from muzero.config.command import INTERRUPTED, fail, plain_interrupt, shows_traceback
 from muzero.config.first_start import FirstStart, check_writable
 from muzero.config.literal import quote, quote_folder
 from muzero.config.lock import RunLock
@@ -132,7 +132,7 @@ def _run(
     start = None if composed.resume else FirstStart(run_dir, is_named=is_named)
     is_at_work = False
     try:
-        with RunLock(run_dir):
+        with plain_interrupt(), RunLock(run_dir):
             config = _config_of(composed, run_dir, overrides, start, complete)
             for warning in warnings(config):
                 logger.warning(warning)

@@ -50,7 +50,7 @@ def answered() -> Iterator[None]:
     global _is_interrupted
     spare_collections()
     try:
-        with _on_ctrl_c(_interrupt):
+        with _on_ctrl_c(_interrupt), plain_interrupt():
             yield
     except KeyboardInterrupt as error:
         fail(str(error) or "stopped", INTERRUPTED)
@@ -69,6 +69,23 @@ def answered() -> Iterator[None]:
 
 
 _is_interrupted = False
+
+
+@contextmanager
+def plain_interrupt() -> Iterator[None]:
+    """Let Ctrl-C come out as KeyboardInterrupt where it was made the cause of another error.
+
+    Modules in C++ make an ImportError of it while they load, and Python 3.11 a RuntimeError where it meets a dataclass.
+    """
+    try:
+        yield
+    except Exception as error:
+        cause = error.__cause__
+        while isinstance(cause, Exception):
+            cause = cause.__cause__
+        if isinstance(cause, KeyboardInterrupt):
+            raise cause from None
+        raise
 
 
 def _interrupt(*_: object) -> None:
@@ -106,10 +123,7 @@ def _on_ctrl_c(handler: Callable[..., None]) -> Iterator[None]:
 
 @contextmanager
 def loading() -> Iterator[None]:
-    """Imports, during which Ctrl-C ends the process at once, as nothing is begun yet.
-
-    A KeyboardInterrupt there may come out as another error: Python 3.11 makes a RuntimeError of one that meets a dataclass.
-    """
+    """Imports, during which Ctrl-C ends the process at once, as nothing is begun yet."""
     with _on_ctrl_c(_leave):
         yield
 

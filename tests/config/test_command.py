@@ -25,7 +25,10 @@ class CtrlC:
     def find_spec(name, path=None, target=None):
         if name == {library!r}:
             print("interrupted at", name, flush=True)
-            os.kill(os.getpid(), signal.SIGINT)
+            try:
+                os.kill(os.getpid(), signal.SIGINT)
+            except KeyboardInterrupt as error:
+                raise {raised}
 
 signal.signal(signal.SIGINT, signal.default_int_handler)
 sys.meta_path.insert(0, CtrlC)
@@ -35,10 +38,14 @@ sys.exit(main())
 """
 
 
-def interrupted(command: str, library: str, *arguments: str) -> subprocess.CompletedProcess:
+def interrupted(
+    command: str, library: str, *arguments: str, raised: str = ""
+) -> subprocess.CompletedProcess:
     module, _, function = COMMANDS[command].partition(":")
     assert function == "main"
-    code = INTERRUPTED.format(module=module, library=library, arguments=[command, *arguments])
+    code = INTERRUPTED.format(
+        raised=raised, module=module, library=library, arguments=[command, *arguments]
+    )
     return subprocess.run(
         [sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, timeout=120
     )
@@ -64,6 +71,16 @@ def test_ctrl_c_while_a_command_is_at_work(command: str, arguments: list[str]) -
     done = interrupted(command, "numpy", *arguments)
     assert (done.returncode, done.stderr) == (130, "stopped\n")
     assert done.stdout.splitlines()[-1] == "interrupted at numpy"
+
+
+@pytest.mark.parametrize("command", ["muzero-train", "muzero-check-env"])
+def test_ctrl_c_that_a_library_makes_another_error_of(command: str, tmp_path: Path) -> None:
+    """As pybind11 does with whatever is raised while a module of its own begins."""
+    folder = [f"run_dir={tmp_path / 'run'}"] if command == "muzero-train" else []
+    raised = "ImportError('initialization failed') from error"
+    done = interrupted(command, "pyspiel", "env=tictactoe", *folder, raised=raised)
+    assert (done.returncode, done.stderr) == (130, "stopped\n")
+    assert "interrupted at pyspiel" in done.stdout
 
 
 def test_ctrl_c_that_a_library_drops_ends_the_command_before_it_trains(
