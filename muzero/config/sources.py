@@ -2,6 +2,8 @@
 
 import io
 import re
+from copy import deepcopy
+from functools import lru_cache
 from pathlib import Path
 
 import yaml
@@ -11,7 +13,7 @@ from hydra.core.config_store import ConfigStore
 from hydra.core.plugins import Plugins
 from hydra.errors import ConfigCompositionException
 from hydra.plugins.config_source import ConfigLoadError, ConfigResult
-from omegaconf import DictConfig, OmegaConf
+from omegaconf import DictConfig, ListConfig, OmegaConf
 
 from muzero.host.text_files import read_text
 
@@ -31,7 +33,7 @@ def read_yaml(path: Path) -> DictConfig:
 def _parse(text: str, path: Path) -> DictConfig:
     text = text.replace("\N{NO-BREAK SPACE}", " ")  # copied from a page
     try:
-        settings = OmegaConf.load(io.StringIO(text))
+        settings = deepcopy(_loaded(text))
     except yaml.YAMLError as error:
         mark = getattr(error, "problem_mark", None)
         place = path if mark is None else f"{path}, line {mark.line + 1}"
@@ -41,6 +43,12 @@ def _parse(text: str, path: Path) -> DictConfig:
     if not isinstance(settings, DictConfig):
         raise ValueError(f"{path} must hold settings, such as `seed: 1`, one a line")
     return settings
+
+
+@lru_cache
+def _loaded(text: str) -> DictConfig | ListConfig:
+    """A command reads the same files again and again, and a copy takes a fifth of the time."""
+    return OmegaConf.load(io.StringIO(text))
 
 
 class _Files(FileConfigSource):

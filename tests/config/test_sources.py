@@ -74,3 +74,12 @@ def test_optuna_seeks_the_highest_result():
     finally:
         del ConfigStore.instance().repo["hydra"]["sweeper"]["optuna.yaml"]
     assert (read.direction, read.n_trials, told.direction) == ("maximize", 20, "minimize")
+
+
+def test_a_file_that_is_read_again_is_as_it_stands(tmp_path):
+    path = tmp_path / "some.yaml"
+    path.write_text("learner: {num_steps: 1}")
+    read_yaml(path).learner.num_steps = 5
+    assert read_yaml(path).learner.num_steps == 1
+    path.write_text("learner: {num_steps: 2}")
+    assert read_yaml(path).learner.num_steps == 2
