@@ -22,14 +22,15 @@ from mcts.checks import check_integers, check_planted, check_roots, check_shape
 from mcts.policies import SearchSettings
 from mcts.rule import RuleCalls
 from mcts.threads import MIN_ROWS_PER_THREAD, RowThreads
-from mcts.tree import Tree
+from mcts.tree import Tree, narrowest_dtype
 
 
 class Search:
     """Searches up to `batch_size` roots at a time; every array is allocated here, once.
 
     The search never calls the model: the driver asks it for the selected edges and hands the answer to `update`.
-    float32 holds values up to some thousands; `dtype` float64 serves comparison with other implementations.
+    float32 holds values up to some thousands; `dtype` float64 serves comparison with other implementations. Without a `dtype`
+    it is float32 up to 32,768 actions and 65,535 simulations, and float64 beyond.
     """
 
     def __init__(
@@ -39,7 +40,7 @@ class Search:
         batch_size: int,
         num_actions: int,
         num_threads: int = 1,
-        dtype: npt.DTypeLike = np.float32,
+        dtype: npt.DTypeLike | None = None,
         min_rows_per_thread: int = MIN_ROWS_PER_THREAD,
     ) -> None:
         for name, count in (("batch_size", batch_size), ("num_actions", num_actions)):
@@ -48,13 +49,15 @@ class Search:
         self.settings = settings
         self.num_actions = num_actions
         self.batch_size = batch_size
-        self._dtype = np.dtype(dtype)
         self._is_gumbel = settings.kind == "gumbel"
         self._has_chance = settings.num_chance_outcomes > 0
         # Actions and outcomes share the columns of the tree.
         num_columns = max(num_actions, settings.num_chance_outcomes)
         self._threads = RowThreads(num_threads, min_rows_per_thread)
         num_simulations = settings.num_simulations
+        self._dtype = (
+            narrowest_dtype(num_columns, num_simulations) if dtype is None else np.dtype(dtype)
+        )
         self.tree = Tree(
             batch_size=batch_size,
             num_simulations=num_simulations,

@@ -227,10 +227,21 @@ class Tree:
         return into
 
 
+def narrowest_dtype(num_actions: int, num_simulations: int) -> np.dtype[Any]:
+    """float32 up to 32,768 actions and 65,535 simulations, and float64 beyond."""
+    single = np.dtype(np.float32)
+    return single if _keys_fit(num_actions, num_simulations, single) else np.dtype(np.float64)
+
+
+def _keys_fit(num_actions: int, num_simulations: int, dtype: np.dtype[Any]) -> bool:
+    bits = 4 * dtype.itemsize
+    return bool(num_actions <= 1 << (bits - 1) and num_simulations < 1 << bits)
+
+
 def check_keys(num_actions: int, num_simulations: int, dtype: np.dtype[Any]) -> None:
     """Raise ValueError if an action and a node do not fit together into an integer of the float's width."""
     bits = 4 * dtype.itemsize
-    if num_actions > 1 << (bits - 1) or num_simulations >= 1 << bits:
+    if not _keys_fit(num_actions, num_simulations, dtype):
         raise ValueError(
             f"num_actions={num_actions}, num_simulations={num_simulations}: a {dtype} search takes up to {1 << (bits - 1)} "
             f"actions and {(1 << bits) - 1} simulations; dtype float64 has room for more"

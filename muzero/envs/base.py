@@ -19,6 +19,9 @@ BoolArray = npt.NDArray[np.bool_]
 IS_ALLOWED = "is_allowed"
 """Attribute that marks warnings of what the user's settings have allowed."""
 
+MOST_ACTIONS = 2**20
+"""Numbers of a policy. A network's last layer takes a gigabyte for so many, and a stored position four megabytes."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EnvSpec:
@@ -58,7 +61,12 @@ class EnvSpec:
     """How the environment was read where that is not plain, for its user to check."""
 
     def __post_init__(self) -> None:
-        """Raises ValueError if factors or rows do not make the actions, or chance's channels are not a frame's."""
+        """Raises ValueError if actions are too many, factors or rows do not make them, or chance's channels are not a frame's."""
+        if self.num_actions > MOST_ACTIONS:
+            raise ValueError(
+                f"{self.name}: a policy would tell {self.num_actions:,} choices apart, and the most is {MOST_ACTIONS:,}: "
+                "make an action of several smaller choices (MultiDiscrete), or of floats where it is a quantity (Box)"
+            )
         if self.actions.is_row and self.actions.num_parameters != self.num_actions:
             raise ValueError(
                 f"{self.name}: num_actions is {self.num_actions}, and a policy over {self.actions} has "

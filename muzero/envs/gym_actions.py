@@ -19,6 +19,8 @@ LEAST_SHARED = 64
 """Combinations from which on networks share what they learn of a choice; below, it costs more than it brings."""
 DEFAULT_BINS = 11
 """Values of a coordinate that stands beside choices."""
+_ENDLESS = 1e38
+"""The largest float32 is often written for "no bound"."""
 
 Space = spaces.Space[Any]
 
@@ -105,7 +107,10 @@ def _sizes(name: str, space: Space) -> Iterator[int]:
     elif isinstance(space, spaces.MultiBinary):
         yield from [2] * math.prod(space.shape)
     elif isinstance(space, spaces.Box):
-        if not (space.is_bounded("both") and (space.low < space.high).all()):
+        sizes = np.abs(np.array([space.low, space.high], np.float64))
+        if not (
+            space.is_bounded("both") and (sizes < _ENDLESS).all() and (space.low < space.high).all()
+        ):
             raise ValueError(
                 f"env.id={name} has the action space {space}; every number of a Box needs finite bounds, the lower below the "
                 "upper: give it those within which actions matter, by gymnasium.wrappers.TransformAction or in its own code"
@@ -149,7 +154,7 @@ def _built(space: Space, places: Iterator[float]) -> Any:
     action = low + share * (high - low)
     if np.issubdtype(dtype, np.integer):
         action = np.rint(action)
-    return np.clip(action, low, high).astype(dtype)
+    return np.asarray(np.clip(action, low, high), dtype)  # an array also where it has no axes
 
 
 def _joined(parts: list[npt.NDArray[np.bool_]]) -> npt.NDArray[np.bool_]:

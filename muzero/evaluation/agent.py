@@ -304,8 +304,10 @@ class Agent:
 
 
 def _single(actions: Any) -> Any:
-    """The only one of `actions`; numbers as Python has them."""
+    """The only one of `actions`; whole numbers as Python has them."""
     (action,) = actions
+    if isinstance(action, np.floating):  # of a Box without axes, which holds arrays alone
+        return np.asarray(action)
     return int(action) if isinstance(action, np.integer) else action
 
 

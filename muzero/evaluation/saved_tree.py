@@ -126,9 +126,7 @@ class SavedTree:
             children = self.children(node) if level <= depth else []
             for child in children[:width]:
                 kind = "outcome " if self.is_outcome[child] else ""
-                action = self.names.get(child, self.move(child))
-                if isinstance(action, np.ndarray):
-                    action = action.round(3)
+                action = _in_a_line(self.names.get(child, self.move(child)))
                 lines.append(
                     f"{'  ' * level}{kind}{action}  visits {self.visits[child]}  "
                     f"q {self.q[child]:+.3f}  prior {self.prior[child]:.3f}"
@@ -141,3 +139,14 @@ class SavedTree:
         return "\n".join(lines)
 
     __str__ = outline
+
+
+def _in_a_line(action: Any) -> str:
+    """An action of any space, with three decimals."""
+    if isinstance(action, dict):
+        return "{" + ", ".join(f"{name}: {_in_a_line(part)}" for name, part in action.items()) + "}"
+    if isinstance(action, tuple):
+        return "(" + ", ".join(map(_in_a_line, action)) + ")"
+    if np.ndim(action) > 0:
+        return "[" + " ".join(map(_in_a_line, action)) + "]"
+    return f"{action:.3f}" if isinstance(action, float | np.floating) else str(action)

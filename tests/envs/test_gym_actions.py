@@ -64,6 +64,7 @@ def test_whole_numbers_in_a_box_are_choices() -> None:
         spaces.Discrete(5, start=2),
         spaces.MultiBinary(20),
         spaces.Box(-3, 3, (3,)),
+        spaces.Box(0, 1, ()),
         spaces.Tuple((spaces.MultiDiscrete([40, 40]), spaces.Box(0, 1, (2,)))),
     ],
     ids=str,
@@ -89,6 +90,7 @@ def test_masks_may_be_given_by_choice() -> None:
     ("space", "message"),
     [
         (spaces.Box(-np.inf, np.inf, (1,)), "needs finite bounds"),
+        (spaces.Box(0, np.finfo(np.float32).max, (1,)), "needs finite bounds"),
         (spaces.Text(3), "must be made of Discrete, MultiDiscrete, MultiBinary and Box"),
     ],
 )

@@ -16,7 +16,22 @@ def test_what_does_not_fit_into_a_key_is_refused(options):
             SearchSettings(kind="puct", num_simulations=shape["num_simulations"]),
             batch_size=1,
             num_actions=shape["num_actions"],
+            dtype=np.float32,
         )
+
+
+@pytest.mark.parametrize(
+    ("num_actions", "num_simulations", "dtype"),
+    [
+        (32_768, 2, np.float32),
+        (32_769, 2, np.float64),
+        (2, 65_535, np.float32),
+        (2, 65_536, np.float64),
+    ],
+)
+def test_a_search_takes_float64_where_it_has_to(num_actions, num_simulations, dtype):
+    settings = SearchSettings(kind="puct", num_simulations=num_simulations)
+    assert Search(settings, batch_size=1, num_actions=num_actions).tree.values.dtype == dtype
 
 
 def test_float64_has_room_for_more_actions():

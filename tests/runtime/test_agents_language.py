@@ -50,6 +50,20 @@ def test_actions_have_the_environments_numbers(loaded: Any) -> None:
     assert set(agent.act(observation)) <= {-1, 0, 1}
 
 
+def test_an_agent_finds_its_action_among_fifty_thousand(loaded: Any) -> None:
+    actions = spaces.Discrete(50_000, start=7)
+    agent = loaded(spaces.Box(-1, 1, (2,)), actions, "network.hidden_sizes=[8]", num_simulations=4)
+    move = agent.choose([0.5, 0.5], {"action_mask": np.arange(50_000) >= 49_998})
+    assert move.action in move.visits.keys() == {50_005, 50_006}
+    assert sum(move.visits.values()) == 4
+
+
+@pytest.mark.parametrize("actions", [spaces.Discrete(2**31), spaces.Box(0, 10**9, (1,), np.int64)])
+def test_more_actions_than_a_policy_can_have_are_refused(loaded: Any, actions: Any) -> None:
+    with pytest.raises(ValueError, match="the most is 1,048,576: make an action of several"):
+        loaded(spaces.Box(-1, 1, (2,)), actions)
+
+
 def seen(agent: Agent, given: Any, to_play: Any = None) -> np.ndarray:
     """What the network is given for these observations, with which the agent can act."""
     assert len(agent.act(given, to_play=to_play)) == len(given)
@@ -151,13 +165,25 @@ def test_one_observation_is_chosen_for_in_the_environments_words(loaded: Any) ->
             agent.choose(wrong)
 
 
-@pytest.mark.parametrize("actions", [spaces.Box(-50, 70, (1,)), spaces.MultiDiscrete([2, 3])])
-def test_a_printed_tree_names_actions_as_the_choice_does(loaded: Any, actions: Any) -> None:
+@pytest.mark.parametrize(
+    ("actions", "written"),
+    [
+        (spaces.Box(-50, 70, (1,)), lambda key: f"[{key[0]:.3f}]"),
+        (spaces.Box(0, 1, ()), lambda key: f"{key:.3f}"),
+        (spaces.Box(0, 1, (2, 2)), lambda key: "[[{:.3f} {:.3f}] [{:.3f} {:.3f}]]".format(*key)),
+        (spaces.MultiDiscrete([2, 3]), lambda key: f"[{key[0]} {key[1]}]"),
+        (
+            spaces.Dict(arm=spaces.Tuple((spaces.Discrete(2), spaces.MultiBinary([2, 1])))),
+            lambda key: "{{arm: ({}, [[{}] [{}]])}}".format(key[0][1][0], *key[0][1][1]),
+        ),
+    ],
+)
+def test_a_printed_tree_names_actions_as_the_choice_does(loaded: Any, actions, written) -> None:
     move = loaded(spaces.Box(-1, 1, (2,)), actions, num_simulations=12).choose([0.5, 0.5])
+    assert actions.contains(move.action)
     outline = move.tree.outline(depth=1, width=20)
-    for numbers, visits in move.visits.items():
-        action = np.array(numbers, actions.dtype).round(3)
-        assert visits == 0 or f"\n  {action}  visits {visits}" in outline
+    for key, visits in move.visits.items():
+        assert visits == 0 or f"\n  {written(key)}  visits {visits}" in outline
 
 
 def test_a_batch_is_no_position(loaded: Any) -> None:
