@@ -30,7 +30,7 @@ class Search:
 
     The search never calls the model: the driver asks it for the selected edges and hands the answer to `update`.
     float32 holds values up to some thousands; `dtype` float64 serves comparison with other implementations. Without a `dtype`
-    it is float32 up to 32,768 actions and 65,535 simulations, and float64 beyond.
+    it is float32 up to 32,768 actions, and float64 beyond.
     """
 
     def __init__(
@@ -55,9 +55,7 @@ class Search:
         num_columns = max(num_actions, settings.num_chance_outcomes)
         self._threads = RowThreads(num_threads, min_rows_per_thread)
         num_simulations = settings.num_simulations
-        self._dtype = (
-            narrowest_dtype(num_columns, num_simulations) if dtype is None else np.dtype(dtype)
-        )
+        self._dtype = narrowest_dtype(num_columns) if dtype is None else np.dtype(dtype)
         self.tree = Tree(
             batch_size=batch_size,
             num_simulations=num_simulations,

@@ -227,21 +227,15 @@ class Tree:
         return into
 
 
-def narrowest_dtype(num_actions: int, num_simulations: int) -> np.dtype[Any]:
-    """float32 up to 32,768 actions and 65,535 simulations, and float64 beyond."""
-    single = np.dtype(np.float32)
-    return single if _keys_fit(num_actions, num_simulations, single) else np.dtype(np.float64)
-
-
-def _keys_fit(num_actions: int, num_simulations: int, dtype: np.dtype[Any]) -> bool:
-    bits = 4 * dtype.itemsize
-    return bool(num_actions <= 1 << (bits - 1) and num_simulations < 1 << bits)
+def narrowest_dtype(num_actions: int) -> np.dtype[Any]:
+    """float32 as far as its keys have room for the actions (`check_keys`), and float64 beyond."""
+    return np.dtype(np.float32 if num_actions <= 1 << 15 else np.float64)
 
 
 def check_keys(num_actions: int, num_simulations: int, dtype: np.dtype[Any]) -> None:
     """Raise ValueError if an action and a node do not fit together into an integer of the float's width."""
     bits = 4 * dtype.itemsize
-    if not _keys_fit(num_actions, num_simulations, dtype):
+    if num_actions > 1 << (bits - 1) or num_simulations >= 1 << bits:
         raise ValueError(
             f"num_actions={num_actions}, num_simulations={num_simulations}: a {dtype} search takes up to {1 << (bits - 1)} "
             f"actions and {(1 << bits) - 1} simulations; dtype float64 has room for more"

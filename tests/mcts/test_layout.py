@@ -20,17 +20,9 @@ def test_what_does_not_fit_into_a_key_is_refused(options):
         )
 
 
-@pytest.mark.parametrize(
-    ("num_actions", "num_simulations", "dtype"),
-    [
-        (32_768, 2, np.float32),
-        (32_769, 2, np.float64),
-        (2, 65_535, np.float32),
-        (2, 65_536, np.float64),
-    ],
-)
-def test_a_search_takes_float64_where_it_has_to(num_actions, num_simulations, dtype):
-    settings = SearchSettings(kind="puct", num_simulations=num_simulations)
+@pytest.mark.parametrize(("num_actions", "dtype"), [(32_768, np.float32), (32_769, np.float64)])
+def test_a_search_takes_float64_where_the_actions_need_it(num_actions, dtype):
+    settings = SearchSettings(kind="puct", num_simulations=2)
     assert Search(settings, batch_size=1, num_actions=num_actions).tree.values.dtype == dtype
 
 

@@ -64,6 +64,13 @@ def test_more_actions_than_a_policy_can_have_are_refused(loaded: Any, actions: A
         loaded(spaces.Box(-1, 1, (2,)), actions)
 
 
+def test_more_simulations_than_a_tree_can_have_are_refused_before_it_is_made(loaded: Any) -> None:
+    with pytest.raises(
+        ValueError, match="100,000,000 simulations a move are asked for: give 65,535"
+    ):
+        loaded(spaces.Box(-1, 1, (2,)), spaces.Discrete(2), num_simulations=10**8)
+
+
 def seen(agent: Agent, given: Any, to_play: Any = None) -> np.ndarray:
     """What the network is given for these observations, with which the agent can act."""
     assert len(agent.act(given, to_play=to_play)) == len(given)

@@ -5,6 +5,9 @@ from dataclasses import fields
 from mcts import SearchSettings
 from muzero.config.schema import SearchConfig
 
+MOST_SIMULATIONS = 65_535
+"""As many as a tree of float32 can number."""
+
 
 def search_settings(
     search: SearchConfig,
@@ -17,11 +20,20 @@ def search_settings(
     """The search's own record, with a role's number of simulations if it sets one, and chance nodes if the network has codes.
 
     Forced playouts explore and early stops leave policies unfinished: the one is for self-play, the other for evaluation.
+
+    Raises:
+        ValueError: There are more than `MOST_SIMULATIONS`.
     """
+    if num_simulations is None:
+        num_simulations = search.num_simulations
+    if num_simulations > MOST_SIMULATIONS:
+        raise ValueError(
+            f"{num_simulations:,} simulations a move are asked for: give {MOST_SIMULATIONS:,} or fewer"
+        )
     names = [field.name for field in fields(SearchSettings)]
     shared = {name: getattr(search, name) for name in names if hasattr(search, name)}
     own = {
-        "num_simulations": search.num_simulations if num_simulations is None else num_simulations,
+        "num_simulations": num_simulations,
         "num_chance_outcomes": num_chance_codes,
         "min_value_range": 0.01 if search.min_value_range is None else search.min_value_range,
         "forced_playouts": forced_playouts,
