@@ -7,7 +7,6 @@ the selection.
 
 import math
 
-from mcts.base import BoolArray, FloatArray, IntArray
 from mcts.jit import kernel
 from mcts.layout import (
     DEPTH_SUM,
@@ -35,6 +34,7 @@ from mcts.layout import (
     priors_of,
     record_of,
 )
+from mcts.records import Exploration, Roots, Trees
 
 # What `plant` found wrong with a row; its result is `row * NUM_FAULTS + fault`, or NO_FAULT.
 NO_FAULT = -1
@@ -47,25 +47,19 @@ def plant(
     low_row: int,
     high_row: int,
     is_gumbel: bool,
-    noise_weight: float,
     max_considered: int,
-    forced_playouts: float,
     keeps_children: bool,
-    logits: FloatArray,
-    value: FloatArray,
-    noise: FloatArray,
-    explored: BoolArray,
-    legal: BoolArray,
-    floats: FloatArray,
-    ints: IntArray,
-    layout: IntArray,
+    roots: Roots,
+    exploration: Exploration,
+    trees: Trees,
 ) -> int:
     """Write the roots: masked priors with Dirichlet noise, or masked logits with Gumbel noise beside them.
 
-    `logits` and `noise` are `[B, A]`, `value` `[B]`; `noise_weight` is the share of Dirichlet noise or the scale of
-    Gumbel noise. Rows that are not `explored` `[B]` have neither noise nor forced playouts. With `keeps_children` the root's
-    children and the node slots stay, for `regraft`. Returns the first fault found.
+    With `keeps_children` the root's children and the node slots stay, for `regraft`. Returns the first fault found.
     """
+    logits, value, legal = roots
+    noise, noise_weight, forced_playouts, explored = exploration
+    floats, ints, layout = trees
     num_actions = logits.shape[1]
     for row in range(low_row, high_row):
         num_legal = 0

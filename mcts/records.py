@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 import numpy as np
 
-from mcts.base import FloatArray, IntArray
+from mcts.base import BoolArray, FloatArray, IntArray
 
 # `Rule.normalization` and PUCT's `Rule.option`, for the names in `policies.NORMALIZATIONS` and `URGENCIES`.
 TREE, SIBLINGS, BOUNDS, NONE = range(4)
@@ -22,6 +22,10 @@ Constants = tuple[bool, bool, int, int, int, FloatArray, FloatArray, IntArray]
 """A `Rule` but for `is_gumbel`, which every entry kernel knows."""
 Trees = tuple[FloatArray, IntArray, IntArray]
 """`Tree.arrays`: a `Row` but for its base."""
+Roots = tuple[FloatArray, FloatArray, BoolArray]
+"""Logits `[B, A]`, values `[B]` and legal actions `[B, A]` of the roots."""
+Exploration = tuple[FloatArray, float, float, BoolArray]
+"""Noise `[B, A]`; the share of Dirichlet noise or the scale of Gumbel noise; the factor of forced playouts; `[B]` rows that get both."""
 Output = tuple[
     IntArray, FloatArray, FloatArray, FloatArray, IntArray, FloatArray, FloatArray, IntArray
 ]

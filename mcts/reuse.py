@@ -41,6 +41,7 @@ from mcts.layout import (
     priors_of,
     record_of,
 )
+from mcts.records import Trees
 
 
 @kernel
@@ -134,15 +135,14 @@ def keep_subtrees(
     new_index: IntArray,
     source: IntArray,
     num_nodes: IntArray,
-    floats: FloatArray,
-    ints: IntArray,
-    layout: IntArray,
+    trees: Trees,
 ) -> None:
     """Move the subtree under each row's action `[B]` to the root, in place; a row without one keeps an empty root.
 
     With `has_chance` it is the subtree under the action and the outcome `[B]` that came of it.
     Fills `source` `[B, N + 1]` and `num_nodes` `[B]`, see `KeptSubtrees`; `new_index` `[B, N + 1]` is scratch.
     """
+    floats, ints, layout = trees
     for row in range(low_row, high_row):
         base = row * layout[STRIDE]
         root = record_of(base, 0)
@@ -195,15 +195,14 @@ def regraft(
     high_row: int,
     is_gumbel: bool,
     has_chance: bool,
-    floats: FloatArray,
-    ints: IntArray,
-    layout: IntArray,
+    trees: Trees,
 ) -> None:
     """After `plant`: hang the kept children under the new roots, and cut off those that the root does not allow.
 
     A root's value becomes the mean over its own network value and the q of its kept visits; the bounds of the tree are
     those of its root's value and the q in it, with `has_chance` those of actions.
     """
+    floats, ints, layout = trees
     one = floats.dtype.type(1)
     lowest_free = floats.dtype.type(FREE_LOGITS_ABOVE if is_gumbel else 0)
     taken = TAKEN_LOGIT if is_gumbel else TAKEN_PRIOR

@@ -6,9 +6,9 @@ import numpy as np
 import numpy.typing as npt
 
 from mcts.base import BoolArray, FloatArray, IntArray
-from mcts.counter_random import Keys, stream_of, uniform
+from mcts.counter_random import stream_of, uniform
 from mcts.jit import inlined, kernel
-from mcts.sampling import ActionArray, Samples, add_logs, count_share, log_mixture
+from mcts.sampling import ActionArray, Asked, Drawn, Samples, add_logs, count_share, log_mixture
 from mcts.threads import RowThreads
 
 SATURATION = 1e-6
@@ -83,17 +83,9 @@ class SquashedGaussianSampler:
         threads.call(
             draw_squashed,
             len(rows),
-            self.num_wide,
-            self.std_factor,
-            self._centre,
-            self._half_width,
-            rows,
-            nodes,
-            samples.keys,
-            parameters,
-            samples.actions,
-            samples.log_weights,
-            logits,
+            (self.num_wide, self.std_factor, self._centre, self._half_width),
+            (rows, nodes, samples.keys, parameters),
+            (samples.actions, samples.log_weights, logits),
         )
 
     def log_density(
@@ -113,17 +105,9 @@ class SquashedGaussianSampler:
 def draw_squashed(
     low: int,
     high: int,
-    num_wide: int,
-    std_factor: float,
-    centre: FloatArray,
-    half_width: FloatArray,
-    rows: IntArray,
-    nodes: IntArray,
-    keys: Keys,
-    parameters: FloatArray,
-    actions: FloatArray,
-    log_weights: FloatArray,
-    logits: FloatArray,
+    sampler: tuple[int, float, FloatArray, FloatArray],
+    asked: Asked,
+    drawn: Drawn,
 ) -> int:
     """Draw `centre + half_width * tanh(u)` with `u` from a diagonal Gaussian; draws keep their order.
 
@@ -134,6 +118,9 @@ def draw_squashed(
     The two densities of a draw differ in `u` alone, the slope of tanh cancels; where tanh saturates, equal actions have
     different `u`, and their weights add up.
     """
+    num_wide, std_factor, centre, half_width = sampler
+    rows, nodes, keys, parameters = asked
+    actions, log_weights, logits = drawn
     num_samples = logits.shape[1]
     num_dims = len(centre)
     share = num_wide / num_samples

@@ -80,18 +80,11 @@ class FactoredSampler:
         threads.call(
             draw_categories,
             len(rows),
-            self.num_flat,
-            self.temperature,
-            self._offsets,
-            rows,
-            nodes,
-            samples.keys,
-            parameters,
+            (self.num_flat, self.temperature, self._offsets),
+            (rows, nodes, samples.keys, parameters),
             self._all_legal if legal is None else np.ascontiguousarray(legal, np.bool_),
             samples.scratch,
-            samples.actions,
-            samples.log_weights,
-            logits,
+            (samples.actions, samples.log_weights, logits),
         )
 
     def log_density(

@@ -10,9 +10,9 @@ import numpy as np
 import numpy.typing as npt
 
 from mcts.base import BoolArray, FloatArray, IntArray
-from mcts.counter_random import Keys, stream_of, uniform
+from mcts.counter_random import stream_of, uniform
 from mcts.jit import inlined, kernel
-from mcts.sampling import log_mixture
+from mcts.sampling import Asked, Drawn, log_mixture
 
 
 @inlined
@@ -85,18 +85,11 @@ def _find(cumulative: FloatArray, threshold: float) -> int:
 def draw_categories(
     low: int,
     high: int,
-    num_flat: int,
-    temperature: float,
-    offsets: npt.NDArray[np.int64],
-    rows: IntArray,
-    nodes: IntArray,
-    keys: Keys,
-    parameters: FloatArray,
+    sampler: tuple[int, float, npt.NDArray[np.int64]],
+    asked: Asked,
     legal: BoolArray,
     scratch: FloatArray,
-    actions: IntArray,
-    log_weights: FloatArray,
-    logits: FloatArray,
+    drawn: Drawn,
 ) -> int:
     """Draw joint actions of independent categories; distinct ones are kept in ascending order.
 
@@ -106,6 +99,9 @@ def draw_categories(
     NaN where a legal category's parameter is NaN or plus infinity, or a factor has no legal category with a finite one.
     Returns -1.
     """
+    num_flat, temperature, offsets = sampler
+    rows, nodes, keys, parameters = asked
+    actions, log_weights, logits = drawn
     num_samples = logits.shape[1]
     num_factors = len(offsets) - 1
     share = num_flat / num_samples

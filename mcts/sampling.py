@@ -27,6 +27,11 @@ from mcts.threads import RowThreads
 
 ActionArray = npt.NDArray[Any]
 
+Asked = tuple[IntArray, IntArray, Keys, FloatArray]
+"""What a sampler's kernel draws for: rows and nodes `[b]`, `Samples.keys`, and the policies' parameters `[b, P]`."""
+Drawn = tuple[ActionArray, FloatArray, FloatArray]
+"""What it fills: `Samples.actions` and `Samples.log_weights` at the nodes, and logits `[b, K]`."""
+
 
 class ActionSampler(Protocol):
     """Draws actions from policies that are given by `P` numbers each."""

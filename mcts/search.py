@@ -129,20 +129,16 @@ class Search:
         self._explored[:num_rows] = True if explored is None else explored
         tree = self.tree
         tree.legal[:num_rows, : self.num_actions] = legal
+        noise_weight = 0.0 if noise is None else self._rule.noise_weight
         fault = self._threads.call(
             kernels.plant,
             num_rows,
             self._is_gumbel,
-            0.0 if noise is None else self._rule.noise_weight,
             self._rule.max_considered,
-            self.settings.forced_playouts,
             kept,
-            self._logits,
-            self._value,
-            self._noise,
-            self._explored,
-            tree.legal,
-            *tree.arrays,
+            (self._logits, self._value, tree.legal),
+            (self._noise, noise_weight, self.settings.forced_playouts, self._explored),
+            tree.arrays,
         )
         check_planted(fault)
         tree.num_rows = self._num_rows = num_rows
@@ -150,7 +146,7 @@ class Search:
         planned[:] = most if num_simulations is None else num_simulations
         if kept:
             self._threads.call(
-                reuse.regraft, num_rows, self._is_gumbel, self._has_chance, *tree.arrays
+                reuse.regraft, num_rows, self._is_gumbel, self._has_chance, tree.arrays
             )
             planned[:] = np.maximum(1, planned - tree.num_kept)
         self._rule.prepare(planned)
@@ -270,7 +266,7 @@ class Search:
             np.empty(shape, np.int32),
             kept.source,
             kept.num_nodes,
-            *self.tree.arrays,
+            self.tree.arrays,
         )
         self._is_kept = True
         return kept

@@ -168,22 +168,15 @@ def _multiply_add(builder: Any, words: Any, others: Any, total: Any) -> Any:
 
 
 @inlined
-def _multiply_panel(
-    job: Any,
-    weight: int,
-    bias: int,
-    bias_rows: int,
-    x: int,
-    extra: int,
-    extra_step: int,
-    out: int,
-    num_vectors: int,
-    size: int,
-    out_size: int,
-    example: Any,
-) -> None:
-    """Rows that follow each other, times one panel."""
+def _multiply_panel(job: Any, first: int, place: int, to: int, size: int, example: Any) -> None:
+    """A row of pixels from `place` on, times the panel of columns from `first` on, to the pixels from `to` on."""
     depth, width, num_rows = job.depth, job.width, job.row_length
+    num_vectors, column = min(PANEL, width - first) // LANES, to * width + first
+    out_size = 4 if job.to_float != 0 else size
+    x, out = job.x + size * place * depth, job.out + out_size * column
+    weight = job.weights + size * job.num_taps * depth * first
+    bias, bias_rows = job.bias + 4 * first, job.bias_rows + 8 * place
+    extra, extra_step = (job.extra + size * column, width) if job.extra != 0 else (job.zeros, 0)
     num_tiles = -(-num_rows // MAX_TILE_ROWS)
     done = 0
     for tile in range(num_tiles):
@@ -203,31 +196,12 @@ def _multiply_panel(
 @inlined
 def _multiply(job: Any, size: int, example: Any) -> None:
     """Do a job whose numbers have the type of `example`, so many bytes each."""
-    inputs, width = job.num_taps * job.depth, job.width
-    has_extra = job.extra != 0
-    extra_step = width if has_extra else 0
-    out_size = 4 if job.to_float != 0 else size
-    for first in range(0, width, PANEL):
-        vectors = min(PANEL, width - first) // LANES
+    for first in range(0, job.width, PANEL):
         for image in range(job.num_images):
             for row in range(job.height):
                 place = job.first + image * job.image_step + row * job.row_step
                 to = job.out_first + image * job.out_image_step + row * job.out_row_step
-                column = to * width + first
-                _multiply_panel(
-                    job,
-                    job.weights + size * inputs * first,
-                    job.bias + 4 * first,
-                    job.bias_rows + 8 * place,
-                    job.x + size * place * job.depth,
-                    job.extra + size * column if has_extra else job.zeros,
-                    extra_step,
-                    job.out + out_size * column,
-                    vectors,
-                    size,
-                    out_size,
-                    example,
-                )
+                _multiply_panel(job, first, place, to, size, example)
 
 
 def run_layer(address: int) -> None:

@@ -12,6 +12,13 @@ from muzero.network.fused.kernels import ONE, ZERO
 Array = npt.NDArray[np.float32]
 Indices = npt.NDArray[np.int64]
 
+Norm = tuple[Array, Array, np.float32]
+"""Weight and bias `[H]`, and epsilon."""
+Running = tuple[Array, Array, np.float32]
+"""Running mean and variance `[H]`, and their momentum."""
+Statistics = tuple[Array, Array]
+"""Mean, and one over the deviation, `[H]`."""
+
 
 @compiled(error_model="numpy")
 def activate(x: Array, offsets: Array, index: Indices) -> None:
@@ -40,22 +47,19 @@ def normalise(
     num_counted: int,
     offsets: Array,
     index: Indices,
-    weight: Array,
-    bias: Array,
-    epsilon: np.float32,
-    momentum: np.float32,
-    running_mean: Array,
-    running_variance: Array,
-    mean: Array,
-    inverse: Array,
+    norm: Norm,
+    running: Running,
+    statistics: Statistics,
     outputs: Array,
 ) -> None:
     """`outputs = relu(batch_norm(x + offsets[index]))`, all `[n, H]`, in training mode.
 
-    The statistics are those of the first `num_counted` rows, at least 2: `mean` and `inverse` `[H]`, one over the deviation, are
-    written, and the running statistics take them in, as those of `torch.nn.BatchNorm1d`. With `num_counted` 0 `mean` and `inverse`
-    are given. `x` becomes the normalised sum.
+    `statistics` are written, from the first `num_counted` rows, at least 2, and `running` takes them in, as in `torch.nn.BatchNorm1d`.
+    With `num_counted` 0 they are given. `x` becomes the normalised sum.
     """
+    weight, bias, epsilon = norm
+    running_mean, running_variance, momentum = running
+    mean, inverse = statistics
     num_rows, size = x.shape
     for i in range(num_rows):
         row = x[i]

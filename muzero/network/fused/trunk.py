@@ -67,19 +67,15 @@ class Hidden:
         num_counted = self._num_counted if rows.start == 0 else 0
         normalised = self._normalised[rows]
         choose_product()(x, self.weight.T, normalised)
+        momentum = np.float32(norm.begin_call()) if num_counted else ZERO
         normalise(
             normalised,
             num_counted,
             offsets,
             index,
-            numbers(norm.weight),
-            numbers(norm.bias),
-            np.float32(norm.eps),
-            np.float32(norm.begin_call()) if num_counted else ZERO,
-            numbers(norm.running_mean),
-            numbers(norm.running_var),
-            self._mean,
-            self._inverse,
+            (numbers(norm.weight), numbers(norm.bias), np.float32(norm.eps)),
+            (numbers(norm.running_mean), numbers(norm.running_var), momentum),
+            (self._mean, self._inverse),
             outputs,
         )
         if num_counted:
