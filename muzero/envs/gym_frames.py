@@ -47,6 +47,7 @@ class GymFrames:
         high = np.concatenate([box.high.astype(np.float64) for box in boxes])
         self.box_shape = only.shape if isinstance(only, spaces.Box) else None
         """Shape of an observation that is one box; else None."""
+        self._plain_form = (space.shape, space.dtype) if isinstance(space, spaces.Box) else None
         shape = self.box_shape or (len(low),)
         if self.box_shape is None:
             self.notes.append(
@@ -89,8 +90,11 @@ class GymFrames:
 
     def frame(self, observation: Any, to_play: int = 0) -> npt.NDArray[Any]:
         """`[*F]` frame of one observation; raises ValueError if the space does not hold it."""
-        values = [self._values(observation, path, part) for path, part in self._parts]
-        array = np.concatenate(values) if self.box_shape is None else values[0]
+        array = observation
+        # An array that is just what its space says needs no checks, which take as long as a cheap environment's step.
+        if type(array) is not np.ndarray or (array.shape, array.dtype) != self._plain_form:
+            values = [self._values(observation, path, part) for path, part in self._parts]
+            array = np.concatenate(values) if self.box_shape is None else values[0]
         array = self._scaled(array)
         if not self._two_players:
             return array.reshape(self._shape)
