@@ -130,9 +130,10 @@ class Meter(threading.Thread):
         self.memory_bytes = max(self.memory_bytes, memory)
 
     def end(self) -> None:
-        """Look no more."""
+        """Look once more, for what was taken since the last time, and then no more."""
         self._ended.set()
         self.join()
+        self.look()
 
 
 def _family() -> Iterator[psutil.Process]:
