@@ -106,6 +106,8 @@ def _kept_state() -> Iterator[None]:
         yield
     finally:
         sys.argv, sys.stdin, sys.path[:] = argv, stdin, path
+        # Ray keeps what it has read of its variables, such as the token, for the life of a process.
+        environment |= {name: text for name, text in os.environ.items() if name.startswith("RAY_")}
         os.environ.clear()
         os.environ.update(environment)
         for number, handler in handlers.items():
