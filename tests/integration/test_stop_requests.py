@@ -107,7 +107,7 @@ def test_a_sweep_ends_with_the_run_that_is_stopped(tmp_path: Path) -> None:
         "debug=smoke",
         "learner.num_steps=1000000",
         "logger.progress=plain",
-        "logger.progress_interval_seconds=0",
+        "logger.progress_interval_seconds=0.1",
         "runtime.overlap=false",
         "evaluation.games=0",
         "hydra.sweep.dir=sweep",
