@@ -10,7 +10,7 @@ PYTHON ?= $(shell for p in python3 python3.13 python3.12 python3.11; do \
 VENV := .venv
 BIN := $(VENV)/bin
 STAMP := $(VENV)/.installed
-EXTRAS ?= dev,tensorboard,atari,box2d,mujoco,dmcontrol,oracle,plots,solver
+EXTRAS ?= dev,tensorboard,atari,box2d,mujoco,dmcontrol,minatar,pettingzoo,hub,oracle,plots,solver
 
 # One thread per process: the tests are run side by side, and torch would take every core for each.
 # Bytecode is kept, which containers often forbid: each of some hundred processes would compile the source again.
