@@ -64,8 +64,8 @@ class GymConfig(EnvConfig):
     """Lowest and highest return, checked against the value support; null where unknown."""
     reward_scale: float | None = limited(1.0, POSITIVE)
     """Rewards are multiplied by this for training; reported scores are not. Null lets a new run choose it, and the supports with it, so that returns are about 1."""
-    channels: str = one_of("auto", "first", "last", default="auto")
-    """Where observations of three dimensions have their channels: `first`, `last`, or `auto` (last if these are at most 4 and the shortest dimension), which is told at the start."""
+    channels: str = one_of("detect", "first", "last", "auto", default="detect")
+    """Channel axis of three-dimensional observations: `first`, `last`, or `detect` (last if it is the shortest axis or the other two form a square; logged at the start). `auto` is the rule that older runs were trained with: last only if it is the shortest axis and at most 4."""
     preprocessing: str = one_of("space", "dtype", default="space")
     """What scales observations: the bounds of their `space`, or their `dtype` alone (uint8 by 1/255, others not), as runs have it that were begun before there was a choice."""
     action_bins: int | None = limited(None, Range(2))

@@ -30,8 +30,12 @@ class GymFrames:
     (or feature) is constantly the player to move.
     """
 
-    def __init__(self, space: Space[Any], config: GymConfig):
-        """Raises ValueError if `space` is not supported."""
+    def __init__(self, space: Space[Any], config: GymConfig, *, channels_last: bool = False):
+        """Raises ValueError if `space` is not supported.
+
+        Args:
+            channels_last: The environment is known to have its channels last, whatever their number.
+        """
         self.name = config.id
         self.notes: list[str] = []
         """How observations are read, where that is not plain."""
@@ -68,7 +72,7 @@ class GymFrames:
             self._scaling = offset.reshape(shape), divisor.reshape(shape)
         self._bounds = low.reshape(shape), high.reshape(shape)
         self._channels_last = len(shape) == 3 and self._has_channels_last(
-            shape, config, are_bytes=are_bytes
+            shape, config, are_bytes=are_bytes, is_known=channels_last
         )
         if self._channels_last:
             shape = (shape[2], shape[0], shape[1])
@@ -137,13 +141,19 @@ class GymFrames:
         return array.ravel() if self.box_shape is None else array
 
     def _has_channels_last(
-        self, shape: tuple[int, ...], config: GymConfig, *, are_bytes: bool
+        self, shape: tuple[int, ...], config: GymConfig, *, are_bytes: bool, is_known: bool
     ) -> bool:
-        if config.channels != "auto":
+        if config.channels in ("first", "last"):
             return config.channels == "last"
         if config.preprocessing == "dtype":
             return are_bytes and shape[2] in (1, 3, 4)
-        is_last = shape[2] <= 4 and shape[2] < min(shape[:2])
+        is_shortest = shape[2] < min(shape[:2])
+        if config.channels == "auto":
+            is_last = is_shortest and shape[2] <= 4
+        elif is_known:
+            return True
+        else:
+            is_last = is_shortest or shape[0] == shape[1] != shape[2]
         form, other = "[channels, height, width]", "last"
         if is_last:
             form, other = "[height, width, channels]", "first"

@@ -23,7 +23,9 @@ from muzero.config.shorthand import atari_setting
 from muzero.envs.base import IS_ALLOWED
 from muzero.envs.gym_actions import GymActions
 from muzero.envs.gym_frames import MASK, GymFrames
+from muzero.envs.minatar import MinAtarAdapter, is_minatar
 from muzero.envs.own_module import import_own
+from muzero.envs.plugins import register_plugin
 from muzero.envs.wrappers import repeated
 
 Observation = npt.NDArray[Any]
@@ -42,7 +44,7 @@ _logger = logging.getLogger(__name__)
 
 def make_row(config: GymConfig, index: int = 0) -> "Row":
     """Environment number `index` of `config`; raises ValueError if it cannot be made or is of an unsupported kind."""
-    env = _make(config)
+    env = make_gym(config)
     try:
         return Row(env, config, index)
     except ValueError:
@@ -50,7 +52,8 @@ def make_row(config: GymConfig, index: int = 0) -> "Row":
         raise
 
 
-def _make(config: GymConfig) -> gymnasium.Env[Any, Any]:
+def make_gym(config: GymConfig) -> gymnasium.Env[Any, Any]:
+    """Creates the environment with its action repeat; raises ValueError if that fails."""
     module, _, _ = config.id.rpartition(":")
     if module == "shimmy" and importlib.util.find_spec(module) is None:
         raise ValueError(
@@ -60,6 +63,7 @@ def _make(config: GymConfig) -> gymnasium.Env[Any, Any]:
         import_own(module, f"env.id={config.id}")
     elif config.id not in gymnasium.registry and (atari := atari_setting(config.id)):
         raise ValueError(f"env.id={config.id} is a game of Atari: {atari}")
+    register_plugin(config.id)
     # Many environments draw with pygame, which else takes SIGTERM for itself, and the process cannot be asked to end.
     os.environ.setdefault("SDL_NO_SIGNAL_HANDLERS", "1")
     if sys.platform == "linux" and not {"DISPLAY", "WAYLAND_DISPLAY"} & os.environ.keys():
@@ -70,6 +74,8 @@ def _make(config: GymConfig) -> gymnasium.Env[Any, Any]:
         env: gymnasium.Env[Any, Any] = gymnasium.make(
             config.id, disable_env_checker=True, **config.kwargs
         )
+        if is_minatar(env):
+            env = MinAtarAdapter(env)
         return repeated(env, config.action_repeat)
     except gymnasium.error.DependencyNotInstalled as error:
         told = str(error).lower()
@@ -113,7 +119,7 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         self.name = config.id
         self.actions = GymActions(config.id, env.action_space, config.action_bins)
         self.num_actions = self.actions.num_actions
-        self.frames = GymFrames(env.observation_space, config)
+        self.frames = GymFrames(env.observation_space, config, channels_last=is_minatar(env))
         is_bytes = self.frames.frame_dtype == np.uint8
         self.observation_space = gymnasium.spaces.Box(
             0 if is_bytes else -np.inf,
@@ -199,7 +205,7 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         )
         with contextlib.suppress(Exception):  # it is broken already
             self.env.close()
-        self.env = _make(self._config)
+        self.env = make_gym(self._config)
         self._find_masks()
 
     def _find_masks(self) -> None:

@@ -9,9 +9,10 @@ from gymnasium import spaces
 
 from muzero.config.environments import AtariConfig, EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.base import EnvSpec
+from muzero.envs.gym_row import make_gym
 from muzero.envs.registry import make_spec
 from muzero.envs.stage import AtariStage, Scene
-from muzero.envs.wrappers import AnyEnv, repeated, with_masks
+from muzero.envs.wrappers import AnyEnv, with_masks
 
 
 def make_single(config: EnvConfig) -> AnyEnv:
@@ -28,8 +29,7 @@ def make_single(config: EnvConfig) -> AnyEnv:
     if isinstance(config, AtariConfig):
         return AtariGame(spec, AtariStage(config, spec))
     assert isinstance(config, GymConfig), f"an adapter of its own has {config.kind}"
-    env: AnyEnv = gymnasium.make(config.id, **config.kwargs)
-    env = repeated(with_masks(env), config.action_repeat)
+    env = with_masks(make_gym(config))
     if config.max_episode_steps is None:
         return env
     # On top of the environment's own limit, and in steps of the trainer, as in training.

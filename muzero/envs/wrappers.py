@@ -14,7 +14,8 @@ Info = dict[str, Any]
 
 def with_masks(env: AnyEnv) -> AnyEnv:
     """`env`, whose `info` also has the legal actions if it tells them by a method `action_masks()` alone."""
-    return MaskInInfo(env) if env.has_wrapper_attr("action_masks") else env
+    is_needed = env.has_wrapper_attr("action_masks") and not isinstance(env, RepeatedActions)
+    return MaskInInfo(env) if is_needed else env
 
 
 def repeated(env: AnyEnv, times: int | None) -> AnyEnv:

@@ -83,6 +83,12 @@ def test_boards_and_pictures_in_bytes_stay_bytes():
         ((6, 7, 2), "auto", (2, 6, 7)),
         ((6, 7, 2), "first", (6, 7, 2)),
         ((210, 160, 3), "auto", (3, 210, 160)),
+        ((10, 10, 6), "auto", (10, 10, 6)),  # what older runs were trained with
+        ((10, 10, 6), "detect", (6, 10, 10)),
+        ((8, 8, 111), "detect", (111, 8, 8)),
+        ((9, 12, 6), "detect", (6, 9, 12)),
+        ((12, 8, 8), "detect", (12, 8, 8)),
+        ((2, 6, 7), "detect", (2, 6, 7)),
     ],
 )
 def test_where_channels_are_is_told_or_asked(dtype, shape, channels, frame_shape):
@@ -93,7 +99,7 @@ def test_where_channels_are_is_told_or_asked(dtype, shape, channels, frame_shape
     assert made.frame_shape == frame_shape
     if shape != (3, 3, 3):
         np.testing.assert_array_equal(made.frame(observation), turned)
-    (note,) = made.notes if channels == "auto" else ["set env.channels="]
+    (note,) = made.notes if channels in ("auto", "detect") else ["set env.channels="]
     assert "set env.channels=" in note
 
 
