@@ -1,5 +1,7 @@
 """Trained agents from run folders: for opponents in evaluation, and for use in three lines of Python."""
 
+import logging
+from collections.abc import Sequence
 from pathlib import Path
 
 from torch import Tensor
@@ -7,12 +9,41 @@ from torch import Tensor
 from muzero.checkpoint import Checkpoint, CheckpointError, CheckpointManager
 from muzero.config.environments import GymConfig, OpenSpielConfig
 from muzero.config.runs import run_folder
+from muzero.config.schema import Config
 from muzero.config.store import load_config
 from muzero.evaluation.agent import Agent
 from muzero.evaluation.choice import Frames
 from muzero.evaluation.players import AgentPlayer, StatesTranslator
 from muzero.runtime.build import Builder
+from muzero.runtime.building.devices import choose_device
 from muzero.runtime.fit import check_fit
+
+logger = logging.getLogger(__name__)
+
+
+def load_config_for_inference(run_dir: str | Path, overrides: Sequence[str] = ()) -> Config:
+    """Loads a run's config to evaluate or play its agent on this machine.
+
+    The GPU that the run was trained on is replaced by `auto` if this machine does not have it. A
+    device named in `overrides` is kept.
+
+    Raises:
+        ValueError: As `load_config` does.
+    """
+    config = load_config(run_dir, overrides)
+    device = config.runtime.device
+    if device.startswith("cuda") and not any(o.startswith("runtime.device=") for o in overrides):
+        try:
+            choose_device(device)
+        except ValueError:
+            logger.info(
+                "%s was trained with runtime.device=%s, which this machine does not have; using %s",
+                run_dir,
+                device,
+                choose_device("auto"),
+            )
+            config.runtime.device = "auto"
+    return config
 
 
 def open_checkpoint(run_dir: Path, step: int | None = None, *, best: bool = False) -> Checkpoint:
@@ -129,5 +160,5 @@ def agent_player(builder: Builder, agent: Agent) -> AgentPlayer:
 
 def load_player(run_dir: Path) -> AgentPlayer:
     """A run's newest agent as a player of its OpenSpiel game."""
-    builder = Builder.of(load_config(run_dir))
+    builder = Builder.of(load_config_for_inference(run_dir))
     return agent_player(builder, load_agent(run_dir))
