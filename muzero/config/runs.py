@@ -55,6 +55,10 @@ def saved_run(run: str | Path) -> Path:
     folder = run_folder(run)
     if not (folder / _CONFIG).is_file():
         raise ValueError(f"run={folder} is no run folder: it has no {_CONFIG}")
+    from muzero.config.downloaded import check_literal, is_downloaded  # `--help` needs no YAML
+
+    if is_downloaded(folder):  # callers may read the file without `load_config`
+        check_literal(folder / _CONFIG)
     return folder
 
 

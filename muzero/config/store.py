@@ -15,6 +15,7 @@ from hydra.errors import HydraException
 from omegaconf import MISSING, DictConfig, OmegaConf
 from omegaconf.errors import OmegaConfBaseException, ValidationError
 
+from muzero.config.downloaded import check_literal, is_downloaded, restrict
 from muzero.config.schema import VARIANTS, Config
 from muzero.config.sources import read_yaml, register_sources, seek_the_highest
 from muzero.config.suggest import explain_unknown
@@ -172,14 +173,16 @@ def _write(config: Config, target: Path, header: list[str]) -> None:
 def load_config(run_dir: str | Path, overrides: Sequence[str] = ()) -> Config:
     """The config that a run was started with, changed by `overrides` such as `learner.num_steps=20000`.
 
+    The settings of a downloaded agent are restricted first (`muzero.config.downloaded`).
     Raises ValueError if there is no run, or an override is unknown, of the wrong type, or not allowed to change.
     """
     run = Path(run_dir)
     path = run / CONFIG_FILE
     if not path.is_file():
         raise ValueError(f"{run} is no run folder: it has no {CONFIG_FILE}")
+    restricted = _restricted_settings(path) if is_downloaded(run) else None
     try:
-        saved = read_yaml(path)
+        saved = read_yaml(path) if restricted is None else restricted
         if saved.env.kind == "gym" and "preprocessing" not in saved.env:
             saved.env.preprocessing = "dtype"  # what its weights have learned to see
         merged = OmegaConf.merge(_typed_settings(*(saved[name].kind for name in VARIANTS)), saved)
@@ -193,6 +196,12 @@ def load_config(run_dir: str | Path, overrides: Sequence[str] = ()) -> Config:
     config = to_config(merged)
     config.run_dir = config.run_dir or str(run)  # last: `${...}` in a folder's name is no reference
     return config
+
+
+def _restricted_settings(path: Path) -> DictConfig:
+    check_literal(path)
+    settings: Any = OmegaConf.to_container(read_yaml(path), resolve=False)
+    return OmegaConf.create(restrict(settings, path.parent))
 
 
 def parse_override(text: str) -> Override:
@@ -278,6 +287,10 @@ def _apply(config: DictConfig, text: str, run: Path) -> None:
     if key not in config_groups() and (unknown := explain_unknown([text])):
         raise ValueError(unknown)
     section = key.partition(".")[0]
+    if "." in key and key not in _settings(config) and (section == "runtime" or key in NEVER_FIXED):
+        raise ValueError(
+            f"{key} does not apply to the run in {run}, which has {section}.kind={config[section].kind}; leave it out"
+        )
     if (
         (section in FIXED_SECTIONS and key not in NEVER_FIXED)
         or OmegaConf.is_dict(OmegaConf.select(config, key))
