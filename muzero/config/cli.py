@@ -5,12 +5,14 @@ import re
 import shlex
 import sys
 from collections.abc import Callable, Sequence
+from functools import partial
+from itertools import zip_longest
 from pathlib import Path
 
 import hydra
 from hydra.core.hydra_config import HydraConfig
 from hydra.types import RunMode
-from omegaconf import DictConfig
+from omegaconf import DictConfig, OmegaConf
 
 from muzero.config.checks.effect import warnings
 from muzero.config.command import INTERRUPTED, fail, plain_interrupt, shows_traceback
@@ -20,16 +22,19 @@ from muzero.config.lock import RunLock
 from muzero.config.runs import run_folder
 from muzero.config.schema import Config
 from muzero.config.shorthand import explain_choice, options_first, with_adapter, with_recipe
+from muzero.config.sources import recipe_sources
 from muzero.config.store import (
     config_dir,
     config_groups,
     explain_value,
     load_config,
     parse_override,
+    plain_settings,
     save_config,
     to_config,
 )
 from muzero.config.suggest import explain_unknown, free_form_parent
+from muzero.config.sweep import Sweep
 from muzero.config.validate import check
 from muzero.host.durable import DISK_FULL
 from muzero.host.log_file import write_traceback
@@ -58,21 +63,58 @@ def hydra_main(
     A fresh run's config is checked, completed by `complete` and saved before `task` starts; with `resume=<run folder>` the saved one is
     taken, changed by this command's other overrides, and `config.resume` names the folder. A ValueError
     is the user's to mend: its message is printed without a traceback and the exit status is 2
-    (`HYDRA_FULL_ERROR=1` shows where it was raised).
+    (`HYDRA_FULL_ERROR=1` shows where it was raised). In a multirun the remaining runs continue after a failure.
     """
     given = list(sys.argv[1:] if arguments is None else arguments)
     if not given:
         print(_NOTHING_GIVEN, flush=True)
 
+    prepared, sweep = _prepared(given), Sweep()
+    changes: list[str] = []
+    if (resumed := _resumed_run(prepared)) is not None:
+        # Hydra would check these against the default config, whose sections may be of other kinds.
+        changes = [each for each in given if _is_override(each) and not each.startswith("resume=")]
+        prepared = [
+            each for each in prepared if each.startswith("resume=") or not _is_override(each)
+        ]
+        if _option(prepared, "--cfg", "-c") == "job":
+            _show(load_config(resumed, changes), _option(prepared, "--package", "-p"))
+            return
+
     def run(composed: DictConfig) -> float | None:
-        return _run(task, composed, complete)
+        job = partial(_run, task, composed, complete, changes)
+        return sweep.run(job) if is_sweep() else job()
 
     program, previous = sys.argv[0], sys.argv
     try:
-        sys.argv = [program, *_prepared(given)]
-        hydra.main(version_base="1.3", config_path=config_dir(), config_name="config")(run)()
+        sys.argv = [program, *prepared]
+        with recipe_sources():
+            hydra.main(version_base="1.3", config_path=config_dir(), config_name="config")(run)()
+    except BaseException:
+        sweep.abort()
+        raise
     finally:
         sys.argv = previous
+    sweep.finish()
+
+
+def _option(arguments: Sequence[str], *names: str) -> str | None:
+    """Returns the value of an option that is given as `--name value` or `--name=value`."""
+    for argument, following in zip_longest(arguments, arguments[1:]):
+        name, equals, value = argument.partition("=")
+        if name in names:
+            return value if equals else following
+    return None
+
+
+def _show(config: Config, package: str | None) -> None:
+    """Prints the settings that a resumed run would use, as `--cfg job` does for a new run."""
+    settings = OmegaConf.create(plain_settings(config))
+    if package not in (None, "_global_"):
+        settings = OmegaConf.select(settings, package)
+        if not OmegaConf.is_config(settings):
+            fail(f"--package {package}: the config has no such section")
+    print(OmegaConf.to_yaml(settings), end="")
 
 
 def _prepared(arguments: Sequence[str]) -> list[str]:
@@ -124,10 +166,11 @@ def _run(
     task: Callable[[Config], float | None],
     composed: DictConfig,
     complete: Callable[[Config], Config],
+    changes: list[str],
 ) -> float | None:
-    """One job of hydra's."""
+    """Runs one Hydra job; `changes` are the overrides of a resumed run."""
     job = HydraConfig.get()
-    run_dir, overrides = Path(job.runtime.output_dir), list(job.overrides.task)
+    run_dir, overrides = Path(job.runtime.output_dir), [*job.overrides.task, *changes]
     is_named = any(override.startswith("hydra.run.dir=") for override in job.overrides.hydra)
     start = None if composed.resume else FirstStart(run_dir, is_named=is_named)
     is_at_work = False

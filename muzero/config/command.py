@@ -128,11 +128,19 @@ def loading() -> Iterator[None]:
         yield
 
 
+class CommandFailed(SystemExit):
+    """Exit of a command whose error message has been printed."""
+
+    def __init__(self, message: str, status: int) -> None:
+        super().__init__(status)
+        self.message, self.status = message, status
+
+
 def fail(message: str, status: int = USER_ERROR) -> NoReturn:
     """Print a mistake of the user's and leave."""
     sys.stdout.flush()
     print(message, file=sys.stderr)
-    raise SystemExit(status)
+    raise CommandFailed(message, status)
 
 
 def shows_traceback(error: ValueError) -> bool:

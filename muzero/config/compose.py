@@ -14,6 +14,7 @@ from omegaconf import DictConfig, open_dict
 
 from muzero.config.cli import prepare_arguments
 from muzero.config.schema import Config
+from muzero.config.sources import recipe_sources
 from muzero.config.store import config_dir, parse_override, to_config
 from muzero.config.validate import check
 
@@ -50,7 +51,11 @@ def _is_value(override: Override) -> bool:
 @lru_cache
 def _compose_choices(folder: str, choices: tuple[str | None, ...]) -> DictConfig:
     """What the files say that are chosen; hydra takes a quarter of a second to find and merge them."""
-    with _apart(), hydra.initialize_config_dir(version_base="1.3", config_dir=folder):
+    with (
+        _apart(),
+        recipe_sources(),
+        hydra.initialize_config_dir(version_base="1.3", config_dir=folder),
+    ):
         return hydra.compose("config", overrides=[choice for choice in choices if choice])
 
 

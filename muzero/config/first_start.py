@@ -70,13 +70,21 @@ class FirstStart:
                 shutil.rmtree(path, ignore_errors=True)
             else:
                 path.unlink(missing_ok=True)
-        with contextlib.suppress(OSError):  # not empty
-            self._run_dir.rmdir()
-            sweep = self._run_dir.parent / _SWEEP
-            if [path.name for path in sweep.parent.iterdir()] == [_SWEEP]:
-                sweep.unlink()
-            here = Path.cwd()
-            for folder in [] if self._is_named else self._run_dir.absolute().parents:
-                if folder == here or folder in here.parents:
-                    break
-                folder.rmdir()
+        _remove_if_empty(self._run_dir, with_parents=not self._is_named)
+
+
+def remove_empty_sweep(folder: Path) -> None:
+    """Removes the directory of a sweep in which no run has started."""
+    if folder.is_dir() and [path.name for path in folder.iterdir()] == [_SWEEP]:
+        (folder / _SWEEP).unlink()
+        _remove_if_empty(folder, with_parents=True)
+
+
+def _remove_if_empty(folder: Path, *, with_parents: bool) -> None:
+    with contextlib.suppress(OSError):  # not empty
+        folder.rmdir()
+        here = Path.cwd()
+        for parent in folder.absolute().parents if with_parents else ():
+            if parent == here or parent in here.parents:
+                break
+            parent.rmdir()

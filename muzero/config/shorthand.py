@@ -59,9 +59,8 @@ def with_adapter(arguments: Sequence[str]) -> list[str]:
 
 def explain_choice(arguments: Sequence[str], groups: Mapping[str, Sequence[str]]) -> str | None:
     """What to type instead of the first `group=option` that there is not; None if all are there, or may be in folders of the user's."""
-    if {"-cd", "--config-dir", "-cp", "--config-path"} & set(arguments) or any(
-        argument.startswith("hydra.searchpath=") for argument in arguments
-    ):
+    own_folders = {"-cd", "--config-dir", "-cp", "--config-path", "hydra.searchpath"}
+    if any(argument.partition("=")[0] in own_folders for argument in arguments):
         return None
     _, settings = _told_apart(arguments)
     for argument in settings:
@@ -93,6 +92,8 @@ def atari_setting(environment_id: str) -> str | None:
 
 def _instead(group: str, option: str, groups: Mapping[str, Sequence[str]]) -> str:
     known = ", ".join(groups[group])
+    if option.endswith((".yaml", ".yml")) and (name := Path(option).stem) not in groups[group]:
+        return f"a custom file belongs in a directory such as my_conf/{group}/; select it with: -cd my_conf {group}={name}"
     if group == "env" and (setting := atari_setting(option)):
         return f"games of Atari are {setting}"
     if group == "env" and _GYM_ID.fullmatch(option):

@@ -2,7 +2,10 @@
 
 import io
 import re
+from collections.abc import Iterator
+from contextlib import contextmanager
 from copy import deepcopy
+from dataclasses import fields, is_dataclass
 from functools import lru_cache
 from pathlib import Path
 
@@ -14,11 +17,15 @@ from hydra.core.plugins import Plugins
 from hydra.errors import ConfigCompositionException
 from hydra.plugins.config_source import ConfigLoadError, ConfigResult
 from omegaconf import DictConfig, ListConfig, OmegaConf
+from omegaconf.errors import OmegaConfBaseException
 
+from muzero.config.schema import Config
 from muzero.host.text_files import read_text
 
 _HEAD = re.compile(r"(?:\s*(?:#.*|---[ \t]*|%YAML.*)?\n)*")
 _PACKAGE = re.compile(r"^\s*#\s*@package\s+(\S+)\s*$", re.MULTILINE)
+_SECTIONS = {field.name for field in fields(Config) if is_dataclass(field.default_factory)}
+_HYDRA_PACKAGES = ("_global_", "_group_", "_here_", "hydra")
 
 
 def read_yaml(path: Path) -> DictConfig:
@@ -40,6 +47,8 @@ def _parse(text: str, path: Path) -> DictConfig:
         problem = getattr(error, "problem", None) or " ".join(str(error).split())
         hint = "; indent with spaces, not with tabs" if "'\\t'" in problem else ""
         raise ValueError(f"{place}: {problem}{hint}") from error
+    except (OSError, OmegaConfBaseException) as error:  # a bare number; an invalid key or `${`
+        raise ValueError(f"{path} cannot be read: {str(error).splitlines()[0]}") from error
     if not isinstance(settings, DictConfig):
         raise ValueError(f"{path} must hold settings, such as `seed: 1`, one a line")
     return settings
@@ -70,6 +79,53 @@ class _Files(FileConfigSource):
             provider=self.provider,
             header={"package": package[1] if package else None},
         )
+
+
+class _Recipes(_Files):
+    """The trainer's config files, which may end in `.yml` and omit `# @package _global_`."""
+
+    def _normalize_file_name(self, filename: str) -> str:  # type: ignore[override]
+        usual = _Files._normalize_file_name(filename)
+        other = filename if filename.endswith(".yml") else f"{filename}.yml"
+        if Path(self.path, other).is_file() and not Path(self.path, usual).is_file():
+            return other
+        return usual
+
+    def load_config(self, config_path: str) -> ConfigResult:
+        """Loads a file; one that holds whole sections applies to the root of the config."""
+        result = super().load_config(config_path)
+        group, is_in_group, _ = config_path.partition("/")
+        if not is_in_group or group == "hydra":
+            return result
+        path = Path(self.path, self._normalize_file_name(config_path))
+        package, settings = result.header["package"], result.config
+        assert isinstance(settings, DictConfig)
+        if package is None and (group not in _SECTIONS or group in settings):
+            if not settings:
+                raise ConfigCompositionException(
+                    f"{path} is empty; write settings into it, such as `learner: {{num_steps: 1000}}`"
+                )
+            package = result.header["package"] = "_global_"
+        elif package and package.partition(".")[0] not in (*_SECTIONS, *_HYDRA_PACKAGES):
+            raise ConfigCompositionException(
+                f"{path}: `# @package {package}` names no section; a recipe begins with `# @package _global_`"
+            )
+        if package == "_global_":  # a section whose settings are all commented out is null
+            for name, value in list(settings.items_ex(resolve=False)):
+                if name in _SECTIONS and value is None:
+                    del settings[name]
+        return result
+
+
+@contextmanager
+def recipe_sources() -> Iterator[None]:
+    """Makes Hydra read files as the trainer's recipes. Other Hydra programs in this process are not affected."""
+    types, scheme = SourcesRegistry.instance().types, _Files.scheme()
+    before, types[scheme] = types[scheme], _Recipes
+    try:
+        yield
+    finally:
+        types[scheme] = before
 
 
 def register_sources() -> None:

@@ -10,6 +10,7 @@ from itertools import accumulate
 from muzero.config.schema import Config
 
 _KEY = re.compile(r"([A-Za-z_][\w./@]*)=")
+_SYNONYMS = {"episodes": "games", "num_episodes": "games", "games": "episodes"}
 
 
 def setting_names(schema: type, prefix: str = "") -> Iterator[str]:
@@ -73,10 +74,14 @@ def _message(name: str, parent: str, leaf: str, known: set[str], groups: set[str
         if not hints:  # the section is missing or misspelt as well
             near = difflib.get_close_matches(leaf, sorted(leaves), n=2, cutoff=0.75)
             hints = sorted(k for k in known if k.rpartition(".")[2] in near)
+    if _SYNONYMS.get(name) in known:
+        hints = [_SYNONYMS[name]]
     message = f"no setting named {name!r}"
     if hints:
         return f"{message}; did you mean {' or '.join(hints[:3])}?"
     if parent in sections:
         names = sorted(k.rpartition(".")[2] for k in known if k.startswith(parent + "."))
         return f"{message}; the section {parent} has {', '.join(names)}"
+    if not sections:  # a command's own flat settings
+        return f"{message}; the settings are {', '.join(sorted(known))}"
     return f"{message}; the sections are {', '.join(sorted(sections))}"

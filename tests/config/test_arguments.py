@@ -11,6 +11,7 @@ from muzero.config.arguments import help_text, parse_arguments
 from muzero.config.command import run_command
 from muzero.config.literal import command_line, quote_folder
 from muzero.config.store import parse_override
+from muzero.evaluate import EvaluateArguments
 
 
 @dataclass(kw_only=True, slots=True)
@@ -153,3 +154,12 @@ def test_our_own_mistakes_keep_their_traceback(monkeypatch: pytest.MonkeyPatch) 
     monkeypatch.setenv("HYDRA_FULL_ERROR", "1")
     with pytest.raises(ValueError, match="wanted in full"):
         run_command(other, Arguments, program="x", arguments=["run=a"])
+
+
+@pytest.mark.parametrize(
+    ("argument", "message"),
+    [("episodes=5", "did you mean games"), ("xyz=5", "the settings are baselines, checkpoint, ")],
+)
+def test_unknown_setting_of_a_command_gets_a_suggestion_or_the_list(argument, message) -> None:
+    with pytest.raises(ValueError, match=message):
+        parse_arguments(["run=builtin:pong", argument], EvaluateArguments, program="evaluate")

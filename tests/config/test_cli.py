@@ -1,25 +1,33 @@
 """The training command's line, as a user types it, with a task that prints its config."""
 
+import contextlib
+import io
 import json
 import os
 import signal
 import subprocess
 import sys
 import time
+from dataclasses import asdict
 from pathlib import Path
 
 import pytest
+import yaml
 
 from muzero.config.cli import hydra_main, prepare_arguments
 from muzero.config.compose import compose
 from muzero.config.schema import Config
 from muzero.config.store import save_config
-from tests.typed import run_as_command
+from tests.typed import _kept_state, run_as_command
 
 
 def task(config: Config) -> float:
     if config.seed == 13:
         raise ValueError("seed 13 brings bad luck")
+    if config.seed == 16:
+        raise KeyError("a bug")
+    if config.seed == 17:
+        raise KeyboardInterrupt
     if config.seed == 15:
         raise OSError(28, "No space left on device")
     if config.seed == 14:
@@ -102,9 +110,88 @@ def test_a_sweep_gives_each_job_its_folder(tmp_path: Path) -> None:
 
 def test_a_refused_sweep_leaves_nothing(tmp_path: Path) -> None:
     for place in ([], ["hydra.sweep.dir=mine"]):
-        _, err = command("-m", "seed=13,14", *place, folder=tmp_path, code=2)
+        _, err = command("-m", "seed=13", "learner.batch_size=8,0", *place, folder=tmp_path, code=2)
         assert "seed 13 brings bad luck" in err
         assert not list(tmp_path.iterdir())
+
+
+def test_sweep_continues_after_failed_runs_and_lists_them_at_the_end(tmp_path: Path) -> None:
+    arguments = ["-m", "seed=13,16,14,1", f"hydra.sweep.dir={tmp_path}/sweep"]
+    with pytest.raises(SystemExit) as raised, contextlib.redirect_stderr(io.StringIO()):
+        run_unchecked(arguments)
+    assert raised.value.code == 1
+    summary = [line.strip() for line in raised.value.message.splitlines()]
+    assert summary[:5] == [
+        "3 of 4 runs of the sweep failed:",
+        "#0 experiment=tictactoe seed=13",
+        "seed 13 brings bad luck",
+        "(HYDRA_FULL_ERROR=1 shows where)",
+        "#1 experiment=tictactoe seed=16",
+    ]
+    assert "KeyError: 'a bug'" in summary and "seed 14 does so later" in summary
+    assert sorted(os.listdir(tmp_path / "sweep")) == ["2", "3", "multirun.yaml"]
+
+
+def run_unchecked(arguments: list[str]) -> None:
+    """Runs the command without the check that no traceback is printed."""
+    with _kept_state():
+        hydra_main(task, arguments)
+
+
+def test_ctrl_c_ends_a_sweep_and_earlier_failures_are_listed(tmp_path: Path) -> None:
+    out, err = command("-m", "seed=13,17,1", folder=tmp_path, code=130)
+    assert "1 of 2 runs of the sweep failed" in err and '["tictactoe", 1' not in out
+
+
+@pytest.mark.parametrize(
+    ("saved", "section", "name", "value"),
+    [
+        (["experiment=cartpole"], "env", "max_restarts", 10),
+        (["experiment=cartpole"], "env", "vectorization", "async"),
+        (["runtime=ray"], "runtime", "address", "127.0.0.1:6379"),
+    ],
+)
+def test_resume_checks_overrides_against_the_saved_run(tmp_path, saved, section, name, value):
+    save_config(compose(saved), tmp_path / "run")
+    arguments, seen = ["resume=run", f"{section}.{name}={value}"], []
+    run_as_command(lambda: hydra_main(seen.append), "muzero-train", *arguments, folder=tmp_path)
+    assert getattr(getattr(seen[0], section), name) == value
+    out, _ = command(*arguments, "--cfg", "job", "-p", section, folder=tmp_path)
+    assert yaml.safe_load(out) == asdict(getattr(seen[0], section))
+
+
+@pytest.mark.parametrize(
+    ("file", "text", "choice"),
+    [
+        ("experiment/mine.yaml", "learner:\n  num_steps: 123\n", "experiment=mine"),
+        ("experiment/mine.yml", "learner: {num_steps: 123}\nsearch:\n", "experiment=mine"),
+        ("experiment/mine.yml", "learner: {num_steps: 123}", "experiment=mine.yml"),
+        ("debug/mine.yaml", "defaults: [smoke, _self_]\nlearner: {num_steps: 123}", "debug=mine"),
+        ("learner/mine.yaml", "learner: {num_steps: 123}", "learner=mine"),
+        ("learner/mine.yaml", "num_steps: 123", "learner=mine"),
+    ],
+)
+def test_recipe_needs_no_package_header_and_may_end_in_yml(tmp_path, file, text, choice):
+    (tmp_path / "my_conf" / file).parent.mkdir(parents=True)
+    (tmp_path / "my_conf" / file).write_text(text)
+    out, _ = command("--config-dir=my_conf", "env=hex", choice, "--cfg", "job", folder=tmp_path)
+    assert yaml.safe_load(out)["learner"]["num_steps"] == 123
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        ("", "mine.yaml is empty"),
+        ("# later\n", "mine.yaml is empty"),
+        ("12\n", "mine.yaml cannot be read"),
+        ("# @package global\nseed: 1\n", "begins with `# @package _global_`"),
+    ],
+)
+def test_unusable_recipe_is_named_in_the_error(tmp_path, text, message):
+    (tmp_path / "experiment").mkdir()
+    (tmp_path / "experiment" / "mine.yaml").write_text(text)
+    _, err = command("-cd", ".", "experiment=mine", folder=tmp_path, code=1)
+    assert message in err
 
 
 def test_help_is_ours_and_leaves_nothing(tmp_path: Path) -> None:
@@ -134,6 +221,8 @@ def run(tmp_path: Path) -> Path:
         (["resume="], "resume= names no run"),
         (["resume={run}", "network.num_blocks=3"], r"network\.num_blocks cannot change"),
         (["resume={run}", "env=atari"], "env cannot change"),
+        (["resume={run}", "runtime.num_workers=2"], "does not apply .* runtime.kind=local"),
+        (["experiment=mine.yml"], "-cd my_conf experiment=mine$"),
         (["resume={run}", "run_dir=x"], "leave run_dir= out"),
         (["-m", "resume={run}", "seed=1,2"], "cannot be part of a sweep"),
         (["resume=a(b"], r"a\(b is no run folder"),
