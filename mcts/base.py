@@ -1,8 +1,15 @@
-"""Records that cross the seam between the search, its driver and the model.
+"""Data types exchanged between the search, its caller and the model.
 
-Letters used in this package: `B` rows (one root each), `b <= B` rows that still search, `N` simulations, `A` actions.
-Every value is seen by the player to move at its position. An edge carries a signed discount: `+gamma` if
-the same player moves next, `-gamma` if the other does, `0` into a terminal state.
+Shapes in this package use `B` for the batch size (a "row" is one batch element, with its own tree),
+`b <= B` for the rows that are still searching, `N` for the number of simulations and `A` for the
+number of actions.
+
+Every value is from the perspective of the player to move. Each edge has a signed discount: `+gamma`
+if the same player moves next, `-gamma` if the opponent does, and `0` if the edge leads to a
+terminal state.
+
+An action whose logit is minus infinity is "absent": it does not exist at that node and is never
+selected.
 """
 
 from dataclasses import dataclass
@@ -15,8 +22,8 @@ FloatArray = npt.NDArray[np.floating]
 IntArray = npt.NDArray[np.int32]
 BoolArray = npt.NDArray[np.bool_]
 
-Answer = tuple[FloatArray, FloatArray, FloatArray, FloatArray]
-"""Reward, discount, prior logits and value of a `ModelOutput`, as the kernels take them."""
+ModelArrays = tuple[FloatArray, FloatArray, FloatArray, FloatArray]
+"""Reward, discount, prior logits and value of a `ModelOutput`, in the form the kernels take."""
 
 ROOT_INDEX = 0
 UNVISITED = -1
@@ -24,80 +31,96 @@ UNVISITED = -1
 
 @dataclass(frozen=True, slots=True)
 class RootOutput:
-    """What the model says of the root positions."""
+    """Model predictions for the root states."""
 
     prior_logits: FloatArray
-    """`[B, A]` policy logits, illegal actions not yet masked; minus infinity where an action does not exist."""
+    """`[B, A]` policy logits before illegal actions are masked; `-inf` marks an absent action."""
     value: FloatArray
-    """`[B]` value, seen by the player to move."""
+    """`[B]` value from the perspective of the player to move."""
 
 
 @dataclass(frozen=True, slots=True)
 class ModelOutput:
-    """What the model says of the edges of a selection, in the selection's order."""
+    """Model predictions for the edges of a `Selection`, in the same order."""
 
     reward: FloatArray
-    """`[b]` reward of the edge, seen by the player who moved."""
+    """`[b]` reward of the edge, from the perspective of the player who moved."""
     discount: FloatArray
     """`[b]` signed discount of the edge."""
     prior_logits: FloatArray
-    """`[b, A]` policy logits of the new node; minus infinity where an action does not exist, but not everywhere."""
+    """`[b, A]` policy logits of the new node.
+
+    `-inf` marks an absent action; at least one logit per node must be finite.
+    """
     value: FloatArray
-    """`[b]` value of the new node, seen by its own player to move."""
+    """`[b]` value of the new node, from the perspective of the player to move there."""
 
 
 class Selection(NamedTuple):
-    """The edges that one simulation asks the model for, one for each of the `b` rows that still search."""
+    """The edges to evaluate in one simulation, one for each of the `b` active rows."""
 
     row: IntArray
-    """`[b]` row of each edge, ascending: `0 .. B - 1` while all rows search."""
+    """`[b]` row of each edge, in ascending order; `0 .. B - 1` while all rows are active."""
     parent: IntArray
     """`[b]` node whose hidden state the step starts from."""
     action: IntArray
     """`[b]` action taken at that node."""
     node: IntArray
-    """`[b]` node under which the model keeps the hidden state it returns."""
+    """`[b]` node index under which the model must store the resulting hidden state."""
 
 
 @dataclass(frozen=True, slots=True)
 class KeptSubtrees:
-    """Which nodes stay, and where they stand now, after a move has been made in every row."""
+    """Mapping from new to old node indices after `Search.keep_subtrees`."""
 
     source: IntArray
-    """`[B, N + 1]` where each node was before, never below where it is now; -1 at slots that are unused now."""
+    """`[B, N + 1]` old index of each node (never less than its new index); -1 for unused slots."""
     num_nodes: IntArray
-    """`[B]` nodes kept, the new root included; 0 in rows that start afresh."""
+    """`[B]` number of nodes kept, including the new root; 0 for rows that start a new tree."""
 
 
 class Model(Protocol):
-    """A model as the search sees it: hidden states stay with the model, addressed by (row, node).
+    """Interface of the model that the search queries.
 
-    The driver has prepared the roots (node 0 of each row) before it calls the model.
+    The model stores the hidden states, indexed by (row, node). The caller must set up the root
+    states (node 0 of each row) before the search starts.
     """
 
     def recurrent(self, selection: Selection) -> ModelOutput:
-        """One step of the dynamics and a prediction for `b` rows; may reuse its output arrays between calls."""
+        """Run the dynamics and prediction functions for the `b` selected edges.
+
+        The model may reuse its output arrays between calls.
+        """
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class SearchOutput:
-    """What a finished search says of its roots."""
+    """Search results at the roots."""
 
     visits: IntArray
-    """`[B, A]` visits of the root's actions; they sum to the simulations of the row and those in a kept subtree."""
+    """`[B, A]` visit counts.
+
+    They sum to the row's simulations plus any visits inherited from a reused subtree.
+    """
     policy: FloatArray
-    """`[B, A]` policy target: visit fractions (PUCT; after target pruning with `forced_playouts`) or the improved policy
-    (Gumbel); 0 at illegal and absent actions."""
+    """`[B, A]` policy target; 0 for illegal and absent actions.
+
+    For PUCT this is the visit distribution (after target pruning if `forced_playouts` is set). For
+    Gumbel it is the improved policy.
+    """
     value: FloatArray
-    """`[B]` search value of the root, seen by the player to move: the mean over the network value and all backups."""
+    """`[B]` root value from the perspective of the player to move.
+
+    It is the mean of the network value and all backed-up returns.
+    """
     qvalues: FloatArray
-    """`[B, A]` `reward + discount * value` of the root's actions; the root value where an action is unvisited."""
+    """`[B, A]` `reward + discount * value` of each action; the root value if it is unvisited."""
     best_action: IntArray
-    """`[B]` the search's own choice: most visits (PUCT) or the winner of sequential halving (Gumbel)."""
+    """`[B]` the most visited action (PUCT) or the winner of sequential halving (Gumbel)."""
     best_value: FloatArray
-    """`[B]` q of `best_action`."""
+    """`[B]` Q-value of `best_action`."""
     depth: FloatArray
-    """`[B]` mean depth in edges of the simulations."""
+    """`[B]` mean depth of the simulations, in edges."""
     num_simulations: IntArray
-    """`[B]` simulations that were made."""
+    """`[B]` number of simulations that were run."""

@@ -1,9 +1,10 @@
-"""Chance nodes: what Stochastic MuZero adds to the search (Antonoglou et al., ICLR 2022).
+"""Chance nodes for Stochastic MuZero (Antonoglou et al., ICLR 2022).
 
-An action leads from a state to an afterstate, and one of `C` outcomes leads from there to the next state. States are
-decision nodes, at even depths of the tree; afterstates are chance nodes, at odd ones. Two edges make one step of the
-environment: the first has reward 0 and discount 1, the second the step's reward and signed discount. So the value of an
-afterstate is seen by the player who acted, and it is the q of the action.
+An action leads from a state to an afterstate, and one of `C` chance outcomes leads from there to
+the next state. States are decision nodes, at even depths; afterstates are chance nodes, at odd
+depths. One environment step is two edges: the first has reward 0 and discount 1, and the second has
+the step's reward and signed discount. The value of an afterstate is therefore the Q-value of the
+action, from the perspective of the player who acted.
 """
 
 from dataclasses import dataclass
@@ -22,40 +23,42 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class AfterstateOutput:
-    """What the model says of afterstates."""
+    """Model predictions for afterstates."""
 
     chance_logits: FloatArray
-    """`[b, C]` logits of the outcomes; minus infinity where an outcome does not exist."""
+    """`[b, C]` outcome logits; `-inf` marks an outcome that does not exist."""
     value: FloatArray
-    """`[b]` value of the afterstate, seen by the player who acted, the step's reward included: a q of the action."""
+    """`[b]` Q-value of the action for the player who acted, including the step's reward."""
 
 
 class StochasticModel(Protocol):
-    """A model with chance as the search sees it; hidden states stay with the model, addressed by (row, node).
+    """Interface of a model with chance outcomes.
 
-    A call has at least one row, and its arrays are valid until the next call.
+    The model stores the hidden states, indexed by (row, node). Every call has at least one row, and
+    its arrays are valid until the next call.
     """
 
     def afterstates(self, selection: Selection) -> AfterstateOutput:
-        """The afterstates behind actions: `selection.parent` are states, `selection.action` actions."""
+        """Apply the actions `selection.action` to the states `selection.parent`."""
         ...
 
     def states(self, selection: Selection) -> ModelOutput:
-        """The states behind outcomes: `selection.parent` are afterstates, `selection.action` outcomes `0 .. C - 1`.
+        """Apply the outcomes `selection.action` to the afterstates `selection.parent`.
 
-        Reward and discount are those of the whole step, logits `[b, A]` and value those of the new state.
+        Outcomes range over `0 .. C - 1`. The reward and discount cover the whole environment step;
+        the logits `[b, A]` and the value belong to the new state.
         """
         ...
 
 
 class AlternatingModel:
-    """A `StochasticModel` as the search's `Model`: each row is asked of the one network that it needs."""
+    """Adapts a `StochasticModel` to `Model` by routing each row to the method it needs."""
 
     def __init__(self, model: StochasticModel, search: "Search") -> None:
         num_outcomes = search.settings.num_chance_outcomes
         if num_outcomes < 1:
             raise ValueError(
-                "num_chance_outcomes=0: a search without chance nodes takes its model as it is; "
+                "num_chance_outcomes=0: AlternatingModel requires a search with chance nodes; "
                 "set num_chance_outcomes to the model's number of outcomes"
             )
         self._model = model
@@ -70,7 +73,7 @@ class AlternatingModel:
         self._logits = np.zeros((num_rows, width), dtype)
 
     def recurrent(self, selection: Selection) -> ModelOutput:
-        """Ask for the afterstates behind decision nodes and for the states behind chance nodes."""
+        """Call `afterstates` for edges from decision nodes and `states` for the others."""
         num_rows = len(selection.row)
         num_decisions = split_by_kind(*selection, self._links, self._order, self._split)
         logits = self._logits[:num_rows]
@@ -85,9 +88,9 @@ class AlternatingModel:
                 (num_decisions, self._num_outcomes),
             )
             check_shape("the model's afterstate value", output.value, (num_decisions,))
-            places = self._order[:num_decisions]
-            logits[places, : self._num_outcomes] = output.chance_logits
-            self._value[places] = output.value
+            entries = self._order[:num_decisions]
+            logits[entries, : self._num_outcomes] = output.chance_logits
+            self._value[entries] = output.value
         if num_decisions < num_rows:
             num_states = num_rows - num_decisions
             state = self._model.states(Selection(*self._split[:, num_decisions:num_rows]))
@@ -97,11 +100,11 @@ class AlternatingModel:
             check_shape("the model's value", state.value, (num_states,))
             check_shape("the model's reward", state.reward, (num_states,))
             check_shape("the model's discount", state.discount, (num_states,))
-            places = self._order[num_decisions:num_rows]
-            logits[places, : self._num_actions] = state.prior_logits
-            self._value[places] = state.value
-            self._reward[places] = state.reward
-            self._discount[places] = state.discount
+            entries = self._order[num_decisions:num_rows]
+            logits[entries, : self._num_actions] = state.prior_logits
+            self._value[entries] = state.value
+            self._reward[entries] = state.reward
+            self._discount[entries] = state.discount
         return ModelOutput(
             reward=self._reward[:num_rows],
             discount=self._discount[:num_rows],
@@ -120,21 +123,21 @@ def split_by_kind(
     order: IntArray,
     split: IntArray,
 ) -> int:
-    """Sort a selection's `b` edges: those that start at decision nodes first, each kind in its own order.
+    """Stably partition a selection's `b` edges so that those from decision nodes come first.
 
-    Fills `split` `[4, b]` (row, parent, action, node) and `order` `[b]`, the place of each in the selection. Returns the
-    number of edges that start at decision nodes.
+    Fills `split` `[4, b]` (row, parent, action, node) and `order` `[b]`, the original index of each
+    edge. Returns the number of edges from decision nodes.
     """
     count = 0
     num_decisions = 0
     for kind in range(2):
-        for place in range(row.shape[0]):
-            if links[row[place], parent[place], DEPTH - FIRST_INT] % 2 == kind:
-                order[count] = place
-                split[0, count] = row[place]
-                split[1, count] = parent[place]
-                split[2, count] = action[place]
-                split[3, count] = node[place]
+        for entry in range(row.shape[0]):
+            if links[row[entry], parent[entry], DEPTH - FIRST_INT] % 2 == kind:
+                order[count] = entry
+                split[0, count] = row[entry]
+                split[1, count] = parent[entry]
+                split[2, count] = action[entry]
+                split[3, count] = node[entry]
                 count += 1
         if kind == 0:
             num_decisions = count

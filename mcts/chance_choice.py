@@ -1,7 +1,7 @@
-"""The choice of an outcome at one chance node."""
+"""Outcome selection at a chance node."""
 
 from mcts.jit import inlined
-from mcts.layout import BEST_UNVISITED, BLOCK, FREE_PRIOR, NUM_CHILDREN, PRIOR_BEHIND, record_of
+from mcts.layout import BEST_UNVISITED, BLOCK, FREE_PRIOR, NUM_CHILDREN, PRIOR_OFFSET, record_of
 from mcts.puct_choice import best_edge, better_of, load_visits
 from mcts.records import Recent, Row
 from mcts.vectors import LANES, add, divide, load, next_lanes, read, spread
@@ -9,9 +9,10 @@ from mcts.vectors import LANES, add, divide, load, next_lanes, read, spread
 
 @inlined
 def choose_outcome(row: Row, node: int, blocks: int, recent: Recent) -> int:
-    """The key of `argmax_c sigma_c / (N_c + 1)` at a chance node with children; `recent` is what has just changed.
+    """Return the key of `argmax_c sigma_c / (N_c + 1)` at a chance node with children.
 
-    Visits come to be in proportion to sigma, with less variance than drawing. Ties go to the lowest outcome.
+    Visit counts become proportional to the outcome probabilities sigma, with lower variance than
+    sampling. Ties go to the lowest outcome. `recent` is the edge that was just updated.
     """
     floats, ints = row.floats, row.ints
     record = record_of(row.base, node)
@@ -22,7 +23,7 @@ def choose_outcome(row: Row, node: int, blocks: int, recent: Recent) -> int:
     first = 0
     while first < num_children:
         visits = load_visits(row, blocks, first, recent)
-        prior = load(floats, blocks + (first // LANES) * BLOCK + PRIOR_BEHIND)
+        prior = load(floats, blocks + (first // LANES) * BLOCK + PRIOR_OFFSET)
         scores = divide(prior, add(visits, one))
         score, key = best_edge(scores, first, num_children, blocks, ints)
         if first == 0 or score > best_score or (score == best_score and key < best):

@@ -1,29 +1,30 @@
-"""Processes that start together compile a function once: the first makes it, the others wait for it."""
+"""File lock that lets one process compile a function while the others wait for the result."""
 
 import fcntl
 import os
 import time
 from typing import Any
 
-_MOST_SECONDS = 120.0  # to wait for another process, which may have been stopped
-_PAUSE_SECONDS = 0.05
+_TIMEOUT_SECONDS = 120.0  # timeout, in case the process that holds the lock is suspended
+_POLL_SECONDS = 0.05
 
 
 class SharedCache:
-    """Numba's cache of one function, with a lock from the moment that code is missed until it is there.
+    """Wraps a function's Numba cache, holding a lock from a cache miss until the code is saved.
 
-    Without it the roles of a fleet, or a run and its second process, would each compile the same for a minute on a new machine.
+    Without the lock, all processes of a run would spend a minute compiling the same kernels on a
+    new machine.
     """
 
     def __init__(self, cache: Any) -> None:
         self._cache = cache
-        self._lock: int | None = None  # a descriptor
+        self._lock: int | None = None  # file descriptor
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._cache, name)
 
     def load_overload(self, signature: Any, context: Any) -> Any:
-        """What is on disk, or None: the caller is to compile then, and to call `save_overload`."""
+        """Return the cached code, or None if the caller must compile and call `save_overload`."""
         found = self._cache.load_overload(signature, context)
         if found is None and self._acquire():
             found = self._cache.load_overload(signature, context)
@@ -32,15 +33,18 @@ class SharedCache:
         return found
 
     def save_overload(self, signature: Any, code: Any) -> None:
-        """Keep what was compiled, and let the others have it."""
+        """Save the compiled code and release the lock."""
         try:
             self._cache.save_overload(signature, code)
         finally:
             self._release()
 
     def _acquire(self) -> bool:
-        """Wait for the lock; returns whether it is new to this process, so that another may have compiled by now."""
-        if self._lock is not None:  # the function calls itself, or could not be compiled before
+        """Wait for the lock and return whether it was newly acquired.
+
+        If so, another process may have compiled the function in the meantime.
+        """
+        if self._lock is not None:  # recursive function, or an earlier compilation failed
             return False
         try:
             os.makedirs(self._cache.cache_path, exist_ok=True)
@@ -48,13 +52,13 @@ class SharedCache:
             lock = os.open(path, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o644)
         except OSError:
             return False
-        deadline = time.monotonic() + _MOST_SECONDS
+        deadline = time.monotonic() + _TIMEOUT_SECONDS
         while time.monotonic() < deadline:
             try:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
-                time.sleep(_PAUSE_SECONDS)
-            except OSError:  # the file system knows no locks
+                time.sleep(_POLL_SECONDS)
+            except OSError:  # the file system does not support locks
                 break
             else:
                 self._lock = lock

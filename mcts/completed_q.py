@@ -1,6 +1,7 @@
-"""The completed q of a node in logits, sigma(q): visited actions have their own q, all others the mixed value.
+"""Completed Q-values and their transformation to logits, sigma(q).
 
-Absent actions have no share in it. Danihelka et al., "Policy improvement by planning with Gumbel" (ICLR 2022), section 4
+Visited actions use their own Q-value and all others use the mixed value. Absent actions are
+excluded. See Danihelka et al., "Policy improvement by planning with Gumbel" (ICLR 2022), section 4
 and appendix D.
 """
 
@@ -16,7 +17,7 @@ from mcts.layout import (
     NUM_ABSENT,
     NUM_ACTIONS,
     NUM_CHILDREN,
-    PRIOR_BEHIND,
+    PRIOR_OFFSET,
     RAW_VALUE,
     VISITS,
     record_of,
@@ -37,7 +38,7 @@ from mcts.records import (
 from mcts.reductions import exponential, highest, larger, lowest, smaller, total
 from mcts.vectors import LANES, add, below, choose, load, multiply, next_lanes, read, spread
 
-# Keeps visited actions whose prior underflows in the mixed value, far from the numbers that lose precision.
+# Keeps visited actions in the mixed value if their prior underflows; well above the denormal range.
 PRIOR_FLOOR = 1e-30
 
 
@@ -45,9 +46,10 @@ PRIOR_FLOOR = 1e-30
 def complete(
     row: Row, rule: Rule, node: int, blocks: int, recent: Recent
 ) -> tuple[np.floating, np.floating, np.floating]:
-    """What turns the q of one node into sigma(q): (offset, factor, sigma of an unvisited action).
+    """Return `(offset, factor, sigma of an unvisited action)` for one node.
 
-    sigma of a visited action is `(q - offset) * factor`. `recent` is what has just changed.
+    For a visited action, sigma is `(q - offset) * factor`. `recent` is the edge that was just
+    updated.
     """
     base, floats, ints, layout = row
     normalization, use_mixed_value, scale = rule.normalization, rule.option != 0, rule.scale
@@ -70,7 +72,7 @@ def complete(
         highs = larger(choose(is_child, q, start), highs)
         counts = larger(choose(is_child, count, zeros), counts)
         if use_mixed_value:
-            logits = load(floats, blocks + (first // LANES) * BLOCK + PRIOR_BEHIND)
+            logits = load(floats, blocks + (first // LANES) * BLOCK + PRIOR_OFFSET)
             weight = larger(exponential(logits), floor)
             weights = add(weights, choose(is_child, weight, zeros))
             weighted_q = add(weighted_q, choose(is_child, multiply(weight, q), zeros))

@@ -1,7 +1,8 @@
-"""Random numbers by counting: a draw is a hash of what it is for, so neither batch, order nor threads change it.
+"""Counter-based random numbers that do not depend on batching, call order or threads.
 
-A search position has a 64-bit key. The numbers of one of its nodes are the stream that SplitMix64 (Steele, Lea and Flood,
-2014) gives from a state mixed of key and node; number `i` of a stream needs none of those before it.
+Each search root has a 64-bit key. A node's numbers are the SplitMix64 stream (Steele, Lea and
+Flood, 2014) seeded with a hash of the key and the node index. Element `i` of a stream can be
+computed without the preceding ones.
 """
 
 import numpy as np
@@ -19,7 +20,7 @@ _TO_UNIT = 2.0**-53
 
 
 def draw_keys(rng: np.random.Generator, num_rows: int) -> Keys:
-    """One key per row, `[num_rows]`: all that the sampled actions of these searches draw from a generator."""
+    """Draw one key per row. The keys determine all actions sampled during a search."""
     return rng.integers(0, 2**64, size=num_rows, dtype=np.uint64)
 
 
@@ -32,17 +33,17 @@ def _mix(state: np.uint64) -> np.uint64:
 
 @inlined
 def stream_of(key: np.uint64, node: int) -> np.uint64:
-    """The state that the stream of a node starts from."""
+    """Return the initial state of a node's stream."""
     return _mix(_mix(key) + (np.uint64(node) + _ONE) * _GOLDEN)
 
 
 @inlined
 def bits(stream: np.uint64, index: int) -> np.uint64:
-    """Number `index` of a stream, 64 random bits."""
+    """Return element `index` of a stream as 64 random bits."""
     return _mix(stream + (np.uint64(index) + _ONE) * _GOLDEN)
 
 
 @inlined
 def uniform(stream: np.uint64, index: int) -> float:
-    """Number `index` of a stream, in [0, 1) in steps of 2^-53."""
+    """Return element `index` of a stream as a multiple of 2^-53 in [0, 1)."""
     return float(bits(stream, index) >> np.uint64(11)) * _TO_UNIT

@@ -1,8 +1,8 @@
-"""What one simulation adds to a tree, for the kernels of every rule: the model's answer at a node, then the path to the root."""
+"""Node expansion and value backup, shared by all selection rules."""
 
 import math
 
-from mcts.base import Answer, FloatArray, IntArray
+from mcts.base import FloatArray, IntArray, ModelArrays
 from mcts.jit import inlined
 from mcts.layout import (
     ACTION,
@@ -17,7 +17,7 @@ from mcts.layout import (
     GUMBEL_AT,
     HIGH,
     KEPT_AT,
-    KEY_BEHIND,
+    KEY_OFFSET,
     LOW,
     LOWEST_LOGIT,
     NUM_ABSENT,
@@ -26,7 +26,7 @@ from mcts.layout import (
     PARENT,
     PATH_AT,
     PATH_LENGTH,
-    PRIOR_BEHIND,
+    PRIOR_OFFSET,
     RAW_VALUE,
     REWARD,
     ROOT_GUMBEL_AT,
@@ -78,14 +78,17 @@ from mcts.vectors import (
     write,
 )
 
-REFUSED = -1
-"""Result of `take_in` for an answer that is not finite."""
+INVALID_OUTPUT = -1
+"""Returned by `expand_and_back_up` if the model output is not finite."""
 ALL_LANES = (1 << LANES) - 1
 
 
 @inlined
-def survey(logits: FloatArray, start: int, num_actions: int) -> tuple[float, bool]:
-    """The highest of a node's logits, which begin at `start`, and whether all are below infinity and one is finite."""
+def scan_logits(logits: FloatArray, start: int, num_actions: int) -> tuple[float, bool]:
+    """Return the maximum of the logits at `start`, and whether they are valid.
+
+    They are valid if none is NaN or `+inf` and at least one is finite.
+    """
     absent = logits.dtype.type(-math.inf)
     end = spread(logits.dtype.type(math.inf))
     highest = spread(absent)
@@ -111,9 +114,10 @@ def write_priors(
     priors: int,
     floats: FloatArray,
 ) -> tuple[int, float, int]:
-    """Write a new node's free priors, or logits below the highest; returns the best action, its prior, and how many are absent.
+    """Write a new node's free priors, or its logits relative to the maximum.
 
-    The best is that of the logits: rounding may make priors equal.
+    Returns the best action, its prior and the number of absent actions. The best action is chosen
+    by logit, because rounding can make priors equal.
     """
     zero = floats.dtype.type(0)
     absent = spread(floats.dtype.type(-math.inf))
@@ -152,7 +156,7 @@ def write_priors(
 
 @inlined
 def add_child(row: Row, parent: int, action: int, node: int) -> None:
-    """Put a new node into the blocks of its parent, with the prior of its action; its slot is no longer free."""
+    """Allocate a node slot and add the node to its parent's blocks with its action's prior."""
     base, floats, ints, layout = row
     record = record_of(base, node)
     above = record_of(base, parent)
@@ -162,10 +166,10 @@ def add_child(row: Row, parent: int, action: int, node: int) -> None:
         write(ints, base + NUM_SLOTS, read(ints, base + NUM_SLOTS) + 1)
     slot = read(ints, above + NUM_CHILDREN)
     edge = edge_of(slot)
-    place = blocks_of(base, parent, layout) + edge
+    entry = blocks_of(base, parent, layout) + edge
     write(ints, above + NUM_CHILDREN, slot + 1)
-    write(floats, place + PRIOR_BEHIND, read(floats, priors_of(base, parent, layout) + action))
-    write(ints, place + KEY_BEHIND, make_key(action, node, ints))
+    write(floats, entry + PRIOR_OFFSET, read(floats, priors_of(base, parent, layout) + action))
+    write(ints, entry + KEY_OFFSET, make_key(action, node, ints))
     write(floats, record + VISITS, 0.0)
     write(ints, record + PARENT, parent)
     write(ints, record + ACTION, action)
@@ -189,17 +193,18 @@ def expand(
     start: int,
     highest: float,
 ) -> None:
-    """Write the node that an edge leads to: its links and its free priors, of logits that begin at `start`.
+    """Write the links and free priors of the node that an edge leads to.
 
-    A leaf at the depth limit is evaluated again: it keeps its place and its visits. With chance nodes, those at odd depths hold
-    probabilities under Gumbel as well.
+    Its logits begin at `start`. A leaf at the depth limit is re-evaluated and keeps its slot and
+    visit count. Chance nodes (odd depths) store probabilities even under Gumbel.
     """
     base, floats, ints, layout = row
     record = record_of(base, node)
     priors = priors_of(base, node, layout)
     is_new = node == next_slot(base, ints)
     if is_new:
-        # Before the priors are written, so that what this writes is in memory when lanes of it are loaded.
+        # Do this before writing the priors, so that these stores complete before the vector loads
+        # that read them.
         add_child(row, parent, action, node)
     elif read(ints, base + FREE_SLOT) == 0:
         # The slot of this simulation stays unused, as in mctx.
@@ -224,24 +229,28 @@ def expand(
 
 
 @inlined
-def surprise(row: Row, node: int, child: int, q: float) -> float:
-    """What a chance node's expectation changes by as the outcome whose record is `child` comes to be worth `q`."""
+def expectation_change(row: Row, node: int, child: int, q: float) -> float:
+    """Return the change in a chance node's expectation when an outcome's Q-value becomes `q`.
+
+    `child` is the offset of the outcome's record.
+    """
     base, floats, ints, layout = row
-    place = blocks_of(base, node, layout) + read(ints, child + EDGE)
-    known = read(floats, place)
-    # Until now it was worth what the afterstate is.
+    entry = blocks_of(base, node, layout) + read(ints, child + EDGE)
+    known = read(floats, entry)
+    # Before its first visit, the outcome had the afterstate's value.
     if read(floats, child + VISITS) == floats.dtype.type(1):
         known = read(floats, record_of(base, node) + RAW_VALUE)
-    return read(floats, place + PRIOR_BEHIND) * (q - known)
+    return read(floats, entry + PRIOR_OFFSET) * (q - known)
 
 
 @inlined
-def carry_up(row: Row, rule: Rule, node: int, reward: float, discount: float, value: float) -> int:
-    """Write the answer at a node and its outcome along the path to the root; returns the length of the path.
+def back_up(row: Row, rule: Rule, node: int, reward: float, discount: float, value: float) -> int:
+    """Store the model output at a node, back it up to the root and return the path length.
 
-    The edges in the blocks are left to be written with the choices, see `records.Recent`.
-    The value of a chance node is the mean of what came through it, as any node's, or the expectation over its outcomes.
-    With chance nodes only the q of actions, edges from even depths, count for the bounds of the tree: only those are compared.
+    The edge statistics in the blocks are written later, during selection (see `records.Recent`).
+    The value of a chance node is either the mean of its returns, as for any node, or the
+    expectation over its outcomes. With chance nodes, only the Q-values of actions (edges from even
+    depths) update the tree's bounds, because only they are compared.
     """
     base, floats, ints, layout = row
     one = floats.dtype.type(1)
@@ -275,8 +284,9 @@ def carry_up(row: Row, rule: Rule, node: int, reward: float, discount: float, va
         visits = read(floats, record + VISITS)
         before = read(floats, record + VALUE)
         if rule.expects_chance and level % 2 == 1:
-            mean = before + surprise(row, parent, below, q)
-            # So that the means above weigh the expectation by all visits, those before it had changed too.
+            mean = before + expectation_change(row, parent, below, q)
+            # Adjust the return so that the ancestors' means weight the new expectation by all
+            # visits, including the earlier ones.
             outcome = mean * (visits + one) - before * visits
         else:
             mean = (before * visits + outcome) / (visits + one)
@@ -294,24 +304,27 @@ def carry_up(row: Row, rule: Rule, node: int, reward: float, discount: float, va
 
 
 @inlined
-def take_in(row: Row, rule: Rule, answer: Answer, selection: IntArray, place: int) -> int:
-    """Expand the edge at a place of `selection` `[4, B]` with the answer there, and carry it up; the length of the path.
+def expand_and_back_up(
+    row: Row, rule: Rule, model_output: ModelArrays, selection: IntArray, entry: int
+) -> int:
+    """Expand the edge at `entry` of `selection` `[4, B]` and back up the model output.
 
-    An answer that is not finite leaves the tree as it was, and the result is REFUSED.
+    Returns the path length. If the output is not finite, returns INVALID_OUTPUT and leaves the tree
+    unchanged.
     """
-    reward, discount, logits, value = answer
-    num_places = selection.shape[1]
+    reward, discount, logits, value = model_output
+    num_entries = selection.shape[1]
     num_actions = logits.shape[1]
-    parent = read(selection, num_places + place)
-    action = read(selection, 2 * num_places + place)
-    node = read(selection, 3 * num_places + place)
-    start = place * num_actions
-    length = REFUSED
-    highest, is_usable = survey(logits, start, num_actions)
-    is_finite = math.isfinite(read(reward, place) + read(discount, place))
-    if is_usable and is_finite and math.isfinite(read(value, place)):
+    parent = read(selection, num_entries + entry)
+    action = read(selection, 2 * num_entries + entry)
+    node = read(selection, 3 * num_entries + entry)
+    start = entry * num_actions
+    length = INVALID_OUTPUT
+    highest, is_usable = scan_logits(logits, start, num_actions)
+    is_finite = math.isfinite(read(reward, entry) + read(discount, entry))
+    if is_usable and is_finite and math.isfinite(read(value, entry)):
         expand(row, rule, parent, action, node, logits, start, highest)
-        length = carry_up(
-            row, rule, node, read(reward, place), read(discount, place), read(value, place)
+        length = back_up(
+            row, rule, node, read(reward, entry), read(discount, entry), read(value, entry)
         )
     return length

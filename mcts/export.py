@@ -1,4 +1,4 @@
-"""A finished tree as a JSON-ready dictionary, a DOT graph, an indented outline, and its principal variation."""
+"""Export of a search tree as a dictionary, DOT graph, text outline or principal variation."""
 
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
@@ -13,11 +13,13 @@ CHANCE = "chance"
 
 
 def to_dict(tree: Tree, row: int = 0, *, max_depth: int | None = None) -> dict[str, Any]:
-    """Row `row` as nested records, children by falling visits; every number is a Python number.
+    """Return the tree of one row as nested, JSON-serializable dictionaries.
 
-    A record holds `node`, `visits`, `value` (mean, seen by its player to move) and `network_value`; below the root also
-    `action`, `prior`, `reward`, `discount` and `q` of its edge, seen by who moved. `max_depth` cuts deeper nodes. Where the
-    search has chance nodes, `kind` is `decision` or `chance`, and `action` below a chance node is an outcome.
+    Each node has `node`, `visits`, `value` (the mean, for the player to move), `network_value` and
+    `children` (most visited first). Non-root nodes also have the `action`, `prior`, `reward`,
+    `discount` and `q` of their incoming edge, for the player who moved. If the search has chance
+    nodes, `kind` is `decision` or `chance`, and `action` below a chance node is an outcome. Nodes
+    deeper than `max_depth` are omitted.
     """
     parents, actions, depths = tree.parents[row], tree.actions[row], tree.depths[row]
     visits, values, raw_values = tree.visits[row], tree.values[row], tree.raw_values[row]
@@ -54,9 +56,9 @@ def to_dict(tree: Tree, row: int = 0, *, max_depth: int | None = None) -> dict[s
 
 
 def principal_variation(tree: Tree, row: int = 0) -> list[int]:
-    """The actions of row `row` that follow the most visited child from the root on (of equals the higher q).
+    """Return the actions along the most visited path from the root of one row.
 
-    With chance nodes actions and outcomes take turns.
+    Ties go to the higher Q-value. With chance nodes, actions and outcomes alternate.
     """
     child_index, child_visits = tree.child_index[row], tree.child_visits[row]
     child_q = tree.child_q[row]
@@ -78,7 +80,7 @@ def to_text(
     action_names: ActionNames = None,
     outcome_names: ActionNames = None,
 ) -> str:
-    """An indented outline of row `row`, one node a line."""
+    """Return the tree of one row as an indented outline with one node per line."""
     root = to_dict(tree, row, max_depth=max_depth)
     lines = [f"root  visits {root['visits']}  value {root['value']:+.3f}"]
     for depth, _, child, name in _edges(root, min_visits, action_names, outcome_names):
@@ -98,7 +100,10 @@ def to_dot(
     action_names: ActionNames = None,
     outcome_names: ActionNames = None,
 ) -> str:
-    """Row `row` as a Graphviz graph: nodes show visits and value, edges action, q and prior."""
+    """Return the tree of one row as a Graphviz graph.
+
+    Nodes show their visit count and value; edges show the action, Q-value and prior.
+    """
     root = to_dict(tree, row, max_depth=max_depth)
     lines = ["digraph search {", "  node [shape=box, fontname=monospace];", _dot_node(root)]
     for _, record, child, name in _edges(root, min_visits, action_names, outcome_names):
@@ -125,7 +130,7 @@ def _edges(
     outcome_names: ActionNames,
     depth: int = 1,
 ) -> Iterator[tuple[int, dict[str, Any], dict[str, Any], str]]:
-    """Depth, parent, child and name of each edge below a record, a child's own right behind it."""
+    """Yield (depth, parent, child, name) for each edge below `record`, depth first."""
     for child in record["children"]:
         if child["visits"] >= min_visits:
             yield depth, record, child, _name(record, child["action"], action_names, outcome_names)
@@ -135,7 +140,7 @@ def _edges(
 def _name(
     record: dict[str, Any], action: int, action_names: ActionNames, outcome_names: ActionNames
 ) -> str:
-    """The name of an action, or of an outcome, at the node of a record."""
+    """Return the name of an action, or of an outcome if `record` is a chance node."""
     is_outcome = record.get("kind") == CHANCE
     names = outcome_names if is_outcome else action_names
     if names is None:

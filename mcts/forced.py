@@ -1,6 +1,6 @@
-"""Forced playouts at PUCT's root, and a policy target that is pruned of them.
+"""Forced playouts at the PUCT root, and policy target pruning.
 
-Wu, "Accelerating Self-Play Learning in Go" (arXiv 1902.10565), section 3.2.
+See Wu, "Accelerating Self-Play Learning in Go" (arXiv 1902.10565), section 3.2.
 """
 
 import math
@@ -9,11 +9,11 @@ from mcts.base import FloatArray
 from mcts.jit import inlined, kernel
 from mcts.layout import (
     FORCED_PLAYOUTS,
-    KEY_BEHIND,
+    KEY_OFFSET,
     NUM_CHILDREN,
-    PRIOR_BEHIND,
+    PRIOR_OFFSET,
     VISITS,
-    VISITS_BEHIND,
+    VISITS_OFFSET,
     action_of,
     blocks_of,
     edge_of,
@@ -27,9 +27,9 @@ from mcts.vectors import load, read
 
 @inlined
 def forced_key(row: Row) -> int:
-    """The key of the lowest visited action of the root that has fewer visits than are forced on it; 0 if none.
+    """Return the key of the lowest visited root action that is due a forced playout, or 0.
 
-    Forced are `sqrt(k * P(c) * sum_b N(b))` visits.
+    Action `c` is due one while it has fewer than `sqrt(k * P(c) * sum_b N(b))` visits.
     """
     base, floats, ints, layout = row
     best = 0
@@ -40,9 +40,9 @@ def forced_key(row: Row) -> int:
         factor *= read(floats, root + VISITS) - floats.dtype.type(1)
         for slot in range(read(ints, root + NUM_CHILDREN)):
             edge = blocks + edge_of(slot)
-            visits = read(floats, edge + VISITS_BEHIND)
-            key = read(ints, edge + KEY_BEHIND)
-            is_forced = visits * visits < factor * read(floats, edge + PRIOR_BEHIND)
+            visits = read(floats, edge + VISITS_OFFSET)
+            key = read(ints, edge + KEY_OFFSET)
+            is_forced = visits * visits < factor * read(floats, edge + PRIOR_OFFSET)
             if is_forced and (best == 0 or key < best):
                 best = key
     return best
@@ -50,10 +50,11 @@ def forced_key(row: Row) -> int:
 
 @kernel
 def prune_target(row: Row, rule: Rule, best_action: int, policy: FloatArray) -> None:
-    """Write the visit fractions `[A]` of a visited root without the playouts that PUCT would not have made of itself.
+    """Write the visit distribution `[A]` of a visited root, with forced playouts removed.
 
-    `best_action` is the most visited one, c*. From every other child c up to as many visits are taken as are forced on it, as
-    long as PUCT(c) stays below PUCT(c*), q held fixed; a child that is left with a single visit so loses that too.
+    `best_action` is the most visited action, c*. Every other child c loses up to its number of
+    forced playouts, as long as PUCT(c) stays below PUCT(c*) with the Q-values held fixed. A child
+    that is reduced to a single visit loses that visit too.
     """
     base, floats, ints, layout = row
     one = floats.dtype.type(1)
@@ -67,21 +68,21 @@ def prune_target(row: Row, rule: Rule, best_action: int, policy: FloatArray) -> 
     highest = floats.dtype.type(math.inf)
     for slot in range(ints[root + NUM_CHILDREN]):
         edge = blocks + edge_of(slot)
-        if action_of(ints[edge + KEY_BEHIND], ints) == best_action:
+        if action_of(ints[edge + KEY_OFFSET], ints) == best_action:
             highest = (floats[edge] - offset) * inverse
-            highest += bonus * floats[edge + PRIOR_BEHIND] / (floats[edge + VISITS_BEHIND] + one)
+            highest += bonus * floats[edge + PRIOR_OFFSET] / (floats[edge + VISITS_OFFSET] + one)
     total = floats.dtype.type(0)
     for slot in range(ints[root + NUM_CHILDREN]):
         edge = blocks + edge_of(slot)
-        action = action_of(ints[edge + KEY_BEHIND], ints)
-        count = floats[edge + VISITS_BEHIND]
+        action = action_of(ints[edge + KEY_OFFSET], ints)
+        count = floats[edge + VISITS_OFFSET]
         if action != best_action:
-            prior = floats[edge + PRIOR_BEHIND]
+            prior = floats[edge + PRIOR_OFFSET]
             scaled_q = (floats[edge] - offset) * inverse
             forced = math.floor(math.sqrt(floats[base + FORCED_PLAYOUTS] * prior * num_visits))
             least = max(count - forced, 0)
             is_pruned = False
-            # With one visit fewer a child's bonus is divided by its visits as they are.
+            # After removing one visit, the bonus denominator `1 + visits` equals `count`.
             while count > least and scaled_q + bonus * prior / count < highest:
                 count -= one
                 is_pruned = True

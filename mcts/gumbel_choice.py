@@ -1,4 +1,4 @@
-"""The choice of an action at one node by Gumbel MuZero: at the root among the considered, below it by the improved policy."""
+"""Gumbel MuZero action selection: sequential halving at the root, improved policy elsewhere."""
 
 import math
 
@@ -11,15 +11,15 @@ from mcts.layout import (
     FREE_WEIGHT,
     GUMBEL_AT,
     KEPT_AT,
-    KEY_BEHIND,
+    KEY_OFFSET,
     NOTHING_LEFT,
     NUM_CHILDREN,
     NUM_KEPT,
-    PRIOR_BEHIND,
+    PRIOR_OFFSET,
     ROOT_GUMBEL_AT,
     SCRATCH_AT,
     VISITS,
-    VISITS_BEHIND,
+    VISITS_OFFSET,
     blocks_of,
     make_key,
     record_of,
@@ -55,7 +55,10 @@ from mcts.vectors import (
 
 @inlined
 def choose_at_root(row: Row, rule: Rule, considered: int) -> int:
-    """The key of the root action with `considered` visits from this search whose `gumbel + logit + sigma(q)` is largest."""
+    """Return the key of the root action that maximizes `gumbel + logit + sigma(q)`.
+
+    Only actions with exactly `considered` visits from the current search are eligible.
+    """
     base, floats, ints, layout = row
     root = record_of(base, 0)
     free = read(ints, root + BEST_UNVISITED)
@@ -69,16 +72,16 @@ def choose_at_root(row: Row, rule: Rule, considered: int) -> int:
     nothing = spread(floats.dtype.type(-math.inf))
     wanted = spread(floats.dtype.type(considered))
     best_score = floats.dtype.type(-math.inf)
-    best = int(read(ints, blocks + KEY_BEHIND))
+    best = int(read(ints, blocks + KEY_OFFSET))
     is_found = False
     first = 0
     while first < num_children:
         block = blocks + (first // LANES) * BLOCK
         kept = load(floats, base + read(layout, KEPT_AT) + first)
-        is_considered = equal(subtract(load(floats, block + VISITS_BEHIND), kept), wanted)
+        is_considered = equal(subtract(load(floats, block + VISITS_OFFSET), kept), wanted)
         is_considered = both(is_considered, below(num_children - first))
         scores = load(floats, base + read(layout, ROOT_GUMBEL_AT) + first)
-        scores = add(scores, load(floats, block + PRIOR_BEHIND))
+        scores = add(scores, load(floats, block + PRIOR_OFFSET))
         sigma = multiply(subtract(load(floats, block), spread(offset)), spread(factor))
         scores = choose(is_considered, add(scores, sigma), nothing)
         highest = spread_highest(scores)
@@ -102,9 +105,10 @@ def choose_at_root(row: Row, rule: Rule, considered: int) -> int:
 
 @inlined
 def choose_below(row: Row, rule: Rule, node: int, blocks: int, recent: Recent) -> int:
-    """The key of `argmax_a pi'(a) - N(a) / (1 + sum N)` at a node below the root with children (equation 14).
+    """Return the key of `argmax_a pi'(a) - N(a) / (1 + sum N)` (equation 14).
 
-    `recent` is what has just changed. Ties go to the lowest action.
+    The node must be a non-root node with children. `recent` is the edge that was just updated. Ties
+    go to the lowest action.
     """
     base, floats, ints, layout = row
     record = record_of(base, node)
@@ -121,7 +125,7 @@ def choose_below(row: Row, rule: Rule, node: int, blocks: int, recent: Recent) -
     first = 0
     while first < num_children:
         q = load_q(row, blocks, first, recent)
-        logits = load(floats, blocks + (first // LANES) * BLOCK + PRIOR_BEHIND)
+        logits = load(floats, blocks + (first // LANES) * BLOCK + PRIOR_OFFSET)
         scores = add(multiply(subtract(q, spread(offset)), spread(factor)), logits)
         scores = choose(below(num_children - first), scores, nothing)
         store(floats, scratch + first, scores)

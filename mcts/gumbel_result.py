@@ -1,4 +1,4 @@
-"""What a finished Gumbel search says of its roots."""
+"""Root statistics of a finished Gumbel search."""
 
 import math
 
@@ -9,12 +9,12 @@ from mcts.layout import (
     DEPTH_SUM,
     FREE_LOGITS_ABOVE,
     KEPT_AT,
-    KEY_BEHIND,
+    KEY_OFFSET,
     NUM_CHILDREN,
-    PRIOR_BEHIND,
+    PRIOR_OFFSET,
     STRIDE,
     VALUE,
-    VISITS_BEHIND,
+    VISITS_OFFSET,
     action_of,
     blocks_of,
     edge_of,
@@ -33,7 +33,7 @@ def summarise_gumbel(
     trees: Trees,
     output: Output,
 ) -> None:
-    """Read the roots out: the improved policy, and the winner among the most visited actions."""
+    """Write the results: the improved policy and the best of the most visited actions."""
     rule = Rule(True, *constants)
     floats, ints, layout = trees
     visits, policy, value, qvalues, best_action, best_value, depth, num_made = output
@@ -52,16 +52,16 @@ def summarise_gumbel(
         for action in range(num_actions):
             logit = floats[priors + action]
             policy[row, action] = logit + unvisited if logit > FREE_LOGITS_ABOVE else -math.inf
-        most = 0  # of this search alone
+        most = 0  # counts only visits from the current search
         for slot in range(ints[root + NUM_CHILDREN]):
             edge = blocks + edge_of(slot)
-            action = action_of(ints[edge + KEY_BEHIND], ints)
-            count = floats[edge + VISITS_BEHIND]
+            action = action_of(ints[edge + KEY_OFFSET], ints)
+            count = floats[edge + VISITS_OFFSET]
             visits[row, action] = int(count)
             most = max(most, int(count - floats[base + layout[KEPT_AT] + slot]))
             q = floats[edge]
             qvalues[row, action] = q
-            policy[row, action] = floats[edge + PRIOR_BEHIND] + (q - offset) * factor
+            policy[row, action] = floats[edge + PRIOR_OFFSET] + (q - offset) * factor
         highest = -math.inf
         for action in range(num_actions):
             if policy[row, action] > highest:

@@ -1,6 +1,7 @@
-"""Sequential halving: which actions of the root a simulation of Gumbel MuZero chooses among.
+"""Sequential halving, which decides the root actions eligible in each Gumbel simulation.
 
-Danihelka et al., "Policy improvement by planning with Gumbel" (ICLR 2022), figure 1; Karnin et al. (ICML 2013).
+See Danihelka et al., "Policy improvement by planning with Gumbel" (ICLR 2022), figure 1, and Karnin
+et al. (ICML 2013).
 """
 
 from mcts.base import IntArray
@@ -10,7 +11,7 @@ from mcts.layout import (
     NUM_CHILDREN,
     NUM_CONSIDERED,
     STRIDE,
-    VISITS_BEHIND,
+    VISITS_OFFSET,
     blocks_of,
     edge_of,
     record_of,
@@ -20,9 +21,9 @@ from mcts.records import Constants, Rule, Trees
 
 @kernel
 def fill_schedule(num_considered: int, num_simulations: int, schedule: IntArray) -> None:
-    """Write the visit count that a root action must have to be considered, simulation by simulation.
+    """Write, for each simulation, the visit count a root action needs to be eligible.
 
-    Sequential halving gives the considered actions equally many visits in every round, then keeps the better half.
+    Each round gives all remaining actions the same number of visits, then keeps the better half.
     """
     if num_considered <= 1:
         for simulation in range(num_simulations):
@@ -53,7 +54,7 @@ def fill_schedules(
     layout: IntArray,
     schedule: IntArray,
 ) -> None:
-    """Write every row's own list of considered visits into `schedule` `[B, N + 1]`."""
+    """Write the schedule of each row into `schedule` `[B, N + 1]`."""
     for row in range(low_row, high_row):
         num_considered = ints[row * layout[STRIDE] + NUM_CONSIDERED]
         fill_schedule(num_considered, num_planned[row], schedule[row])
@@ -69,22 +70,23 @@ def stop_gumbel(
     selection: IntArray,
     num_planned: IntArray,
 ) -> None:
-    """End the rows with one action left to consider: by `num_planned` `[B]`.
+    """Stop the rows whose best action is decided, by lowering `num_planned` `[B]`.
 
-    Either halving began with one, or a single simulation is left, and it would choose among the most visited actions as the
-    result does: what it chose would be the only one with so many visits.
+    This applies if halving started with a single action, or if one simulation is left and it would
+    select among the most visited actions. That simulation would select the same action as the final
+    result, and make it the only most visited one.
     """
     floats, ints, layout = trees
     schedule = Rule(True, *constants).schedule
-    for place in range(low, high):
-        row = selection[0, place]
+    for entry in range(low, high):
+        row = selection[0, entry]
         base = row * layout[STRIDE]
         is_certain = ints[base + NUM_CONSIDERED] <= 1
         if not is_certain and num_planned[row] == num_made + 1:
             most = 0
             blocks = blocks_of(base, 0, layout)
             for slot in range(ints[record_of(base, 0) + NUM_CHILDREN]):
-                count = floats[blocks + edge_of(slot) + VISITS_BEHIND]
+                count = floats[blocks + edge_of(slot) + VISITS_OFFSET]
                 most = max(most, int(count - floats[base + layout[KEPT_AT] + slot]))
             is_certain = schedule[row, num_made] == most
         if is_certain:

@@ -1,7 +1,8 @@
-"""How kernels are compiled, those of this package and of others.
+"""Numba decorators and on-disk caching for the kernels of this and other packages.
 
-They run without numba's memory management: it would count references to every array at every call between kernels,
-several times the work of the call. So nothing can be allocated in them, which numba refuses when it compiles.
+Kernels run without Numba's reference counting, which would update every array's count on every call
+between kernels and cost several times as much as the call itself. As a result, kernels cannot
+allocate arrays; Numba rejects any that try at compile time.
 """
 
 import hashlib
@@ -22,14 +23,15 @@ _OPTIONS: dict[str, Any] = {"error_model": "numpy", "_nrt": False}
 
 
 def inlined(function: _F) -> _F:
-    """Decorate what kernels call: becomes part of each of them."""
+    """Compile a helper that is inlined into the kernels that call it."""
     return cast(_F, _with_plain_integers(njit(forceinline=True, **_OPTIONS)(function)))
 
 
 def _with_plain_integers(compiled: Any) -> Any:
-    """Have kernels give `compiled` their integers as int64.
+    """Make kernels pass all signed integers to `compiled` as int64.
 
-    Numba would compile it for 0, int32 and int64 each, and again what it calls: half of the time until a first search.
+    Otherwise Numba compiles it, and everything it calls, separately for literals, int32 and int64,
+    which doubles the time until the first search.
     """
     find = compiled.get_call_template
 
@@ -46,19 +48,19 @@ def _plain(kind: Any) -> Any:
 
 
 def kernel(function: _F) -> _F:
-    """Decorate what Python calls, made of files of its own folder: see `compile_kernel`."""
+    """Apply `compile_kernel` to a function that depends only on files in its own directory."""
     return compile_kernel(function, sources_beside(function))
 
 
 def compile_kernel(function: _F, sources: str) -> _F:
-    """Compile what Python calls: once, kept on disk as `keep` says, run without the interpreter's lock."""
+    """Compile an entry point that releases the GIL and is cached on disk (see `keep`)."""
     compiled = _with_plain_integers(njit(nogil=True, **_OPTIONS)(function))
     keep(compiled, sources)
     return cast(_F, compiled)
 
 
 def compiled(**options: Any) -> Callable[[_F], _F]:
-    """Decorate what may allocate arrays, with numba's `options`; otherwise as `kernel`."""
+    """Like `kernel`, but allows array allocation and passes `options` to Numba."""
 
     def decorate(function: _F) -> _F:
         made = njit(nogil=True, **options)(function)
@@ -69,15 +71,15 @@ def compiled(**options: Any) -> Callable[[_F], _F]:
 
 
 def keep(compiled: Any, sources: str) -> None:
-    """Have numba keep on disk what it compiles of `compiled`, as long as `sources` stay the same.
+    """Enable Numba's disk cache for `compiled`, and invalidate it when `sources` changes.
 
-    Numba itself watches only the file that a function stands in, and does not see when another's constants or functions,
-    which are part of the compiled code, have changed: `sources` is a digest of all files that it is made of.
-    Without a place to write to, code is compiled in each process.
+    Numba only tracks the file that defines a function, so it misses changes to constants and
+    helpers from other files. `sources` is a digest of all files the function depends on. If there
+    is no writable cache directory, each process compiles the function itself.
     """
     try:
         compiled.enable_caching()
-    except RuntimeError:  # installed read-only, for a user without a home
+    except RuntimeError:  # read-only installation and no home directory
         folder = _private_folder()
         if folder is None:
             return
@@ -90,20 +92,20 @@ def keep(compiled: Any, sources: str) -> None:
 
 @cache
 def _private_folder() -> str | None:
-    """A folder for compiled code among the temporary files, the same one for all processes of a user; None if there is none."""
+    """Return a per-user cache directory under the temp directory, or None if unavailable."""
     try:
         folder = Path(tempfile.gettempdir(), f"muzero-compiled-{os.getuid()}")
         folder.mkdir(mode=0o700, exist_ok=True)
         found = folder.lstat()
     except OSError:
         return None
-    # Code is loaded from there: nobody else may have made it, or write to it.
+    # Code is loaded from this directory, so no other user may own it or write to it.
     is_ours = stat.S_ISDIR(found.st_mode) and found.st_uid == os.getuid()
     return str(folder) if is_ours and not found.st_mode & 0o022 else None
 
 
 def digest_of(paths: Iterable[Path]) -> str:
-    """A digest of what the files hold, in the order of their names."""
+    """Return a digest of the files' contents, in sorted path order."""
     digest = hashlib.sha256()
     for path in sorted(paths):
         digest.update(path.read_bytes())
@@ -111,17 +113,17 @@ def digest_of(paths: Iterable[Path]) -> str:
 
 
 def files_with(folder: Path, *marks: bytes) -> list[Path]:
-    """The Python files of a folder that hold one of `marks`."""
+    """Return the Python files in `folder` that contain any of `marks`."""
     files = folder.glob("*.py")
     return [path for path in files if any(mark in path.read_bytes() for mark in marks)]
 
 
 def sources_beside(function: Callable[..., Any]) -> str:
-    """A digest of the files with compiled code in a function's folder."""
+    """Return a digest of the files with compiled code in the function's directory."""
     return _sources_in(Path(function.__code__.co_filename).parent)
 
 
 @cache
 def _sources_in(folder: Path) -> str:
-    # This file holds the marks, and so is one of those of its package.
+    # This file contains the markers itself, so it is part of its own package's digest.
     return digest_of(files_with(folder, b"mcts.jit", b"llvmlite"))

@@ -1,8 +1,8 @@
-"""Compiled work that all rules share: planting the roots.
+"""Root initialization, shared by all selection rules.
 
-A kernel works on places `[low, high)` of arrays that hold the whole batch, takes no lock and allocates nothing, so that
-threads may share a batch. A place is a row where all rows are worked on, or the place of a row that still searches in
-the selection.
+Every kernel processes the range `[low, high)` of arrays that cover the whole batch. Kernels do not
+hold the GIL or allocate, so threads can split a batch. The range refers to rows in kernels that
+process all rows, and otherwise to entries of the selection (one per active row).
 """
 
 import math
@@ -36,14 +36,14 @@ from mcts.layout import (
 )
 from mcts.records import Exploration, Roots, Trees
 
-# What `plant` found wrong with a row; its result is `row * NUM_FAULTS + fault`, or NO_FAULT.
+# Error codes. `init_roots` returns `row * NUM_FAULTS + code`, or NO_FAULT.
 NO_FAULT = -1
 NO_LEGAL_ACTION, NOT_FINITE, BAD_NOISE, ALL_ABSENT = range(4)
 NUM_FAULTS = 4
 
 
 @kernel
-def plant(
+def init_roots(
     low_row: int,
     high_row: int,
     is_gumbel: bool,
@@ -53,9 +53,10 @@ def plant(
     exploration: Exploration,
     trees: Trees,
 ) -> int:
-    """Write the roots: masked priors with Dirichlet noise, or masked logits with Gumbel noise beside them.
+    """Write the roots: masked priors with Dirichlet noise, or masked logits and Gumbel noise.
 
-    With `keeps_children` the root's children and the node slots stay, for `regraft`. Returns the first fault found.
+    With `keeps_children`, the root's children and the node slots are preserved for
+    `attach_kept_children`. Returns the first error found, or NO_FAULT.
     """
     logits, value, legal = roots
     noise, noise_weight, forced_playouts, explored = exploration
@@ -107,7 +108,8 @@ def plant(
         for filler in range(num_actions, priors.shape[0]):
             priors[filler] = TAKEN_LOGIT if is_gumbel else TAKEN_PRIOR
         if not is_gumbel:
-            # A Dirichlet sample without the part of the absent actions, scaled up, is one over the others.
+            # Dropping the absent actions from a Dirichlet sample and renormalizing gives a
+            # Dirichlet sample over the remaining actions.
             noise_scale = 1.0
             if num_present < num_legal and noise_share > 0:
                 noise_scale = 1.0 / noise_sum if noise_sum > 0 else 0.0

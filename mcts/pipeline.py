@@ -1,9 +1,8 @@
-"""Two halves of a batch searched side by side in two threads: the tree of one while the network of the other runs.
+"""Pipelined search: one half of a batch does tree work while the other runs its network.
 
-Kernels hold no lock, nor do networks while they compute, so two halves keep two cores busy, or a core and a GPU. Rows are
-independent: each half gets exactly what it would get if it were searched alone.
-
-Letters: `B` rows, `A` actions; the first half has `ceil(B / 2)` rows.
+Kernels and networks release the GIL, so two threads keep two cores busy, or one core and a GPU.
+Rows are independent, so each half gets exactly the results it would get on its own. The first half
+has `ceil(B / 2)` of the `B` rows.
 """
 
 import threading
@@ -23,21 +22,22 @@ Second = TypeVar("Second")
 
 
 class Stopped(Exception):
-    """Ends a half whose other half has failed."""
+    """Raised to abort one half after the other half has failed."""
 
 
 def split_rows(num_rows: int) -> int:
-    """Rows of the first half; the second has the rest, none of a single row."""
+    """Return the size of the first half. The second half is empty if there is only one row."""
     return (num_rows + 1) // 2
 
 
 def call_both(
     first: Callable[[threading.Event], First], second: Callable[[threading.Event], Second]
 ) -> tuple[First, Second]:
-    """Call both at once, the second in a thread of its own that has ended when this returns or raises.
+    """Call two functions concurrently and return both results.
 
-    Both are given an event that is set when the other one has failed, or an interrupt has come: they should then raise
-    `Stopped` soon. The failure that came first is raised.
+    `second` runs in a new thread, which is joined before this function returns or raises. Both
+    functions receive an event that is set on a failure or interrupt; they should then raise
+    `Stopped` promptly. The first failure is re-raised.
     """
     stop = threading.Event()
     failures: list[BaseException] = []
@@ -72,15 +72,20 @@ def run_pipelined(
     noise: FloatArray | None = None,
     **options: Any,
 ) -> SearchOutput:
-    """`mcts.run` with two halves of the rows at once.
+    """Like `mcts.run`, but search the two halves of the batch concurrently.
 
     Args:
-        searches: One per half, with room for `ceil(B / 2)` and `floor(B / 2)` rows.
-        models: One per half, which hold its hidden states: row 0 of the second is row `ceil(B / 2)` of the batch.
-        root, legal, noise, options: Of all `B` rows, as in `mcts.run`.
+        searches: One per half, with capacity for `ceil(B / 2)` and `floor(B / 2)` rows.
+        models: One per half, each holding that half's hidden states. Row 0 of the second model is
+            row `ceil(B / 2)` of the batch.
+        root: Model predictions for all `B` roots.
+        legal: `[B, A]` mask of legal actions.
+        noise: `[B, A]` root noise, or None for no noise.
+        **options: Keyword arguments for `Search.begin`, covering all `B` rows.
 
     Raises:
-        Exception: What a half raised, after both have ended. Both searches have to begin anew then.
+        Exception: Whatever either half raised, once both have stopped. Both searches must then be
+            restarted.
     """
     first = split_rows(len(legal))
     halves = [slice(0, first), slice(first, len(legal))]
@@ -111,12 +116,15 @@ def run_pipelined(
 
 
 def _part(option: Any, rows: slice) -> Any:
-    """The half of an option that has a value per row."""
+    """Slice a per-row option; return any other option unchanged."""
     return option[rows] if isinstance(option, np.ndarray) else option
 
 
 class SearchPair:
-    """Two searches that share a batch of up to `batch_size` rows, at least 2: for self-play, in place of one `Search`."""
+    """Two searches that split a batch of up to `batch_size` rows (at least 2).
+
+    Pipelined self-play uses this in place of a single `Search`.
+    """
 
     def __init__(
         self, settings: SearchSettings, *, batch_size: int, num_actions: int, num_threads: int = 1
@@ -141,7 +149,7 @@ class SearchPair:
         actions: npt.NDArray[np.integer],
         outcomes: npt.NDArray[np.integer] | None = None,
     ) -> KeptSubtrees:
-        """See `Search.keep_subtrees`; of all rows."""
+        """Apply `Search.keep_subtrees` to both halves and concatenate the results."""
         arguments = [self._parts(part) for part in (actions, outcomes) if part is not None]
         kept = [
             half.keep_subtrees(*parts)
@@ -154,12 +162,12 @@ class SearchPair:
         )
 
     def kept_state(self) -> dict[str, npt.NDArray[Any]]:
-        """See `Search.kept_state`: the arrays that one search of all rows would give."""
+        """Return the arrays that `Search.kept_state` would return for the whole batch."""
         states = [half.kept_state() for half in self.halves[: self._num_kept]]
         return {name: np.concatenate([state[name] for state in states]) for name in states[0]}
 
     def restore_kept(self, arrays: dict[str, npt.NDArray[Any]]) -> None:
-        """See `Search.restore_kept`; takes what one search of all rows has given as well."""
+        """Restore trees saved by the `kept_state` of a pair or of a single `Search`."""
         by_row = self._parts(arrays["num_nodes"])
         first = 0
         start = 0
@@ -177,6 +185,6 @@ class SearchPair:
 
     @staticmethod
     def _parts(by_row: npt.NDArray[Any]) -> list[npt.NDArray[Any]]:
-        """What the halves get of an array by rows; only one part of a single row."""
+        """Split a per-row array into halves. A single row gives only one part."""
         first = split_rows(len(by_row))
         return [part for part in (by_row[:first], by_row[first:]) if len(part) > 0]

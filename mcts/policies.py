@@ -1,4 +1,4 @@
-"""Settings of a search, its root noise, and the action to play from its output."""
+"""Search settings, root noise, and action selection from search results."""
 
 import math
 from dataclasses import dataclass, fields
@@ -17,54 +17,76 @@ CHANCE_VALUES = ("mean", "expected")
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class SearchSettings:
-    """What one search does; the values are checked on creation."""
+    """Search algorithm and hyperparameters. The values are validated on construction."""
 
     kind: str = "gumbel"
-    """`puct` or `gumbel`."""
+    """Search algorithm: `puct` (MuZero) or `gumbel` (Gumbel MuZero)."""
     num_simulations: int = 32
     """Simulations per search."""
     max_depth: int | None = None
-    """Deepest node in edges; None is no limit. A leaf at the limit is evaluated again."""
+    """Maximum depth in edges, or None for no limit. A leaf at the limit is re-evaluated."""
     num_chance_outcomes: int = 0
-    """Outcomes of a chance node (Stochastic MuZero's codes), which then stands behind every action; 0 is no chance nodes."""
+    """Number of outcomes per chance node (the chance codes of Stochastic MuZero).
+
+    If positive, a chance node follows every action; 0 disables chance nodes.
+    """
     chance_value: str = "mean"
-    """What a chance node is worth: the `mean` of its visits (the paper's), or `expected`, each outcome as likely as it is, and the
-    afterstate's own value where an outcome has not been visited. With few simulations the second has far less noise."""
+    """How the value of a chance node is computed: `mean` or `expected`.
+
+    `mean` averages over its visits, as in the paper. `expected` weights each outcome by its
+    probability and uses the afterstate value for unvisited outcomes, which has much lower variance
+    with few simulations.
+    """
     normalization: str = "tree"
-    """How q is scaled to [0, 1]: `tree` (lowest and highest of the tree), `siblings` (of one node), `bounds`, `none`."""
+    """How Q-values are normalized to [0, 1].
+
+    `tree` uses the minimum and maximum over the tree, `siblings` those at one node, and `bounds`
+    uses `value_min` and `value_max`. `none` disables normalization.
+    """
     value_min: float = -1.0
-    """Lowest value, for `bounds`."""
+    """Lower value bound for `normalization="bounds"`."""
     value_max: float = 1.0
-    """Highest value, for `bounds`."""
+    """Upper value bound for `normalization="bounds"`."""
     min_value_range: float = 0.01
-    """Smallest range that `tree` and `siblings` stretch to [0, 1]."""
+    """Lower limit on the Q-value range that `tree` and `siblings` normalization divide by."""
     pb_c_init: float = 1.25
     """PUCT's c1."""
     pb_c_base: float = 19652.0
     """PUCT's c2."""
     first_play_urgency: str = "minimum"
-    """q of an unvisited action under PUCT: `minimum` (the lowest known value: 0 after normalisation; with `none` the lowest
-    of the node and its visited actions), `parent` (the node's value), `mean` (of the visited, else the node's value)."""
+    """Q-value of an unvisited action under PUCT.
+
+    - `minimum`: the lowest known value. This is 0 after normalization; with `normalization="none"`
+      it is the minimum over the node and its visited actions.
+    - `parent`: the node's value.
+    - `mean`: the mean over the visited actions, or the node's value if there are none.
+    """
     forced_playouts: float = 0.0
-    """PUCT, for exploration: k of KataGo's forced playouts, which takes 2. A visited root action with fewer than
-    `sqrt(k * prior * visits of the root's actions)` visits goes first, and the policy target is pruned of it; 0 is off."""
+    """PUCT: coefficient k of KataGo's forced playouts (KataGo uses 2); 0 disables them.
+
+    For exploration, a visited root action with fewer than `sqrt(k * prior * total root visits)`
+    visits is selected first. The forced visits are pruned from the policy target.
+    """
     root_dirichlet_alpha: float = 0.3
     """Concentration of the Dirichlet noise at PUCT's root."""
     root_exploration_fraction: float = 0.25
-    """Share of that noise in the root prior."""
+    """Weight of the Dirichlet noise in the root prior."""
     max_num_considered_actions: int = 16
-    """Gumbel: actions that sequential halving starts with."""
+    """Gumbel: number of actions that sequential halving starts with."""
     gumbel_scale: float = 1.0
-    """Gumbel: factor of the root noise."""
+    """Gumbel: scale of the root noise."""
     value_scale: float = 0.1
     """Gumbel: c_scale of `sigma(q) = (maxvisit_init + max visits) * value_scale * q`."""
     maxvisit_init: float = 50.0
     """Gumbel: c_visit of sigma."""
     use_mixed_value: bool = True
-    """Gumbel: complete unvisited q with the mixed value instead of the node's network value."""
+    """Gumbel: complete unvisited Q-values with the mixed value instead of the network value."""
     stop_early: bool = False
-    """End the search of a row when no remaining simulation can change `best_action`; its other results are those of fewer
-    simulations, so this is for play, not for targets."""
+    """Stop searching a row once the remaining simulations cannot change `best_action`.
+
+    The other outputs then reflect fewer simulations, so use this for playing, not for generating
+    training targets.
+    """
 
     def __post_init__(self) -> None:
         problems = list(self._problems())
@@ -74,56 +96,57 @@ class SearchSettings:
     def _problems(self) -> list[str]:
         found = []
 
-        def demand(is_fine: bool, name: str, allowed: str) -> None:
-            if not is_fine:
+        def require(is_valid: bool, name: str, allowed: str) -> None:
+            if not is_valid:
                 found.append(f"{name}={getattr(self, name)!r}: must be {allowed}")
 
         for setting in fields(self):
             value = getattr(self, setting.name)
             if isinstance(value, float):
-                demand(math.isfinite(value), setting.name, "a finite number")
-        demand(self.kind in KINDS, "kind", f"one of {', '.join(KINDS)}")
-        demand(
+                require(math.isfinite(value), setting.name, "a finite number")
+        require(self.kind in KINDS, "kind", f"one of {', '.join(KINDS)}")
+        require(
             self.normalization in NORMALIZATIONS,
             "normalization",
             f"one of {', '.join(NORMALIZATIONS)}",
         )
-        demand(
+        require(
             self.first_play_urgency in URGENCIES,
             "first_play_urgency",
             f"one of {', '.join(URGENCIES)}",
         )
-        demand(
+        require(
             self.chance_value in CHANCE_VALUES, "chance_value", f"one of {', '.join(CHANCE_VALUES)}"
         )
-        demand(isinstance(self.num_simulations, Integral), "num_simulations", "an integer")
-        demand(self.num_simulations >= 1, "num_simulations", "at least 1")
-        demand(
+        require(isinstance(self.num_simulations, Integral), "num_simulations", "an integer")
+        require(self.num_simulations >= 1, "num_simulations", "at least 1")
+        require(
             self.max_depth is None or self.max_depth >= 1,
             "max_depth",
             "at least 1, or null for no limit",
         )
-        demand(self.num_chance_outcomes >= 0, "num_chance_outcomes", "at least 0")
-        demand(self.value_min < self.value_max, "value_min", f"below value_max={self.value_max!r}")
-        demand(self.min_value_range >= 0, "min_value_range", "at least 0")
-        demand(self.pb_c_init >= 0, "pb_c_init", "at least 0")
-        demand(self.pb_c_base > 0, "pb_c_base", "above 0")
-        demand(self.forced_playouts >= 0, "forced_playouts", "at least 0")
-        demand(
+        require(self.num_chance_outcomes >= 0, "num_chance_outcomes", "at least 0")
+        require(self.value_min < self.value_max, "value_min", f"below value_max={self.value_max!r}")
+        require(self.min_value_range >= 0, "min_value_range", "at least 0")
+        require(self.pb_c_init >= 0, "pb_c_init", "at least 0")
+        require(self.pb_c_base > 0, "pb_c_base", "above 0")
+        require(self.forced_playouts >= 0, "forced_playouts", "at least 0")
+        require(
             self.forced_playouts == 0 or self.kind == "puct",
             "forced_playouts",
-            f"0 with kind={self.kind!r}: sequential halving decides how often a root action is visited",
+            f"0 with kind={self.kind!r}: sequential halving decides how often a root action is "
+            "visited",
         )
-        demand(self.root_dirichlet_alpha > 0, "root_dirichlet_alpha", "above 0")
-        demand(
+        require(self.root_dirichlet_alpha > 0, "root_dirichlet_alpha", "above 0")
+        require(
             0 <= self.root_exploration_fraction <= 1,
             "root_exploration_fraction",
             "between 0 and 1",
         )
-        demand(self.max_num_considered_actions >= 1, "max_num_considered_actions", "at least 1")
-        demand(self.gumbel_scale >= 0, "gumbel_scale", "at least 0")
-        demand(self.value_scale >= 0, "value_scale", "at least 0")
-        demand(self.maxvisit_init >= 0, "maxvisit_init", "at least 0")
+        require(self.max_num_considered_actions >= 1, "max_num_considered_actions", "at least 1")
+        require(self.gumbel_scale >= 0, "gumbel_scale", "at least 0")
+        require(self.value_scale >= 0, "value_scale", "at least 0")
+        require(self.maxvisit_init >= 0, "maxvisit_init", "at least 0")
         return found
 
 
@@ -133,10 +156,20 @@ def draw_noise(
     rng: np.random.Generator,
     dtype: npt.DTypeLike = np.float32,
 ) -> FloatArray:
-    """Draw the root noise of one search of `legal` `[B, A]`: `[B, A]`, to be passed to `Search.begin`.
+    """Sample root noise for `Search.begin`.
 
-    PUCT gets a Dirichlet sample over each row's legal actions, 0 elsewhere; Gumbel gets standard Gumbel draws, which the
-    search scales. Every action takes its own draws, so a row's noise depends on no other row's mask.
+    Every action gets its own random draw, so a row's noise does not depend on the masks of other
+    rows.
+
+    Args:
+        settings: Determines the noise distribution.
+        legal: `[B, A]` mask of legal actions.
+        rng: Random number generator.
+        dtype: Floating-point type of the result.
+
+    Returns:
+        `[B, A]` noise. For PUCT, a Dirichlet sample over each row's legal actions and 0 elsewhere.
+            For Gumbel, standard Gumbel samples, which the search scales.
     """
     if settings.kind == "gumbel":
         return rng.gumbel(size=legal.shape).astype(dtype)
@@ -159,11 +192,21 @@ def select_actions(
     *,
     weights: FloatArray | None = None,
 ) -> IntArray:
-    """Choose `[B]` actions to play, with probability proportional to `visits ** (1 / temperature)`.
+    """Sample actions with probability proportional to `visits ** (1 / temperature)`.
 
-    `temperature` is one number or `[B]`; 0 takes `output.best_action`. `weights` `[B, A]` take the place of the visits:
-    `output.policy` leaves out what was visited because it was forced to be. Takes one draw per row, whatever the
-    temperatures. Raises ValueError for a negative or undefined temperature, or negative or undefined weights.
+    Args:
+        output: Search results.
+        legal: `[B, A]` mask of legal actions.
+        temperature: Scalar or `[B]`. A temperature of 0 selects `output.best_action`.
+        rng: Random number generator. One number is drawn per row, whatever the temperature.
+        weights: `[B, A]` weights to use instead of the visit counts. Pass `output.policy` to
+            exclude forced playouts.
+
+    Returns:
+        `[B]` actions to play.
+
+    Raises:
+        ValueError: If a temperature or weight is negative or NaN.
     """
     temperatures = np.broadcast_to(np.asarray(temperature, np.float64), output.best_action.shape)
     if not (temperatures >= 0).all():
@@ -175,13 +218,13 @@ def select_actions(
         return output.best_action.astype(np.int32)
     counts = np.where(legal, output.visits if weights is None else weights, 0).astype(np.float64)
     most = counts.max(axis=1, keepdims=True)
-    # In logarithms: visits ** 100 has no float.
+    # Work in log space, because visits ** 100 overflows.
     with np.errstate(divide="ignore"):
         logits = np.log(counts) - np.log(np.where(most > 0, most, 1))
     divisor = np.clip(temperatures, 1e-12, 1e12)[:, None]
     cumulative = np.cumsum(np.exp(logits / divisor), axis=1)
     total = cumulative[:, -1]
-    # Rounding must not carry the draw past the last action with a share.
+    # Rounding must not push the threshold past the last action with nonzero probability.
     threshold = np.minimum(uniform * total, np.nextafter(total, 0.0))
     sampled = np.argmax(cumulative > threshold[:, None], axis=1)
     is_sampled = (temperatures > 0) & (most[:, 0] > 0)

@@ -1,4 +1,4 @@
-"""The choice of an action at one node by PUCT (MuZero, equation 2), for the kernels of every search that makes it."""
+"""PUCT action selection at one node (MuZero, equation 2), and helpers shared with other rules."""
 
 import numpy as np
 
@@ -11,14 +11,14 @@ from mcts.layout import (
     EDGE,
     FREE_PRIOR,
     HIGH,
-    KEY_BEHIND,
+    KEY_OFFSET,
     LOW,
     NUM_CHILDREN,
-    PRIOR_BEHIND,
+    PRIOR_OFFSET,
     REWARD,
     VALUE,
     VISITS,
-    VISITS_BEHIND,
+    VISITS_OFFSET,
     action_of,
     make_key,
     record_of,
@@ -72,7 +72,7 @@ from mcts.vectors import (
 
 @inlined
 def load_q(row: Row, blocks: int, first: int, recent: Recent) -> Lanes:
-    """Q of eight edges from child `first` on, in the blocks of a node; that of the recent one is not yet there."""
+    """Load the Q-values of eight edges from child `first`, applying the pending `recent`."""
     start = (first // LANES) * BLOCK
     is_recent = equal(count_from(start), spread_place(recent.edge))
     return choose(is_recent, spread(recent.q), load(row.floats, blocks + start))
@@ -80,16 +80,16 @@ def load_q(row: Row, blocks: int, first: int, recent: Recent) -> Lanes:
 
 @inlined
 def load_visits(row: Row, blocks: int, first: int, recent: Recent) -> Lanes:
-    """Visits of eight edges from child `first` on; that of the recent one is not yet there."""
+    """Load the visit counts of eight edges from child `first`, applying the pending `recent`."""
     start = (first // LANES) * BLOCK
     is_recent = equal(count_from(start), spread_place(recent.edge))
-    visits = load(row.floats, blocks + start + VISITS_BEHIND)
+    visits = load(row.floats, blocks + start + VISITS_OFFSET)
     return choose(is_recent, spread(recent.visits), visits)
 
 
 @inlined
 def recent_edge(row: Row, node: int) -> Recent:
-    """What has changed at the parent of a node, after the node's value and visits have."""
+    """Return the pending update of a node's incoming edge, after a backup through the node."""
     child, floats = record_of(row.base, node), row.floats
     q = read(floats, child + REWARD) + read(floats, child + DISCOUNT) * read(floats, child + VALUE)
     return Recent(read(row.ints, child + EDGE), q, read(floats, child + VISITS))
@@ -97,27 +97,28 @@ def recent_edge(row: Row, node: int) -> Recent:
 
 @inlined
 def no_recent_edge(row: Row, blocks: int) -> Recent:
-    """Nothing has changed: the first edge as it is."""
-    edge = int(row.ints.dtype.type(0))  # of the type of those that are read
-    return Recent(edge, read(row.floats, blocks), read(row.floats, blocks + VISITS_BEHIND))
+    """Return a no-op update: the first edge with its current statistics."""
+    edge = int(row.ints.dtype.type(0))  # same type as the edges that are read from memory
+    return Recent(edge, read(row.floats, blocks), read(row.floats, blocks + VISITS_OFFSET))
 
 
 @inlined
 def write_edge(row: Row, blocks: int, recent: Recent) -> None:
-    """Write what has changed to the blocks."""
+    """Write a pending edge update to the blocks."""
     write(row.floats, blocks + recent.edge, recent.q)
-    write(row.floats, blocks + recent.edge + VISITS_BEHIND, recent.visits)
+    write(row.floats, blocks + recent.edge + VISITS_OFFSET, recent.visits)
 
 
 @inlined
 def lowest_key(mask: Lanes, first: int, blocks: int, ints: IntArray) -> int:
-    """The lowest of the keys, of eight edges from child `first` on, where the mask holds; that of `first` if it holds nowhere.
+    """Return the lowest key among the masked lanes of eight edges from child `first`.
 
-    It holds nowhere for scores beyond the float range, which `result` refuses.
+    An empty mask gives the key of `first`. That only happens if the scores overflow, which
+    `Search.result` reports as an error.
     """
-    keys = blocks + (first // LANES) * BLOCK + KEY_BEHIND
+    keys = blocks + (first // LANES) * BLOCK + KEY_OFFSET
     bits = bits_of(mask)
-    # Ties are rare; a lowest lane is three exchanges of lanes one after the other.
+    # Ties are rare, so avoid the three dependent shuffles of a horizontal minimum.
     if bits & (bits - 1) == 0:
         return read(ints, keys + lowest_bit(bits))
     highest_key = ints.dtype.type((1 << (bits_per_number(ints) - 1)) - 1)
@@ -126,7 +127,7 @@ def lowest_key(mask: Lanes, first: int, blocks: int, ints: IntArray) -> int:
 
 @inlined
 def mean_q(row: Row, blocks: int, num_children: int, recent: Recent) -> np.floating:
-    """The mean q of a node's visited actions."""
+    """Return the mean Q-value of a node's visited actions."""
     zeros = spread(row.floats.dtype.type(0))
     added = zeros
     first = 0
@@ -141,9 +142,11 @@ def mean_q(row: Row, blocks: int, num_children: int, recent: Recent) -> np.float
 def scale_q(
     row: Row, rule: Rule, node: int, blocks: int, recent: Recent, first_q: Lanes
 ) -> tuple[Lanes, Lanes, np.floating]:
-    """What scales the q of a visited node's actions: in lanes offset and factor of `q - offset`; the scaled q of the unvisited.
+    """Return the Q-value normalization of a node with children.
 
-    `first_q` is q of the first block, which has been loaded already.
+    The result is `(offset, inverse, unvisited)`. The first two are broadcast to all lanes and
+    normalize `q` as `(q - offset) * inverse`; the third is the normalized Q-value of unvisited
+    actions. `first_q` holds the already loaded Q-values of the first block.
     """
     base, floats, scale = row.base, row.floats, rule.scale
     normalization, urgency = rule.normalization, rule.option
@@ -177,7 +180,7 @@ def scale_q(
         inverse = divide(spread(one), larger(span, spread(read(scale, MIN_RANGE))))
         inverse = choose(equal(high, low), spread(zero), inverse)
     if urgency == MINIMUM:
-        # The lowest value known is 0 after normalisation.
+        # The lowest known value is 0 after normalization.
         unvisited = first_lane(lowest_q) if normalization == NONE else zero
     else:
         unvisited = value
@@ -200,9 +203,9 @@ def score_edges(
     inverse: Lanes,
     bonuses: Lanes,
 ) -> Lanes:
-    """`(q - offset) * inverse + bonus * prior / (visits + 1)` of eight edges from child `first` on."""
+    """Score eight edges as `(q - offset) * inverse + bonus * prior / (visits + 1)`."""
     visits = load_visits(row, blocks, first, recent)
-    prior = load(row.floats, blocks + (first // LANES) * BLOCK + PRIOR_BEHIND)
+    prior = load(row.floats, blocks + (first // LANES) * BLOCK + PRIOR_OFFSET)
     share = divide(multiply(bonuses, prior), add(visits, spread(row.floats.dtype.type(1))))
     return add(multiply(subtract(q, offset), inverse), share)
 
@@ -211,7 +214,7 @@ def score_edges(
 def best_edge(
     scores: Lanes, first: int, num_children: int, blocks: int, ints: IntArray
 ) -> tuple[np.floating, int]:
-    """The highest score of eight edges from child `first` on, and its key; of equals that of the lowest action."""
+    """Return the best score and key of eight edges; ties go to the lowest action."""
     is_child = below(num_children - first)
     scores = choose(is_child, scores, spread_minus_infinity(scores))
     highest = spread_highest(scores)
@@ -227,7 +230,10 @@ def better_of(
     unvisited_score: np.floating,
     ints: IntArray,
 ) -> int:
-    """The key of the better of a visited and an unvisited action (-1: none); of equals the lower action."""
+    """Return the key of the better of a visited and an unvisited action (-1: none).
+
+    Ties go to the lower action.
+    """
     is_better = (score > unvisited_score) | (
         (score == unvisited_score) & (action_of(key, ints) < unvisited)
     )
@@ -236,9 +242,10 @@ def better_of(
 
 @inlined
 def choose_puct(row: Row, rule: Rule, node: int, blocks: int, recent: Recent) -> int:
-    """The key of the action that PUCT takes at a node with children, whose `blocks` begin there.
+    """Return the key of the action that PUCT selects at a node with children.
 
-    `recent` is what has just changed. Ties go to the lowest action.
+    `blocks` is the offset of the node's blocks, and `recent` is the edge that was just updated.
+    Ties go to the lowest action.
     """
     floats, ints = row.floats, row.ints
     record = record_of(row.base, node)
@@ -247,7 +254,7 @@ def choose_puct(row: Row, rule: Rule, node: int, blocks: int, recent: Recent) ->
     offset, inverse, unvisited = scale_q(row, rule, node, blocks, recent, first_q)
     bonus = read(rule.exploration, int(read(floats, record + VISITS)))
     bonuses = spread(bonus)
-    # Most nodes have no more children than a block has room for; more turns of the loop are what is seldom taken.
+    # The children of most nodes fit in one block, so the loop below rarely runs.
     scores = score_edges(row, blocks, 0, recent, first_q, offset, inverse, bonuses)
     best_score, best = best_edge(scores, 0, num_children, blocks, ints)
     first = LANES

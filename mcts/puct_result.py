@@ -1,4 +1,4 @@
-"""What a finished PUCT search says of its roots, and when a search may end early."""
+"""Root statistics of a finished PUCT search, and early stopping."""
 
 from mcts.base import IntArray
 from mcts.forced import prune_target
@@ -7,13 +7,13 @@ from mcts.layout import (
     BEST_UNVISITED,
     DEPTH_SUM,
     FORCED_PLAYOUTS,
-    KEY_BEHIND,
+    KEY_OFFSET,
     NOTHING_LEFT,
     NUM_CHILDREN,
     STRIDE,
     VALUE,
     VISITS,
-    VISITS_BEHIND,
+    VISITS_OFFSET,
     action_of,
     blocks_of,
     edge_of,
@@ -31,9 +31,10 @@ def summarise_puct(
     trees: Trees,
     output: Output,
 ) -> None:
-    """Read the roots out: visit fractions, the most visited action (of equals the higher q, then the lower index).
+    """Write the results: the visit distribution and the most visited action.
 
-    Where playouts were forced, the fractions are those of `prune_target`.
+    Ties go to the higher Q-value, then to the lower action. With forced playouts, the distribution
+    comes from `prune_target`.
     """
     rule = Rule(False, *constants)
     floats, ints, layout = trees
@@ -47,7 +48,7 @@ def summarise_puct(
         visits[row] = 0
         qvalues[row] = root_value
         best = 0
-        if num_visits == 0:  # the prior is all that is known
+        if num_visits == 0:  # no simulations yet, so use the prior
             priors = priors_of(base, 0, layout)
             for action in range(policy.shape[1]):
                 policy[row, action] = max(floats[priors + action], 0)
@@ -57,8 +58,8 @@ def summarise_puct(
             most = 0.0
             for slot in range(ints[record + NUM_CHILDREN]):
                 edge = blocks + edge_of(slot)
-                action = action_of(ints[edge + KEY_BEHIND], ints)
-                count = floats[edge + VISITS_BEHIND]
+                action = action_of(ints[edge + KEY_OFFSET], ints)
+                count = floats[edge + VISITS_OFFSET]
                 q = floats[edge]
                 visits[row, action] = int(count)
                 qvalues[row, action] = q
@@ -89,10 +90,13 @@ def stop_puct(
     selection: IntArray,
     num_planned: IntArray,
 ) -> None:
-    """End the rows whose most visited action leads by more than the simulations that are left: `num_planned` `[B]`."""
+    """Stop the rows whose most visited action leads by more than the remaining simulations.
+
+    A row is stopped by lowering its entry in `num_planned` `[B]`.
+    """
     floats, ints, layout = trees
-    for place in range(low, high):
-        row = selection[0, place]
+    for entry in range(low, high):
+        row = selection[0, entry]
         base = row * layout[STRIDE]
         record = record_of(base, 0)
         blocks = blocks_of(base, 0, layout)
@@ -100,13 +104,13 @@ def stop_puct(
         most = 0
         second = 0
         for slot in range(num_children):
-            count = int(floats[blocks + edge_of(slot) + VISITS_BEHIND])
+            count = int(floats[blocks + edge_of(slot) + VISITS_OFFSET])
             if count > most:
                 second = most
                 most = count
             elif count > second:
                 second = count
         num_left = num_planned[row] - num_made
-        has_no_rival = num_children == 1 and ints[record + BEST_UNVISITED] == NOTHING_LEFT
-        if most - second > num_left or has_no_rival:
+        is_only_action = num_children == 1 and ints[record + BEST_UNVISITED] == NOTHING_LEFT
+        if most - second > num_left or is_only_action:
             num_planned[row] = min(num_planned[row], num_made)

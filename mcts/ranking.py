@@ -1,4 +1,4 @@
-"""The best of what is unvisited at a node, which is all that a choice needs to know of it."""
+"""Tracks the best unvisited action of a node, the only unvisited one that selection needs."""
 
 import math
 
@@ -54,9 +54,10 @@ NOWHERE = 2**31 - 1
 def find_highest(
     priors: int, width: int, taken: int, mark: np.floating, floats: FloatArray
 ) -> tuple[Lanes, int]:
-    """The highest free prior of a node in every lane, and the first action that has it, with a mark at the action `taken`.
+    """Return a node's highest free prior (in all lanes) and the first action that has it.
 
-    The mark is not written first: a load of lanes waits for a number that is on its way to memory.
+    The action `taken` is treated as holding the sentinel `mark`. The sentinel is not written first,
+    because a vector load stalls on a pending scalar store.
     """
     marks = spread(mark)
     taken_lane = spread_place(taken)
@@ -85,10 +86,10 @@ def rank_free(
     floats: FloatArray,
     ints: IntArray,
 ) -> None:
-    """Take the action `taken` (-1: none) from a node's free priors, or logits, and note the best of those that are left.
+    """Remove the action `taken` (-1: none) from a node's free priors and record the best left.
 
-    For logits also the free weight `sum exp(logit - logit of the best)`: with it the improved policy needs no exp per
-    unvisited action.
+    For logits, also record the free weight `sum exp(logit - best logit)`, which saves the improved
+    policy one exponential per unvisited action.
     """
     mark = floats.dtype.type(TAKEN_LOGIT if holds_logits else TAKEN_PRIOR)
     highest, action = find_highest(priors, width, taken, mark, floats)
@@ -119,10 +120,10 @@ def rank_gumbels(
     floats: FloatArray,
     ints: IntArray,
 ) -> None:
-    """`rank_free` at Gumbel's root, where the best has the highest `gumbel + logit`; the weight is of no use there."""
+    """Like `rank_free` for the Gumbel root, ranking by `gumbel + logit` with no free weight."""
     if taken >= 0:
         write(floats, priors + taken, floats.dtype.type(TAKEN_LOGIT))
-    # A child of the root is rare: few actions are considered, and this can wait for the number just written.
+    # Few root actions are considered, so this runs rarely and can afford to stall on the store.
     highest = spread(floats.dtype.type(-math.inf))
     at = 0
     while at < width:
@@ -144,7 +145,7 @@ def rank_gumbels(
 
 @inlined
 def rank(row: Row, rule: Rule, node: int, taken: int) -> None:
-    """Take an action from what is unvisited at a node (-1: none), and note the best of what is left."""
+    """Mark the action `taken` (-1: none) as visited and record the best unvisited action."""
     base, floats, ints, layout = row
     record = record_of(base, node)
     priors = priors_of(base, node, layout)

@@ -1,7 +1,7 @@
-"""What kernels pass among each other, in records: one tree, the rule that chooses, the model's answers.
+"""Named tuples that kernels pass to each other: a tree, the selection rule and an edge update.
 
-An entry kernel (`mcts.jit.kernel`) takes plain tuples, which Python hands over as fast as single arrays, and makes the records first thing; they are
-gone from the compiled code.
+Entry kernels (`mcts.jit.kernel`) take plain tuples, which Python passes as quickly as individual
+arrays, and build the named tuples first. The compiler optimizes them away.
 """
 
 from typing import NamedTuple
@@ -10,68 +10,74 @@ import numpy as np
 
 from mcts.base import BoolArray, FloatArray, IntArray
 
-# `Rule.normalization` and PUCT's `Rule.option`, for the names in `policies.NORMALIZATIONS` and `URGENCIES`.
+# Codes for `Rule.normalization` and PUCT's `Rule.option`, in the order of `policies.NORMALIZATIONS`
+# and `policies.URGENCIES`.
 TREE, SIBLINGS, BOUNDS, NONE = range(4)
 MINIMUM, PARENT_VALUE, MEAN = range(3)
 
-# Entries of `Rule.scale`: a fixed offset and inverse range, the smallest range of a moving one, and Gumbel's constants of sigma.
+# Entries of `Rule.scale`: the offset and inverse range for fixed normalization, the minimum range
+# for adaptive normalization, and the constants of Gumbel's sigma.
 OFFSET, INVERSE_RANGE, MIN_RANGE, VALUE_SCALE, MAXVISIT_INIT = range(5)
 
 
 Constants = tuple[bool, bool, int, int, int, FloatArray, FloatArray, IntArray]
-"""A `Rule` but for `is_gumbel`, which every entry kernel knows."""
+"""The fields of `Rule` except `is_gumbel`, which is a constant in each entry kernel."""
 Trees = tuple[FloatArray, IntArray, IntArray]
-"""`Tree.arrays`: a `Row` but for its base."""
+"""`Tree.arrays`: the fields of `Row` except `base`."""
 Roots = tuple[FloatArray, FloatArray, BoolArray]
 """Logits `[B, A]`, values `[B]` and legal actions `[B, A]` of the roots."""
 Exploration = tuple[FloatArray, float, float, BoolArray]
-"""Noise `[B, A]`; the share of Dirichlet noise or the scale of Gumbel noise; the factor of forced playouts; `[B]` rows that get both."""
+"""Root exploration parameters.
+
+These are the noise `[B, A]`, the Dirichlet weight or Gumbel scale, the forced-playout coefficient,
+and a `[B]` mask of the rows that get noise and forced playouts.
+"""
 Output = tuple[
     IntArray, FloatArray, FloatArray, FloatArray, IntArray, FloatArray, FloatArray, IntArray
 ]
-"""The arrays of a `SearchOutput`, in its order."""
+"""The arrays of a `SearchOutput`, in field order."""
 
 
 class Row(NamedTuple):
-    """One tree in memory; `mcts.layout` says what stands where."""
+    """One tree in memory, laid out as described in `mcts.layout`."""
 
     base: int
-    """Where it begins."""
+    """Offset of the row."""
     floats: FloatArray
     ints: IntArray
-    """The same memory as `floats`, as integers of their width."""
+    """The same memory as `floats`, viewed as integers of the same width."""
     layout: IntArray
 
 
 class Rule(NamedTuple):
-    """How a search chooses."""
+    """Parameters of the selection rule."""
 
     is_gumbel: bool
-    """Gumbel MuZero, else PUCT: a constant in every entry kernel, so that the other rule's code falls away."""
+    """Gumbel MuZero or PUCT. Constant per entry kernel, so the other rule is compiled out."""
     has_chance: bool
     expects_chance: bool
-    """Whether a chance node is worth the expectation over its outcomes, not the mean of its visits."""
+    """Whether a chance node's value is the expectation over outcomes, not the mean of visits."""
     max_depth: int
     normalization: int
     """`TREE`, `SIBLINGS`, `BOUNDS` or `NONE`."""
     option: int
-    """PUCT: `MINIMUM`, `PARENT_VALUE` or `MEAN`. Gumbel: whether unvisited actions have the mixed value."""
+    """PUCT: `MINIMUM`, `PARENT_VALUE` or `MEAN`. Gumbel: whether to use the mixed value."""
     scale: FloatArray
-    """See `rule.scaling`."""
+    """Normalization constants from `rule.scaling`."""
     exploration: FloatArray
-    """PUCT's factor of the prior by the visits of a node; of no use to Gumbel."""
+    """PUCT only: exploration factor, indexed by the node's visit count."""
     schedule: IntArray
-    """`[B, N + 1]` Gumbel's considered visits by row and simulation; of no use to PUCT."""
+    """Gumbel only: `[B, N + 1]` visit count of the eligible actions, by row and simulation."""
 
 
 class Recent(NamedTuple):
-    """What has just changed at a node: the edge that was taken.
+    """Pending update of the edge that the last simulation took from a node.
 
-    It is written to the blocks after the choice only: a load of lanes would have to wait for a number of them that is on its way
-    to memory. Where nothing has changed, any edge with its own numbers will do.
+    It is written to the blocks only after selection, because a vector load would stall on the
+    pending scalar store. If nothing has changed, any edge with its current statistics will do.
     """
 
     edge: int
-    """Its place in the blocks."""
+    """Offset of the edge in the node's blocks."""
     q: np.floating
     visits: np.floating

@@ -1,4 +1,4 @@
-"""Lanes brought down to one number, and the exponential of lanes: see `mcts.vectors`."""
+"""Horizontal reductions and the exponential function for the SIMD vectors of `mcts.vectors`."""
 
 from collections.abc import Callable
 from typing import Any
@@ -27,7 +27,7 @@ def _reduction(combine: Callable[..., Any], document: str) -> Any:
     def operation(typing_context: Any, lanes: Any) -> Any:
         def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
             value, count = arguments[0], LANES
-            while count > 1:  # the upper half with the lower: the order never changes
+            while count > 1:  # combine the upper and lower halves, always in the same order
                 count //= 2
                 low, high = (_half(builder, value, start, count) for start in (0, count))
                 value = combine(builder, lanes.dtype, low, high)
@@ -40,7 +40,7 @@ def _reduction(combine: Callable[..., Any], document: str) -> Any:
 
 
 def _taken_if(sign: str) -> Callable[..., Any]:
-    """`left` where it compares so with `right`, else `right`."""
+    """Build an operation that returns `left` where `left <sign> right`, otherwise `right`."""
     compare = comparison(sign)
 
     def choose(builder: Any, dtype: types.Type, left: Any, right: Any) -> Any:
@@ -72,7 +72,7 @@ def _spread_reduction(combine: Callable[..., Any], document: str) -> Any:
 
 @intrinsic
 def first_lane(typing_context: Any, lanes: Any) -> Any:
-    """The number in the first lane."""
+    """Return the value in the first lane."""
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         return builder.extract_element(arguments[0], ir.Constant(LANE_INT, 0))
@@ -84,19 +84,21 @@ smaller = lane_by_lane(_smaller_of, "`left` where it is below `right`, else `rig
 larger = lane_by_lane(_larger_of, "`left` where it is above `right`, else `right`.")
 lowest = _reduction(_smaller_of, "The lowest lane.")
 highest = _reduction(_larger_of, "The highest lane.")
-# In every lane: three exchanges of lanes, no more than for one number, and none to spread it again.
+# Three shuffles leave the result in every lane, so these cost no more than a scalar reduction and
+# need no broadcast.
 spread_lowest = _spread_reduction(_smaller_of, "The lowest lane, in every lane.")
 spread_highest = _spread_reduction(_larger_of, "The highest lane, in every lane.")
 total = _reduction(
-    instruction("fadd"), "The sum of the lanes, halves added until one number is left."
+    instruction("fadd"), "The sum of the lanes, computed by repeatedly adding the two halves."
 )
 
 
 @intrinsic
 def exponential(typing_context: Any, lanes: Any) -> Any:
-    """`e ** x` within 2 units in the last place, for lanes up to 88; below -87 it stays at `e ** -87`.
+    """Compute `e ** x` to within 2 ULP for `x <= 88`.
 
-    float32 is computed in the lanes (Cephes' polynomial after the power of two is split off), float64 by the C library.
+    float32 is vectorized (range reduction by a power of two, then the Cephes polynomial) and clamps
+    `x` to at least -87. float64 calls the C library.
     """
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
@@ -112,7 +114,7 @@ def exponential(typing_context: Any, lanes: Any) -> Any:
             return ir.Constant(x.type, [ir.Constant(x.type.element, number)] * LANES)
 
         x = _larger_of(builder, lanes.dtype, x, constant(-87.0))
-        # Adding and taking off 1.5 * 2**23 rounds to a whole number.
+        # Adding and subtracting 1.5 * 2**23 rounds to the nearest integer.
         scaled = builder.fmul(x, constant(_f32(1.4426950408889634)))
         rounder = constant(12582912.0)
         power = builder.fsub(builder.fadd(scaled, rounder), rounder)
@@ -134,7 +136,8 @@ def exponential(typing_context: Any, lanes: Any) -> Any:
 
 
 _COEFFICIENTS = (
-    1.9875691500e-4, 1.3981999507e-3, 8.3334519073e-3, 4.1665795894e-2, 1.6666665459e-1, 5.0000001201e-1,
+    1.9875691500e-4, 1.3981999507e-3, 8.3334519073e-3,
+    4.1665795894e-2, 1.6666665459e-1, 5.0000001201e-1,
 )  # fmt: skip
 
 

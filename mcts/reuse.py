@@ -1,4 +1,4 @@
-"""Compiled work of subtree reuse: the tree below the action that was played becomes the tree of the next search."""
+"""Kernels for subtree reuse: the subtree under the played action becomes the next tree."""
 
 from mcts.base import FloatArray, IntArray
 from mcts.jit import kernel
@@ -14,13 +14,13 @@ from mcts.layout import (
     GUMBEL_AT,
     HIGH,
     KEPT_AT,
-    KEY_BEHIND,
+    KEY_OFFSET,
     LOW,
     NUM_CHILDREN,
     NUM_KEPT,
     NUM_SLOTS,
     PARENT,
-    PRIOR_BEHIND,
+    PRIOR_OFFSET,
     RECORD,
     ROOT_GUMBEL_AT,
     STALE,
@@ -30,7 +30,7 @@ from mcts.layout import (
     TAKEN_PRIOR,
     VALUE,
     VISITS,
-    VISITS_BEHIND,
+    VISITS_OFFSET,
     WIDTH,
     action_of,
     blocks_of,
@@ -46,10 +46,10 @@ from mcts.records import Trees
 
 @kernel
 def _child_of(base: int, node: int, action: int, ints: IntArray, layout: IntArray) -> int:
-    """The child that an action leads to; 0 if none."""
+    """Return the child that an action leads to, or 0 if there is none."""
     blocks = blocks_of(base, node, layout)
     for slot in range(ints[record_of(base, node) + NUM_CHILDREN]):
-        key = ints[blocks + edge_of(slot) + KEY_BEHIND]
+        key = ints[blocks + edge_of(slot) + KEY_OFFSET]
         if action_of(key, ints) == action:
             return node_of(key, ints)
     return 0
@@ -59,14 +59,15 @@ def _child_of(base: int, node: int, action: int, ints: IntArray, layout: IntArra
 def _number_subtree(
     base: int, top: int, ints: IntArray, layout: IntArray, new_index: IntArray, source: IntArray
 ) -> int:
-    """Number the nodes below `top`: 1, 2, ... in the order of their indices; `top` becomes 0. Returns how many there are.
+    """Renumber the subtree of `top` and return its size.
 
-    So a new index is never above the old one, and the records can be moved in place, first to last.
+    `top` becomes 0 and its descendants become 1, 2, ... in the order of their old indices. A new
+    index never exceeds the old one, so the records can be moved in place in ascending order.
     """
     num_slots = ints[base + NUM_SLOTS]
     for node in range(num_slots):
         new_index[node] = 0
-    # As a queue of nodes whose children are still to be marked.
+    # `source` first serves as the queue of a breadth-first traversal.
     source[0] = top
     count = 1
     done = 0
@@ -75,7 +76,7 @@ def _number_subtree(
         done += 1
         blocks = blocks_of(base, node, layout)
         for slot in range(ints[record_of(base, node) + NUM_CHILDREN]):
-            child = node_of(ints[blocks + edge_of(slot) + KEY_BEHIND], ints)
+            child = node_of(ints[blocks + edge_of(slot) + KEY_OFFSET], ints)
             new_index[child] = 1
             source[count] = child
             count += 1
@@ -98,7 +99,7 @@ def _move(
     ints: IntArray,
     layout: IntArray,
 ) -> None:
-    """Move a node, and rename the nodes that it names."""
+    """Move a node to a new slot and renumber the nodes it refers to."""
     source, target = record_of(base, old), record_of(base, new)
     for field in range(FIRST_INT):
         floats[target + field] = floats[source + field]
@@ -115,12 +116,12 @@ def _move(
     num_children = ints[record_of(base, new) + NUM_CHILDREN]
     source, target = blocks_of(base, old, layout), blocks_of(base, new, layout)
     for block in range(0, num_children * 4, BLOCK):
-        for number in range(block, block + KEY_BEHIND):
+        for number in range(block, block + KEY_OFFSET):
             floats[target + number] = floats[source + number]
-        for number in range(block + KEY_BEHIND, block + BLOCK):
+        for number in range(block + KEY_OFFSET, block + BLOCK):
             ints[target + number] = ints[source + number]
     for slot in range(num_children):
-        place = target + edge_of(slot) + KEY_BEHIND
+        place = target + edge_of(slot) + KEY_OFFSET
         key = ints[place]
         ints[place] = make_key(action_of(key, ints), new_index[node_of(key, ints)], ints)
 
@@ -137,10 +138,11 @@ def keep_subtrees(
     num_nodes: IntArray,
     trees: Trees,
 ) -> None:
-    """Move the subtree under each row's action `[B]` to the root, in place; a row without one keeps an empty root.
+    """Move the subtree under each row's action `[B]` to the root, in place.
 
-    With `has_chance` it is the subtree under the action and the outcome `[B]` that came of it.
-    Fills `source` `[B, N + 1]` and `num_nodes` `[B]`, see `KeptSubtrees`; `new_index` `[B, N + 1]` is scratch.
+    A row without such a subtree is left with an empty root. With `has_chance`, the subtree is the
+    one under the action and its outcome `[B]`. Fills `source` `[B, N + 1]` and `num_nodes` `[B]` as
+    described in `KeptSubtrees`; `new_index` `[B, N + 1]` is scratch space.
     """
     floats, ints, layout = trees
     for row in range(low_row, high_row):
@@ -170,15 +172,17 @@ def keep_subtrees(
 
 
 @kernel
-def _cut(base: int, top: int, floats: FloatArray, ints: IntArray, layout: IntArray) -> None:
-    """Give back the slots of `top`, which its parent does not hold any more, and of all nodes below it."""
+def _free_subtree(
+    base: int, top: int, floats: FloatArray, ints: IntArray, layout: IntArray
+) -> None:
+    """Free the slots of `top`, already detached from its parent, and of all its descendants."""
     node = top
     while True:
         record = record_of(base, node)
         while ints[record + NUM_CHILDREN] > 0:
             ints[record + NUM_CHILDREN] -= 1
             edge = blocks_of(base, node, layout) + edge_of(ints[record + NUM_CHILDREN])
-            node = node_of(ints[edge + KEY_BEHIND], ints)
+            node = node_of(ints[edge + KEY_OFFSET], ints)
             record = record_of(base, node)
         parent = ints[record + PARENT]
         clear_record(base, node, floats, ints)
@@ -190,17 +194,18 @@ def _cut(base: int, top: int, floats: FloatArray, ints: IntArray, layout: IntArr
 
 
 @kernel
-def regraft(
+def attach_kept_children(
     low_row: int,
     high_row: int,
     is_gumbel: bool,
     has_chance: bool,
     trees: Trees,
 ) -> None:
-    """After `plant`: hang the kept children under the new roots, and cut off those that the root does not allow.
+    """Attach the kept children to the roots from `init_roots`, pruning illegal and absent ones.
 
-    A root's value becomes the mean over its own network value and the q of its kept visits; the bounds of the tree are
-    those of its root's value and the q in it, with `has_chance` those of actions.
+    Each root's value becomes the mean of its network value and the Q-values of its inherited
+    visits. The tree's bounds are recomputed from the root's network value and the Q-values in the
+    tree (with `has_chance`, only those of actions).
     """
     floats, ints, layout = trees
     one = floats.dtype.type(1)
@@ -216,19 +221,19 @@ def regraft(
         num_children = 0
         for slot in range(ints[root + NUM_CHILDREN]):
             edge = blocks + edge_of(slot)
-            key = ints[edge + KEY_BEHIND]
+            key = ints[edge + KEY_OFFSET]
             child, action = node_of(key, ints), action_of(key, ints)
             prior = floats[priors + action]
             if prior < lowest_free:
-                _cut(base, child, floats, ints, layout)
+                _free_subtree(base, child, floats, ints, layout)
                 continue
-            # To the place of the next child that stays: this one's or one before it.
-            visits, q = floats[edge + VISITS_BEHIND], floats[edge]
+            # Compact the remaining children toward the start of the blocks.
+            visits, q = floats[edge + VISITS_OFFSET], floats[edge]
             edge = blocks + edge_of(num_children)
             floats[edge] = q
-            floats[edge + PRIOR_BEHIND] = prior
-            floats[edge + VISITS_BEHIND] = visits
-            ints[edge + KEY_BEHIND] = key
+            floats[edge + PRIOR_OFFSET] = prior
+            floats[edge + VISITS_OFFSET] = visits
+            ints[edge + KEY_OFFSET] = key
             ints[record_of(base, child) + EDGE] = edge_of(num_children)
             floats[base + layout[KEPT_AT] + num_children] = visits
             gumbel = floats[base + layout[GUMBEL_AT] + action]
@@ -243,7 +248,7 @@ def regraft(
         ints[base + NUM_KEPT] = int(num_kept)
         for node in range(1, ints[base + NUM_SLOTS]):
             record = record_of(base, node)
-            ints[record + STAMP] = STALE  # the bounds of the tree are new
+            ints[record + STAMP] = STALE  # the tree's bounds have changed
             if ints[record + PARENT] >= 0 and not (has_chance and ints[record + DEPTH] % 2 == 0):
                 q = floats[blocks_of(base, ints[record + PARENT], layout) + ints[record + EDGE]]
                 floats[base + LOW] = min(floats[base + LOW], q)

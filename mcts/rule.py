@@ -1,11 +1,11 @@
-"""The two rules of choice, PUCT (MuZero) and Gumbel MuZero: their constants, and the calls of their kernels."""
+"""Constants and kernel dispatch for the two selection rules, PUCT and Gumbel MuZero."""
 
 from dataclasses import fields
 
 import numpy as np
 import numpy.typing as npt
 
-from mcts.base import Answer, FloatArray, IntArray, SearchOutput
+from mcts.base import FloatArray, IntArray, ModelArrays, SearchOutput
 from mcts.gumbel_result import summarise_gumbel
 from mcts.halving import fill_schedules, stop_gumbel
 from mcts.policies import NORMALIZATIONS, URGENCIES, SearchSettings
@@ -19,10 +19,10 @@ SMALLEST_RANGE = 1e-8
 
 
 class RuleCalls:
-    """What a search does with the trees of its batch, by the rule of its settings.
+    """Calls the kernels of the configured selection rule on a batch of trees.
 
-    PUCT: the upper confidence bound at every node, visit counts as the result. Gumbel: sequential halving at the root, the
-    improved policy below it.
+    PUCT maximizes an upper confidence bound at every node and returns visit counts. Gumbel uses
+    sequential halving at the root and the improved policy at other nodes.
     """
 
     def __init__(self, settings: SearchSettings, tree: Tree, threads: RowThreads) -> None:
@@ -40,7 +40,8 @@ class RuleCalls:
             self.noise_weight = float(settings.root_exploration_fraction)
             self.max_considered = 0  # every legal action is considered
             option = URGENCIES.index(settings.first_play_urgency)
-        # One column more than simulations: a row that has made its last one walks on, to nowhere.
+        # One extra column, because a row selects once more after its last simulation. That
+        # selection is discarded.
         self._schedule = np.zeros((num_rows, settings.num_simulations + 1), np.int32)
         constants: Constants = (
             tree.has_chance,
@@ -57,7 +58,7 @@ class RuleCalls:
         self._shared = constants, tree.arrays
 
     def prepare(self, num_planned: IntArray) -> None:
-        """Rows have `num_planned` `[B]` simulations before them: write Gumbel's schedules."""
+        """Write the sequential halving schedules for the budgets `num_planned` `[B]` (Gumbel)."""
         if self._is_gumbel:
             self._threads.call(
                 fill_schedules,
@@ -68,28 +69,34 @@ class RuleCalls:
             )
 
     def start(self, num_rows: int, selection: IntArray) -> None:
-        """Fill `selection` `[4, B]`, whose first `num_rows` rows are given, with the first edges to evaluate."""
+        """Fill `selection` `[4, B]` with the first edges to evaluate.
+
+        Its first `num_rows` row indices must already be set.
+        """
         self._threads.call(self._kernels[0], num_rows, *self._shared, selection)
 
     def step(
-        self, num_places: int, answer: Answer, selection: IntArray, following: IntArray
+        self, num_entries: int, model_output: ModelArrays, selection: IntArray, following: IntArray
     ) -> int:
-        """Take in the answer to `selection` and fill `following`, both `[4, B]`; the first place at fault, or NO_FAULT."""
+        """Apply the model output for `selection` and write the next edges to `following`.
+
+        Both are `[4, B]`. Returns the first entry with a non-finite output, or NO_FAULT.
+        """
         fault: int = self._threads.call(
-            self._kernels[1], num_places, *self._shared, answer, selection, following
+            self._kernels[1], num_entries, *self._shared, model_output, selection, following
         )
         return fault
 
     def stop(
-        self, num_places: int, num_made: int, selection: IntArray, num_planned: IntArray
+        self, num_entries: int, num_made: int, selection: IntArray, num_planned: IntArray
     ) -> None:
-        """Lower `num_planned` `[B]` to `num_made` in the selected rows whose best action is certain."""
+        """Lower `num_planned` `[B]` to `num_made` for active rows whose best action is decided."""
         self._threads.call(
-            self._kernels[2], num_places, *self._shared, num_made, selection, num_planned
+            self._kernels[2], num_entries, *self._shared, num_made, selection, num_planned
         )
 
     def summarise(self, output: SearchOutput) -> None:
-        """Fill `output` from the roots; `output.num_simulations` is given."""
+        """Fill `output` from the roots; `output.num_simulations` must already be set."""
         self._threads.call(
             self._kernels[3],
             len(output.num_simulations),
@@ -99,7 +106,7 @@ class RuleCalls:
 
 
 def scaling(settings: SearchSettings, dtype: npt.DTypeLike) -> FloatArray:
-    """The constants that q is scaled by, see `records`."""
+    """Return the constants for Q-value normalization, in the order defined in `records`."""
     offset, inverse = 0.0, 1.0
     if settings.normalization == "bounds":
         offset, inverse = settings.value_min, 1.0 / (settings.value_max - settings.value_min)
@@ -112,7 +119,10 @@ def scaling(settings: SearchSettings, dtype: npt.DTypeLike) -> FloatArray:
 def exploration_table(
     num_simulations: int, pb_c_init: float, pb_c_base: float, dtype: npt.DTypeLike
 ) -> FloatArray:
-    """`[N + 2]` the factor `sqrt(n) * (c1 + ln((n + c2 + 1) / c2))` of the prior by the visits `n` of a node (MuZero, equation 2)."""
+    """Tabulate PUCT's exploration factor by the node's visit count `n` (MuZero, equation 2).
+
+    Returns `sqrt(n) * (c1 + ln((n + c2 + 1) / c2))` with shape `[N + 2]`.
+    """
     visits = np.arange(num_simulations + 2, dtype=np.float64)
     bonus = pb_c_init + np.log((visits + pb_c_base + 1.0) / pb_c_base)
     return (np.sqrt(visits) * bonus).astype(dtype)

@@ -1,10 +1,12 @@
-"""Sampled MuZero: a search over `K` sampled actions per node, for huge and for continuous action spaces.
+"""Sampled MuZero: search over `K` sampled actions per node, for large or continuous spaces.
 
-Letters: `B` rows, `b` rows of one call, `N` simulations, `K` slots, `P` policy parameters, `*S` shape of one action.
+Shapes: `B` rows, `b` rows in one call, `N` simulations, `K` candidate slots per node, `P` policy
+parameters, `*S` the shape of one action.
 
-The tree is over slots, `Search(settings, num_actions=K, ...)`. `SampledModel` stands between it and the model: it draws the
-actions of every node that is expanded, gives the search the corrected prior of the distinct ones as logits, and the model
-the actions that the slots stand for. Both PUCT and Gumbel search it unchanged.
+The tree branches over slots: `Search(settings, num_actions=K, ...)`. `SampledModel` sits between
+the search and the model. It samples the actions of each expanded node, gives the search the
+importance-corrected prior of the distinct actions as logits, and translates slots to actions for
+the model. PUCT and Gumbel both work unchanged.
 """
 
 from typing import Any, NamedTuple, Protocol
@@ -29,44 +31,47 @@ from mcts.tree import Tree
 
 
 class ActionModel(Protocol):
-    """A model that takes real actions; one of `mcts.Model` over `A` actions is one for a `CategoricalSampler`."""
+    """A model that takes actual actions rather than slots.
+
+    With a `CategoricalSampler`, any `mcts.Model` over `A` actions qualifies.
+    """
 
     def recurrent(self, selection: Selection) -> ModelOutput:
-        """As `mcts.Model.recurrent`, with real actions and policy parameters.
+        """Like `mcts.Model.recurrent`, with actual actions and policy parameters.
 
-        `selection.action` is `[b, *S]` in the sampler's type (float32 in a box); the answer's `prior_logits` `[b, P]` are
-        the policy parameters that the sampler reads.
+        `selection.action` is `[b, *S]` in the sampler's dtype (float32 for continuous actions). The
+        returned `prior_logits` `[b, P]` are the policy parameters for the sampler.
         """
         ...
 
 
 class SampledRoots(NamedTuple):
-    """What a search of sampled actions begins with."""
+    """Root inputs for a search over sampled actions."""
 
     root: RootOutput
-    """Logits of the root's slots `[B, K]`, and its value."""
+    """Slot logits `[B, K]` and values of the roots."""
     legal: BoolArray
-    """`[B, K]` slots that hold an action: the mask for `draw_noise`, `Search.begin` and `select_actions`."""
+    """`[B, K]` mask of occupied slots, for `draw_noise`, `Search.begin` and `select_actions`."""
 
 
 class SampledTarget(NamedTuple):
-    """A policy target on sampled actions; the loss is `-sum_i policy_i ln pi_theta(action_i)`.
+    """Policy target over sampled actions. The loss is `-sum_i policy_i ln pi_theta(action_i)`.
 
-    The weights mean nothing without their actions: another search of the position, as reanalyze makes, draws other ones.
-    Store both with the position, and replace both together.
+    The weights are meaningless without their actions, and another search of the same position (in
+    reanalyze, for example) samples different ones. Store and replace the two together.
     """
 
     actions: ActionArray
-    """`[B, K, *S]` distinct actions; a slot without one repeats the row's first."""
+    """`[B, K, *S]` distinct actions; an empty slot repeats the row's first action."""
     policy: FloatArray
-    """`[B, K]` visit fractions (PUCT) or the improved policy (Gumbel); 0 at slots without an action."""
+    """`[B, K]` visit distribution (PUCT) or improved policy (Gumbel); 0 for empty slots."""
 
 
 class SampledModel:
-    """The model of a search over slots; keeps the sampled actions of every node of `batch_size` trees.
+    """Wraps a model for a search over slots, and stores the sampled actions of every node.
 
-    What a node samples depends on its row's key, its index and its policy alone: other rows, threads and the order of
-    calls change nothing. At most `num_nodes` (simulations + 1) nodes per row.
+    A node's samples depend only on its row's key, its index and its policy, not on other rows,
+    threads or call order.
 
     Example:
         >>> sampler = SquashedGaussianSampler(low=[-2.0], high=[2.0], num_samples=20)
@@ -78,7 +83,13 @@ class SampledModel:
         >>> target = sampled.target(output)  # to store
 
     Args:
-        dtype: Of logits and policy parameters; take the search's.
+        model: The model to wrap.
+        sampler: Samples actions from the model's policy parameters.
+        batch_size: Maximum number of rows.
+        num_nodes: Maximum number of nodes per row (simulations + 1).
+        num_threads: Number of threads to split the rows across.
+        dtype: Type of the logits and policy parameters; should match the search.
+        min_rows_per_thread: Minimum number of rows to give to each thread.
     """
 
     def __init__(
@@ -105,46 +116,50 @@ class SampledModel:
         )
         self._logits = np.zeros((batch_size, sampler.num_samples), self._dtype)
         self._num_rows = 0
-        # `[rows]` nodes that each row has kept, between `move_nodes` and `roots`.
+        # `[rows]` number of nodes kept per row; set between `move_nodes` and `roots`.
         self._num_kept: IntArray | None = None
 
     @property
     def actions(self) -> ActionArray:
-        """`[rows, num_nodes, K, *S]` actions of the slots of every node; a view."""
+        """`[rows, num_nodes, K, *S]` view of the action in each slot of each node."""
         actions = self._samples.actions[: self._num_rows]
         return actions.reshape(*actions.shape[:3], *self.sampler.action_shape)
 
     @property
     def is_sampled(self) -> BoolArray:
-        """`[rows, num_nodes, K]` slots that hold an action, at nodes of the running search."""
+        """`[rows, num_nodes, K]` mask of occupied slots; valid for the current search's nodes."""
         return self._samples.log_weights[: self._num_rows] > -np.inf
 
     def roots(
         self, root: RootOutput, keys: Keys, legal: BoolArray | None = None, *, kept: bool = False
     ) -> SampledRoots:
-        """Sample the root's actions, `B` up to `batch_size` rows.
+        """Sample the root actions for `B <= batch_size` rows.
 
         Args:
-            root: `prior_logits` `[B, P]` are the policy parameters.
-            keys: `[B]` fresh ones from `draw_keys`; one search of a position, one key.
-            legal: `[B, P]` legal categories (`[B, A]` for a `CategoricalSampler`), None if all are: illegal ones have no
-                share in beta or pi. Below the root all actions are allowed.
-            kept: After `move_nodes` with the same rows: roots with kept children keep their actions, on which those
-                children stand; the prior is that of the new policy, `beta_hat / beta * pi_new`, and illegal actions are
-                absent. All other roots are sampled afresh.
+            root: Root predictions, whose `prior_logits` `[B, P]` are the policy parameters.
+            keys: `[B]` keys from `draw_keys`. Use new keys for every search.
+            legal: `[B, P]` mask of legal categories (`[B, A]` for a `CategoricalSampler`), or None
+                if all are legal. Illegal categories have zero probability under beta and pi. The
+                mask applies only at the root.
+            kept: Whether to reuse subtrees after `move_nodes` on the same rows. Roots with kept
+                children keep their sampled actions, since those lead to the children. Their prior
+                becomes `beta_hat / beta * pi_new`, and illegal actions become absent. All other
+                roots are resampled.
 
         Raises:
-            ValueError: If shapes do not fit, or a row has no legal action (of those kept).
+            ValueError: If a shape is wrong, or a row has no legal action (among those kept).
         """
         num_rows = len(root.value)
         sampler, samples = self.sampler, self._samples
         if not 1 <= num_rows <= self.batch_size:
-            raise ValueError(f"root has {num_rows} rows; this model has room for {self.batch_size}")
+            raise ValueError(
+                f"root has {num_rows} rows, but this model has batch_size={self.batch_size}"
+            )
         shape = (num_rows, sampler.num_parameters)
         parameters = self._fit("root.prior_logits", root.prior_logits, shape)
         if keys.shape != (num_rows,) or keys.dtype != np.uint64:
             raise ValueError(
-                f"keys are {keys.dtype} of shape {keys.shape}; take draw_keys(rng, {num_rows})"
+                f"keys are {keys.dtype} of shape {keys.shape}; use draw_keys(rng, {num_rows})"
             )
         if legal is not None:
             if legal.shape != shape:
@@ -166,12 +181,13 @@ class SampledModel:
         if not is_present.any(axis=1).all():
             row = int(np.argmin(is_present.any(axis=1)))
             raise ValueError(
-                f"row {row}: none of the kept actions is legal; let `keepable` choose the rows that start afresh"
+                f"row {row}: none of the kept actions is legal; use `keepable` to find the rows "
+                "that must start a new tree"
             )
         return SampledRoots(RootOutput(logits, root.value), is_present)
 
     def recurrent(self, selection: Selection) -> ModelOutput:
-        """See `mcts.Model`: the model's step by the actions of the slots, then samples of the new nodes."""
+        """Step the model with the selected slots' actions, then sample at the new nodes."""
         rows, parents, slots, nodes = selection
         num_rows = len(rows)
         actions = self._samples.actions[rows, parents, slots]
@@ -184,34 +200,38 @@ class SampledModel:
         return ModelOutput(answer.reward, answer.discount, logits, answer.value)
 
     def actions_of(self, slots: npt.NDArray[np.integer[Any]]) -> ActionArray:
-        """The actions `[B, *S]` of the root's `slots` `[B]`: of `select_actions`, or `SearchOutput.best_action`."""
+        """Return the actions `[B, *S]` in the root `slots` `[B]`.
+
+        `slots` typically comes from `select_actions` or `SearchOutput.best_action`.
+        """
         return self.actions[np.arange(self._num_rows), ROOT_INDEX, slots]
 
     def target(self, output: SearchOutput) -> SampledTarget:
-        """The policy target of a finished search, in fresh arrays."""
+        """Return the policy target of a finished search, in new arrays."""
         return SampledTarget(self.actions[:, ROOT_INDEX].copy(), output.policy.copy())
 
     def keepable(
         self, tree: Tree, slots: npt.NDArray[np.integer[Any]], legal: BoolArray | None = None
     ) -> IntArray:
-        """What to give `Search.keep_subtrees` after the `slots` `[B]` have been played: -1 where a row must start afresh.
+        """Return the argument for `Search.keep_subtrees` after `slots` `[B]` have been played.
 
-        It must where the slot is -1 or the next position, with its `legal` `[B, P]`, allows none of the actions that were
-        sampled there.
+        The result is -1 where a row must start a new tree: if its slot is -1 or unvisited, or if
+        the next position's mask `legal` `[B, P]` allows none of the actions sampled there.
         """
         is_child = (tree.parents == ROOT_INDEX) & (tree.actions == slots[:, None])
         nodes = np.argmax(is_child, axis=1)
         rows = np.arange(self._num_rows)
-        is_fine = is_child[rows, nodes]
+        is_valid = is_child[rows, nodes]
         if legal is not None:
             is_allowed = self.sampler.allows(legal, self.actions[rows, nodes])
-            is_fine &= (is_allowed & self.is_sampled[rows, nodes]).any(axis=1)
-        return np.where(is_fine, slots, -1).astype(np.int32)
+            is_valid &= (is_allowed & self.is_sampled[rows, nodes]).any(axis=1)
+        return np.where(is_valid, slots, -1).astype(np.int32)
 
     def move_nodes(self, source: IntArray, num_nodes: IntArray) -> None:
-        """Follow `Search.keep_subtrees`: node `n` of row `r` gets the samples of node `source[r, n]`, for `n` below `num_nodes[r]`.
+        """Move the samples to match the node mapping returned by `Search.keep_subtrees`.
 
-        The model's own hidden states are the driver's to move. Then begin with `roots(..., kept=True)`.
+        Node `n < num_nodes[r]` of row `r` gets the samples of node `source[r, n]`. The caller must
+        move the wrapped model's hidden states, then call `roots(..., kept=True)`.
         """
         samples = self._samples
         for row, count in enumerate(num_nodes.tolist()):
@@ -222,17 +242,20 @@ class SampledModel:
 
     def _rows_kept(self, num_rows: int) -> BoolArray:
         if self._num_kept is None:
-            raise RuntimeError("SampledModel.roots(kept=True) without move_nodes before it")
+            raise RuntimeError(
+                "SampledModel.roots(kept=True) requires a preceding call to move_nodes"
+            )
         if len(self._num_kept) != num_rows:
             raise ValueError(
-                f"root has {num_rows} rows; subtrees were kept of {len(self._num_kept)}, all of which begin together"
+                f"root has {num_rows} rows, but subtrees were kept for {len(self._num_kept)}; "
+                "pass the same rows as in the previous search"
             )
         return self._num_kept > 1
 
     def _draw_roots(
         self, rows: IntArray, parameters: FloatArray, legal: BoolArray | None
     ) -> FloatArray:
-        """Sample the roots of `rows` afresh; logits `[b, K]`."""
+        """Sample new root actions for `rows` and return their logits `[b, K]`."""
         logits = np.empty((len(rows), self.sampler.num_samples), self._dtype)
         at_root = np.full(len(rows), ROOT_INDEX, np.int32)
         self.sampler.draw(self._threads, self._samples, rows, at_root, parameters, legal, logits)
@@ -241,14 +264,14 @@ class SampledModel:
     def _prior_of_kept(
         self, rows: IntArray, parameters: FloatArray, legal: BoolArray | None
     ) -> FloatArray:
-        """Logits `[b, K]` of the samples that the roots of `rows` have, under their new policies."""
+        """Return the logits `[b, K]` of the kept root actions under the new policies."""
         density = self.sampler.log_density(parameters, self.actions[rows, ROOT_INDEX], legal)
         return self._samples.log_weights[rows, ROOT_INDEX] + density
 
     def _fit(self, name: str, parameters: FloatArray, shape: tuple[int, ...]) -> FloatArray:
         if parameters.shape != shape:
             raise ValueError(
-                f"the model's {name} has shape {parameters.shape}, expected {shape}: the policy parameters of "
-                f"{type(self.sampler).__name__}"
+                f"the model's {name} has shape {parameters.shape}, expected {shape}: the policy "
+                f"parameters of {type(self.sampler).__name__}"
             )
         return np.require(parameters, self._dtype, ["C", "A", "W"])

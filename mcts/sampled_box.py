@@ -1,4 +1,4 @@
-"""Sampling in a box: a squashed diagonal Gaussian, for continuous actions. Letters as in `mcts.sampling`."""
+"""Squashed diagonal Gaussian sampler for continuous actions. Shapes as in `mcts.sampling`."""
 
 import math
 
@@ -8,23 +8,38 @@ import numpy.typing as npt
 from mcts.base import BoolArray, FloatArray, IntArray
 from mcts.counter_random import stream_of, uniform
 from mcts.jit import inlined, kernel
-from mcts.sampling import ActionArray, Asked, Drawn, Samples, add_logs, count_share, log_mixture
+from mcts.sampling import (
+    ActionArray,
+    SampleInputs,
+    SampleOutputs,
+    Samples,
+    add_logs,
+    count_share,
+    log_mixture,
+)
 from mcts.threads import RowThreads
 
 SATURATION = 1e-6
-"""A squashed action keeps this distance from -1 and 1, where its density has no end."""
+"""Minimum distance of a squashed action from -1 and 1, where its density is unbounded."""
 _LARGEST_SQUASHED = 1.0 - SATURATION
 _LOG_2PI = math.log(2.0 * math.pi)
 _TAU = 2.0 * math.pi
 
 
 class SquashedGaussianSampler:
-    """Actions in a box: `low + (high - low) (1 + tanh u) / 2` with `u` from a diagonal Gaussian.
+    """Samples continuous actions `low + (high - low) (1 + tanh u) / 2`, with `u` Gaussian.
 
-    The `P = 2 D` parameters are the mean of `u` and the ln of its standard deviation; `low` and `high` are `[D]`. Of the `K`
-    samples, `wide_share` come from the Gaussian with `std_factor` times the standard deviation (EfficientZeroV2: half of
-    them, factor 3), the others from the policy; beta is the mixture that this makes, so that the correction also serves
-    actions that are far from the mean. Saturated actions keep `SATURATION` (of half the width) away from the bounds.
+    The `P = 2 D` policy parameters are the mean and log standard deviation of `u`. Saturated
+    actions stay `SATURATION` times half the range away from the bounds.
+
+    Args:
+        low: `[D]` lower bounds.
+        high: `[D]` upper bounds.
+        num_samples: Number of samples per node, `K`.
+        wide_share: Fraction of the samples drawn from a widened Gaussian instead of the policy
+            (EfficientZero V2 uses 0.5). The proposal beta is the resulting mixture, so the
+            importance correction also holds for actions far from the mean.
+        std_factor: Standard deviation multiplier of the widened Gaussian (EfficientZero V2 uses 3).
     """
 
     action_dtype = np.dtype(np.float32)
@@ -41,12 +56,14 @@ class SquashedGaussianSampler:
         lowest, highest = np.atleast_1d(np.asarray(low, np.float64), np.asarray(high, np.float64))
         if lowest.ndim != 1 or lowest.shape != highest.shape or len(lowest) == 0:
             raise ValueError(
-                f"low has shape {lowest.shape} and high {highest.shape}: both must be one number per dimension"
+                f"low has shape {lowest.shape} and high {highest.shape}: both must have one "
+                "number per dimension"
             )
         if not (np.isfinite(lowest) & np.isfinite(highest) & (lowest < highest)).all():
             raise ValueError(
-                f"low={lowest.tolist()}, high={highest.tolist()}: every dimension needs finite bounds with low below "
-                "high; scale or clip an action space without bounds in its environment"
+                f"low={lowest.tolist()}, high={highest.tolist()}: every dimension needs finite "
+                "bounds with low below high; rescale or clip an unbounded action space in the "
+                "environment"
             )
         if not (math.isfinite(std_factor) and std_factor > 0):
             raise ValueError(f"std_factor={std_factor!r}: must be a finite number above 0")
@@ -61,12 +78,12 @@ class SquashedGaussianSampler:
         self._half_width = (highest - lowest) / 2
 
     def check_legal(self, legal: BoolArray) -> None:
-        """All of the box is legal; raises ValueError for any other mask."""
+        """Raise ValueError unless the mask is all true; continuous actions cannot be masked."""
         if not legal.all():
-            raise ValueError("legal: a box has no illegal actions; give no mask")
+            raise ValueError("legal: a box has no illegal actions; pass legal=None")
 
     def allows(self, legal: BoolArray, actions: ActionArray) -> BoolArray:
-        """All of them."""
+        """Return an all-true mask `[B, K]`, since every action within the bounds is legal."""
         return np.ones(actions.shape[:2], np.bool_)
 
     def draw(
@@ -79,7 +96,7 @@ class SquashedGaussianSampler:
         legal: BoolArray | None,
         logits: FloatArray,
     ) -> None:
-        """See `ActionSampler.draw`."""
+        """Sample continuous actions for the given nodes, as specified by `ActionSampler.draw`."""
         threads.call(
             draw_squashed,
             len(rows),
@@ -91,7 +108,7 @@ class SquashedGaussianSampler:
     def log_density(
         self, parameters: FloatArray, actions: ActionArray, legal: BoolArray | None = None
     ) -> FloatArray:
-        """See `ActionSampler.log_density`: density in the units of the box, tanh and scale accounted for."""
+        """Return the log density `[B, K]` in action units, including the tanh and scale terms."""
         mean, log_std = np.split(np.asarray(parameters, np.float64)[:, None], 2, axis=-1)
         squashed = (np.asarray(actions, np.float64) - self._centre) / self._half_width
         squashed = np.clip(squashed, SATURATION - 1, 1 - SATURATION)
@@ -106,21 +123,23 @@ def draw_squashed(
     low: int,
     high: int,
     sampler: tuple[int, float, FloatArray, FloatArray],
-    asked: Asked,
-    drawn: Drawn,
+    inputs: SampleInputs,
+    outputs: SampleOutputs,
 ) -> int:
-    """Draw `centre + half_width * tanh(u)` with `u` from a diagonal Gaussian; draws keep their order.
+    """Sample `centre + half_width * tanh(u)` with Gaussian `u`, keeping the sampling order.
 
-    `parameters` `[b, 2 D]` are mean and ln of the standard deviation of `u`. The last `num_wide` of the `K` draws have
-    the standard deviation times `std_factor`. Fills `actions` `[B, N + 1, K, D]` and `log_weights` `[B, N + 1, K]` at the
-    nodes, and `logits` `[b, K]`: NaN where a parameter or a deviation is not finite, or a deviation is 0. Returns -1.
+    `parameters` `[b, 2 D]` are the mean and log standard deviation of `u`. The last `num_wide` of
+    the `K` samples multiply the standard deviation by `std_factor`. Fills `actions`
+    `[B, N + 1, K, D]` and `log_weights` `[B, N + 1, K]` at the given nodes, and `logits` `[b, K]`.
+    The logits are NaN if a parameter or standard deviation is not finite, or a standard deviation
+    is 0. Returns -1.
 
-    The two densities of a draw differ in `u` alone, the slope of tanh cancels; where tanh saturates, equal actions have
-    different `u`, and their weights add up.
+    The density ratio of a sample depends only on `u`, because the tanh Jacobian cancels. Where tanh
+    saturates, different `u` give the same action, and their weights are summed.
     """
     num_wide, std_factor, centre, half_width = sampler
-    rows, nodes, keys, parameters = asked
-    actions, log_weights, logits = drawn
+    rows, nodes, keys, parameters = inputs
+    actions, log_weights, logits = outputs
     num_samples = logits.shape[1]
     num_dims = len(centre)
     share = num_wide / num_samples
@@ -131,11 +150,11 @@ def draw_squashed(
         slots = actions[row, node]
         weights = log_weights[row, node]
         given = parameters[position]
-        is_sound = True
+        is_valid = True
         for dim in range(num_dims):
             std = math.exp(float(given[num_dims + dim]))
-            is_sound &= math.isfinite(given[dim]) and math.isfinite(std) and std > 0.0
-        if not is_sound:
+            is_valid &= math.isfinite(given[dim]) and math.isfinite(std) and std > 0.0
+        if not is_valid:
             slots[:] = 0
             weights[:] = math.nan
             logits[position] = math.nan
@@ -145,10 +164,10 @@ def draw_squashed(
         num_distinct = 0
         for sample in range(num_samples):
             factor = std_factor if sample >= num_samples - num_wide else 1.0
-            square = 0.0  # of the draw in standard deviations of the policy
+            square = 0.0  # squared distance from the mean, in policy standard deviations
             for dim in range(num_dims):
                 index = 2 * (sample * num_dims + dim)
-                radius = math.sqrt(-2.0 * math.log(1.0 - uniform(stream, index)))  # Box and Muller
+                radius = math.sqrt(-2.0 * math.log(1.0 - uniform(stream, index)))  # Box-Muller
                 scaled = factor * radius * math.cos(_TAU * uniform(stream, index + 1))
                 square += scaled * scaled
                 squashed = math.tanh(given[dim] + math.exp(float(given[num_dims + dim])) * scaled)
@@ -172,7 +191,7 @@ def draw_squashed(
                 given, slots[slot], centre, half_width
             )
         for slot in range(num_distinct, num_samples):
-            for dim in range(num_dims):  # by elements: numba would copy what might overlap
+            for dim in range(num_dims):  # elementwise, since Numba copies slices that may overlap
                 slots[slot, dim] = slots[0, dim]
             weights[slot] = -math.inf
             logits[position, slot] = -math.inf
@@ -183,7 +202,10 @@ def draw_squashed(
 def _log_squashed_density(
     given: FloatArray, action: FloatArray, centre: FloatArray, half_width: FloatArray
 ) -> float:
-    """`sum_d ln Normal(atanh t_d) - ln(1 - t_d^2) - ln half_width_d` with `t = (action - centre) / half_width`."""
+    """Return `sum_d ln Normal(atanh t_d) - ln(1 - t_d^2) - ln half_width_d`.
+
+    Here `t = (action - centre) / half_width`.
+    """
     num_dims = len(action)
     total = 0.0
     for dim in range(num_dims):

@@ -1,7 +1,4 @@
-"""Sampling of categories: one of a huge number of actions, or joint actions of several factors.
-
-Letters as in `mcts.sampling`.
-"""
+"""Samplers for large discrete and multi-discrete action spaces. Shapes as in `mcts.sampling`."""
 
 from collections.abc import Sequence
 
@@ -15,12 +12,18 @@ from mcts.threads import RowThreads
 
 
 class FactoredSampler:
-    """Joint actions of independent categories: action `[D]`, factor `d` one of `num_bins[d]`; parameters are their logits.
+    """Samples multi-discrete actions `[D]` from independent categorical distributions.
 
-    The parameters are the factors' logits one after the other, `P = sum(num_bins)`; `legal` masks the same categories.
-    Drawing costs `O(P + K D ln P)`. Of the `K` samples, `flat_share` come from `phi = pi^(1 / temperature)`, the others from
-    `pi`, and beta is the mixture that this makes. `flat_share=1` is the paper's `beta = pi^(1 / tau)`; a temperature of
-    infinity draws evenly from all categories that have any probability.
+    The policy parameters are the concatenated logits of the factors, so `P = sum(num_bins)`, and
+    `legal` masks the same entries. Sampling costs `O(P + K D ln P)`.
+
+    Args:
+        num_bins: Number of categories of each factor.
+        num_samples: Number of samples per node, `K`.
+        temperature: Defines the flattened policy `phi = pi^(1 / temperature)`. Infinity samples
+            uniformly from all categories with nonzero probability.
+        flat_share: Fraction of the samples drawn from `phi` instead of `pi`. The proposal beta is
+            the resulting mixture; 1 gives the paper's `beta = pi^(1 / tau)`.
     """
 
     action_dtype = np.dtype(np.int32)
@@ -50,7 +53,7 @@ class FactoredSampler:
         self._all_legal = np.ones((1, self.num_parameters), np.bool_)
 
     def check_legal(self, legal: BoolArray) -> None:
-        """See `ActionSampler.check_legal`."""
+        """Raise ValueError if any factor of a row of `legal` `[B, P]` has no legal category."""
         has_legal = np.logical_or.reduceat(legal, self._offsets[:-1], axis=1)
         if not has_legal.all():
             row, factor = np.argwhere(~has_legal)[0]
@@ -60,7 +63,7 @@ class FactoredSampler:
             )
 
     def allows(self, legal: BoolArray, actions: ActionArray) -> BoolArray:
-        """See `ActionSampler.allows`."""
+        """Return a `[B, K]` mask of the actions whose factors are all legal."""
         choices = actions.reshape(*actions.shape[:2], self.num_dims) + self._offsets[:-1]
         is_legal = legal[np.arange(len(legal))[:, None, None], choices]
         is_allowed: BoolArray = np.logical_and.reduce(is_legal, axis=2)
@@ -76,7 +79,7 @@ class FactoredSampler:
         legal: BoolArray | None,
         logits: FloatArray,
     ) -> None:
-        """See `ActionSampler.draw`."""
+        """Sample discrete actions for the given nodes, as specified by `ActionSampler.draw`."""
         threads.call(
             draw_categories,
             len(rows),
@@ -90,7 +93,7 @@ class FactoredSampler:
     def log_density(
         self, parameters: FloatArray, actions: ActionArray, legal: BoolArray | None = None
     ) -> FloatArray:
-        """See `ActionSampler.log_density`."""
+        """Return the log probability `[B, K]` of `actions`, with illegal categories masked."""
         choices = actions.reshape(*actions.shape[:2], self.num_dims)
         total = np.zeros(choices.shape[:2])
         for factor, (begin, end) in enumerate(zip(self._offsets, self._offsets[1:], strict=False)):
@@ -104,9 +107,10 @@ class FactoredSampler:
 
 
 class CategoricalSampler(FactoredSampler):
-    """One of `num_actions` actions, an int; the parameters are `A` policy logits: huge discrete action spaces.
+    """Samples integer actions from `A` policy logits, for large discrete action spaces.
 
-    Any `mcts.Model` over `A` actions serves as the model. See `FactoredSampler` for beta and cost.
+    Works with any `mcts.Model` over `A` actions. `FactoredSampler` describes the proposal
+    distribution and the cost.
     """
 
     def __init__(
@@ -126,9 +130,9 @@ class CategoricalSampler(FactoredSampler):
 def bin_values(
     actions: ActionArray, num_bins: Sequence[int], low: npt.ArrayLike, high: npt.ArrayLike
 ) -> FloatArray:
-    """The point of a box that each joint action `[..., D]` of `num_bins` stands for: bins lie evenly from `low` to `high`.
+    """Map multi-discrete actions `[..., D]` to continuous values.
 
-    A dimension with a single bin has the middle.
+    Bins are evenly spaced from `low` to `high`. A dimension with a single bin maps to the midpoint.
     """
     last = np.asarray(num_bins, np.float64) - 1
     position = np.where(last > 0, actions / np.maximum(last, 1), 0.5)

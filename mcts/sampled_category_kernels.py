@@ -1,7 +1,7 @@
-"""Compiled drawing of categories, with equal draws merged.
+"""Kernels that sample discrete actions and merge duplicates.
 
-A kernel works on positions `[low, high)` of the `b` rows; it writes only to the nodes it draws for and to scratch row `low`,
-so that threads may share a batch. Letters as in `mcts.sampling`.
+A kernel processes entries `[low, high)` of the `b` rows. It writes only to their nodes and to
+scratch row `low`, so threads can split a batch. Shapes as in `mcts.sampling`.
 """
 
 import math
@@ -12,7 +12,7 @@ import numpy.typing as npt
 from mcts.base import BoolArray, FloatArray, IntArray
 from mcts.counter_random import stream_of, uniform
 from mcts.jit import inlined, kernel
-from mcts.sampling import Asked, Drawn, log_mixture
+from mcts.sampling import SampleInputs, SampleOutputs, log_mixture
 
 
 @inlined
@@ -24,8 +24,8 @@ def _compare(actions: IntArray, first: int, second: int) -> int:
 
 
 @inlined
-def _file_last(actions: IntArray, counts: FloatArray, num_distinct: int) -> int:
-    """Take the action at slot `num_distinct` among the sorted ones before it; return how many are distinct now."""
+def _insert_sorted(actions: IntArray, counts: FloatArray, num_distinct: int) -> int:
+    """Insert the action in slot `num_distinct` among the sorted ones; return their new count."""
     low = 0
     high = num_distinct
     while low < high:
@@ -57,10 +57,13 @@ def _accumulate(
     temperature: float,
     cumulative: FloatArray,
 ) -> float:
-    """Running sums of `exp((logit - highest) / temperature)` over legal categories; returns the whole sum."""
+    """Write cumulative sums of `exp((logit - highest) / temperature)`; return the total.
+
+    Illegal categories contribute nothing.
+    """
     total = 0.0
     for category in range(len(logits)):
-        # Minus infinity divided by an infinite temperature is no number.
+        # Minus infinity divided by an infinite temperature is NaN.
         if legal[category] and logits[category] > -math.inf:
             total += math.exp((logits[category] - highest) / temperature)
         cumulative[category] = total
@@ -69,7 +72,10 @@ def _accumulate(
 
 @inlined
 def _find(cumulative: FloatArray, threshold: float) -> int:
-    """The first category whose running sum is above the threshold; one without weight is never found."""
+    """Return the first category whose cumulative sum exceeds `threshold`.
+
+    A category with zero weight is never returned.
+    """
     low = 0
     high = len(cumulative) - 1
     while low < high:
@@ -86,22 +92,24 @@ def draw_categories(
     low: int,
     high: int,
     sampler: tuple[int, float, npt.NDArray[np.int64]],
-    asked: Asked,
+    inputs: SampleInputs,
     legal: BoolArray,
     scratch: FloatArray,
-    drawn: Drawn,
+    outputs: SampleOutputs,
 ) -> int:
-    """Draw joint actions of independent categories; distinct ones are kept in ascending order.
+    """Sample multi-discrete actions and store the distinct ones in ascending order.
 
-    `parameters` are `[b, P]`, `legal` is `[b, P]`, or `[1, P]` for all rows; categories `offsets[d]` to `offsets[d + 1]`
-    belong to factor `d`. The last `num_flat` of the `K` draws are from the policy at `temperature`. `scratch` is
-    `[B, 2 P + 3 D]`. Fills `actions` `[B, N + 1, K, D]` and `log_weights` `[B, N + 1, K]` at the nodes, and `logits` `[b, K]`:
-    NaN where a legal category's parameter is NaN or plus infinity, or a factor has no legal category with a finite one.
-    Returns -1.
+    `parameters` is `[b, P]`, and `legal` is `[b, P]` or a shared `[1, P]`. Categories `offsets[d]`
+    to `offsets[d + 1]` belong to factor `d`. The last `num_flat` of the `K` samples come from the
+    policy at `temperature`. `scratch` is `[B, 2 P + 3 D]`.
+
+    Fills `actions` `[B, N + 1, K, D]` and `log_weights` `[B, N + 1, K]` at the given nodes, and
+    `logits` `[b, K]`. The logits are NaN if a legal category's parameter is NaN or `+inf`, or if a
+    factor has no legal category with a finite parameter. Returns -1.
     """
     num_flat, temperature, offsets = sampler
-    rows, nodes, keys, parameters = asked
-    actions, log_weights, logits = drawn
+    rows, nodes, keys, parameters = inputs
+    actions, log_weights, logits = outputs
     num_samples = logits.shape[1]
     num_factors = len(offsets) - 1
     share = num_flat / num_samples
@@ -120,17 +128,17 @@ def draw_categories(
         weights = log_weights[row, node]
         given = parameters[position]
         mask = legal[position if len(legal) > 1 else 0]
-        is_sound = True
+        is_valid = True
         for factor in range(num_factors):
             begin, end = offsets[factor], offsets[factor + 1]
             highest = -math.inf
             for category in range(begin, end):
                 if mask[category]:
-                    is_sound &= given[category] < math.inf
+                    is_valid &= given[category] < math.inf
                     if given[category] > highest:
                         highest = given[category]
-            is_sound &= highest > -math.inf
-            if not is_sound:
+            is_valid &= highest > -math.inf
+            if not is_valid:
                 break
             part, allowed = given[begin:end], mask[begin:end]
             highest_logit[factor] = highest
@@ -141,7 +149,7 @@ def draw_categories(
                 sums = flat_sums[begin:end]
                 total = _accumulate(part, allowed, highest, temperature, sums)
                 log_flat_sum[factor] = math.log(total)
-        if not is_sound:
+        if not is_valid:
             slots[:] = 0
             weights[:] = math.nan
             logits[position] = math.nan
@@ -153,10 +161,11 @@ def draw_categories(
             sums = flat_sums if sample >= num_samples - num_flat else policy_sums
             for factor in range(num_factors):
                 ranks = sums[offsets[factor] : offsets[factor + 1]]
-                # A product with a number below 1 stays below the sum: the last category is no catch-all.
+                # The uniform number is below 1, so the threshold stays below the total and the last
+                # category is never a fallback.
                 threshold = uniform(stream, sample * num_factors + factor) * ranks[-1]
                 slots[num_distinct, factor] = _find(ranks, threshold)
-            num_distinct = _file_last(slots, weights, num_distinct)
+            num_distinct = _insert_sorted(slots, weights, num_distinct)
 
         for slot in range(num_distinct):
             log_policy = 0.0
@@ -168,10 +177,12 @@ def draw_categories(
             log_multiplicity = math.log(weights[slot] / num_samples)
             log_beta = log_mixture(log_policy, log_flat, share)
             weights[slot] = log_multiplicity - log_beta
-            # The ratio first: for beta = pi it is exactly 1, and equal multiplicities have equal priors.
+            # Compute the ratio first: for beta = pi it is exactly 1, so equal counts give equal
+            # priors.
             logits[position, slot] = log_multiplicity + (log_policy - log_beta)
         for slot in range(num_distinct, num_samples):
-            for factor in range(num_factors):  # by elements: numba would copy what might overlap
+            # elementwise, since Numba copies slices that may overlap
+            for factor in range(num_factors):
                 slots[slot, factor] = slots[0, factor]
             weights[slot] = -math.inf
             logits[position, slot] = -math.inf

@@ -1,17 +1,20 @@
-"""Sampling the actions of a node: what all samplers share.
+"""Interface and helpers shared by the action samplers.
 
-Letters: `B` rows, `b` rows that are drawn for, `N` simulations, `K` samples and slots of a node, `D` factors or dimensions of
-an action, `P` policy parameters, `*S` shape of one action.
+Shapes: `B` rows, `b` rows in one call, `N` simulations, `K` samples (and slots) per node, `D`
+action factors or dimensions, `P` policy parameters, `*S` the shape of one action.
 
-A sampler knows what the policy head's `P` numbers mean. It draws `K` actions from a distribution beta and gives the distinct
-ones the prior `beta_hat / beta * pi` (Hubert et al., 2021, section 5). With `m` draws of the action `a` among the `K`, of
-which a share `w` comes from a flattened policy `phi` and the rest from the policy `pi`:
+A sampler interprets the `P` outputs of the policy head. It samples `K` actions from a proposal
+distribution beta and gives the distinct ones the prior `beta_hat / beta * pi` (Hubert et al., 2021,
+section 5). If a fraction `w` of the samples comes from a flattened policy `phi` and the rest from
+the policy `pi`, and action `a` is sampled `m` times:
 
-    beta = (1 - w) pi + w phi          logits(a) = ln(m / K) - ln beta(a) + ln pi(a)         unused slots: minus infinity
+    beta = (1 - w) pi + w phi
+    logits(a) = ln(m / K) - ln beta(a) + ln pi(a)       (minus infinity for empty slots)
 
-For `beta = pi` that is the multiplicity alone. With `pi` in its place, the policy would count twice: it already is in how
-often an action comes up. The share is a whole number of the draws, not a coin per draw, which leaves the mean of
-`beta_hat / beta` at 1 and lowers its variance.
+For `beta = pi`, the prior is the empirical frequency `m / K`. Using `pi` as the prior would count
+the policy twice, because it already determines how often an action is sampled. The number of
+samples from `phi` is fixed rather than random, which keeps the mean of `beta_hat / beta` at 1 and
+lowers its variance.
 """
 
 import math
@@ -27,35 +30,35 @@ from mcts.threads import RowThreads
 
 ActionArray = npt.NDArray[Any]
 
-Asked = tuple[IntArray, IntArray, Keys, FloatArray]
-"""What a sampler's kernel draws for: rows and nodes `[b]`, `Samples.keys`, and the policies' parameters `[b, P]`."""
-Drawn = tuple[ActionArray, FloatArray, FloatArray]
-"""What it fills: `Samples.actions` and `Samples.log_weights` at the nodes, and logits `[b, K]`."""
+SampleInputs = tuple[IntArray, IntArray, Keys, FloatArray]
+"""Inputs of a sampling kernel: rows `[b]`, nodes `[b]`, `Samples.keys` and parameters `[b, P]`."""
+SampleOutputs = tuple[ActionArray, FloatArray, FloatArray]
+"""Outputs of a sampling kernel: `Samples.actions`, `Samples.log_weights` and logits `[b, K]`."""
 
 
 class ActionSampler(Protocol):
-    """Draws actions from policies that are given by `P` numbers each."""
+    """Samples actions from policies that are described by `P` parameters each."""
 
     num_samples: int
-    """`K`."""
+    """Number of samples per node, `K`."""
     num_parameters: int
-    """`P`."""
+    """Number of policy parameters, `P`."""
     num_dims: int
-    """`D`."""
+    """Number of action factors or dimensions, `D`."""
     action_shape: tuple[int, ...]
-    """`S`: `()` or `(D,)`."""
+    """Shape `S` of one action: `()` or `(D,)`."""
     action_dtype: np.dtype[Any]
-    """How actions are stored."""
+    """Data type of the stored actions."""
 
     scratch_size: int
-    """Numbers that a thread needs to draw."""
+    """Number of scratch elements that each thread needs."""
 
     def check_legal(self, legal: BoolArray) -> None:
-        """Raise ValueError where a row of `legal` `[B, P]` leaves no action."""
+        """Raise ValueError if a row of `legal` `[B, P]` allows no action."""
         ...
 
     def allows(self, legal: BoolArray, actions: ActionArray) -> BoolArray:
-        """`[B, K]`: which of `actions` `[B, K, *S]` the mask `legal` `[B, P]` leaves."""
+        """Return a `[B, K]` mask of the `actions` `[B, K, *S]` that `legal` `[B, P]` allows."""
         ...
 
     def draw(
@@ -68,39 +71,43 @@ class ActionSampler(Protocol):
         legal: BoolArray | None,
         logits: FloatArray,
     ) -> None:
-        """Draw for the nodes `[b]` of `rows` `[b]`: fill their samples, and `logits` `[b, K]` as the search wants them.
+        """Sample actions for `nodes` `[b]` of `rows` `[b]`, filling `samples` and `logits`.
 
-        `legal` `[b, P]` masks categories, None allows all. A policy that is no distribution gives NaN.
+        `logits` `[b, K]` receives the slot priors for the search, or NaN if the parameters do not
+        define a distribution. `legal` `[b, P]` masks categories; None allows all.
         """
         ...
 
     def log_density(
         self, parameters: FloatArray, actions: ActionArray, legal: BoolArray | None = None
     ) -> FloatArray:
-        """`ln pi(a)` `[B, K]` of `actions` `[B, K, *S]` under `parameters` `[B, P]`, illegal categories masked out."""
+        """Return `ln pi(a)` `[B, K]` for `actions` `[B, K, *S]` under `parameters` `[B, P]`.
+
+        Illegal categories are masked out.
+        """
         ...
 
 
 class Samples:
-    """The samples of every node of `B` trees of `num_nodes` (`N + 1`) nodes, and what they were drawn with."""
+    """Sampled actions, importance weights and keys for `B` trees of `num_nodes` nodes."""
 
     def __init__(
         self, sampler: ActionSampler, *, batch_size: int, num_nodes: int, dtype: npt.DTypeLike
     ) -> None:
         slots = (batch_size, num_nodes, sampler.num_samples)
         self.keys: Keys = np.zeros(batch_size, np.uint64)
-        """`[B]` key of each row's random numbers."""
+        """`[B]` random key of each row."""
         self.actions: ActionArray = np.zeros((*slots, sampler.num_dims), sampler.action_dtype)
-        """`[B, N + 1, K, D]` distinct actions; a slot without one repeats slot 0."""
+        """`[B, N + 1, K, D]` distinct actions; an empty slot repeats slot 0."""
         self.log_weights: FloatArray = np.full(slots, -np.inf, dtype)
-        """`[B, N + 1, K]` `ln(beta_hat / beta)`; minus infinity at a slot without an action."""
-        # A thread uses the first row of its range, so that most pages of it are never touched.
+        """`[B, N + 1, K]` `ln(beta_hat / beta)`; minus infinity for empty slots."""
+        # Each thread uses only the first row of its range, so most pages are never touched.
         self.scratch: FloatArray = np.empty((batch_size, sampler.scratch_size))
-        """`[B, scratch_size]`."""
+        """`[B, scratch_size]` scratch space for the kernels."""
 
 
 def count_share(name: str, share: float, num_samples: int) -> int:
-    """Draws that a share of the samples comes to."""
+    """Validate the fraction `share` and convert it to a number of samples."""
     if num_samples < 1:
         raise ValueError(f"num_samples={num_samples}: must be at least 1")
     if not 0 <= share <= 1:
@@ -110,7 +117,7 @@ def count_share(name: str, share: float, num_samples: int) -> int:
 
 @inlined
 def add_logs(first: float, second: float) -> float:
-    """`ln(e^first + e^second)`."""
+    """Return `ln(e^first + e^second)`."""
     larger = max(first, second)
     if larger == -math.inf:
         return larger
@@ -119,7 +126,7 @@ def add_logs(first: float, second: float) -> float:
 
 @inlined
 def log_mixture(log_policy: float, log_flat: float, share: float) -> float:
-    """The ln of the mixture of two densities, `share` of the second."""
+    """Return the log of a mixture of two densities, with weight `share` on the second."""
     if share <= 0.0:
         return log_policy
     if share >= 1.0:

@@ -1,4 +1,4 @@
-"""Kept trees as arrays to be saved, between `Search.keep_subtrees` and the `begin` that searches on in them."""
+"""Saving and restoring the trees between `Search.keep_subtrees` and the next `Search.begin`."""
 
 from typing import Any
 
@@ -14,15 +14,15 @@ from mcts.layout import (
     DEPTH,
     EDGE,
     FIRST_INT,
-    KEY_BEHIND,
+    KEY_OFFSET,
     NUM_CHILDREN,
     NUM_SLOTS,
     PARENT,
-    PRIOR_BEHIND,
+    PRIOR_OFFSET,
     TAKEN_LOGIT,
     TAKEN_PRIOR,
     VISITS,
-    VISITS_BEHIND,
+    VISITS_OFFSET,
 )
 from mcts.tree import Tree
 from mcts.vectors import LANES
@@ -32,27 +32,27 @@ _BY_NODE = ("free_priors", "nodes", "links")
 
 
 def kept_arrays(tree: Tree) -> Arrays:
-    """Copies of what the kept trees hold.
+    """Copy the kept trees into flat arrays.
 
-    `num_nodes` `[B]`, and node by node, row after row: the records, and in `edges` `[S, 2]` q and prior of the edge that leads
-    to the node.
+    The result has `num_nodes` `[B]` and, for all `S` nodes in row order, the node records and
+    `edges` `[S, 2]`, the Q-value and prior of each node's incoming edge.
     """
     rows, nodes = _used(tree.num_slots)
     arrays: Arrays = {name: getattr(tree, name)[rows, nodes] for name in _BY_NODE}
     parent, edge = arrays["links"][:, PARENT - FIRST_INT], arrays["links"][:, EDGE - FIRST_INT]
     is_child = parent >= 0
     edges = np.zeros((len(rows), 2), tree.nodes.dtype)
-    for column, behind in enumerate((0, PRIOR_BEHIND)):
-        place = (rows[is_child], parent[is_child], edge[is_child] + behind)
+    for column, offset in enumerate((0, PRIOR_OFFSET)):
+        place = (rows[is_child], parent[is_child], edge[is_child] + offset)
         edges[is_child, column] = tree.blocks[place]
     return arrays | {"edges": edges, "num_nodes": tree.num_slots}
 
 
 def restore_kept(tree: Tree, arrays: Arrays) -> None:
-    """Make the trees what they were.
+    """Restore trees from the output of `kept_arrays`.
 
     Raises:
-        ValueError: If the arrays are not those of trees that fit this one.
+        ValueError: If the arrays are damaged or do not match this tree's shape and dtype.
     """
     num_nodes = arrays["num_nodes"]
     most_rows, most_nodes, _ = tree.nodes.shape
@@ -70,10 +70,12 @@ def restore_kept(tree: Tree, arrays: Arrays) -> None:
         )
     )
     if not fits:
-        raise ValueError("the saved trees do not fit this search: they are of other settings")
+        raise ValueError(
+            "the saved trees do not fit this search: they were saved with different settings"
+        )
     rows, nodes = _used(num_nodes)
     key_shift = 4 * tree.links.dtype.itemsize
-    # The kernels trust these numbers, so a damaged file must not get past here.
+    # The kernels do not check these indices, so a damaged file must be rejected here.
     _check_links(arrays["links"], nodes, num_nodes[rows], tree.num_actions, key_shift)
     for name in _BY_NODE:
         getattr(tree, name)[rows, nodes] = arrays[name]
@@ -85,10 +87,10 @@ def restore_kept(tree: Tree, arrays: Arrays) -> None:
     at = rows[is_child], parent[is_child]
     edge = edge[is_child]
     tree.blocks[(*at, edge)] = arrays["edges"][is_child, 0]
-    tree.blocks[(*at, edge + PRIOR_BEHIND)] = arrays["edges"][is_child, 1]
-    tree.blocks[(*at, edge + VISITS_BEHIND)] = arrays["nodes"][is_child, VISITS]
+    tree.blocks[(*at, edge + PRIOR_OFFSET)] = arrays["edges"][is_child, 1]
+    tree.blocks[(*at, edge + VISITS_OFFSET)] = arrays["nodes"][is_child, VISITS]
     keys = (action[is_child] << key_shift) | nodes[is_child].astype(action.dtype)
-    tree.blocks.view(action.dtype)[(*at, edge + KEY_BEHIND)] = keys
+    tree.blocks.view(action.dtype)[(*at, edge + KEY_OFFSET)] = keys
     tree.num_rows = len(num_nodes)
     tree.row_ints[: len(num_nodes), NUM_SLOTS] = num_nodes
 
@@ -100,14 +102,14 @@ def _check_links(
     num_actions: int,
     key_shift: int,
 ) -> None:
-    """Every node but the root has one of its parent's edges for itself, and the choices are theirs.
+    """Check that the links form valid trees and that each cached selection is consistent.
 
     Args:
-        links: `[S, 9]` integers of the nodes of all trees.
-        nodes: `[S]` index of each node in its tree.
-        num_nodes: `[S]` nodes of its tree.
-        num_actions: `A`.
-        key_shift: Bits of a choice that are a node.
+        links: `[S, 9]` integer fields of the nodes of all trees.
+        nodes: `[S]` index of each node within its tree.
+        num_nodes: `[S]` size of each node's tree.
+        num_actions: Number of actions, `A`.
+        key_shift: Number of key bits that hold the node index.
     """
     parent, action, edge, num_children, choice, best, depth = (
         links[:, field - FIRST_INT].astype(np.int64)
@@ -116,29 +118,30 @@ def _check_links(
     is_root = nodes == 0
     chosen, child = choice >> key_shift, choice & ((1 << key_shift) - 1)
     slot = edge // BLOCK * LANES + edge % BLOCK
-    is_sound = (
+    is_valid = (
         np.where(is_root, parent == -1, (parent >= 0) & (parent < num_nodes)).all()
         and np.where(is_root, action == -1, (action >= 0) & (action < num_actions)).all()
         and ((best >= -1) & (best < num_actions) & (chosen >= -1) & (chosen < num_actions)).all()
         and (child < num_nodes).all()
         and (is_root | ((edge >= 0) & (edge % BLOCK < LANES))).all()
     )
-    if is_sound:
-        # From here on all indices are good. A parent is one edge nearer to the root: so there is no circle.
+    if is_valid:
+        # All indices are now known to be in range. Requiring each parent to be one level closer to
+        # the root rules out cycles.
         first = np.arange(len(links)) - nodes
         above, below = first + np.maximum(parent, 0), first + child
-        is_sound = (
+        is_valid = (
             (depth[is_root] == 0).all()
             and (is_root | ((depth == depth[above] + 1) & (slot < num_children[above]))).all()
             and (num_children == np.bincount(above[~is_root], minlength=len(links))).all()
             and len(np.unique(np.stack([above, slot])[:, ~is_root], axis=1).T) == (~is_root).sum()
             and ((child == 0) | ((parent[below] == nodes) & (action[below] == chosen))).all()
         )
-    if not is_sound:
+    if not is_valid:
         raise ValueError("the saved trees are damaged: their nodes do not form trees")
 
 
 def _used(num_nodes: IntArray) -> tuple[npt.NDArray[np.intp], npt.NDArray[np.intp]]:
-    """Row and node of every node in use, row by row."""
+    """Return the row and node indices of all nodes in use, in row order."""
     rows, nodes = np.nonzero(np.arange(num_nodes.max(initial=0)) < num_nodes[:, None])
     return rows, nodes

@@ -1,4 +1,4 @@
-"""A batch of searches in lock step: begin, then select and update once per simulation, then result."""
+"""Batched search: `begin`, then `select` and `update` once per simulation, then `result`."""
 
 from typing import Any
 
@@ -7,18 +7,18 @@ import numpy.typing as npt
 
 from mcts import kernels, reuse, saved_trees
 from mcts.base import (
-    Answer,
     BoolArray,
     FloatArray,
     IntArray,
     KeptSubtrees,
     Model,
+    ModelArrays,
     ModelOutput,
     RootOutput,
     SearchOutput,
     Selection,
 )
-from mcts.checks import check_integers, check_planted, check_roots, check_shape
+from mcts.checks import check_integers, check_root_fault, check_roots, check_shape
 from mcts.policies import SearchSettings
 from mcts.rule import RuleCalls
 from mcts.threads import MIN_ROWS_PER_THREAD, RowThreads
@@ -26,11 +26,20 @@ from mcts.tree import Tree, narrowest_dtype
 
 
 class Search:
-    """Searches up to `batch_size` roots at a time; every array is allocated here, once.
+    """Monte Carlo tree search over a batch of roots, with preallocated trees.
 
-    The search never calls the model: the driver asks it for the selected edges and hands the answer to `update`.
-    float32 holds values up to some thousands; `dtype` float64 serves comparison with other implementations. Without a `dtype`
-    it is float32 up to 32,768 actions, and float64 beyond.
+    The search never calls the model. The caller evaluates the edges returned by `select` and passes
+    the model's output to `update`; `run` implements this loop.
+
+    Args:
+        settings: Search algorithm and hyperparameters.
+        batch_size: Maximum number of roots per search.
+        num_actions: Size of the action space.
+        num_threads: Number of threads to split the rows across. Does not affect the results.
+        dtype: Floating-point type of the trees. Defaults to float32 for up to 32,768 actions and to
+            float64 above that. float32 is adequate for values up to a few thousand; float64 is
+            useful for comparisons with other implementations.
+        min_rows_per_thread: Minimum number of rows to give to each thread.
     """
 
     def __init__(
@@ -64,24 +73,24 @@ class Search:
             holds_logits=self._is_gumbel,
             has_chance=self._has_chance,
         )
-        # The edges that are being asked for, and room for those after them: they change places with every simulation.
+        # Double buffer for the current and the next selection, swapped after every simulation.
         self._selection, self._following = np.zeros((2, 4, batch_size), np.int32)
         self._logits = np.zeros((batch_size, num_columns), self._dtype)
         self._noise = np.zeros((batch_size, num_columns), self._dtype)
-        # What the model has answered with last, as far as it fits the kernels as it is.
+        # The model's most recent output, in the form the kernels take.
         nothing = np.zeros(0, self._dtype)
-        self._answer: Answer = (nothing, nothing, nothing, nothing)
-        self._no_answer = self._answer
+        self._output: ModelArrays = (nothing, nothing, nothing, nothing)
+        self._no_output = self._output
         self._explored = np.zeros(batch_size, np.bool_)
         self._reward, self._discount, self._value = np.zeros((3, batch_size), self._dtype)
         self._rule = RuleCalls(settings, self.tree, self._threads)
-        # A row searches while it has made fewer simulations than it has planned; all begin together.
+        # All rows start together. A row stays active until it has run its planned simulations.
         self._num_planned: IntArray = np.zeros(batch_size, np.int32)
         self._num_steps = self._next_end = 0
-        self._num_rows = self._num_places = batch_size
+        self._num_rows = self._num_active = batch_size
         self._is_begun = self._is_selected = self._is_kept = False
         self._all_rows = np.arange(batch_size, dtype=np.int32)
-        self._cut_selections(batch_size)
+        self._resize_selections(batch_size)
 
     def begin(
         self,
@@ -93,21 +102,22 @@ class Search:
         explored: BoolArray | None = None,
         kept: bool = False,
     ) -> None:
-        """Plant new roots.
+        """Initialize the roots of a new search.
 
         Args:
-            root: What the model says of them.
-            legal: `[B, A]`, `B` up to `batch_size`.
-            noise: `[B, A]` from `draw_noise`; None for none.
-            num_simulations: `[B]` simulations per row, 1 to the settings' number; None gives that to all.
-            explored: `[B]` rows that get noise and forced playouts; None for all.
-            kept: After `keep_subtrees` with the same rows: plant the roots over the kept trees. A kept child whose
-                action is illegal or absent is cut off. Simulations in what stays count: the row makes only what is missing
-                to its number, at least one.
+            root: Model predictions for the root states.
+            legal: `[B, A]` mask of legal actions, with `B <= batch_size`.
+            noise: `[B, A]` root noise from `draw_noise`, or None for no noise.
+            num_simulations: `[B]` simulation budget per row, from 1 to `settings.num_simulations`.
+                None gives every row the maximum.
+            explored: `[B]` mask of the rows that get noise and forced playouts. None means all.
+            kept: Whether to reuse the subtrees from a preceding `keep_subtrees` call on the same
+                rows. Children whose action is now illegal or absent are pruned. The remaining
+                visits count toward the budget, but each row runs at least one new simulation.
 
         Raises:
-            ValueError: If a row has no action that is legal and not absent, a wrong number of simulations, or if the
-                model's answer or the noise is not finite.
+            ValueError: If a row has no action that is both legal and present, a budget is out of
+                range, or the model output or the noise is not finite.
         """
         num_rows = len(legal)
         if not 1 <= num_rows <= self.batch_size:
@@ -116,10 +126,13 @@ class Search:
         shape = (num_rows, self.num_actions)
         check_roots(shape, root, legal, noise, explored, num_simulations, most)
         if kept and not self._is_kept:
-            raise RuntimeError("Search.begin(kept=True) without Search.keep_subtrees before it")
+            raise RuntimeError(
+                "Search.begin(kept=True) requires a preceding call to Search.keep_subtrees"
+            )
         if kept and num_rows != self._num_rows:
             raise ValueError(
-                f"legal has {num_rows} rows; subtrees were kept of {self._num_rows}, all of which begin together"
+                f"legal has {num_rows} rows, but subtrees were kept for {self._num_rows}; pass "
+                "the same rows as in the previous search"
             )
         self._is_begun = self._is_selected = self._is_kept = False
         self._logits[:num_rows, : self.num_actions] = root.prior_logits
@@ -131,7 +144,7 @@ class Search:
         tree.legal[:num_rows, : self.num_actions] = legal
         noise_weight = 0.0 if noise is None else self._rule.noise_weight
         fault = self._threads.call(
-            kernels.plant,
+            kernels.init_roots,
             num_rows,
             self._is_gumbel,
             self._rule.max_considered,
@@ -140,55 +153,58 @@ class Search:
             (self._noise, noise_weight, self.settings.forced_playouts, self._explored),
             tree.arrays,
         )
-        check_planted(fault)
+        check_root_fault(fault)
         tree.num_rows = self._num_rows = num_rows
         planned = self._num_planned[:num_rows]
         planned[:] = most if num_simulations is None else num_simulations
         if kept:
             self._threads.call(
-                reuse.regraft, num_rows, self._is_gumbel, self._has_chance, tree.arrays
+                reuse.attach_kept_children, num_rows, self._is_gumbel, self._has_chance, tree.arrays
             )
             planned[:] = np.maximum(1, planned - tree.num_kept)
         self._rule.prepare(planned)
         self._num_steps = 0
         self._next_end = int(planned.min())
         self._selection[0, :num_rows] = self._following[0, :num_rows] = self._all_rows[:num_rows]
-        self._cut_selections(num_rows)
+        self._resize_selections(num_rows)
         self._rule.start(num_rows, self._selection)
         self._is_begun = True
 
     def select(self) -> Selection | None:
-        """The edge that every row that still searches wants evaluated; None if no row searches any more.
+        """Return the next edge to evaluate for each active row, or None if all rows are done.
 
-        The arrays are valid until the next call but one.
+        The arrays are double-buffered, so the call after the next one overwrites them.
         """
         if not self._is_begun:
-            raise RuntimeError("Search.select before Search.begin")
+            raise RuntimeError("Call Search.begin before Search.select")
         if self._num_steps >= self._next_end:
             self._drop_finished_rows()
-        if self._num_places == 0:
+        if self._num_active == 0:
             return None
         self._is_selected = True
         return self._selections[0]
 
     def update(self, output: ModelOutput) -> None:
-        """Expand the selected edges with the model's answer and back it up.
+        """Expand the selected edges with the model's output and back up the values.
 
-        Raises ValueError if the answer is not finite; the search must then begin anew. A logit of minus infinity says
-        that the action does not exist at the new node.
+        A logit of minus infinity marks an action as absent at the new node.
+
+        Raises:
+            ValueError: If the output is otherwise not finite. The search must then be restarted
+                with `begin`.
         """
         if not self._is_selected:
-            raise RuntimeError("Search.update without Search.select before it")
+            raise RuntimeError("Call Search.select before each Search.update")
         self._is_selected = False
-        reward, discount, logits, value = self._answer
+        reward, discount, logits, value = self._output
         if not (
             output.reward is reward
             and output.discount is discount
             and output.prior_logits is logits
             and output.value is value
         ):
-            self._fit_answer(output)
-        fault = self._rule.step(self._num_places, self._answer, self._selection, self._following)
+            self._prepare_output(output)
+        fault = self._rule.step(self._num_active, self._output, self._selection, self._following)
         if fault != kernels.NO_FAULT:
             self._is_begun = False
             row, node, action, _ = self._selection[:, fault]
@@ -200,13 +216,15 @@ class Search:
         self._selection, self._following = self._following, self._selection
         self._selections.reverse()
         if self.settings.stop_early:
-            self._rule.stop(self._num_places, self._num_steps, self._selection, self._num_planned)
+            self._rule.stop(self._num_active, self._num_steps, self._selection, self._num_planned)
             self._next_end = self._num_steps
 
     def result(self) -> SearchOutput:
-        """Read the roots out into fresh arrays; may be called before all simulations are done."""
+        """Return the root statistics in new arrays; may be called before the search is done."""
         if not self._is_begun:
-            raise RuntimeError("Search.result before Search.begin, or after a failed update")
+            raise RuntimeError(
+                "Call Search.begin before Search.result, and again after a failed update"
+            )
         num_rows = self._num_rows
         shape = (num_rows, self.num_actions)
         output = SearchOutput(
@@ -223,9 +241,7 @@ class Search:
         is_finite = np.isfinite(output.value) & np.isfinite(output.policy).all(axis=1)
         if not is_finite.all():
             row = int(np.argmin(is_finite))
-            raise ValueError(
-                f"row {row}: the model's rewards and values leave the range of {self._dtype}"
-            )
+            raise ValueError(f"row {row}: the model's rewards and values overflow {self._dtype}")
         return output
 
     def keep_subtrees(
@@ -233,27 +249,34 @@ class Search:
         actions: npt.NDArray[np.integer],
         outcomes: npt.NDArray[np.integer] | None = None,
     ) -> KeptSubtrees:
-        """Make the subtree under the action that was played in each row its tree, for `begin` with `kept`.
+        """Make the subtree under each played action the new tree, for `begin(kept=True)`.
 
-        `actions` `[B]` are those played in the rows of the search; -1, or an unvisited action, lets a row start afresh. A
-        search with chance nodes also needs the `outcomes` `[B]` that came of them; -1, or an unvisited outcome, lets a row
-        start afresh. The model has to move its hidden states in the same way. Search results can no longer be read.
+        `result` is unavailable after this call until the next `begin`.
+
+        Args:
+            actions: `[B]` action played in each row. With -1 or an unvisited action, the row starts
+                a new tree.
+            outcomes: `[B]` chance outcome that followed each action. Required if and only if the
+                search has chance nodes. With -1 or an unvisited outcome, the row starts a new tree.
+
+        Returns:
+            The node mapping. The model must move its hidden states accordingly.
         """
         if not self._is_begun:
-            raise RuntimeError("Search.keep_subtrees without a search that has begun")
+            raise RuntimeError("Search.keep_subtrees requires a search started with Search.begin")
         check_shape("actions", actions, (self._num_rows,))
-        check_integers("actions", actions, -1, self.num_actions - 1, "where -1 starts afresh")
+        check_integers("actions", actions, -1, self.num_actions - 1, "where -1 starts a new tree")
         num_outcomes = self.settings.num_chance_outcomes
         if (outcomes is not None) != self._has_chance:
             raise ValueError(
-                f"outcomes={outcomes!r}: keep_subtrees takes them exactly when the search has chance nodes, "
-                f"which is by num_chance_outcomes={num_outcomes}"
+                f"outcomes={outcomes!r}: keep_subtrees takes outcomes if and only if the search "
+                f"has chance nodes (num_chance_outcomes={num_outcomes})"
             )
         if outcomes is None:
             outcomes = np.full(self._num_rows, -1, np.int32)
         else:
             check_shape("outcomes", outcomes, (self._num_rows,))
-            check_integers("outcomes", outcomes, -1, num_outcomes - 1, "where -1 starts afresh")
+            check_integers("outcomes", outcomes, -1, num_outcomes - 1, "where -1 starts a new tree")
         self._is_begun = self._is_selected = False
         shape = (self._num_rows, self.tree.nodes.shape[1])
         kept = KeptSubtrees(np.empty(shape, np.int32), np.empty(self._num_rows, np.int32))
@@ -272,15 +295,18 @@ class Search:
         return kept
 
     def kept_state(self) -> dict[str, npt.NDArray[Any]]:
-        """The trees that `keep_subtrees` has kept, as arrays to be saved; see `restore_kept`."""
+        """Return the trees left by `keep_subtrees` as arrays to save, for `restore_kept`."""
         if not self._is_kept:
-            raise RuntimeError("Search.kept_state without Search.keep_subtrees before it")
+            raise RuntimeError(
+                "Search.kept_state requires a preceding call to Search.keep_subtrees"
+            )
         return saved_trees.kept_arrays(self.tree)
 
     def restore_kept(self, arrays: dict[str, npt.NDArray[Any]]) -> None:
-        """Stand where `kept_state` was taken, of a search with the same settings: `begin` with `kept` comes next.
+        """Restore trees from `kept_state`. Call `begin(kept=True)` next.
 
-        Raises ValueError if the arrays do not fit this search, or are damaged.
+        Raises:
+            ValueError: If the arrays are damaged or were saved with different search settings.
         """
         saved_trees.restore_kept(self.tree, arrays)
         self._num_rows = self.tree.num_rows
@@ -288,44 +314,44 @@ class Search:
         self._is_kept = True
 
     def _drop_finished_rows(self) -> None:
-        """Take the rows that have made their simulations out of the selection."""
+        """Remove the rows that have used their simulation budget from the selection."""
         planned = self._num_planned[: self._num_rows]
         rows = np.flatnonzero(planned > self._num_steps)
         count = len(rows)
         if count > 0:
             self._next_end = int(planned[rows].min())
-        if count == self._num_places:
+        if count == self._num_active:
             return
         if count > 0:
-            places = np.searchsorted(self._selections[0].row, rows)
-            self._selection[:, :count] = self._selection[:, places]
+            entries = np.searchsorted(self._selections[0].row, rows)
+            self._selection[:, :count] = self._selection[:, entries]
             self._following[0, :count] = rows
-        self._cut_selections(count)
+        self._resize_selections(count)
 
-    def _cut_selections(self, count: int) -> None:
-        """Make the first `count` places of the selections what is searched."""
-        self._num_places = count
-        self._answer = self._no_answer
+    def _resize_selections(self, count: int) -> None:
+        """Restrict both selection buffers to their first `count` entries."""
+        self._num_active = count
+        self._output = self._no_output
         both = self._selection, self._following
         self._selections = [Selection(*selection[:, :count]) for selection in both]
 
-    def _fit_answer(self, output: ModelOutput) -> None:
-        """Check the model's arrays, and remember them: most models fill the same ones again."""
-        self._answer = (
-            self._fit("reward", output.reward, self._reward),
-            self._fit("discount", output.discount, self._discount),
-            self._fit("prior_logits", output.prior_logits, self._logits),
-            self._fit("value", output.value, self._value),
+    def _prepare_output(self, output: ModelOutput) -> None:
+        """Validate the model's arrays and cache them, since most models reuse their buffers."""
+        self._output = (
+            self._prepare_array("reward", output.reward, self._reward),
+            self._prepare_array("discount", output.discount, self._discount),
+            self._prepare_array("prior_logits", output.prior_logits, self._logits),
+            self._prepare_array("value", output.value, self._value),
         )
 
-    def _fit(self, name: str, array: FloatArray, buffer: FloatArray) -> FloatArray:
-        """The array itself if the kernels take it as it is, else a copy in the buffer."""
-        expected = (self._num_places, *buffer.shape[1:])
+    def _prepare_array(self, name: str, array: FloatArray, buffer: FloatArray) -> FloatArray:
+        """Return `array` if the kernels can use it directly, otherwise a copy in `buffer`."""
+        expected = (self._num_active, *buffer.shape[1:])
         if array.shape != expected:
             raise ValueError(f"the model's {name} has shape {array.shape}, expected {expected}")
         if array.dtype == self._dtype and array.flags.carray:
             return array
-        buffer[: self._num_places] = array
+        buffer[: self._num_active] = array
         return buffer
 
 
@@ -337,7 +363,16 @@ def run(
     noise: FloatArray | None = None,
     **options: Any,
 ) -> SearchOutput:
-    """Search the roots with all their simulations; `options` are those of `Search.begin`."""
+    """Run a complete search and return its results.
+
+    Args:
+        search: The search to run.
+        model: Evaluates the selected edges. Its root states must already be set up.
+        root: Model predictions for the root states.
+        legal: `[B, A]` mask of legal actions.
+        noise: `[B, A]` root noise from `draw_noise`, or None for no noise.
+        **options: Keyword arguments for `Search.begin`.
+    """
     search.begin(root, legal, noise, **options)
     while (selection := search.select()) is not None:
         search.update(model.recurrent(selection))

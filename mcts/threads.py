@@ -1,18 +1,19 @@
-"""Threads that share the rows of a batch."""
+"""Thread pool that splits the rows of a batch."""
 
 import sys
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
-# Handing rows to another thread costs tens of microseconds, about the tree work of this many rows.
+# Dispatching to another thread takes tens of microseconds, about as long as the tree work for this
+# many rows.
 MIN_ROWS_PER_THREAD = 32
 
 
 class RowThreads:
-    """Calls a kernel on ranges of rows, one range per thread; the caller's thread takes the first.
+    """Runs a kernel on one range of rows per thread. The calling thread takes the first range.
 
-    Rows are independent, so that the split never changes a result.
+    Rows are independent, so the split never changes the results.
     """
 
     def __init__(self, num_threads: int, min_rows_per_thread: int = MIN_ROWS_PER_THREAD) -> None:
@@ -20,7 +21,7 @@ class RowThreads:
             raise ValueError(f"num_threads={num_threads}: must be at least 1")
         self._num_threads = num_threads
         self._min_rows = min_rows_per_thread
-        self._fewest_to_share = 2 * min_rows_per_thread if num_threads > 1 else sys.maxsize
+        self._min_rows_to_split = 2 * min_rows_per_thread if num_threads > 1 else sys.maxsize
         self._pool = (
             ThreadPoolExecutor(num_threads - 1, thread_name_prefix="mcts")
             if num_threads > 1
@@ -28,8 +29,11 @@ class RowThreads:
         )
 
     def call(self, kernel: Callable[..., Any], num_rows: int, *arguments: Any) -> Any:
-        """Run `kernel(low, high, *arguments)` over `num_rows` rows or places; return the first result that is no -1."""
-        if self._pool is None or num_rows < self._fewest_to_share:
+        """Run `kernel(low, high, *arguments)` over `num_rows` rows or selection entries.
+
+        Returns the first result other than -1, or -1 if there is none.
+        """
+        if self._pool is None or num_rows < self._min_rows_to_split:
             return kernel(0, num_rows, *arguments)
         num_parts = min(self._num_threads, num_rows // self._min_rows)
         bounds = [num_rows * part // num_parts for part in range(num_parts + 1)]

@@ -1,7 +1,7 @@
-"""The trees of a batch of searches, as arrays allocated once and reset in place.
+"""Storage for a batch of search trees, allocated once and reset in place.
 
-`B` rows, `N` simulations (so `N + 1` node slots), `A` actions. In a tree that began afresh, the node expanded in
-simulation `i` has index `i + 1`. How the numbers stand in memory, and why, is told in `mcts.layout`.
+There are `B` rows, `N` simulations (so `N + 1` node slots) and `A` actions. Without subtree reuse,
+the node expanded in simulation `i` has index `i + 1`. `mcts.layout` describes the memory layout.
 """
 
 from typing import Any
@@ -23,7 +23,7 @@ from mcts.layout import (
     NUM_KEPT,
     NUM_SLOTS,
     PARENT,
-    PRIOR_BEHIND,
+    PRIOR_OFFSET,
     PRIORS_AT,
     RAW_VALUE,
     RECORD,
@@ -38,12 +38,13 @@ CACHE_LINE = 64
 
 
 class Tree:
-    """`B` trees of at most `N + 1` nodes over `A` actions.
+    """A batch of `B` trees with at most `N + 1` nodes each, over `A` actions.
 
-    With chance nodes at the odd depths, `A` is the larger of the numbers of actions and of outcomes, an outcome stands
-    where an action would, and what a node has fewer of is absent. Chance nodes hold probabilities, never logits.
+    With chance nodes (at odd depths), outcomes share the action axis: `A` is the larger of the
+    number of actions and the number of outcomes, and surplus entries are absent. Chance nodes
+    always store probabilities, never logits.
 
-    The properties are views or copies meant for export and tests; the kernels use `arrays`.
+    The properties return views or copies for export and tests. The kernels use `arrays`.
     """
 
     def __init__(
@@ -71,7 +72,7 @@ class Tree:
             memory.view(ints),
             layout,
         )
-        """What every kernel takes, in this order: all floats, the same memory as integers, the layout."""
+        """Kernel arguments: the memory as floats, the same memory as integers, and the layout."""
         numbers = memory.reshape(batch_size, stride)
 
         def part(start: int, *shape: int) -> FloatArray:
@@ -80,20 +81,20 @@ class Tree:
 
         records = part(HEADER, num_nodes, RECORD)
         self.nodes: FloatArray = records[..., :FIRST_INT]
-        """`[B, N + 1, 7]` numbers of the nodes."""
+        """`[B, N + 1, 7]` floating-point fields of the nodes."""
         self.links: IntArray = records.view(ints)[..., FIRST_INT:]
-        """`[B, N + 1, 9]` integers of the nodes: field `f` at `f - FIRST_INT`."""
+        """`[B, N + 1, 9]` integer fields of the nodes; field `f` is at index `f - FIRST_INT`."""
         padded_priors = part(layout[PRIORS_AT], num_nodes, layout[WIDTH])
         self.free_priors: FloatArray = padded_priors[..., :num_actions]
-        """`[B, N + 1, A]` prior (or logit) of the actions that can be taken and are unvisited, a mark at the others."""
+        """`[B, N + 1, A]` priors (or logits) of selectable unvisited actions, else a sentinel."""
         self.fillers: FloatArray = padded_priors[..., num_actions:]
-        """`[B, N + 1, W - A]` what fills up the rows of those; marks at nodes in use."""
+        """`[B, N + 1, W - A]` padding of `free_priors`; holds the sentinel for nodes in use."""
         self.blocks: FloatArray = part(layout[BLOCKS_AT], num_nodes, layout[BLOCKS_SIZE])
         """`[B, N + 1, ...]` blocks of children."""
         self.rows: FloatArray = part(0, HEADER)
-        """`[B, 16]` headers of the rows."""
+        """`[B, 16]` row headers."""
         self.row_ints: IntArray = self.rows.view(ints)
-        """`[B, 16]` the same as integers."""
+        """`[B, 16]` row headers viewed as integers."""
         self.row_ints[:, NUM_SLOTS] = 1
         self.gumbel: FloatArray = part(layout[GUMBEL_AT], layout[WIDTH])[:, :num_actions]
         """`[B, A]` scaled Gumbel noise of the roots; zero under PUCT."""
@@ -102,57 +103,57 @@ class Tree:
 
     @property
     def num_slots(self) -> IntArray:
-        """`[rows]` node slots in use, the root included; some may have stayed unused."""
+        """`[rows]` number of allocated node slots, including the root; some may be unused."""
         return self.row_ints[: self.num_rows, NUM_SLOTS].astype(np.int32)
 
     @property
     def num_kept(self) -> IntArray:
-        """`[rows]` visits of the root's actions that come from an earlier search."""
+        """`[rows]` number of root action visits inherited from an earlier search."""
         return self.row_ints[: self.num_rows, NUM_KEPT].astype(np.int32)
 
     @property
     def num_nodes(self) -> int:
-        """Node slots in use in the largest tree."""
+        """Number of allocated node slots in the largest tree."""
         return int(self.num_slots.max())
 
     @property
     def num_bytes(self) -> int:
-        """Bytes held by all arrays."""
+        """Total size of the arrays in bytes."""
         return self.arrays[0].nbytes + self.legal.nbytes
 
     @property
     def parents(self) -> IntArray:
-        """`[rows, nodes]` parent of each node; -1 at the root and at slots that stayed unused."""
+        """`[rows, nodes]` parent of each node; -1 for the root and unused slots."""
         return self._link(PARENT)
 
     @property
     def actions(self) -> IntArray:
-        """`[rows, nodes]` action that leads to each node; -1 at the root and at slots that stayed unused."""
+        """`[rows, nodes]` action that leads to each node; -1 for the root and unused slots."""
         return self._link(ACTION)
 
     @property
     def depths(self) -> IntArray:
-        """`[rows, nodes]` edges between the root and the node."""
+        """`[rows, nodes]` number of edges between the root and each node."""
         return self._link(DEPTH)
 
     @property
     def visits(self) -> IntArray:
-        """`[rows, nodes]` visits; 0 at slots that stayed unused."""
+        """`[rows, nodes]` visit counts; 0 for unused slots."""
         return self._node(VISITS).astype(np.int32)
 
     @property
     def values(self) -> FloatArray:
-        """`[rows, nodes]` mean value, seen by the node's player to move."""
+        """`[rows, nodes]` mean value, from the perspective of the player to move at the node."""
         return self._node(VALUE)
 
     @property
     def raw_values(self) -> FloatArray:
-        """`[rows, nodes]` network value, seen by the node's player to move."""
+        """`[rows, nodes]` network value, from the perspective of the player to move."""
         return self._node(RAW_VALUE)
 
     @property
     def rewards(self) -> FloatArray:
-        """`[rows, nodes]` reward of the edge that leads to the node, seen by who moved."""
+        """`[rows, nodes]` reward of the incoming edge, for the player who moved."""
         return self._node(REWARD)
 
     @property
@@ -178,12 +179,15 @@ class Tree:
 
     @property
     def priors(self) -> FloatArray:
-        """`[rows, nodes, A]` prior probabilities, root noise included; 0 at illegal actions and unused slots."""
-        field = self._from_children(self._edge(PRIOR_BEHIND), self._free.copy())
+        """`[rows, nodes, A]` prior probabilities, including root noise.
+
+        Illegal actions and unused slots have prior 0.
+        """
+        field = self._from_children(self._edge(PRIOR_OFFSET), self._free.copy())
         if self.holds_logits:
             weights = np.exp(field - field.max(axis=-1, keepdims=True))
             softmax = weights / weights.sum(axis=-1, keepdims=True)
-            # Chance nodes, at odd depths, hold probabilities always.
+            # Chance nodes (odd depths) always store probabilities.
             is_chance = self.has_chance & (self.depths % 2 == 1)
             field = np.where(is_chance[..., None], field, softmax)
         return np.where(self._node(VISITS)[..., None] > 0, np.maximum(field, 0), 0)
@@ -201,16 +205,19 @@ class Tree:
         )
         return links.astype(np.int32, copy=False)
 
-    def _edge(self, behind: int) -> FloatArray:
-        """`[rows, nodes]` q (or what stands so far behind it) of the edge that leads to each node; 0 where none does."""
+    def _edge(self, offset: int) -> FloatArray:
+        """Return a field of each node's incoming edge, `[rows, nodes]`, or 0 if it has none.
+
+        `offset` is relative to the edge's Q-value in the parent's block.
+        """
         parents, edges = self.parents, self._link(EDGE)
         rows, nodes = np.nonzero(parents >= 0)
         numbers = np.zeros(parents.shape, self.blocks.dtype)
-        numbers[rows, nodes] = self.blocks[rows, parents[rows, nodes], edges[rows, nodes] + behind]
+        numbers[rows, nodes] = self.blocks[rows, parents[rows, nodes], edges[rows, nodes] + offset]
         return numbers
 
     def _masked(self, records: npt.NDArray[Any], field: int, otherwise: int) -> npt.NDArray[Any]:
-        """One field of all nodes; slots behind a row's own hold what an earlier search has left there."""
+        """Return one field of all nodes, masking stale slots left by an earlier search."""
         num_slots, num_nodes = self.num_slots, self.num_nodes
         array = records[: self.num_rows, :num_nodes, field]
         if (num_slots == num_nodes).all():
@@ -220,7 +227,7 @@ class Tree:
         )
 
     def _from_children(self, values: npt.NDArray[Any], into: npt.NDArray[Any]) -> npt.NDArray[Any]:
-        """`into` `[rows, nodes, A]` with the values `[rows, nodes]` of the nodes at the actions that lead to them."""
+        """Scatter per-node `values` into `into` `[rows, nodes, A]` at each (parent, action)."""
         parents, actions = self.parents, self.actions
         rows, nodes = np.nonzero(parents >= 0)
         into[rows, parents[rows, nodes], actions[rows, nodes]] = values[rows, nodes]
@@ -228,22 +235,23 @@ class Tree:
 
 
 def narrowest_dtype(num_actions: int) -> np.dtype[Any]:
-    """float32 as far as its keys have room for the actions (`check_keys`), and float64 beyond."""
+    """Return float32 if its keys can hold the actions (see `check_keys`), otherwise float64."""
     return np.dtype(np.float32 if num_actions <= 1 << 15 else np.float64)
 
 
 def check_keys(num_actions: int, num_simulations: int, dtype: np.dtype[Any]) -> None:
-    """Raise ValueError if an action and a node do not fit together into an integer of the float's width."""
+    """Raise ValueError if an action and a node index do not fit in a key as wide as `dtype`."""
     bits = 4 * dtype.itemsize
     if num_actions > 1 << (bits - 1) or num_simulations >= 1 << bits:
         raise ValueError(
-            f"num_actions={num_actions}, num_simulations={num_simulations}: a {dtype} search takes up to {1 << (bits - 1)} "
-            f"actions and {(1 << bits) - 1} simulations; dtype float64 has room for more"
+            f"num_actions={num_actions}, num_simulations={num_simulations}: a {dtype} search "
+            f"supports up to {1 << (bits - 1)} actions and {(1 << bits) - 1} simulations; dtype "
+            "float64 supports more"
         )
 
 
 def _zeros(size: int, dtype: np.dtype[Any]) -> npt.NDArray[Any]:
-    """Zeros that start a cache line."""
+    """Allocate a zeroed array aligned to a cache line."""
     buffer = np.zeros(size * dtype.itemsize + CACHE_LINE, np.uint8)
     start = -buffer.ctypes.data % CACHE_LINE
     return buffer[start : start + size * dtype.itemsize].view(dtype)

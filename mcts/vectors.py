@@ -1,11 +1,13 @@
-"""Eight numbers at a time in compiled code: what numba's own loops are not turned into.
+"""Explicit 8-lane SIMD operations, for loops that Numba does not vectorize.
 
-A compiler that keeps the order of floating-point operations may not vectorise a sum or a maximum, and calls the C library
-for every exponential. These functions state the order, so that the result is the same on every processor, and
-compile to the vector instructions that it has. `Lanes` are values of `LANES` equal types, a mask has one truth value each.
+A compiler that preserves the order of floating-point operations cannot vectorize a sum or a
+maximum, and calls the C library for every exponential. These intrinsics fix the order explicitly,
+so results are identical on every CPU, and compile to whatever vector instructions it has. A `Lanes`
+value holds `LANES` numbers of one type; a mask holds one boolean per lane.
 
-An index counts the elements of a contiguous array of any shape. It is neither checked nor counted from the end if it is
-negative, which costs numba's own indexing two instructions more per access.
+Indices are flat offsets into contiguous arrays of any shape. They are not bounds-checked, and
+negative indices do not wrap around, which saves two instructions per access compared with Numba's
+indexing.
 """
 
 from collections.abc import Callable
@@ -17,15 +19,15 @@ from numba.core import cgutils
 from numba.core.errors import TypingError
 from numba.extending import models, register_model
 
-# The type checker need not know: what this makes lacks the first argument of the function that it is given.
+# Typed as Any because the decorator removes the first parameter of the decorated function.
 intrinsic: Any = extending.intrinsic
 
 LANES = 8
-"""Rows that are read in lanes are padded to a multiple of this."""
+"""Vector width. Data that is read as vectors is padded to a multiple of this."""
 
 
 class Lanes(types.Type):
-    """`LANES` numbers of one type."""
+    """Numba type of a vector of `LANES` numbers."""
 
     def __init__(self, dtype: types.Type) -> None:
         self.dtype = dtype
@@ -57,7 +59,7 @@ def _is_below(builder: Any, count: Any) -> Any:
 
 
 def _address(context: Any, builder: Any, signature: Any, arguments: Any, lanes: Any) -> Any:
-    """Where an array's element at an index is, as a pointer to `lanes`."""
+    """Return the address of an array element as a pointer to the type `lanes`."""
     array = context.make_array(signature.args[0])(context, builder, arguments[0])
     index = context.cast(builder, arguments[1], signature.args[1], types.intp)
     return builder.bitcast(builder.gep(array.data, [index]), lanes.as_pointer())
@@ -65,7 +67,7 @@ def _address(context: Any, builder: Any, signature: Any, arguments: Any, lanes: 
 
 @intrinsic
 def read(typing_context: Any, array: Any, index: Any) -> Any:
-    """One element of a contiguous array."""
+    """Read one element of a contiguous array."""
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         number = context.get_data_type(array.dtype)
@@ -89,7 +91,7 @@ def write(typing_context: Any, array: Any, index: Any, value: Any) -> Any:
 
 @intrinsic
 def bits_per_number(typing_context: Any, array: Any) -> Any:
-    """Width of an array's numbers, a constant to the compiler, which `itemsize` is not."""
+    """Return the bit width of the elements. Unlike `itemsize`, it is a compile-time constant."""
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         return ir.Constant(ir.IntType(64), array.dtype.bitwidth)
@@ -99,11 +101,12 @@ def bits_per_number(typing_context: Any, array: Any) -> Any:
 
 @intrinsic
 def next_lanes(typing_context: Any, first: Any) -> Any:
-    """`first + LANES`, in a way that the compiler cannot see through.
+    """Return `first + LANES`, hidden from the optimizer to prevent loop unrolling.
 
-    Loops over lanes mostly have one to three turns. A compiler that can tell how many there are unrolls them for long rows, and
-    finding the way through such a loop takes longer than the turns: a third of the time of a simulation, as measured together
-    with a power that was computed in it.
+    Loops over vectors usually run one to three iterations. If the compiler can derive the trip
+    count, it unrolls them for long inputs, and branching through the unrolled code costs more than
+    the iterations do. Together with a power computed inside the loop, this was measured at a third
+    of the time of a simulation.
     """
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
@@ -117,7 +120,7 @@ def next_lanes(typing_context: Any, first: Any) -> Any:
 
 @intrinsic
 def load(typing_context: Any, array: Any, index: Any) -> Any:
-    """Lanes of a contiguous array from `index` on."""
+    """Load a vector from a contiguous array, starting at `index`."""
     result = Lanes(array.dtype)
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
@@ -131,7 +134,10 @@ def load(typing_context: Any, array: Any, index: Any) -> Any:
 
 @intrinsic
 def load_first(typing_context: Any, array: Any, index: Any, count: Any, otherwise: Any) -> Any:
-    """The first `count` lanes from `index` on, any number; `otherwise` in the others, whose memory is left alone."""
+    """Load the first `count` lanes from `index` and fill the rest with `otherwise`.
+
+    `count` may be any integer. The memory of the remaining lanes is not accessed.
+    """
     result = Lanes(array.dtype)
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
@@ -153,7 +159,7 @@ def load_first(typing_context: Any, array: Any, index: Any, count: Any, otherwis
 
 @intrinsic
 def store(typing_context: Any, array: Any, index: Any, value: Any) -> Any:
-    """Write lanes to a contiguous array from `index` on."""
+    """Store a vector in a contiguous array, starting at `index`."""
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         lanes = context.get_value_type(value)
@@ -166,7 +172,7 @@ def store(typing_context: Any, array: Any, index: Any, value: Any) -> Any:
 
 @intrinsic
 def spread(typing_context: Any, scalar: Any) -> Any:
-    """The same number in every lane."""
+    """Broadcast a scalar to all lanes."""
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         return _spread(builder, arguments[0])
@@ -176,7 +182,7 @@ def spread(typing_context: Any, scalar: Any) -> Any:
 
 @intrinsic
 def count_from(typing_context: Any, first: Any) -> Any:
-    """`first`, `first + 1`, ... as 32-bit integers."""
+    """Return `first`, `first + 1`, ... as a vector of 32-bit integers."""
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         start = context.cast(builder, arguments[0], first, types.int32)
@@ -187,7 +193,7 @@ def count_from(typing_context: Any, first: Any) -> Any:
 
 @intrinsic
 def spread_minus_infinity(typing_context: Any, lanes: Any) -> Any:
-    """Minus infinity in every lane of other lanes' type."""
+    """Return a vector of minus infinity with the same type as `lanes`."""
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         number = arguments[0].type
@@ -198,7 +204,7 @@ def spread_minus_infinity(typing_context: Any, lanes: Any) -> Any:
 
 @intrinsic
 def spread_place(typing_context: Any, place: Any) -> Any:
-    """The same place in every lane, as a 32-bit integer like those of `count_from`."""
+    """Broadcast an index as a 32-bit integer, for comparison with `count_from`."""
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         return _spread(builder, context.cast(builder, arguments[0], place, types.int32))
@@ -208,7 +214,7 @@ def spread_place(typing_context: Any, place: Any) -> Any:
 
 @intrinsic
 def below(typing_context: Any, count: Any) -> Any:
-    """Mask of the first `count` lanes."""
+    """Return a mask of the first `count` lanes."""
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         return _is_below(builder, context.cast(builder, arguments[0], count, types.int32))
@@ -218,7 +224,7 @@ def below(typing_context: Any, count: Any) -> Any:
 
 @intrinsic
 def choose(typing_context: Any, mask: Any, value: Any, other: Any) -> Any:
-    """`value` where the mask holds, else `other`."""
+    """Select `value` where the mask is set and `other` elsewhere."""
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         return builder.select(*arguments)
@@ -227,7 +233,7 @@ def choose(typing_context: Any, mask: Any, value: Any, other: Any) -> Any:
 
 
 def lane_by_lane(combine: Callable[..., Any], document: str, *, gives_mask: bool = False) -> Any:
-    """An operation on two lanes of one type, made by `combine(builder, dtype, left, right)`."""
+    """Build an elementwise binary intrinsic from `combine(builder, dtype, left, right)`."""
 
     def operation(typing_context: Any, left: Any, right: Any) -> Any:
         if left != right:
@@ -243,12 +249,12 @@ def lane_by_lane(combine: Callable[..., Any], document: str, *, gives_mask: bool
 
 
 def instruction(name: str) -> Callable[..., Any]:
-    """An LLVM instruction that is the same for all types, for `lane_by_lane`."""
+    """Return an emitter of the LLVM instruction `name`, for `lane_by_lane`."""
     return lambda builder, dtype, left, right: getattr(builder, name)(left, right)
 
 
 def comparison(sign: str) -> Callable[..., Any]:
-    """The instruction that compares lanes, for `lane_by_lane`."""
+    """Return an emitter of an integer or floating-point comparison, for `lane_by_lane`."""
 
     def compare(builder: Any, dtype: types.Type, left: Any, right: Any) -> Any:
         is_integer = isinstance(dtype, types.Integer)
@@ -274,7 +280,7 @@ greater = lane_by_lane(
 
 @intrinsic
 def bits_of(typing_context: Any, mask: Any) -> Any:
-    """A number whose lowest bits are the mask, the first lane's lowest: 0 if it holds nowhere."""
+    """Convert a mask to an integer whose bit `i` is lane `i`."""
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         return builder.zext(builder.bitcast(arguments[0], ir.IntType(LANES)), ir.IntType(64))
@@ -284,7 +290,7 @@ def bits_of(typing_context: Any, mask: Any) -> Any:
 
 @intrinsic
 def count_bits(typing_context: Any, bits: Any) -> Any:
-    """How many bits of a 64-bit number are set."""
+    """Return the number of set bits in a 64-bit integer."""
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         count = builder.module.declare_intrinsic("llvm.ctpop", [ir.IntType(64)])
@@ -295,10 +301,10 @@ def count_bits(typing_context: Any, bits: Any) -> Any:
 
 @intrinsic
 def lowest_bit(typing_context: Any, bits: Any) -> Any:
-    """Place of the lowest bit of a 64-bit number that is set; 0 if none is."""
+    """Return the index of the lowest set bit of a 64-bit integer, or 0 if none is set."""
 
     def generate(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
-        # With 64 in place of 0 where no bit is set: 64 & 63 is 0.
+        # cttz returns 64 if no bit is set, and 64 & 63 is 0.
         place = builder.cttz(arguments[0], ir.Constant(ir.IntType(1), 0))
         return builder.and_(place, ir.Constant(ir.IntType(64), 63))
 

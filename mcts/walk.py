@@ -1,13 +1,14 @@
-"""One simulation in the trees of a batch: take in the model's answers, choose along the path, walk to the next edge.
+"""One simulation for a batch of trees: expand, back up, and traverse to the next edge.
 
-The choice at one node is the rule's: `puct_choice`, or `gumbel_choice`, and at chance nodes `chance_choice`. A choice depends on what
-has changed in its node alone (and on the bounds of the tree, which seldom change), so it is made on the way up, where the node is in
-the first-level cache and the choices of a path do not wait for one another; the walk only reads them.
+Selection at a single node is implemented in `puct_choice`, `gumbel_choice` and `chance_choice`. It
+depends only on that node's statistics and on the tree's bounds, which rarely change. It is
+therefore computed during backup, when the node is in the L1 cache and the nodes of a path can be
+processed independently. The traversal only reads the cached selections.
 """
 
-from mcts.base import Answer, IntArray
+from mcts.base import IntArray, ModelArrays
 from mcts.chance_choice import choose_outcome
-from mcts.expansion import REFUSED, take_in
+from mcts.expansion import INVALID_OUTPUT, expand_and_back_up
 from mcts.forced import forced_key
 from mcts.gumbel_choice import choose_at_root, choose_below
 from mcts.jit import inlined, kernel
@@ -39,7 +40,7 @@ from mcts.vectors import read, write
 
 @inlined
 def _decide(row: Row, rule: Rule, node: int, recent: Recent) -> int:
-    """Choose at a node with children, and note the choice; its key."""
+    """Select at a node with children, cache the selection and return its key."""
     record = record_of(row.base, node)
     blocks = blocks_of(row.base, node, row.layout)
     if rule.has_chance and read(row.ints, record + DEPTH) % 2 == 1:
@@ -56,14 +57,14 @@ def _decide(row: Row, rule: Rule, node: int, recent: Recent) -> int:
 
 @kernel
 def _decide_again(row: Row, rule: Rule, node: int) -> int:
-    """`_decide` where the bounds of the tree have changed since: rare, so apart from the walk."""
+    """Repeat `_decide` after the tree's bounds have changed. This is rare, so it is not inlined."""
     blocks = blocks_of(row.base, node, row.layout)
     return _decide(row, rule, node, no_recent_edge(row, blocks))
 
 
 @inlined
 def _choice_at(row: Row, rule: Rule, node: int, stamp: int) -> int:
-    """The key of the choice that stands at a node, made anew if the bounds have changed since."""
+    """Return the key of a node's cached selection, recomputing it if the bounds have changed."""
     record = record_of(row.base, node)
     key = int(read(row.ints, record + CHOICE))
     if read(row.ints, record + STAMP) != stamp and read(row.ints, record + NUM_CHILDREN) > 0:
@@ -73,7 +74,11 @@ def _choice_at(row: Row, rule: Rule, node: int, stamp: int) -> int:
 
 @inlined
 def _choice_at_root(row: Row, rule: Rule, index: int, stamp: int) -> int:
-    """The key of what the root takes: by the schedule of its row, `index`, or by PUCT, where no playout is forced."""
+    """Return the key of the root action for row `index`.
+
+    Gumbel follows the row's halving schedule. PUCT uses its cached selection unless a playout is
+    forced.
+    """
     if rule.is_gumbel:
         visits = int(read(row.floats, record_of(row.base, 0) + VISITS))
         num_made = visits - read(row.ints, row.base + NUM_KEPT) - 1
@@ -85,8 +90,11 @@ def _choice_at_root(row: Row, rule: Rule, index: int, stamp: int) -> int:
 
 
 @inlined
-def _walk(row: Row, rule: Rule, index: int, place: int, selection: IntArray) -> None:
-    """Walk from the root along the choices, and write the edge to ask the model for: `selection` is `[4, B]` (row, parent, action, node)."""
+def _walk(row: Row, rule: Rule, index: int, entry: int, selection: IntArray) -> None:
+    """Follow the cached selections from the root and write the edge to evaluate next.
+
+    `selection` is `[4, B]`: row, parent, action and node.
+    """
     ints = row.ints
     path = row.base + read(row.layout, PATH_AT)
     stamp = read(ints, row.base + ROW_STAMP)
@@ -101,18 +109,18 @@ def _walk(row: Row, rule: Rule, index: int, place: int, selection: IntArray) -> 
             break
         node = child
         key = _choice_at(row, rule, node, stamp)
-    num_places = selection.shape[1]
+    num_entries = selection.shape[1]
     write(ints, row.base + PATH_LENGTH, depth)
-    write(selection, num_places + place, node)
-    write(selection, 2 * num_places + place, action_of(key, ints))
-    # A child that is there has been reached at the depth limit: it is evaluated again.
+    write(selection, num_entries + entry, node)
+    write(selection, 2 * num_entries + entry, action_of(key, ints))
+    # An existing child means that the depth limit was reached, so it is re-evaluated.
     following = child if child != 0 else next_slot(row.base, ints)
-    write(selection, 3 * num_places + place, following)
+    write(selection, 3 * num_entries + entry, following)
 
 
 @inlined
 def _start(low: int, high: int, rule: Rule, trees: Trees, selection: IntArray) -> None:
-    """Choose at roots that have just been planted, and walk from them: rows `[low, high)` of `selection`."""
+    """Select the first edge of the newly initialized rows `[low, high)`."""
     _, ints, layout = trees
     for index in range(low, high):
         row = Row(index * read(layout, STRIDE), *trees)
@@ -134,46 +142,47 @@ def _step(
     high: int,
     rule: Rule,
     trees: Trees,
-    answer: Answer,
+    model_output: ModelArrays,
     selection: IntArray,
     following: IntArray,
 ) -> int:
-    """Take in the answers at places `[low, high)` of `selection`, and fill `following` with the next edges.
+    """Apply the model output for entries `[low, high)` of `selection`, and fill `following`.
 
-    Returns the first place whose answer is not finite, and leaves that row's tree as it was, or NO_FAULT.
+    Returns the first entry whose output is not finite, or NO_FAULT. The tree of such an entry is
+    left unchanged.
     """
     _, ints, layout = trees
     fault = NO_FAULT
-    num_places = selection.shape[1]
+    num_entries = selection.shape[1]
     stride = read(layout, STRIDE)
-    for place in range(low, high):
-        index = read(selection, place)
+    for entry in range(low, high):
+        index = read(selection, entry)
         row = Row(index * stride, *trees)
-        length = take_in(row, rule, answer, selection, place)
-        if length == REFUSED:
-            fault = place if fault == NO_FAULT else fault
+        length = expand_and_back_up(row, rule, model_output, selection, entry)
+        if length == INVALID_OUTPUT:
+            fault = entry if fault == NO_FAULT else fault
             continue
-        node = read(selection, 3 * num_places + place)
+        node = read(selection, 3 * num_entries + entry)
         path = row.base + read(layout, PATH_AT)
-        # Gumbel's root chooses by its schedule, as the walk begins.
+        # The Gumbel root selects by its schedule, at the start of the traversal.
         for back in range(length - 1 if rule.is_gumbel else length):
             above = read(ints, path + length - 1 - back)
             _decide(row, rule, above, recent_edge(row, node))
             node = above
         if rule.is_gumbel:
             write_edge(row, blocks_of(row.base, 0, layout), recent_edge(row, node))
-        _walk(row, rule, index, place, following)
+        _walk(row, rule, index, entry, following)
     return fault
 
 
-# The entries: `is_gumbel` is a constant in each, so that the compiler drops the other rule.
+# Entry points. `is_gumbel` is a constant in each, so the compiler removes the other rule.
 
 
 @kernel
 def start_puct(
     low: int, high: int, constants: Constants, trees: Trees, selection: IntArray
 ) -> None:
-    """`_start` by PUCT."""
+    """Run `_start` with PUCT."""
     _start(low, high, Rule(False, *constants), trees, selection)
 
 
@@ -181,7 +190,7 @@ def start_puct(
 def start_gumbel(
     low: int, high: int, constants: Constants, trees: Trees, selection: IntArray
 ) -> None:
-    """`_start` by Gumbel MuZero."""
+    """Run `_start` with Gumbel MuZero."""
     _start(low, high, Rule(True, *constants), trees, selection)
 
 
@@ -191,12 +200,12 @@ def step_puct(
     high: int,
     constants: Constants,
     trees: Trees,
-    answer: Answer,
+    model_output: ModelArrays,
     selection: IntArray,
     following: IntArray,
 ) -> int:
-    """`_step` by PUCT."""
-    return _step(low, high, Rule(False, *constants), trees, answer, selection, following)
+    """Run `_step` with PUCT."""
+    return _step(low, high, Rule(False, *constants), trees, model_output, selection, following)
 
 
 @kernel
@@ -205,9 +214,9 @@ def step_gumbel(
     high: int,
     constants: Constants,
     trees: Trees,
-    answer: Answer,
+    model_output: ModelArrays,
     selection: IntArray,
     following: IntArray,
 ) -> int:
-    """`_step` by Gumbel MuZero."""
-    return _step(low, high, Rule(True, *constants), trees, answer, selection, following)
+    """Run `_step` with Gumbel MuZero."""
+    return _step(low, high, Rule(True, *constants), trees, model_output, selection, following)

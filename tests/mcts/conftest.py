@@ -1,4 +1,4 @@
-"""For the comparisons with mctx."""
+"""Fixtures for the comparisons with mctx."""
 
 import numpy as np
 import pytest
@@ -6,7 +6,7 @@ import pytest
 
 @pytest.fixture(params=[np.float64, np.float32], ids=["float64", "float32"])
 def dtype(request):
-    """The precision of mctx, and of the search beside it."""
+    """Run mctx and the search in the same precision."""
     jax = pytest.importorskip("jax")
     pytest.importorskip("mctx")
     before = jax.config.jax_enable_x64

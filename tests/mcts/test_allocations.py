@@ -1,4 +1,4 @@
-"""A simulation allocates nothing: every array of a search is made with it."""
+"""Simulations allocate no memory, because the search preallocates every array."""
 
 import tracemalloc
 from contextlib import contextmanager
@@ -23,7 +23,7 @@ CASES = [
 
 
 class Prepared:
-    """Answers of simulation `i`, made beforehand."""
+    """Precomputed model outputs for each simulation."""
 
     def __init__(self, num_rows, num_actions):
         rng = np.random.default_rng(0)
@@ -38,7 +38,7 @@ class Prepared:
 
 
 def simulations(options, num_rows, num_actions):
-    """A search that stops before its simulations, and behind them."""
+    """Run searches repeatedly, yielding before and after the simulations of each."""
     settings = SearchSettings(num_simulations=NUM_SIMULATIONS, **options)
     search = Search(settings, batch_size=num_rows, num_actions=num_actions)
     prepared = Prepared(num_rows, num_actions)
@@ -58,7 +58,7 @@ def simulations(options, num_rows, num_actions):
 
 @contextmanager
 def counted_by_numba():
-    """A list that gets the number of allocations made in compiled code while the context was open."""
+    """Yield a list that receives the number of allocations made by compiled code."""
     counts = []
     _nrt_python.memsys_enable_stats()
     try:
@@ -81,7 +81,7 @@ def test_kernels_allocate_nothing(options, num_rows, num_actions):
 
 
 @pytest.mark.parametrize("options", CASES, ids=str)
-def test_python_holds_less_than_a_number_per_row(options):
+def test_python_allocates_less_than_one_float_per_row(options):
     num_rows = 4096
     steps = simulations(options, num_rows, 16)
     for _ in range(3):
@@ -96,7 +96,7 @@ def test_python_holds_less_than_a_number_per_row(options):
     assert peak - before < 4 * num_rows
 
 
-def test_the_counts_see_what_is_allocated():
+def test_allocation_counters_detect_allocations():
     @numba.njit
     def allocates(size):
         return np.zeros(size).sum()
@@ -114,7 +114,7 @@ def test_the_counts_see_what_is_allocated():
     assert peak > 4 * 4096
 
 
-def test_numba_refuses_a_kernel_that_allocates():
+def test_numba_rejects_kernel_that_allocates():
     def allocates(size):
         return np.zeros(size).sum()
 

@@ -1,4 +1,4 @@
-"""Chance nodes with the search's options and tools, and what is refused."""
+"""Chance nodes combined with the other search options and tools, and invalid use."""
 
 import dataclasses
 
@@ -14,7 +14,7 @@ KINDS = ["puct", "gumbel"]
 
 
 def search_table(settings, model, num_rows, legal=None):
-    """Search the table's first states; the search comes back with its output."""
+    """Search the table's first states and return the search and its output."""
     search = Search(settings, batch_size=num_rows, num_actions=model.num_actions)
     root = model.root(np.arange(num_rows), settings.num_simulations + 1)
     legal = np.ones(root.prior_logits.shape, bool) if legal is None else legal
@@ -28,12 +28,12 @@ def test_outcomes_are_visited_in_proportion_to_their_probability(kind):
     search, _ = search_table(settings, model, 4)
     counts, sigma = search.tree.child_visits[:, 1], search.tree.priors[:, 1]
     assert (counts.sum(axis=1) == 1000).all()
-    # D'Hondt's rule never falls below the rounded-down share.
+    # The D'Hondt method never allocates less than the rounded-down quota.
     assert (counts >= np.floor(sigma * 1000 - 1e-3)).all()
     np.testing.assert_allclose(counts / 1000, sigma, atol=2e-3)
 
 
-def test_a_search_without_chance_is_not_alternated():
+def test_alternating_model_requires_chance_nodes():
     search = Search(SearchSettings(), batch_size=1, num_actions=2)
     with pytest.raises(ValueError, match="num_chance_outcomes=0"):
         AlternatingModel(ChanceTable.draw(np.random.default_rng(0)), search)
@@ -51,7 +51,7 @@ def test_a_search_without_chance_is_not_alternated():
     ],
 )
 @pytest.mark.parametrize("fault", ["shape", "nan"])
-def test_a_faulty_answer_is_named(kind_of_node, name, fault):
+def test_invalid_model_output_is_reported(kind_of_node, name, fault):
     model = ChanceTable.draw(np.random.default_rng(0))
 
     class Faulty:
@@ -76,13 +76,15 @@ def test_a_faulty_answer_is_named(kind_of_node, name, fault):
         run(search, AlternatingModel(Faulty(), search), root, np.ones((2, 4), bool))
 
 
-def test_kept_subtrees_need_the_outcome_that_came():
+def test_keep_subtrees_validates_chance_outcomes():
     model = ChanceTable.draw(np.random.default_rng(0))
     search, output = search_table(
         SearchSettings(num_simulations=30, num_chance_outcomes=3), model, 2
     )
     actions = output.best_action
-    with pytest.raises(ValueError, match="outcomes=None: keep_subtrees takes them exactly when"):
+    with pytest.raises(
+        ValueError, match="outcomes=None: keep_subtrees takes outcomes if and only if"
+    ):
         search.keep_subtrees(actions)
     with pytest.raises(ValueError, match="outcomes of row 1 is 3: it must be -1 to 2"):
         search.keep_subtrees(actions, np.array([0, 3]))
@@ -93,7 +95,7 @@ def test_kept_subtrees_need_the_outcome_that_came():
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_two_halves_with_chance_are_one_whole(kind):
+def test_pipelined_search_with_chance_matches_single_search(kind):
     model = ChanceTable.draw(np.random.default_rng(1), players=2, dtype=np.float32)
     settings = SearchSettings(kind=kind, num_simulations=30, num_chance_outcomes=3)
     whole, expected = search_table(settings, model, 7)
@@ -127,8 +129,8 @@ def test_stopping_early_changes_no_action(kind):
     assert stopped.num_simulations[0] < 60
 
 
-def test_export_tells_outcomes_from_actions():
-    # More outcomes than there are names of actions.
+def test_export_distinguishes_outcomes_from_actions():
+    # There are more outcomes than action names.
     model = ChanceTable.draw(np.random.default_rng(4), num_actions=2, num_outcomes=4)
     settings = SearchSettings(kind="puct", num_simulations=60, max_depth=3, num_chance_outcomes=4)
     search, _ = search_table(settings, model, 1)

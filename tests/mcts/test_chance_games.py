@@ -1,4 +1,4 @@
-"""Search over the exact rules of dice games against their exact solutions."""
+"""Search with the exact rules of a dice game, compared with its exact solution."""
 
 import numpy as np
 import pytest
@@ -15,8 +15,11 @@ def search_rules(game, root, legal, num_outcomes, **options):
     return run(search, AlternatingModel(game, search), root, legal)
 
 
-def test_the_solution_of_the_smallest_pig_is_the_published_one():
-    """Neller and Presser, "Optimal Play of the Dice Game Pig" (2004): with a coin and a target of 2."""
+def test_pig_solver_matches_published_solution():
+    """Uses a coin and a target of 2.
+
+    See Neller and Presser, "Optimal Play of the Dice Game Pig" (2004).
+    """
     game = Pig(target=2, num_faces=2)
     q = dict(zip(map(tuple, game.all_positions().tolist()), game.solve(), strict=True))
     chances_to_win = {
@@ -44,21 +47,21 @@ def test_pig_is_played_well_in_every_position(kind, normalization):
     )
     played = np.take_along_axis(q, output.best_action[:, None], axis=1)[:, 0]
     loss = q.max(axis=1) - played
-    # What is lost by a wrong choice is little: only close choices are missed.
+    # Regret is small: the search only errs when the actions are close in value.
     assert loss.max() < 0.1
     assert loss.mean() < 0.005
-    # Neither action is a good answer everywhere.
+    # Neither action is good in every position.
     assert [(q.max(axis=1) - q[:, action]).max() > 0.3 for action in (ROLL, HOLD)] == [True, True]
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_the_expectation_of_outcomes_chooses_better_than_the_mean_of_few_visits(kind):
+def test_expected_chance_value_beats_mean_with_few_simulations(kind):
     game = Pig(target=15, num_faces=6)
     positions, q = game.all_positions(), game.solve()
     table = dict(zip(map(tuple, positions.tolist()), q.max(axis=1), strict=True))
 
     class NearlySolved(Pig):
-        """Values are off by up to a tenth, as a network's are."""
+        """Values have errors of up to 0.1, like those of a network."""
 
         def _values(self, positions):
             error = 0.1 * np.sin(positions @ [3.0, 5.0, 7.0])
@@ -77,7 +80,7 @@ def test_the_expectation_of_outcomes_chooses_better_than_the_mean_of_few_visits(
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_exact_values_give_the_exact_q_one_step_ahead(kind):
-    """Signs and rewards: a turn goes on, passes, or wins, and every q comes out as the solution has it."""
+    """Checks signs and rewards for turns that continue, pass or win."""
     game = Pig(target=6, num_faces=3)
     positions, q = game.all_positions(), game.solve()
     table = dict(zip(map(tuple, positions.tolist()), q.max(axis=1), strict=True))

@@ -1,4 +1,4 @@
-"""Cases whose answers are written down as numbers or formulas."""
+"""Cases with closed-form expected results."""
 
 import numpy as np
 import pytest
@@ -14,7 +14,7 @@ def softmax(logits):
 
 
 class Bandit:
-    """At every node each action pays its reward and ends the episode; uniform priors, value 0."""
+    """Every action pays its reward and ends the episode. Priors are uniform and values are 0."""
 
     def __init__(self, rewards):
         self.rewards = np.asarray(rewards, np.float64)
@@ -39,7 +39,7 @@ def considered_visits(size, num_simulations):
 
 
 @pytest.mark.parametrize("simulations", [1, 2, 7, 16, 50, 333])
-def test_halving_equals_played_halving(simulations):
+def test_halving_schedule_matches_reference(simulations):
     for size in range(21):
         assert considered_visits(size, simulations) == halving_schedule(size, simulations)
 
@@ -54,7 +54,7 @@ def test_halving_equals_mctx():
 
 
 def test_gumbel_bandit_with_mask():
-    """From mctx's own tests."""
+    """Adapted from mctx's tests."""
     settings = SearchSettings(
         kind="gumbel",
         num_simulations=17,
@@ -81,9 +81,13 @@ def test_gumbel_bandit_with_mask():
 
 @pytest.mark.parametrize(
     ("num_simulations", "visits"),
-    # By hand: action 1 comes third, and then whenever its visits are below sqrt(2 * 0.5 * simulations so far).
-    [(3, [2, 1]), (4, [2, 2]), (5, [3, 2]), (6, [3, 3]), (10, [7, 3]), (11, [7, 4]), (16, [12, 4])],
-)
+    # Worked out by hand: action 1 is selected third, and then whenever its visit count is below
+    # sqrt(2 * 0.5 * simulations so far).
+    [
+        (3, [2, 1]), (4, [2, 2]), (5, [3, 2]), (6, [3, 3]),
+        (10, [7, 3]), (11, [7, 4]), (16, [12, 4]),
+    ],
+)  # fmt: skip
 def test_bad_action_is_forced_and_then_pruned(num_simulations, visits):
     settings = SearchSettings(
         kind="puct",
@@ -94,7 +98,8 @@ def test_bad_action_is_forced_and_then_pruned(num_simulations, visits):
     )
     _, output = search_bandit(settings, [1.0, -100.0], [0, 0], 0.0, [1, 1])
     assert output.visits[0].tolist() == visits
-    # 11 simulations: of 4 visits floor(sqrt(11)) = 3 are taken, and the one that is left is pruned with them.
+    # With 11 simulations, floor(sqrt(11)) = 3 of the 4 visits are removed, and the single remaining
+    # visit is pruned too.
     assert output.policy[0].tolist() == [1.0, 0.0]
     assert output.best_action[0] == 0
 
@@ -116,7 +121,7 @@ def test_logits_of_illegal_actions_do_not_matter(kind, logits, priors):
     np.testing.assert_allclose(search.result().policy[0], priors, atol=1e-6)
 
 
-def test_noise_that_lies_on_absent_actions_alone_leaves_the_prior():
+def test_noise_only_on_absent_actions_leaves_prior_unchanged():
     settings = SearchSettings(kind="puct", num_simulations=1)
     search = Search(settings, batch_size=1, num_actions=3)
     root = RootOutput(np.array([[0.0, 0.0, -np.inf]]), np.zeros(1))
@@ -125,7 +130,7 @@ def test_noise_that_lies_on_absent_actions_alone_leaves_the_prior():
 
 
 def test_policy_of_absent_actions_is_zero_however_large_the_values():
-    """1e30 marks a logit that is no logit; values near that must not carry it into the policy."""
+    """The sentinel logit is -1e30; values of that magnitude must not leak it into the policy."""
     settings = SearchSettings(kind="gumbel", num_simulations=4, normalization="none")
     search = Search(settings, batch_size=1, num_actions=4)
 

@@ -1,4 +1,4 @@
-"""Processes that need the same compiled function wait for the first, and for no more than that."""
+"""Processes that need the same compiled function wait for the first, with a timeout."""
 
 import threading
 from types import SimpleNamespace
@@ -10,7 +10,7 @@ from mcts.compile_once import SharedCache
 
 
 class Disk:
-    """Numba's cache of a function, as far as it is used."""
+    """Minimal stand-in for Numba's cache of one function."""
 
     _impl = SimpleNamespace(filename_base="twice-7.py311")
 
@@ -30,7 +30,7 @@ def caches(tmp_path) -> list[SharedCache]:
     return [SharedCache(Disk(tmp_path / "new", kept)) for _ in range(2)]
 
 
-def test_the_second_process_gets_what_the_first_has_compiled(caches):
+def test_second_process_loads_code_compiled_by_first(caches):
     first, second = caches
     assert first.load_overload("int64", None) is None
     found: list = []
@@ -41,22 +41,22 @@ def test_the_second_process_gets_what_the_first_has_compiled(caches):
     first.save_overload("int64", "code")
     waiting.join(10)
     assert found == ["code"]
-    # Neither holds anything now: another signature may be compiled by either.
+    # Both locks are released, so either process can compile another signature.
     assert second.load_overload("float64", None) is None
     second.save_overload("float64", "other code")
     assert first.load_overload("float64", None) == "other code"
 
 
-def test_nobody_waits_for_ever(caches, monkeypatch):
-    monkeypatch.setattr(compile_once, "_MOST_SECONDS", 0.2)
+def test_waiting_for_lock_times_out(caches, monkeypatch):
+    monkeypatch.setattr(compile_once, "_TIMEOUT_SECONDS", 0.2)
     first, second = caches
-    assert first.load_overload("int64", None) is None  # and is stopped
+    assert first.load_overload("int64", None) is None  # never releases the lock
     assert second.load_overload("int64", None) is None
     second.save_overload("int64", "code")
     assert first.load_overload("int64", None) == "code"
 
 
-def test_a_place_that_cannot_be_written_to_is_no_obstacle(tmp_path):
+def test_unwritable_cache_directory_is_tolerated(tmp_path):
     (tmp_path / "file").touch()
     cache = SharedCache(Disk(tmp_path / "file" / "folder", {}))
     assert cache.load_overload("int64", None) is None

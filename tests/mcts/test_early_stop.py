@@ -1,4 +1,4 @@
-"""A search that stops early plays what the full search plays."""
+"""Early stopping selects the same action as the full search."""
 
 import numpy as np
 import pytest
@@ -11,7 +11,7 @@ NUM_ROWS = 64
 
 
 def both(seed, num_simulations, *, num_actions=6, peaked=1.0, counts=None, **options):
-    """The outputs of a full search and of one that stops early, of the same roots."""
+    """Return the outputs of a full search and an early-stopping search of the same roots."""
     rng = np.random.default_rng(seed)
     model = TableModel.draw(
         rng,
@@ -62,7 +62,7 @@ def test_early_stop_never_changes_the_best_action(options, num_simulations, seed
         assert stopped.num_simulations.sum() < full.num_simulations.sum()
 
 
-def test_rows_stop_at_the_first_simulation_that_decides():
+def test_rows_stop_as_soon_as_best_action_is_decided():
     rng = np.random.default_rng(3)
     model = TableModel.draw(rng, num_actions=4, dtype=np.float32)
     states = np.arange(32)
@@ -100,7 +100,7 @@ def test_single_action_needs_a_single_simulation(kind):
 
 
 @pytest.mark.parametrize("num_simulations", range(2, 40))
-def test_gumbel_leaves_out_a_last_simulation_that_would_only_confirm_the_leader(num_simulations):
+def test_gumbel_skips_last_simulation_if_it_cannot_change_result(num_simulations):
     legal_size = 6
     settings = SearchSettings(kind="gumbel", num_simulations=num_simulations, stop_early=True)
     search = Search(settings, batch_size=2, num_actions=legal_size)

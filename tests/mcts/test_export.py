@@ -1,4 +1,4 @@
-"""A finished tree as data and as text."""
+"""Export of search trees as data and as text."""
 
 import json
 
@@ -26,7 +26,7 @@ def walk(record):
         yield from walk(child)
 
 
-def test_dictionary_holds_the_tree(finished):
+def test_to_dict_matches_tree(finished):
     tree, output = finished
     record = json.loads(json.dumps(to_dict(tree, 1)))
     assert record["visits"] == 41
@@ -45,7 +45,7 @@ def test_dictionary_holds_the_tree(finished):
             )
 
 
-def test_dictionary_can_be_cut(finished):
+def test_to_dict_respects_max_depth(finished):
     tree, _ = finished
     record = to_dict(tree, 0, max_depth=1)
     assert record["children"]
@@ -81,13 +81,13 @@ def test_outline_and_graph_name_the_actions(finished):
     assert dot.count("->") == len(lines) - 1
 
 
-def test_rare_nodes_can_be_left_out(finished):
+def test_min_visits_omits_rarely_visited_nodes(finished):
     tree, _ = finished
     text = to_text(tree, 0, max_depth=None, min_visits=5)
     assert all(int(line.split("visits ")[1].split()[0]) >= 5 for line in text.splitlines())
 
 
-def test_tree_of_a_begun_search_is_its_root():
+def test_export_before_first_simulation_has_only_root():
     settings = SearchSettings(num_simulations=3)
     search = Search(settings, batch_size=1, num_actions=2)
     model = TableModel.draw(np.random.default_rng(0), num_actions=2)

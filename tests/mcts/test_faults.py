@@ -1,4 +1,4 @@
-"""What the search refuses, and that nothing it is given breaks it."""
+"""The search rejects invalid input and stays consistent afterwards."""
 
 import numpy as np
 import pytest
@@ -18,7 +18,7 @@ def make(kind, num_rows=3, num_actions=4, num_simulations=10, **options):
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_row_without_legal_action_is_named(kind):
+def test_row_without_legal_action_is_reported(kind):
     search, _, root, legal = make(kind)
     legal[1] = False
     with pytest.raises(ValueError, match="row 1: no legal action"):
@@ -30,14 +30,14 @@ def test_row_without_legal_action_is_named(kind):
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("bad", [np.nan, np.inf, -np.inf])
 @pytest.mark.parametrize("field", ["value", "prior_logits"])
-def test_non_finite_root_is_refused(kind, field, bad):
+def test_non_finite_root_is_rejected(kind, field, bad):
     search, _, root, legal = make(kind)
     legal[2, 0] = False
     getattr(root, field)[2, ...] = bad
     if field == "prior_logits":
-        root.prior_logits[2, 0] = 0.0  # what is illegal does not help
-    by_that_none_exists = field == "prior_logits" and bad == -np.inf
-    reason = "minus infinity for every legal action" if by_that_none_exists else "non-finite"
+        root.prior_logits[2, 0] = 0.0  # a finite logit of an illegal action does not help
+    all_absent = field == "prior_logits" and bad == -np.inf
+    reason = "minus infinity for every legal action" if all_absent else "non-finite"
     with pytest.raises(ValueError, match=f"row 2: the model returned .*{reason}"):
         search.begin(root, legal)
 
@@ -45,7 +45,7 @@ def test_non_finite_root_is_refused(kind, field, bad):
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("bad", [np.nan, np.inf, -np.inf])
 @pytest.mark.parametrize("field", ["reward", "discount", "value", "prior_logits"])
-def test_non_finite_step_is_refused_and_named(kind, field, bad):
+def test_non_finite_model_output_is_reported(kind, field, bad):
     search, model, root, legal = make(kind)
     search.begin(root, legal)
     for simulation in range(4):
@@ -58,7 +58,7 @@ def test_non_finite_step_is_refused_and_named(kind, field, bad):
             search.update(output)
     with pytest.raises(RuntimeError):
         search.result()
-    # The next search is unharmed.
+    # The next search is unaffected.
     model.num_calls = 0
     again = run(search, model, model.root(np.arange(3), 11), legal)
     fresh, model, root, legal = make(kind)
@@ -67,7 +67,7 @@ def test_non_finite_step_is_refused_and_named(kind, field, bad):
 
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("normalization", ["tree", "siblings", "bounds", "none"])
-def test_values_beyond_the_float_range_never_leave_the_tree(kind, normalization):
+def test_overflowing_values_keep_indices_in_range_and_raise(kind, normalization):
     search, model, root, legal = make(
         kind, num_actions=3, num_simulations=40, normalization=normalization
     )
@@ -83,7 +83,7 @@ def test_values_beyond_the_float_range_never_leave_the_tree(kind, normalization)
         assert (selection.action[selection.parent == 0] != 0).all()
         assert ((selection.node > 0) & (selection.node <= simulation + 1)).all()
         search.update(model.recurrent(selection))
-    with pytest.raises(ValueError, match="leave the range"):
+    with pytest.raises(ValueError, match="overflow float32"):
         search.result()
 
 
@@ -117,7 +117,7 @@ def test_shapes_are_checked():
             Search(search.settings, **{"batch_size": 1, "num_actions": 2, **options})
 
 
-def test_calls_out_of_order_are_refused():
+def test_calls_out_of_order_are_rejected():
     search, model, root, legal = make("puct", num_simulations=1)
     for call in (search.select, search.result):
         with pytest.raises(RuntimeError):
@@ -133,7 +133,7 @@ def test_calls_out_of_order_are_refused():
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_any_layout_and_precision_of_the_answers_gives_the_same_tree(kind):
+def test_model_output_layout_and_dtype_do_not_affect_tree(kind):
     search, model, root, legal = make(kind)
     expected = run(search, model, root, legal)
 
@@ -174,7 +174,7 @@ def test_result_before_the_first_simulation_is_the_prior(kind):
     assert output.visits.sum() == 0
 
 
-def test_selection_names_the_rows_that_still_search():
+def test_selection_contains_only_active_rows():
     search, model, root, legal = make("puct", num_rows=8, num_simulations=4)
     counts = np.array([2, 4, 1, 4, 3, 1, 2, 4])
     search.begin(root, legal, num_simulations=counts)
@@ -191,7 +191,7 @@ def test_selection_names_the_rows_that_still_search():
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_answers_for_rows_that_have_ended_are_refused(kind):
+def test_model_output_must_match_active_rows(kind):
     search, model, root, legal = make(kind, num_rows=8)
     counts = np.array([1] * 4 + [5] * 4)
     search.begin(root, legal, num_simulations=counts)
@@ -212,7 +212,7 @@ def test_answers_for_rows_that_have_ended_are_refused(kind):
     ("name", "numbers", "problem"),
     [
         ("num_simulations", [3, 0, 2], r"num_simulations of row 1 is 0: it must be 1 to 10"),
-        ("num_simulations", [3, 1, 11], r"of row 2 is 11: .* for which the trees have room"),
+        ("num_simulations", [3, 1, 11], r"of row 2 is 11: .* the configured num_simulations"),
         ("num_simulations", [1.0, 2.0, 3.0], r"dtype float64; it must hold integers"),
         ("num_simulations", [True, True, True], r"dtype bool; it must hold integers"),
         ("num_simulations", [3, 3], r"num_simulations has shape \(2,\), expected \(3,\)"),
@@ -220,7 +220,7 @@ def test_answers_for_rows_that_have_ended_are_refused(kind):
         ("explored", [True, False], r"explored has shape \(2,\), expected \(3,\)"),
     ],
 )
-def test_bad_numbers_of_rows_are_named(name, numbers, problem):
+def test_invalid_per_row_options_are_reported(name, numbers, problem):
     search, _, root, legal = make("gumbel")
     with pytest.raises(ValueError, match=problem):
         search.begin(
@@ -228,17 +228,17 @@ def test_bad_numbers_of_rows_are_named(name, numbers, problem):
         )
 
 
-def test_trees_are_kept_of_searches_alone_and_searched_on_once():
+def test_keep_subtrees_validates_call_order_and_arguments():
     search, model, root, legal = make("puct", num_rows=6, num_actions=5)
-    with pytest.raises(RuntimeError, match="without a search that has begun"):
+    with pytest.raises(RuntimeError, match="requires a search started with"):
         search.keep_subtrees(np.zeros(6, int))
-    with pytest.raises(RuntimeError, match=r"begin\(kept=True\) without Search.keep_subtrees"):
+    with pytest.raises(RuntimeError, match=r"begin\(kept=True\) requires .* Search.keep_subtrees"):
         search.begin(root, legal, kept=True)
     output = run(search, model, root, legal)
     for actions, problem in (
         ([0] * 5, r"actions has shape \(5,\), expected \(6,\)"),
         ([0.0] * 6, "actions has dtype float64"),
-        ([0, 0, 5, 0, 0, 0], r"actions of row 2 is 5: it must be -1 to 4, where -1 starts afresh"),
+        ([0, 0, 5, 0, 0, 0], r"actions of row 2 is 5: it must be -1 to 4, where -1 starts a new"),
         ([0, 0, 0, -2, 0, 0], "actions of row 3 is -2"),
     ):
         with pytest.raises(ValueError, match=problem):
@@ -248,17 +248,17 @@ def test_trees_are_kept_of_searches_alone_and_searched_on_once():
     for call in (search.select, search.result):
         with pytest.raises(RuntimeError):
             call()
-    with pytest.raises(RuntimeError, match="without a search that has begun"):
+    with pytest.raises(RuntimeError, match="requires a search started with"):
         search.keep_subtrees(output.best_action)
     few = RootOutput(root.prior_logits[:3], root.value[:3])
-    with pytest.raises(ValueError, match="3 rows; subtrees were kept of 6"):
+    with pytest.raises(ValueError, match="3 rows, but subtrees were kept for 6"):
         search.begin(few, legal[:3], kept=True)
     bad = legal.copy()
     bad[2] = False
     with pytest.raises(ValueError, match="row 2: no legal action"):
         search.begin(root, bad, kept=True)
-    # The trees may be half planted now, so they cannot be searched on.
-    with pytest.raises(RuntimeError, match=r"without Search\.keep_subtrees"):
+    # The roots may be partly initialized now, so the kept trees cannot be reused.
+    with pytest.raises(RuntimeError, match=r"preceding call to Search\.keep_subtrees"):
         search.begin(root, legal, kept=True)
     again = run(search, model, root, legal)
     np.testing.assert_array_equal(again.visits, output.visits)

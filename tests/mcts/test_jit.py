@@ -1,4 +1,4 @@
-"""Kernels on disk are used again, but not when anything that they are made of has changed."""
+"""Cached kernels are reused until any source file they depend on changes."""
 
 import importlib.util
 import shutil
@@ -21,12 +21,12 @@ def load(path):
 
 
 def digest_in(folder):
-    """As a new process finds it, whose `mcts` is this folder."""
+    """Return the digest that a new process would compute with `folder` as its `mcts`."""
     copy = load(folder / "jit.py")
     return copy.sources_beside(copy.keep)
 
 
-def test_kernel_is_compiled_anew_when_the_sources_have_changed(tmp_path, monkeypatch):
+def test_kernel_is_recompiled_when_sources_change(tmp_path, monkeypatch):
     path = tmp_path / "some_kernel.py"
     path.write_text(
         "from mcts.jit import kernel\n\n\n@kernel\ndef twice(number):\n    return 2 * number\n"
@@ -57,7 +57,7 @@ def test_kernel_is_compiled_anew_when_the_sources_have_changed(tmp_path, monkeyp
         ("export", False),
     ],
 )
-def test_digest_is_that_of_all_files_with_kernels(tmp_path, name, is_watched):
+def test_digest_covers_all_files_with_kernels(tmp_path, name, is_watched):
     for path in Path(jit.__file__).parent.glob("*.py"):
         shutil.copy(path, tmp_path)
     before = digest_in(tmp_path)
@@ -80,7 +80,7 @@ def test_digest_is_that_of_all_files_with_kernels(tmp_path, name, is_watched):
         ("mlp", False),
     ],
 )
-def test_kernels_of_inference_are_watched_in_the_same_way(tmp_path, name, is_watched):
+def test_inference_digest_covers_all_files_with_kernels(tmp_path, name, is_watched):
     for path in Path(emit.__file__).parent.glob("*.py"):
         shutil.copy(path, tmp_path)
     before = load(tmp_path / "emit.py").sources_digest()
@@ -89,12 +89,11 @@ def test_kernels_of_inference_are_watched_in_the_same_way(tmp_path, name, is_wat
     assert (load(tmp_path / "emit.py").sources_digest() != before) == is_watched
 
 
-def test_a_kernel_of_inference_is_compiled_anew_when_its_sources_have_changed(
-    tmp_path, monkeypatch
-):
+def test_inference_kernel_is_recompiled_when_sources_change(tmp_path, monkeypatch):
     path = tmp_path / "some_kernel.py"
     path.write_text(
-        "from muzero.inference.compiled.emit import kernel\n\n\n@kernel\ndef twice(number):\n    return 2 * number\n"
+        "from muzero.inference.compiled.emit import kernel\n\n\n"
+        "@kernel\ndef twice(number):\n    return 2 * number\n"
     )
 
     def misses():
@@ -107,16 +106,14 @@ def test_a_kernel_of_inference_is_compiled_anew_when_its_sources_have_changed(
     assert [misses(), misses()] == [1, 0]
 
 
-def test_every_kernel_of_the_package_stands_in_a_watched_file():
+def test_every_kernel_is_in_a_file_covered_by_digest():
     for path in Path(jit.__file__).parent.glob("*.py"):
         source = path.read_text()
         if "@kernel" in source or "@inlined" in source or "njit" in source:
             assert "mcts.jit" in source or path.stem == "jit", path
 
 
-def test_functions_called_by_their_address_are_compiled_anew_when_their_sources_have_changed(
-    tmp_path, monkeypatch
-):
+def test_function_pointers_are_recompiled_when_sources_change(tmp_path, monkeypatch):
     monkeypatch.setattr(jit.config, "CACHE_DIR", str(tmp_path))
 
     def hits():
@@ -134,11 +131,12 @@ def test_functions_called_by_their_address_are_compiled_anew_when_their_sources_
     assert hits() == [0, 0, 0, 0]
 
 
-def test_other_compiled_functions_are_watched_with_their_folder(tmp_path):
+def test_compiled_function_is_recompiled_when_sibling_file_changes(tmp_path):
     (tmp_path / "numbers_used.py").write_text("# for mcts.jit\nFACTOR = 2\n")
     path = tmp_path / "some_function.py"
     path.write_text(
-        "from mcts.jit import compiled\n\n\n@compiled()\ndef twice(number):\n    return 2 * number\n"
+        "from mcts.jit import compiled\n\n\n"
+        "@compiled()\ndef twice(number):\n    return 2 * number\n"
     )
 
     def misses():
@@ -152,14 +150,14 @@ def test_other_compiled_functions_are_watched_with_their_folder(tmp_path):
     assert [misses(), misses()] == [1, 0]
 
 
-def test_no_package_asks_numba_itself_to_keep_code():
+def test_no_module_uses_numba_cache_directly():
     root = Path(jit.__file__).parents[1]
     for path in [*root.glob("mcts/*.py"), *root.glob("muzero/**/*.py")]:
         assert "cache=True" not in path.read_text(encoding="utf-8"), path
 
 
 @pytest.mark.parametrize("can_write", [True, False])
-def test_without_a_home_compiled_code_is_kept_among_temporary_files_or_not_at_all(
+def test_cache_falls_back_to_private_temp_directory_or_is_disabled(
     tmp_path, monkeypatch, can_write
 ):
     def refuse(*_):
@@ -176,7 +174,7 @@ def test_without_a_home_compiled_code_is_kept_among_temporary_files_or_not_at_al
         assert load(path).one() == 1
         assert len(list(tmp_path.rglob("*.nbi"))) == can_write
         for folder in tmp_path.glob("muzero-compiled-*"):
-            folder.chmod(0o777)  # anybody could put code there
+            folder.chmod(0o777)  # any user could put code there
             jit._private_folder.cache_clear()
             assert jit._private_folder() is None
     finally:

@@ -1,4 +1,4 @@
-"""What fits into the memory of a tree, and how it is found there."""
+"""Memory layout and capacity limits of a tree."""
 
 import numpy as np
 import pytest
@@ -9,7 +9,7 @@ from mcts.tree import CACHE_LINE, Tree
 
 
 @pytest.mark.parametrize("options", [{"num_actions": 32_769}, {"num_simulations": 65_536}])
-def test_what_does_not_fit_into_a_key_is_refused(options):
+def test_sizes_that_overflow_a_key_are_rejected(options):
     shape = {"num_actions": 2, "num_simulations": 2} | options
     with pytest.raises(ValueError, match=r"32768 actions and 65535 simulations; dtype float64"):
         Search(
@@ -21,12 +21,12 @@ def test_what_does_not_fit_into_a_key_is_refused(options):
 
 
 @pytest.mark.parametrize(("num_actions", "dtype"), [(32_768, np.float32), (32_769, np.float64)])
-def test_a_search_takes_float64_where_the_actions_need_it(num_actions, dtype):
+def test_search_defaults_to_float64_for_large_action_spaces(num_actions, dtype):
     settings = SearchSettings(kind="puct", num_simulations=2)
     assert Search(settings, batch_size=1, num_actions=num_actions).tree.values.dtype == dtype
 
 
-def test_float64_has_room_for_more_actions():
+def test_float64_supports_more_actions():
     num_actions = 40_000
     settings = SearchSettings(kind="puct", num_simulations=2)
     search = Search(settings, batch_size=1, num_actions=num_actions, dtype=np.float64)
@@ -38,7 +38,7 @@ def test_float64_has_room_for_more_actions():
 
 @pytest.mark.parametrize("dtype", [np.float32, np.float64])
 @pytest.mark.parametrize(("num_actions", "num_simulations"), [(1, 1), (18, 50), (362, 20)])
-def test_every_part_starts_a_cache_line_and_none_overlaps(dtype, num_actions, num_simulations):
+def test_memory_is_aligned_and_sections_do_not_overlap(dtype, num_actions, num_simulations):
     tree = Tree(batch_size=3, num_simulations=num_simulations, num_actions=num_actions, dtype=dtype)
     memory = tree.arrays[0]
     assert memory.ctypes.data % CACHE_LINE == 0
@@ -61,7 +61,7 @@ def test_every_part_starts_a_cache_line_and_none_overlaps(dtype, num_actions, nu
         assert (part == mark).all()
 
 
-def test_keys_order_by_action_and_edges_stand_in_blocks_of_eight():
+def test_keys_sort_by_action_and_edges_form_blocks_of_eight():
     for dtype, bits in ((np.int32, 16), (np.int64, 32)):
         ints = np.zeros(1, dtype)
         assert make_key(3, 5, ints) == (3 << bits) + 5

@@ -1,9 +1,10 @@
-"""Whole trees against mctx itself: exactly in double precision, in single precision up to what rounding decides.
+"""Compares whole trees with mctx: exactly in float64, and up to rounding in float32.
 
-The gate: in float64 every tree is equal. In float32 the root visits of at least 99.5 % of the trees are, and where a tree
-differs, the plain search finds a decision up to there that was won by less than rounding. The stock PUCT policy of mctx
-adds noise of up to 1e-7 to every score; its trees may part, in both precisions, where less than that decided.
-`record_property` keeps the margin of every tree that differs.
+In float64, every tree must be equal. In float32, the root visit counts must be equal for at least
+99.5% of the trees, and wherever a tree differs, the reference search must find an earlier decision
+whose margin was below the rounding error. mctx's stock PUCT policy adds noise of up to 1e-7 to
+every score, so in both precisions its trees may diverge at decisions with a smaller margin.
+`record_property` records the margin of every tree that differs.
 """
 
 import numpy as np
@@ -50,7 +51,7 @@ def draw_case(seed, num_rows, dtype, shape, masked_share):
 
 
 def check_trees(record, dtype, rule, shape, limit, *, seeds=range(3), num_rows=128, **options):
-    """Search the same roots with both, `len(seeds)` batches of `num_rows`, and hold the trees to the gate."""
+    """Search `len(seeds)` batches of `num_rows` roots with both libraries and compare the trees."""
     import jax
     import jax.numpy as jnp
 
@@ -102,8 +103,8 @@ def check_trees(record, dtype, rule, shape, limit, *, seeds=range(3), num_rows=1
     record("largest_value_error", largest_error)
     record("margins_of_unequal_trees", margins)
     print(
-        f"{num_trees} trees, {num_equal_trees} equal, {num_equal_roots} with equal root visits, values "
-        f"within {largest_error:.1e}, margins of the others {margins}"
+        f"{num_trees} trees, {num_equal_trees} equal, {num_equal_roots} with equal root visits, "
+        f"values within {largest_error:.1e}, margins of the others {margins}"
     )
     assert largest_error <= VALUE_TOLERANCE[dtype]
     allowed = ROUNDING if dtype is np.float32 else TIE_NOISE if rule == "stock puct" else 0.0

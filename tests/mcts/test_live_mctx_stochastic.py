@@ -1,4 +1,4 @@
-"""Whole trees with chance nodes against mctx's `stochastic_muzero_policy`, in both precisions."""
+"""Compares trees with chance nodes with mctx's `stochastic_muzero_policy`, in both precisions."""
 
 import numpy as np
 import pytest
@@ -10,7 +10,7 @@ from tests.oracles.table_model import ChanceTable
 pytestmark = [pytest.mark.oracle, pytest.mark.slow, pytest.mark.filterwarnings("ignore")]
 
 NUM_ROWS = 128
-# Actions, outcomes, simulations, depth limit, players, share of outcomes that do not exist.
+# Actions, outcomes, simulations, depth limit, players, fraction of absent outcomes.
 CASES = [(18, 32, 50, None, 1, 0.0), (7, 3, 120, 5, 2, 0.0), (4, 8, 120, None, "mixed", 0.3)]
 
 
@@ -91,7 +91,7 @@ def test_puct_with_chance_grows_the_same_trees(
         num_chance_outcomes=num_outcomes,
     )
     search = Search(settings, batch_size=NUM_ROWS, num_actions=num_actions, dtype=dtype)
-    # Their root priors hold the noise, so ours need none.
+    # mctx's root priors already include the noise, so we add none.
     logits = np.array(theirs.children_prior_logits[:, 0])
     root = RootOutput(logits, model.root(states, num_simulations + 1).value)
     output = run(search, AlternatingModel(model, search), root, legal)

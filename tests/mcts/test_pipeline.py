@@ -1,4 +1,4 @@
-"""Two halves at once: the results of the whole, and what happens when a half fails."""
+"""Pipelined search: equivalence with a single search, and failure handling."""
 
 import copy
 import threading
@@ -16,19 +16,19 @@ WAIT_SECONDS = 30.0
 
 
 def draw_case(kind: str, num_rows: int, seed: int = 0):
-    """Settings, two table models over one table, root, legal actions and noise."""
+    """Return settings, two models that share a table, states, roots, legal actions and noise."""
     rng = np.random.default_rng(seed)
     settings = SearchSettings(kind=kind, num_simulations=24)
     table = TableModel.draw(rng, num_actions=NUM_ACTIONS, players="mixed", dtype=np.float32)
     models = (table, copy.copy(table))
     states = rng.integers(len(table.value), size=num_rows)
-    roots = plant(models, states, settings)
+    roots = init_roots(models, states, settings)
     legal = rng.random((num_rows, NUM_ACTIONS)) < 0.7
     legal[:, 0] = True
     return settings, models, states, roots, legal, draw_noise(settings, legal, rng)
 
 
-def plant(models, states, settings) -> RootOutput:
+def init_roots(models, states, settings) -> RootOutput:
     first = split_rows(len(states))
     parts = [
         model.root(part, settings.num_simulations + 1)
@@ -53,7 +53,7 @@ def assert_same(output: SearchOutput, expected: SearchOutput) -> None:
 
 @pytest.mark.parametrize("kind", ["puct", "gumbel"])
 @pytest.mark.parametrize("num_rows", [2, 7, 64])
-def test_two_halves_at_once_are_the_whole(kind, num_rows):
+def test_pipelined_search_matches_single_search(kind, num_rows):
     settings, models, states, root, legal, noise = draw_case(kind, num_rows)
     pair = pair_of(settings, num_rows)
     rng = np.random.default_rng(1)
@@ -78,7 +78,7 @@ def test_the_halves_are_searched_at_the_same_time():
             self.model = model
 
         def recurrent(self, selection):
-            # Breaks, and raises, if the other half is not in its network too.
+            # Times out and raises unless the other half is in its model call too.
             meeting.wait(WAIT_SECONDS)
             return self.model.recurrent(selection)
 
@@ -89,7 +89,7 @@ def test_the_halves_are_searched_at_the_same_time():
     assert (output.num_simulations == settings.num_simulations).all()
 
 
-def test_a_single_row_is_searched_by_the_first_half_alone():
+def test_single_row_uses_only_first_half():
     settings, models, states, root, legal, noise = draw_case("gumbel", 2)
     models[0].root(states[:1], settings.num_simulations + 1)
     one = RootOutput(root.prior_logits[:1], root.value[:1])
@@ -100,7 +100,7 @@ def test_a_single_row_is_searched_by_the_first_half_alone():
 
 
 class Failing:
-    """Fails at a simulation; before that, and after the other has failed, it goes on for ever."""
+    """Raises `error` on call number `at`, and otherwise delegates to the model."""
 
     def __init__(self, model, at: int | None = None, error: BaseException | None = None):
         self.model, self.at, self.error, self.calls = model, at, error, 0
@@ -114,7 +114,7 @@ class Failing:
 
 @pytest.mark.parametrize("half", [0, 1])
 @pytest.mark.parametrize("error", [ValueError("broken"), KeyboardInterrupt(), SystemExit(3)])
-def test_what_a_half_raises_reaches_the_caller_and_ends_the_other(half, error):
+def test_exception_in_one_half_propagates_and_stops_the_other(half, error):
     settings, models, states, root, legal, noise = draw_case("puct", 6)
     pair = pair_of(settings, 6)
     before = threading.active_count()
@@ -124,33 +124,33 @@ def test_what_a_half_raises_reaches_the_caller_and_ends_the_other(half, error):
         run_pipelined(pair.halves, tuple(failing), root, legal, noise)
     assert caught.value is error
     assert threading.active_count() == before
-    # Both can begin anew.
-    root = plant(models, states, settings)
+    # Both searches can be restarted.
+    root = init_roots(models, states, settings)
     output = run_pipelined(pair.halves, models, root, legal, noise)
     assert (output.num_simulations == settings.num_simulations).all()
 
 
 @pytest.mark.parametrize("half", [0, 1])
-def test_the_other_half_stops_when_told(half):
-    """The half that does not fail waits until it is told to stop, and so cannot have ended by itself."""
-    told = []
+def test_failure_sets_stop_event_of_other_half(half):
+    """The healthy half blocks on the stop event, so it cannot have finished on its own."""
+    was_stopped = []
 
     def fail(stop):
         raise ValueError("broken")
 
     def wait(stop):
-        told.append(stop.wait(WAIT_SECONDS))
+        was_stopped.append(stop.wait(WAIT_SECONDS))
         raise Stopped
 
     calls = (fail, wait) if half == 0 else (wait, fail)
     before = threading.active_count()
     with pytest.raises(ValueError, match="broken"):
         call_both(*calls)
-    assert told == [True]
+    assert was_stopped == [True]
     assert threading.active_count() == before
 
 
-def test_a_wrong_answer_of_a_model_is_named_with_the_row_of_its_half():
+def test_invalid_model_output_reports_row_within_its_half():
     settings, models, _, root, legal, noise = draw_case("puct", 6)
 
     class Wrong(TableModel):
@@ -168,7 +168,7 @@ def test_a_wrong_answer_of_a_model_is_named_with_the_row_of_its_half():
 
 
 @pytest.mark.parametrize("num_rows", [2, 5])
-def test_kept_trees_of_a_pair_are_those_of_one_search_and_can_be_saved_by_either(num_rows):
+def test_kept_trees_are_interchangeable_between_pair_and_single_search(num_rows):
     settings, models, states, root, legal, noise = draw_case("puct", num_rows)
     pair = pair_of(settings, num_rows)
     output = run_pipelined(pair.halves, models, root, legal, noise)
@@ -186,7 +186,7 @@ def test_kept_trees_of_a_pair_are_those_of_one_search_and_can_be_saved_by_either
     for name, array in saved.items():
         np.testing.assert_array_equal(array, expected_saved[name])
 
-    # Saved by one search, continued by a pair: the same as the one search goes on with.
+    # A pair that resumes the trees of a single search must give the same results.
     restored = pair_of(settings, num_rows)
     restored.restore_kept(expected_saved)
     np.testing.assert_array_equal(restored.kept_state()["links"], expected_saved["links"])

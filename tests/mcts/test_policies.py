@@ -1,4 +1,4 @@
-"""Settings, root noise and the choice of the action to play."""
+"""Search settings, root noise and action selection."""
 
 import dataclasses
 
@@ -26,20 +26,20 @@ def output_of(visits, best_action=None):
     )
 
 
-def test_settings_carry_the_names_and_defaults_of_the_configuration():
+def test_settings_match_names_and_defaults_of_search_config():
     config = SearchConfig()
     settings = {field.name: field.default for field in dataclasses.fields(SearchSettings)}
-    # Only play stops early, and chance is the environment's, not the user's to choose.
+    # Early stopping is only for evaluation, and the environment determines the chance outcomes.
     assert settings.pop("stop_early") is EvaluationConfig().stop_early
     assert settings.pop("num_chance_outcomes", 0) == 0
-    # Programs that use the search alone go on getting the mean over outcomes.
+    # Standalone users of the search keep the original default, the mean over visits.
     assert (settings.pop("chance_value"), config.chance_value) == ("mean", "expected")
     for name, default in settings.items():
         assert default == getattr(config, name)
     extra = {field.name for field in dataclasses.fields(config)} - set(settings) - {"chance_value"}
-    # How a search is run, and what is made of it.
+    # Options that control how the search is run and how its output is used.
     running = {"num_threads", "pipelined", "bfloat16", "cuda_graph"}
-    sampling = {"num_sampled_actions", "wide_sample_share"}  # the wrapper model's
+    sampling = {"num_sampled_actions", "wide_sample_share"}  # used by SampledModel
     assert extra == running | sampling | {"root_value", "dynamics"}
 
 
@@ -66,12 +66,12 @@ def test_settings_carry_the_names_and_defaults_of_the_configuration():
         ("maxvisit_init", -1.0),
     ],
 )
-def test_wrong_settings_are_named(name, value):
+def test_invalid_settings_are_reported(name, value):
     with pytest.raises(ValueError, match=f"{name}={value!r}"):
         SearchSettings(**{name: value})
 
 
-def test_all_wrong_settings_are_told_together():
+def test_all_invalid_settings_are_reported_together():
     with pytest.raises(ValueError, match=r"(?s)num_simulations.*value_scale"):
         SearchSettings(num_simulations=-3, value_scale=-1.0)
 
@@ -95,7 +95,7 @@ def test_dirichlet_covers_legal_actions_only(num_actions, num_legal, alpha):
     drawn = noise[:, legal[0]].astype(np.float64)
     np.testing.assert_allclose(drawn.mean(), mean, rtol=1e-5)
     np.testing.assert_allclose(drawn.var(), variance, rtol=0.1)
-    # The share of noise in the root prior is the whole 0.25: a prior of 0.75 p remains.
+    # The noise has its full weight of 0.25 in the root prior, which leaves 0.75 p.
     logits = rng.normal(size=(num_rows, num_actions))
     search = Search(settings, batch_size=num_rows, num_actions=num_actions)
     root = RootOutput(logits, np.zeros(num_rows))
@@ -123,7 +123,7 @@ def test_noise_is_fresh_and_repeatable_and_rows_do_not_share_it(kind):
     np.testing.assert_array_equal(first[:2], other[:2])
 
 
-def test_gumbel_draws_have_the_distribution():
+def test_gumbel_noise_has_standard_mean_and_variance():
     legal = np.ones((400, 100), bool)
     noise = draw_noise(SearchSettings(kind="gumbel"), legal, np.random.default_rng(2))
     assert noise.mean() == pytest.approx(0.5772, abs=0.02)
@@ -138,7 +138,7 @@ def test_single_legal_action_takes_all_noise_however_small_alpha():
     np.testing.assert_array_equal(noise, legal.astype(np.float32))
 
 
-def test_temperature_zero_takes_the_search_choice():
+def test_temperature_zero_selects_best_action():
     output = output_of([[5, 5, 0], [1, 2, 3]], best_action=[1, 0])
     legal = np.ones((2, 3), bool)
     actions = select_actions(output, legal, 0.0, np.random.default_rng(0))

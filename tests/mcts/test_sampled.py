@@ -1,4 +1,4 @@
-"""Searches over sampled actions: against plain searches over all actions, and their properties."""
+"""Search over sampled actions: its properties, and comparison with a search over all actions."""
 
 import numpy as np
 import pytest
@@ -18,7 +18,7 @@ KINDS = ["puct", "gumbel"]
 
 
 class PlainSampling:
-    """A model over all actions whose logits are the sampled prior of the naive twin; what was not drawn does not exist."""
+    """Model over all actions with the reference sampled prior; unsampled actions are absent."""
 
     def __init__(self, model, sampler, keys):
         self.model, self.sampler, self.keys = model, sampler, keys
@@ -78,9 +78,11 @@ def test_search_over_slots_equals_search_over_actions_with_the_sampled_prior(
         search_settings, model, sampler, root, keys, legal, noise_seed, num_threads=2, **options
     )
 
-    twin = PlainSampling(model, sampler, keys)
+    reference = PlainSampling(model, sampler, keys)
     root = model.root(states, num_simulations + 1)
-    logits = [twin.logits(root.prior_logits[row], row, 0, legal[row]) for row in range(num_rows)]
+    logits = [
+        reference.logits(root.prior_logits[row], row, 0, legal[row]) for row in range(num_rows)
+    ]
     noise = None
     if is_noisy:
         slots = sampled.is_sampled[:, 0]
@@ -91,7 +93,7 @@ def test_search_over_slots_equals_search_over_actions_with_the_sampled_prior(
     )
     expected = run(
         plain_search,
-        twin,
+        reference,
         RootOutput(np.array(logits), root.value),
         np.isfinite(logits),
         noise,
@@ -104,7 +106,7 @@ def test_search_over_slots_equals_search_over_actions_with_the_sampled_prior(
     np.testing.assert_allclose(output.value, expected.value, atol=1e-9)
     np.testing.assert_array_equal(sampled.actions_of(output.best_action), expected.best_action)
     np.testing.assert_array_equal(search.tree.parents, plain_search.tree.parents)
-    # Every edge of the tree, by the action that its slot stands for.
+    # Compare every edge of the tree by the action in its slot.
     rows, nodes = np.nonzero(search.tree.parents >= 0)
     slots = search.tree.actions[rows, nodes]
     actions = sampled.actions[rows, search.tree.parents[rows, nodes], slots]
@@ -112,7 +114,7 @@ def test_search_over_slots_equals_search_over_actions_with_the_sampled_prior(
 
 
 class Recorder:
-    """Hands on what it is asked, and keeps it."""
+    """Forwards calls to a model and records the selections."""
 
     def __init__(self, model):
         self.model, self.selections = model, []
@@ -170,7 +172,7 @@ def test_targets_are_copies():
     np.testing.assert_array_equal(target.actions, kept)
 
 
-# Faults
+# Invalid input
 
 
 def make(num_rows=3, sampler=None):
@@ -187,7 +189,7 @@ def make(num_rows=3, sampler=None):
 
 def test_shapes_are_checked():
     sampled, _, root, keys = make()
-    with pytest.raises(ValueError, match="room for 3"):
+    with pytest.raises(ValueError, match="batch_size=3"):
         four = RootOutput(np.zeros((4, 8)), np.zeros(4))
         sampled.roots(four, draw_keys(np.random.default_rng(0), 4))
     with pytest.raises(
@@ -208,7 +210,7 @@ def test_shapes_are_checked():
 
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("bad", [np.nan, np.inf])
-def test_policies_that_are_none_are_refused_and_named(kind, bad):
+def test_non_finite_policy_parameters_are_reported(kind, bad):
     sampled, model, root, keys = make()
     search = Search(SearchSettings(kind=kind, num_simulations=10), batch_size=3, num_actions=4)
     broken = root.prior_logits.copy()

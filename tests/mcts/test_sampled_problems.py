@@ -1,4 +1,4 @@
-"""Searches over sampled actions on problems whose answer is known."""
+"""Search over sampled actions on problems with known solutions."""
 
 import numpy as np
 import pytest
@@ -14,7 +14,10 @@ KINDS = ["puct", "gumbel"]
 
 @pytest.mark.parametrize(("temperature", "num_samples"), [(1.0, 20), (2.0, 40), (np.inf, 200)])
 def test_target_is_on_average_the_policy_when_all_actions_are_equal(temperature, num_samples):
-    """The fixed point of training. A prior that counts the policy twice makes the policy sharper at every search."""
+    """This is the fixed point of training.
+
+    A prior that counted the policy twice would sharpen it with every search.
+    """
     pi = np.array([0.4, 0.2, 0.2, 0.1, 0.05, 0.05])
     num_rows = 400
     search_settings = SearchSettings(kind="puct", num_simulations=120)
@@ -33,7 +36,10 @@ def test_target_is_on_average_the_policy_when_all_actions_are_equal(temperature,
 
 
 class Box:
-    """A box to act in, once: pays minus the squared distance from the target. The prior is wide, the value 0."""
+    """Continuous bandit whose reward is minus the squared distance from the target.
+
+    The prior is wide and the value is 0.
+    """
 
     def __init__(self, target, log_std=0.0):
         self.target = np.asarray(target)
@@ -57,7 +63,7 @@ def test_best_action_approaches_the_optimum_of_a_box(kind, target):
     box = Box(target)
     distances = []
     for num_samples, num_simulations in ((2, 8), (8, 64), (32, 256)):
-        # An action that has not been tried is as good as the position: all of these even priors get their trial.
+        # Unvisited actions get the parent's value, so each of the equally likely samples is tried.
         search_settings = SearchSettings(
             kind=kind,
             num_simulations=num_simulations,

@@ -1,4 +1,4 @@
-"""Subtree reuse over sampled actions: what stands in a kept tree are the actions that led there."""
+"""Subtree reuse with sampled actions: a kept tree keeps the actions that built it."""
 
 import numpy as np
 import pytest
@@ -16,7 +16,7 @@ NUM_ACTIONS, NUM_SAMPLES, NUM_SIMULATIONS = 30, 8, 40
 
 
 class Game:
-    """Rows that move through a table of states, each with a search that keeps its tree."""
+    """A batch of games on a table model, searched with subtree reuse."""
 
     def __init__(self, kind, num_rows, seed=0):
         self.rng = np.random.default_rng(seed)
@@ -46,7 +46,7 @@ class Game:
         return kept
 
     def check_tree(self):
-        """Every edge's action leads from its parent's state to its node's."""
+        """Check that every edge's action leads from the parent's state to the child's state."""
         tree, sampled = self.search.tree, self.sampled
         rows, nodes = np.nonzero(tree.parents >= 0)
         parents, slots = tree.parents[rows, nodes], tree.actions[rows, nodes]
@@ -58,7 +58,7 @@ class Game:
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_kept_trees_stand_on_the_actions_that_built_them(kind):
+def test_kept_trees_keep_their_sampled_actions(kind):
     num_rows = 12
     game = Game(kind, num_rows)
     everything = np.ones((num_rows, NUM_ACTIONS), bool)
@@ -83,7 +83,7 @@ def test_kept_trees_stand_on_the_actions_that_built_them(kind):
     assert num_inherited > 0
 
 
-def test_prior_of_a_kept_root_is_that_of_the_new_policy():
+def test_prior_of_kept_root_follows_new_policy():
     game = Game("puct", 6)
     everything = np.ones((6, NUM_ACTIONS), bool)
     output = game.search_roots(everything, kept=False)
@@ -92,7 +92,7 @@ def test_prior_of_a_kept_root_is_that_of_the_new_policy():
     assert len(rows) > 2
     old = game.model.logits[game.states]
     keys = draw_keys(game.rng, 6)
-    # The policy that the samples came from gives the prior that they had.
+    # The policy that produced the samples reproduces their original prior.
     roots, slots = game.sampled.roots(RootOutput(old, np.zeros(6)), keys, kept=True)
     actions = game.sampled.actions[:, 0]
     pi = np.exp(old - np.log(np.exp(old).sum(axis=1, keepdims=True)))
@@ -102,7 +102,7 @@ def test_prior_of_a_kept_root_is_that_of_the_new_policy():
     multiplicity = np.exp(roots.prior_logits) / taken * NUM_SAMPLES
     np.testing.assert_allclose(multiplicity[rows], np.round(multiplicity[rows]), atol=1e-9)
     np.testing.assert_allclose(multiplicity[rows].sum(axis=1), NUM_SAMPLES)
-    # Another policy: its own probabilities in the place of the old ones.
+    # A different policy replaces the old probabilities with its own.
     game.sampled.move_nodes(kept.source * 0 + np.arange(41), kept.num_nodes)
     new = old + game.rng.normal(size=old.shape)
     again, _ = game.sampled.roots(RootOutput(new, np.zeros(6)), keys, kept=True)
@@ -115,7 +115,7 @@ def test_prior_of_a_kept_root_is_that_of_the_new_policy():
     assert (again.prior_logits[rows][~used] == -np.inf).all()
 
 
-def test_rows_without_a_legal_kept_action_start_afresh():
+def test_rows_without_legal_kept_action_start_new_tree():
     game = Game("puct", 4)
     everything = np.ones((4, NUM_ACTIONS), bool)
     output = game.search_roots(everything, kept=False)
@@ -136,7 +136,7 @@ def test_rows_without_a_legal_kept_action_start_afresh():
     game.check_tree()
 
 
-def test_a_kept_root_without_a_legal_action_is_named():
+def test_kept_root_without_legal_action_is_reported():
     game = Game("puct", 3)
     output = game.search_roots(np.ones((3, NUM_ACTIONS), bool), kept=False)
     kept = game.play(output.best_action, None)
@@ -153,11 +153,11 @@ def test_kept_roots_need_moved_nodes():
     output = game.search_roots(np.ones((3, NUM_ACTIONS), bool), kept=False)
     root = RootOutput(game.model.logits[:3], np.zeros(3))
     keys = draw_keys(game.rng, 3)
-    with pytest.raises(RuntimeError, match="without move_nodes"):
+    with pytest.raises(RuntimeError, match="preceding call to move_nodes"):
         game.sampled.roots(root, keys, kept=True)
     game.play(output.best_action, None)
     two = RootOutput(root.prior_logits[:2], root.value[:2])
-    with pytest.raises(ValueError, match="root has 2 rows; subtrees were kept of 3"):
+    with pytest.raises(ValueError, match="root has 2 rows, but subtrees were kept for 3"):
         game.sampled.roots(two, keys[:2], kept=True)
 
 
@@ -180,7 +180,7 @@ def test_box_actions_are_kept_too():
     search.begin(roots, slots, kept=True)
     for row in np.flatnonzero(kept.num_nodes > 1):
         np.testing.assert_array_equal(sampled.actions[row, 0], before[row, children[row]])
-        # The policy is the same, so the prior is.
+        # The policy is unchanged, so the prior is too.
         np.testing.assert_allclose(
             search.tree.priors[row, 0], priors[row, children[row]], atol=1e-5
         )

@@ -1,4 +1,4 @@
-"""Samples of one node: random numbers, naive twins, densities from elsewhere, faults."""
+"""Action samplers: random streams, reference implementations, densities and invalid input."""
 
 import numpy as np
 import pytest
@@ -17,7 +17,7 @@ TWO_THREADS = RowThreads(2, min_rows_per_thread=1)
 
 
 def test_streams_are_splitmix64():
-    # The reference implementation's first numbers from the seed 1234567.
+    # The first outputs of the reference implementation for seed 1234567.
     expected = [
         6457827717110365317,
         3203168211198807973,
@@ -48,7 +48,7 @@ def test_no_two_nodes_or_keys_share_their_draws():
     st.booleans(),
     st.integers(0, 2**32 - 1),
 )
-def test_categories_equal_their_plain_twin(
+def test_factored_sampler_matches_reference_implementation(
     num_bins, num_samples, temperature, share, node, is_masked, seed
 ):
     rng = np.random.default_rng(seed)
@@ -83,7 +83,7 @@ def test_categories_equal_their_plain_twin(
         assert (slots[row, count:] == -np.inf).all()
 
 
-def test_equal_multiplicities_have_the_same_prior_to_the_last_bit():
+def test_equal_sample_counts_give_bitwise_equal_priors():
     _, _, slots = draw(
         CategoricalSampler(1000, 20),
         np.random.default_rng(4).normal(size=(50, 1000)),
@@ -94,7 +94,10 @@ def test_equal_multiplicities_have_the_same_prior_to_the_last_bit():
 
 
 def test_sampled_prior_is_on_average_the_policy():
-    """`E[beta_hat / beta * pi] = pi` for every beta; a prior that counts the probability twice gives `pi^2`."""
+    """`E[beta_hat / beta * pi] = pi` for every beta.
+
+    Counting the policy twice would give `pi^2`.
+    """
     pi = np.array([0.6, 0.25, 0.1, 0.05])
     num_rows = 4000
     parameters = np.repeat(np.log(pi)[None], num_rows, axis=0)
@@ -103,7 +106,7 @@ def test_sampled_prior_is_on_average_the_policy():
         actions, log_weights, slots = draw(sampler, parameters, keys_of(7, num_rows))
         mean = spread(actions, np.exp(slots), 4).mean(axis=0)
         np.testing.assert_allclose(mean, pi, atol=0.01)
-        # The trap: the policy's own probability on samples that already came in proportion to it.
+        # The mistake to guard against: weighting by the policy again after sampling from it.
         twice = spread(actions, np.exp(log_weights + 2 * np.log(pi[actions[..., 0]])), 4)
         assert np.abs((twice / twice.sum(axis=1, keepdims=True)).mean(axis=0) - pi).max() > 0.1
 
@@ -125,7 +128,7 @@ def test_bins_lie_evenly_from_low_to_high():
     np.testing.assert_allclose(values, [[-1, 0, 5], [0, 1, 5], [1, 3, 5]])
 
 
-def test_illegal_actions_may_have_all_the_mass_and_be_no_numbers():
+def test_illegal_actions_may_have_dominant_or_non_finite_logits():
     logits = np.array([[5.0, -1e9, -1e9, 9.0], [np.nan, 0.0, 0.0, np.inf]])
     legal = np.array([[False, True, True, False]] * 2)
     actions, _, slots = draw(CategoricalSampler(4, 4000), logits, keys_of(16, 2), legal)
@@ -157,7 +160,9 @@ def test_every_factor_needs_a_legal_category_with_a_finite_logit():
     st.integers(0, 3),
     st.integers(0, 2**32 - 1),
 )
-def test_boxes_equal_their_plain_twin(num_dims, num_samples, share, std_factor, node, seed):
+def test_gaussian_sampler_matches_reference_implementation(
+    num_dims, num_samples, share, std_factor, node, seed
+):
     rng = np.random.default_rng(seed)
     low = rng.uniform(-3, 1, num_dims)
     high = low + rng.uniform(0.5, 4, num_dims)
@@ -179,7 +184,8 @@ def test_boxes_equal_their_plain_twin(num_dims, num_samples, share, std_factor, 
             action = tuple(np.float32(action).tolist())
             merged[action] = merged.get(action, 0.0) + weight
         count = (slots[row] > -np.inf).sum()
-        # Equal to rounding: the twin adds in another order, and float32 may round the other way.
+        # Equal up to rounding: the reference sums in a different order, and float32 may round the
+        # other way.
         assert abs(count - len(merged)) <= 1
         if count == len(merged):
             np.testing.assert_allclose(actions[row, :count], list(merged), atol=1e-6)
@@ -187,7 +193,7 @@ def test_boxes_equal_their_plain_twin(num_dims, num_samples, share, std_factor, 
         assert np.exp(slots[row]).sum() == pytest.approx(sum(merged.values()))
 
 
-def test_box_density_is_that_of_a_transformed_normal():
+def test_gaussian_density_matches_torch_transformed_normal():
     torch = pytest.importorskip("torch")
     low, high = np.array([-2.0, 0.0, -1.0]), np.array([1.0, 5.0, 1.0])
     sampler = SquashedGaussianSampler(low, high, 4)
@@ -221,7 +227,7 @@ def test_saturated_actions_are_one_slot_with_their_weights_added():
         assert len(np.unique(distinct)) == len(distinct)
     at_bound = used & (actions[..., 0] == np.float32(1 - 1e-6))
     assert (at_bound.sum(axis=1) == 1).mean() > 0.99
-    # The atom has the mass of all that saturates, not the density at its place.
+    # The action at the bound gets the mass of all saturated samples, not the density there.
     mass = np.where(at_bound, np.exp(slots), 0).sum(axis=1).mean()
     assert mass == pytest.approx(stats.norm.sf(np.arctanh(1 - 1e-6), 6, 4), rel=0.02)
 
@@ -240,7 +246,7 @@ def test_weight_times_density_is_the_prior():
 
 
 @pytest.mark.parametrize("bad", [np.nan, np.inf])
-def test_policies_that_are_none_give_no_number(bad):
+def test_non_finite_policy_parameters_give_nan_logits(bad):
     logits = np.zeros((3, 4))
     logits[1, 2] = bad
     _, _, slots = draw(CategoricalSampler(4, 5), logits, keys_of(17, 3))
@@ -253,7 +259,7 @@ def test_policies_that_are_none_give_no_number(bad):
         assert np.isnan(slots).all(axis=1).tolist() == [False, True, False]
 
 
-def test_a_row_without_legal_category_is_named():
+def test_row_without_legal_category_is_reported():
     legal = np.ones((3, 5), bool)
     legal[2, 2:] = False
     with pytest.raises(ValueError, match="row 2, factor 1: no legal action"):
@@ -281,6 +287,6 @@ def test_a_row_without_legal_category_is_named():
         (lambda: SquashedGaussianSampler([0.0], [1.0], 4, wide_share=-0.1), "wide_share=-0.1"),
     ],
 )
-def test_wrong_settings_are_named(make, named):
+def test_invalid_sampler_settings_are_reported(make, named):
     with pytest.raises(ValueError, match=named):
         make()

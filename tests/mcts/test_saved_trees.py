@@ -1,4 +1,4 @@
-"""Kept trees that were saved and restored are searched on as those that stayed in memory."""
+"""Saved and restored trees give the same search results as trees that stayed in memory."""
 
 import numpy as np
 import pytest
@@ -20,8 +20,8 @@ def make_search(**settings) -> Search:
 
 
 def play(search: Search, model: TableModel, rng: np.random.Generator, states, kept: bool):
-    """One move of every row: search, play the best action (row 0 starts afresh), keep the rest."""
-    # What was allowed inside the tree may be illegal here.
+    """Search, play the best action and keep the subtrees. Row 0 always starts a new tree."""
+    # Actions that were allowed inside the tree may be illegal at the root.
     legal = rng.random((NUM_ROWS, NUM_ACTIONS)) < 0.7
     legal[np.arange(NUM_ROWS), rng.integers(NUM_ACTIONS, size=NUM_ROWS)] = True
     root = model.replant(states) if kept else model.root(states, NUM_SIMULATIONS + 1)
@@ -36,7 +36,7 @@ def play(search: Search, model: TableModel, rng: np.random.Generator, states, ke
 
 
 @pytest.mark.parametrize("kind", ["puct", "gumbel"])
-def test_restored_trees_are_searched_on_bit_for_bit(kind):
+def test_restored_trees_give_bitwise_identical_results(kind):
     search, rng = make_search(kind=kind), np.random.default_rng(1)
     model = TableModel.draw(rng, num_actions=NUM_ACTIONS, players=2)
     states = np.arange(NUM_ROWS)
@@ -89,9 +89,9 @@ def saved() -> dict[str, np.ndarray]:
         {DEPTH: 5},
     ],
 )
-def test_links_that_a_kernel_could_not_trust_are_refused(damage):
+def test_corrupt_links_are_rejected(damage):
     arrays = saved()
-    first = int(arrays["num_nodes"][0])  # row 0 started afresh
+    first = int(arrays["num_nodes"][0])  # row 0 started a new tree
     node = first + 1
     assert arrays["links"][node, PARENT - FIRST_INT] >= 0
     [(field, value)] = damage.items()
@@ -100,7 +100,7 @@ def test_links_that_a_kernel_could_not_trust_are_refused(damage):
         make_search(kind="puct").restore_kept(arrays)
 
 
-def test_trees_of_other_settings_are_refused():
+def test_trees_saved_with_different_settings_are_rejected():
     arrays = saved()
     wider = Search(SearchSettings(kind="puct"), batch_size=NUM_ROWS, num_actions=NUM_ACTIONS + 1)
     smaller = Search(
@@ -122,6 +122,6 @@ def test_trees_of_other_settings_are_refused():
         make_search(kind="puct").restore_kept(arrays | {"links": arrays["links"][:-1]})
 
 
-def test_nothing_is_saved_of_trees_that_were_not_kept():
-    with pytest.raises(RuntimeError, match=r"kept_state without Search\.keep_subtrees"):
+def test_kept_state_requires_keep_subtrees():
+    with pytest.raises(RuntimeError, match=r"kept_state requires .* Search\.keep_subtrees"):
         make_search(kind="puct").kept_state()

@@ -1,4 +1,4 @@
-"""With the exact rules as its model the search sees wins and threats."""
+"""With the exact rules as its model, the search finds wins and blocks threats."""
 
 import numpy as np
 import pytest
@@ -11,7 +11,7 @@ DISCOUNT = 0.99
 
 
 class Rules:
-    """Tic-tac-toe as a model: uniform over the legal moves, no opinion on values."""
+    """Tic-tac-toe as a model, with a uniform prior over legal moves and a value of 0."""
 
     def __init__(self, states, num_simulations):
         self.states = [[state] + [None] * num_simulations for state in states]
@@ -26,7 +26,7 @@ class Rules:
         logits = np.zeros((num_rows, 9))
         for place, (row, parent, action, node) in enumerate(zip(*selection, strict=True)):
             state = self.states[row][parent]
-            if state.is_terminal():  # below the end nothing happens any more
+            if state.is_terminal():  # terminal states are absorbing
                 self.states[row][node] = state
                 continue
             mover = state.current_player()
@@ -52,7 +52,7 @@ def winning_moves(state):
 
 
 def sample_positions(num_games):
-    """Positions with a win in one; positions without one where exactly one move stops the opponent's."""
+    """Return positions with an immediate win, and others where exactly one move blocks a loss."""
     game = pyspiel.load_game("tic_tac_toe")
     rng = np.random.default_rng(0)
     wins, blocks = {}, {}

@@ -1,4 +1,4 @@
-"""Lanes do what numpy does, eight numbers at a time."""
+"""The SIMD operations match NumPy."""
 
 import math
 
@@ -96,7 +96,7 @@ def test_exponential_is_within_two_units_in_the_last_place():
     assert ours[0] == ours[1] == 1
 
 
-def test_exponential_of_float64_is_that_of_the_library():
+def test_float64_exponential_matches_numpy():
     numbers = np.concatenate([np.linspace(-700, 700, 4096), np.full(LANES, -np.inf)])
     ours = np.empty_like(numbers)
     apply_exponential(numbers, ours)
@@ -105,14 +105,14 @@ def test_exponential_of_float64_is_that_of_the_library():
 
 
 @pytest.mark.parametrize("number", [-88.0, -1e9, -1e30, -np.inf, np.nan])
-def test_exponential_far_below_stays_a_normal_number_next_to_zero(number):
+def test_exponential_of_very_negative_input_is_small_but_not_denormal(number):
     numbers, ours = np.full(LANES, number, np.float32), np.empty(LANES, np.float32)
     apply_exponential(numbers, ours)
     assert (ours >= np.finfo(np.float32).tiny).all() and (ours < 2e-38).all()
 
 
 @pytest.mark.parametrize("dtype", DTYPES)
-def test_arithmetic_is_numpys(dtype):
+def test_arithmetic_matches_numpy(dtype):
     left, right = np.random.default_rng(0).normal(size=(2, LANES)).astype(dtype)
     out = np.empty(11 * LANES, dtype)
     combine(left, right, out)
@@ -127,7 +127,7 @@ def test_arithmetic_is_numpys(dtype):
 
 @pytest.mark.parametrize("dtype", DTYPES)
 @pytest.mark.parametrize("seed", range(20))
-def test_reductions_find_lowest_highest_and_the_sum_of_halves(dtype, seed):
+def test_reductions_compute_min_max_and_pairwise_sum(dtype, seed):
     numbers = np.random.default_rng(seed).normal(size=LANES).astype(dtype)
     out = np.empty(3, dtype)
     reduce(numbers, out)
@@ -137,7 +137,7 @@ def test_reductions_find_lowest_highest_and_the_sum_of_halves(dtype, seed):
 
 
 @pytest.mark.parametrize("dtype", [np.int32, np.int64])
-def test_integers_have_a_lowest_and_a_highest(dtype):
+def test_min_and_max_reductions_support_integers(dtype):
     @kernel
     def ends(numbers):
         lanes = vectors.load(numbers, 0)
@@ -149,7 +149,7 @@ def test_integers_have_a_lowest_and_a_highest(dtype):
 
 @pytest.mark.parametrize("dtype", DTYPES)
 @pytest.mark.parametrize("count", range(-1, LANES + 2))
-def test_masks_are_those_of_comparisons(dtype, count):
+def test_comparison_masks_match_numpy(dtype, count):
     rng = np.random.default_rng(count + 1)
     left, right = rng.integers(3, size=(2, LANES)).astype(dtype)
     out = np.zeros(8, np.int64)
@@ -164,16 +164,16 @@ def test_masks_are_those_of_comparisons(dtype, count):
     assert out.tolist() == expected
 
 
-def test_nothing_is_less_greater_or_equal_to_nan():
+def test_comparisons_with_nan_are_false():
     numbers, out = np.full(LANES, np.nan, np.float32), np.zeros(8, np.int64)
     compare(numbers, numbers, LANES, out)
     assert out[:3].tolist() == [0, 0, 0]
-    assert out[7] == 0  # the lowest bit of none
+    assert out[7] == 0  # lowest_bit of an empty mask
 
 
 @pytest.mark.parametrize("dtype", DTYPES)
 @pytest.mark.parametrize("count", range(-2, LANES + 3))
-def test_lanes_behind_the_first_are_filled(dtype, count):
+def test_load_first_fills_remaining_lanes(dtype, count):
     numbers = np.arange(2 * LANES, dtype=dtype)
     out = np.empty(LANES, dtype)
     load_some(numbers, 3, count, out)
@@ -182,18 +182,18 @@ def test_lanes_behind_the_first_are_filled(dtype, count):
 
 
 @pytest.mark.parametrize("dtype", [np.float32, np.float64, np.int32, np.int64])
-def test_an_index_counts_the_elements_of_any_shape(dtype):
+def test_read_and_write_use_flat_indices(dtype):
     numbers = np.arange(12, dtype=dtype).reshape(3, 4)
     assert look_at(numbers, 7, 100) == (7, 8 * numbers.itemsize)
     assert numbers[1, 3] == 100
 
 
 @pytest.mark.parametrize(("count", "turns"), [(0, 0), (1, 1), (8, 1), (9, 2), (368, 46)])
-def test_a_loop_over_lanes_has_a_turn_for_eight(count, turns):
+def test_next_lanes_advances_by_eight(count, turns):
     assert count_turns(count) == turns
 
 
-def test_lanes_of_other_types_do_not_mix():
+def test_mixing_vector_types_is_a_typing_error():
     @kernel
     def mixed(floats, doubles):
         return reductions.total(vectors.add(vectors.load(floats, 0), vectors.load(doubles, 0)))

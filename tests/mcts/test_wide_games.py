@@ -1,6 +1,7 @@
-"""What a simulation adds and reads where there are many actions, by counts (peers, row 82).
+"""Memory use and traffic per simulation in large action spaces, measured by counting.
 
-A node is made when its action is visited first. Of the actions that are not, a node holds the prior (or logit) and no more.
+A node is created on the first visit of its action. For unvisited actions, a node stores only the
+prior (or logit).
 """
 
 import numpy as np
@@ -13,7 +14,7 @@ KINDS = ["puct", "gumbel"]
 
 
 def begun(kind: str, num_actions: int, num_simulations: int = 60, num_rows: int = 3):
-    """A search with its roots planted, and the answers of its simulations: all values alike, so that priors decide."""
+    """Return an initialized search and random model outputs for its simulations."""
     rng = np.random.default_rng(num_actions)
     settings = SearchSettings(kind=kind, num_simulations=num_simulations)
     search = Search(settings, batch_size=num_rows, num_actions=num_actions)
@@ -40,11 +41,11 @@ def searched(kind: str, num_actions: int, num_simulations: int = 60) -> Search:
 
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("num_actions", [NARROW, WIDE, 1000])
-def test_every_simulation_makes_one_node_whatever_the_actions(kind, num_actions):
+def test_each_simulation_creates_one_node_regardless_of_action_count(kind, num_actions):
     tree = searched(kind, num_actions).tree
     assert (tree.num_slots == 61).all()
-    assert tree.parents.shape == (3, 61)  # no other node has a place
-    # Every node but the root is the child of one visit, by an action of its own.
+    assert tree.parents.shape == (3, 61)  # there are no slots for further nodes
+    # Every node is reached by a distinct (parent, action) pair.
     edges = {
         (row, *edge)
         for row in range(3)
@@ -63,13 +64,13 @@ def test_memory_per_node_grows_far_less_than_the_actions(kind, num_simulations):
 
     ratio = bytes_per_node(WIDE) / bytes_per_node(NARROW)
     assert ratio < 0.75 * WIDE / NARROW
-    # A record and a prior per action would take this much if every action had a node of its own.
+    # Creating a child node for every action would take one 64-byte record per action.
     assert bytes_per_node(WIDE) < 0.35 * WIDE * 64
 
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_numbers_written_per_simulation_grow_far_less_than_the_actions(kind):
-    """Counted by what is no longer what it was: the logits, and little besides."""
+    """Counts the elements that changed, which are the logits and little else."""
 
     def written(num_actions: int) -> float:
         search, answers = begun(kind, num_actions)
@@ -89,13 +90,13 @@ def test_numbers_written_per_simulation_grow_far_less_than_the_actions(kind):
 
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("num_actions", [NARROW, WIDE])
-def test_a_simulation_reads_the_priors_of_two_nodes_however_deep_it_goes(kind, num_actions):
-    """Every other row of priors is made unreadable while a simulation goes on, and nothing changes."""
+def test_simulation_reads_priors_of_only_two_nodes(kind, num_actions):
+    """Overwriting the priors of all other nodes with NaN during a simulation has no effect."""
     search, answers = begun(kind, num_actions)
-    twin, _ = begun(kind, num_actions)
+    reference, _ = begun(kind, num_actions)
     rows = np.arange(3)
     for answer in answers:
-        selection, expected = search.select(), twin.select()
+        selection, expected = search.select(), reference.select()
         for mine, theirs in zip(selection, expected, strict=True):
             np.testing.assert_array_equal(mine, theirs)
         free = search.tree.free_priors
@@ -104,9 +105,9 @@ def test_a_simulation_reads_the_priors_of_two_nodes_however_deep_it_goes(kind, n
         kept = free[hidden]
         free[hidden] = np.nan
         search.update(answer)
-        twin.update(answer)
+        reference.update(answer)
         free[hidden] = kept
-    assert search.select() is None and twin.select() is None
+    assert search.select() is None and reference.select() is None
     assert search.tree.depths.max() >= 3
-    np.testing.assert_array_equal(search.result().visits, twin.result().visits)
-    np.testing.assert_array_equal(search.tree.values, twin.tree.values)
+    np.testing.assert_array_equal(search.result().visits, reference.result().visits)
+    np.testing.assert_array_equal(search.tree.values, reference.tree.values)

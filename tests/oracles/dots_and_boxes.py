@@ -1,4 +1,7 @@
-"""Dots and boxes in plain Python, without OpenSpiel. A game is the tuple of its moves: horizontal edges row by row, then vertical ones."""
+"""Dots and boxes in plain Python, without OpenSpiel.
+
+A game is a tuple of moves. Horizontal edges are numbered row by row, then the vertical ones.
+"""
 
 from collections.abc import Callable
 from functools import cache
@@ -7,7 +10,7 @@ Moves = tuple[int, ...]
 
 
 class DotsAndBoxes:
-    """`rows` x `columns` boxes; who has more at the end has won."""
+    """A grid of `rows` x `columns` boxes. The player with more boxes at the end wins."""
 
     def __init__(self, rows: int, columns: int) -> None:
         self.num_edges = (rows + 1) * columns + rows * (columns + 1)
@@ -27,11 +30,11 @@ class DotsAndBoxes:
         self.best = cache(self._best)
 
     def closed(self, drawn: frozenset[int], edge: int) -> int:
-        """Boxes that `edge` closes."""
+        """Return the number of boxes that `edge` closes."""
         return sum(edge in box and box <= drawn | {edge} for box in self.boxes)
 
     def standing(self, moves: Moves) -> tuple[int, int]:
-        """Player to move, and the boxes of player 0 less those of player 1."""
+        """Return the player to move and player 0's lead in boxes."""
         drawn: frozenset[int] = frozenset()
         player, lead = 0, 0
         for edge in moves:
@@ -45,7 +48,7 @@ class DotsAndBoxes:
         return [edge for edge in range(self.num_edges) if edge not in moves]
 
     def _best(self, drawn: frozenset[int], lead: int) -> int:
-        """Result under best play (1, 0, -1) for the player to move, who leads by `lead` boxes."""
+        """Return the optimal result (1, 0 or -1) for the player to move, who leads by `lead`."""
         if len(drawn) == self.num_edges:
             return (lead > 0) - (lead < 0)
         return max(
@@ -53,13 +56,13 @@ class DotsAndBoxes:
         )
 
     def after(self, drawn: frozenset[int], lead: int, edge: int) -> int:
-        """The same once `edge` has been drawn, still seen by who draws it."""
+        """Return the optimal result for the player who draws `edge`."""
         number = self.closed(drawn, edge)
         below = drawn | {edge}
         return self.best(below, lead + number) if number else -self.best(below, -lead)
 
     def result(self, moves: Moves, seat: int) -> int:
-        """Result under best play from here on, seen by `seat`."""
+        """Return the result under optimal play, from the perspective of `seat`."""
         player, lead = self.standing(moves)
         value = self.best(frozenset(moves), lead if player == 0 else -lead)
         return value if seat == player else -value
@@ -74,7 +77,10 @@ class DotsAndBoxes:
     def lines(
         self, choose: Callable[[Moves], int], seat: int, moves: Moves = (), saved: bool = False
     ) -> tuple[int, int]:
-        """Lines that `choose` loses in `seat` after a position that was not lost for it, and all lines, one by one."""
+        """Enumerate all lines of play with `choose` playing as `seat`.
+
+        Returns the number of lines lost from a position that was not already lost, and the total.
+        """
         saved |= self.result(moves, seat) >= 0
         actions = self.legal(moves)
         if not actions:

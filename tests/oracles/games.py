@@ -1,4 +1,4 @@
-"""Games written down by hand or drawn at random, and their targets by the papers' formulas, one position at a time."""
+"""Hand-written and random games, with targets computed directly from the papers' formulas."""
 
 from dataclasses import dataclass
 
@@ -12,7 +12,7 @@ from muzero.replay import ReplayBuffer, Segment
 
 @dataclass
 class Game:
-    """`T` moves. `players`, `values` and `frames` have an entry `T` besides, of the state behind the last move."""
+    """A game of `T` moves. `players` and `values` have an extra entry for the final state."""
 
     players: list[int]
     rewards: list[float]
@@ -20,7 +20,7 @@ class Game:
     truncated: bool = False
     name: int = 0
     fast: frozenset[int] = frozenset()
-    """Moves whose search makes no policy target."""
+    """Moves whose search produces no policy target."""
 
     @property
     def length(self) -> int:
@@ -42,7 +42,10 @@ class Game:
 
 
 def n_step(game: Game, t: int, gamma: float, n: int) -> float:
-    """sum_{i<n} s(t,t+i) gamma^i u_{t+i} + s(t,t+n) gamma^n v_{t+n}, stopped at the end; nothing behind a terminal."""
+    """Return sum_{i<n} s(t,t+i) gamma^i u_{t+i} + s(t,t+n) gamma^n v_{t+n}.
+
+    The sum stops at the end of the game, and a terminal state has value 0.
+    """
     z = 0.0
     for i in range(n):
         if t + i == game.length:
@@ -61,7 +64,7 @@ def lambda_mix(game: Game, t: int, gamma: float, n: int, lam: float) -> float:
 
 
 def segment_of(game: Game, *, first: int = 0, version: int = 0) -> Segment:
-    """The whole game; positions before `first` are context."""
+    """Return the whole game as a segment. Positions before `first` are context."""
     moves, length = game.length, game.length + game.truncated
     turn = [1 if game.players[t] == game.players[t + 1] else -1 for t in range(moves)]
     if not game.truncated:
@@ -85,7 +88,7 @@ def segment_of(game: Game, *, first: int = 0, version: int = 0) -> Segment:
 
 
 def spec_of(num_stacked_frames: int = 1) -> EnvSpec:
-    """What these games look like to a replay buffer."""
+    """Return the environment spec of these games."""
     return EnvSpec(
         name="games",
         frame_shape=(2,),
@@ -106,7 +109,7 @@ def make_buffer(
     seed: int = 0,
     **settings: object,
 ) -> ReplayBuffer:
-    """An empty buffer for these games; `settings` are those of `ReplayConfig`."""
+    """Return an empty buffer for these games. `settings` are `ReplayConfig` fields."""
     defaults: dict = {"capacity": 100, "min_size": 1}
     return ReplayBuffer(
         spec or spec_of(),
@@ -121,13 +124,13 @@ def make_buffer(
 
 
 def stacked_frames(game: Game, t: int, num_frames: int) -> np.ndarray:
-    """Observation at `t`: the first frame is repeated before the start."""
+    """Return the observation at `t`, padded with the first frame before the start."""
     return np.concatenate([game.frame(max(0, s)) for s in range(t - num_frames + 1, t + 1)])
 
 
 @st.composite
 def games(draw: st.DrawFn, max_length: int = 12, name: int = 0) -> Game:
-    """Random turns, rewards, values and kind of end."""
+    """Generate games with random turns, rewards, values and termination or truncation."""
     length = draw(st.integers(1, max_length))
     number = st.integers(-8, 8).map(lambda x: x / 4)
     return Game(

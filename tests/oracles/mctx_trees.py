@@ -1,4 +1,4 @@
-"""mctx's searches of a table model, and what to say of trees that differ from them."""
+"""Runs mctx on a table model and compares its trees with ours."""
 
 import functools
 from dataclasses import dataclass
@@ -10,11 +10,11 @@ from tests.oracles.plain_chance import PlainChanceSearch
 from tests.oracles.plain_search import PlainSearch
 
 RULES = ("puct", "stock puct", "gumbel")
-"""PUCT without the random tie break of the stock policy and without noise; `muzero_policy`; `gumbel_muzero_policy`."""
+"""PUCT without noise or random tie-breaking, `muzero_policy`, and `gumbel_muzero_policy`."""
 
 
 def settings_of(rule, *, rescale=True, **options):
-    """Our settings of a rule, mctx's defaults where `options` say nothing."""
+    """Return our settings for a rule, using mctx's defaults unless `options` overrides them."""
     return SearchSettings(
         kind="gumbel" if rule == "gumbel" else "puct",
         normalization="siblings" if rescale else "none",
@@ -24,7 +24,7 @@ def settings_of(rule, *, rescale=True, **options):
 
 
 def arrays_of(model):
-    """A table model's arrays for jax."""
+    """Convert a table model's arrays to JAX arrays."""
     import jax.numpy as jnp
 
     names = ("reward", "discount", "logits", "value")
@@ -33,7 +33,10 @@ def arrays_of(model):
 
 
 def compiled(rule, settings):
-    """The search `(key, table, states, legal) -> (tree, action, action weights)`; compiles once per shape and precision."""
+    """Return a jitted search: `(key, table, states, legal) -> (tree, action, action weights)`.
+
+    It compiles once per shape and precision.
+    """
     import jax
     import jax.numpy as jnp
     import mctx
@@ -78,7 +81,7 @@ def compiled(rule, settings):
         root = mctx.RootFnOutput(prior_logits=logits, value=value, embedding=states)
         if rule == "stock puct":
             output = mctx.muzero_policy((), key, root, recurrent, **common)
-            # What it plays is sampled from the visits.
+            # The action is sampled from the visit counts, so it cannot be compared.
             return output.search_tree, None, output.action_weights
         transform = functools.partial(
             mctx.qtransform_completed_by_mix_value,
@@ -103,7 +106,7 @@ def compiled(rule, settings):
 
 
 def same_start(rule, tree, root):
-    """Root and noise that give our search the random numbers that mctx has drawn, read back from its tree."""
+    """Return a root and noise that reproduce mctx's random numbers, read back from its tree."""
     if rule == "gumbel":
         return root, np.array(tree.extra_data.root_gumbel)
     if rule == "stock puct":  # priors with Dirichlet noise, masked
@@ -122,18 +125,18 @@ FIELDS = (
 
 @dataclass(frozen=True)
 class Comparison:
-    """Rows by what is equal in them: all indices and visits of the tree, the visits of the root."""
+    """Per-row equality of the whole tree (indices and visit counts) and of the root visits."""
 
     whole_tree: np.ndarray
     root_visits: np.ndarray
     value_error: float
     """Largest difference of node values in equal trees."""
     parted: np.ndarray
-    """`[B]` first simulation whose new node differs; the last one where none does."""
+    """`[B]` first simulation whose new node differs, or the last simulation if none does."""
 
 
 def compare(ours, theirs):
-    """Our tree against mctx's."""
+    """Compare our tree with mctx's."""
     num_rows, num_nodes = ours.visits.shape
     whole = np.ones(num_rows, bool)
     for their_name, our_name in FIELDS:
@@ -150,10 +153,10 @@ def compare(ours, theirs):
 
 
 def margin(settings, model, state, root, row, legal, noise, until):
-    """The smallest lead of a chosen action over the next best, in simulations 0 to `until` of the plain search."""
+    """Return the smallest decision margin in simulations 0 to `until` of the reference search."""
 
-    twin = PlainChanceSearch if settings.num_chance_outcomes else PlainSearch
-    search = twin(
+    reference = PlainChanceSearch if settings.num_chance_outcomes else PlainSearch
+    search = reference(
         settings,
         model.step,
         int(state),

@@ -1,8 +1,8 @@
-"""The dice game Pig as a model of the search: exact rules, a plain opinion; and the game's exact solution.
+"""The dice game Pig as a search model (exact rules, heuristic values), and its exact solution.
 
-In turn, a player rolls a die with the faces 0, 1, 2, ... as often as they like; the faces add up to the turn's total. Who
-holds banks the total, and wins with `target` points; a 0 loses the total. Either way the other player moves next. A hold
-needs a total to bank.
+On each turn, a player rolls a die with faces 0, 1, 2, ... any number of times, and the faces add up
+to the turn total. Holding banks the total, which must be positive; rolling a 0 loses it. Either
+ends the turn. The first player to bank `target` points wins.
 """
 
 import numpy as np
@@ -15,10 +15,10 @@ NUM_ACTIONS = 2
 
 
 class Pig:
-    """A position is (points of who moves, points of the other, total of the turn); an outcome is a face.
+    """A position is (mover's points, opponent's points, turn total); an outcome is a die face.
 
-    Nothing is left to chance after a hold: of its outcomes only the first exists. A position is worth the lead in points,
-    those of the turn included, in parts of the target.
+    Holding is deterministic, so only its first outcome exists. The value of a position is the
+    mover's lead, including the turn total, as a fraction of the target.
     """
 
     def __init__(self, target, num_faces):
@@ -26,7 +26,7 @@ class Pig:
         self.num_faces = num_faces
 
     def roots(self, positions, num_nodes):
-        """Stand at `positions` `[B, 3]`, with room for `num_nodes` nodes: (root output, legal actions)."""
+        """Set up the roots `positions` `[B, 3]` and return (root output, legal actions)."""
         positions = np.asarray(positions)
         self.positions = np.zeros((len(positions), num_nodes, 3), int)
         # The action that led to an afterstate.
@@ -72,7 +72,7 @@ class Pig:
         return logits
 
     def all_positions(self):
-        """`[B, 3]` every position in which the game is not over."""
+        """Return all non-terminal positions, `[B, 3]`."""
         return np.array(
             [
                 (mine, theirs, total)
@@ -83,7 +83,10 @@ class Pig:
         )
 
     def solve(self):
-        """`[B, 2]` the exact q of both actions at `all_positions`, by value iteration; minus infinity for no action."""
+        """Return the exact Q-values `[B, 2]` of `all_positions`, computed by value iteration.
+
+        Illegal actions get minus infinity.
+        """
         positions = [tuple(position) for position in self.all_positions().tolist()]
         values = dict.fromkeys(positions, 0.0)
         while True:

@@ -1,13 +1,14 @@
-"""The search with chance nodes written down naively, on top of the naive search.
+"""Reference implementation of the search with chance nodes, built on `PlainSearch`.
 
-A state is a pair: `("decision", state)` or `("chance", afterstate)`. An afterstate's branches are its outcomes.
+A state is either `("decision", state)` or `("chance", afterstate)`. The branches of an afterstate
+are its outcomes.
 """
 
 from tests.oracles.plain_search import PlainNode, PlainSearch, softmax
 
 
 class ExpectingNode(PlainNode):
-    """Worth the expectation at chance nodes, and at decision nodes the mean over visits of what their actions are worth."""
+    """Node valued by expectation (chance nodes) or visit-weighted Q-values (decision nodes)."""
 
     @property
     def value(self):
@@ -23,7 +24,7 @@ class ExpectingNode(PlainNode):
 
 
 class PlainChanceSearch(PlainSearch):
-    """`step` leads from states to afterstates and back in turn."""
+    """Search whose `step` alternates between states and afterstates."""
 
     def __init__(self, settings, step, state, *rest, **options):
         def alternating_step(kind_and_state, branch):
@@ -34,7 +35,7 @@ class PlainChanceSearch(PlainSearch):
         self.make_node = ExpectingNode if settings.chance_value == "expected" else PlainNode
         super().__init__(settings, alternating_step, ("decision", state), *rest, **options)
 
-    # Only the q of actions are compared with each other, so only they make the range of the tree.
+    # Only the Q-values of actions are compared, so only they determine the tree's bounds.
 
     def keep(self, kept):
         before = len(self.seen)
@@ -49,7 +50,7 @@ class PlainChanceSearch(PlainSearch):
     def simulate(self, simulation):
         before = len(self.seen)
         super().simulate(simulation)
-        # One q for each edge of the path, from the root on.
+        # There is one Q-value per edge of the path, starting at the root.
         self.seen[before:] = self.seen[before::2]
 
     def choose(self, node):

@@ -1,10 +1,10 @@
-"""Connect four, searched naively: exact scores of late positions, with OpenSpiel's rules and no other knowledge."""
+"""Exact scores of Connect Four endgames by exhaustive search with OpenSpiel's rules."""
 
 import pyspiel
 
 
 def plain_scores(state: pyspiel.State) -> dict[int, int]:
-    """Column -> 22 minus the winner's stones at the end, negative if the opponent wins; by listing every line of play."""
+    """Map each column to 22 minus the winner's final stone count, negated if the opponent wins."""
     memory: dict[str, int] = {}
     return {
         action: _score(state.child(action), memory, state.current_player())
@@ -13,7 +13,7 @@ def plain_scores(state: pyspiel.State) -> dict[int, int]:
 
 
 def _score(state: pyspiel.State, memory: dict[str, int], viewer: int) -> int:
-    """Score seen by `viewer`, whatever side is to move."""
+    """Return the score from the perspective of `viewer`, whichever side is to move."""
     key = str(state)
     if key not in memory:
         if state.is_terminal():

@@ -1,4 +1,4 @@
-"""Sampled MuZero's samples and prior written down naively: Python integers, lists and counts, one node at a time."""
+"""Reference implementation of Sampled MuZero's sampling and prior, one node at a time."""
 
 import math
 from collections import Counter
@@ -14,7 +14,7 @@ def mix(state):
 
 
 def uniforms(key, node):
-    """SplitMix64, one number after the other, from a state mixed of key and node."""
+    """Yield the SplitMix64 stream seeded with a hash of the key and the node."""
     state = mix((mix(key) + (node + 1) * GOLDEN) & MASK)
     while True:
         state = (state + GOLDEN) & MASK
@@ -22,7 +22,7 @@ def uniforms(key, node):
 
 
 def probabilities(logits, legal, temperature):
-    """`pi^(1 / temperature)` over legal categories, normalised."""
+    """Return the normalized `pi^(1 / temperature)` over the legal categories."""
     highest = max((logit for logit, fine in zip(logits, legal, strict=True) if fine))
     weights = []
     for logit, fine in zip(logits, legal, strict=True):
@@ -35,7 +35,7 @@ def probabilities(logits, legal, temperature):
 
 
 def pick(weights, number):
-    """The category in whose share of the sum the number falls."""
+    """Return the category for a uniform `number`, by inverse transform sampling."""
     threshold = number * sum(weights)
     passed = 0.0
     for category, weight in enumerate(weights):
@@ -46,7 +46,7 @@ def pick(weights, number):
 
 
 def sample_categories(factors, legal, key, node, num_samples, temperature, num_flat):
-    """Distinct joint actions in ascending order, with their prior `beta_hat / beta * pi`, not normalised."""
+    """Return the distinct actions, sorted, with their unnormalized prior `beta_hat / beta * pi`."""
     policy = [probabilities(*factor, 1.0) for factor in zip(factors, legal, strict=True)]
     flat = [probabilities(*factor, temperature) for factor in zip(factors, legal, strict=True)]
     numbers = uniforms(key, node)
@@ -69,7 +69,10 @@ def normal_density(value, mean, std):
 
 
 def sample_box(mean, std, low, high, key, node, num_samples, num_wide, std_factor):
-    """Actions in the order of their draws, each with `1 / K / beta * pi`; beta and pi are densities of `u`."""
+    """Return the actions in sampling order, each with the weight `1 / K / beta * pi`.
+
+    beta and pi are densities of `u`.
+    """
     numbers = uniforms(key, node)
     share = num_wide / num_samples
     samples = []

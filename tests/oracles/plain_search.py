@@ -1,6 +1,6 @@
-"""The search written down naively: objects, lists and definitions, one root at a time, in double precision.
+"""Reference implementation of the search: plain Python objects, one root at a time, float64.
 
-It keeps every return of every node and takes means over them, keeps every q ever seen and takes their extremes, and
+It stores every return of every node and averages them, stores every Q-value to find the bounds, and
 scans all actions at every node. It shares no code with the package.
 """
 
@@ -49,9 +49,10 @@ def first_argmax(scores):
 
 
 class PlainSearch:
-    """`step(state, action)` gives (reward, discount, logits, value, next state).
+    """Search of one root. `step(state, action)` returns (reward, discount, logits, value, state).
 
-    `kept` is the node of an earlier search that the position has become; the simulations in it count.
+    `kept` is the node of an earlier search to reuse as the root. Its visits count toward the
+    simulation budget.
     """
 
     make_node = PlainNode
@@ -82,7 +83,7 @@ class PlainSearch:
         self.forced_playouts = settings.forced_playouts if is_explored else 0.0
         self.depths = []
         self.margins = []
-        """Of each simulation, the smallest lead of a chosen action over the next best."""
+        """For each simulation, the smallest lead of a selected action over the runner-up."""
         self.num_actions = len(logits)
         highest = max(logits[action] for action in self.legal)
         self.root.logits = [
@@ -106,7 +107,7 @@ class PlainSearch:
         return softmax(node.logits)
 
     def keep(self, kept):
-        """Hang the children of `kept` that are legal under the root: with every return that came through them."""
+        """Attach the legal children of `kept` to the root, with all their returns."""
         root = self.root
         root.edges = {action: kept.edges[action] for action in kept.edges if action in self.legal}
         for reward, discount, child in root.edges.values():
@@ -141,7 +142,8 @@ class PlainSearch:
             leaf = self.make_node(state, logits, value, simulation + 1)
             parent.edges[action] = (reward, discount, leaf)
         self.depths.append(len(path))
-        # The return of a node on the path, by definition: rewards and value behind it, discounted and signed.
+        # Compute each ancestor's return from its definition: the signed, discounted sum of the
+        # subsequent rewards and the leaf value.
         for position, (ancestor, _) in enumerate(path):
             total, factor = 0.0, 1.0
             for node, taken in path[position:]:
@@ -157,7 +159,7 @@ class PlainSearch:
         return self.choose_gumbel(node)
 
     def decide(self, scores):
-        """The first of the best scores; its lead over the next best is noted."""
+        """Return the first action with the best score, and record its lead over the runner-up."""
         best = first_argmax(scores)
         others = [score for action, score in scores.items() if action != best]
         if others:
@@ -177,7 +179,7 @@ class PlainSearch:
         )
 
     def puct(self, node, action, edge_visits):
-        """The score of an action if it had so many visits, and else were as it is."""
+        """Return the score that an action would have with `edge_visits` visits."""
         settings = self.settings
         priors = self.root_priors if node is self.root else self.priors(node)
         base = settings.pb_c_base
@@ -247,7 +249,8 @@ class PlainSearch:
             prior = self.priors(node)
             mass = sum(prior[action] for action in node.edges)
             mean = sum(prior[action] * node.q(action) for action in node.edges) / mass
-            # The sum of the counts; more where a leaf at the depth limit was evaluated again before it was kept.
+            # `node.visits - 1` is the sum of the counts, or more if a leaf at the depth limit was
+            # re-evaluated before its subtree was reused.
             value = (value + (node.visits - 1) * mean) / node.visits
         completed = [
             node.q(action) if action in node.edges else value for action in range(self.num_actions)
@@ -285,7 +288,7 @@ class PlainSearch:
         return self.decide(self.scores_among(schedule[sum(self.new_visit_counts())]))
 
     def scores_among(self, count):
-        """Scores of the root actions with so many visits from this search."""
+        """Return the scores of the root actions with `count` visits from the current search."""
         new = self.new_visit_counts()
         sigma = self.sigma(self.root)
         return {
@@ -319,7 +322,7 @@ class PlainSearch:
         )
 
     def nodes(self):
-        """Every node with the index of its parent and the action that leads to it."""
+        """Return every node with its parent's index and the action that leads to it."""
         found = [(self.root, -1, -1)]
         for node, _, _ in found:
             found.extend((edge[2], node.index, action) for action, edge in node.edges.items())
@@ -327,7 +330,7 @@ class PlainSearch:
 
 
 def halving_schedule(size, num_simulations):
-    """Considered visit counts by playing sequential halving with real counters."""
+    """Return the eligible visit counts by simulating sequential halving with explicit counters."""
     if size <= 1:
         return list(range(num_simulations))
     rounds = math.ceil(math.log2(size))

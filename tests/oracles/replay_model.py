@@ -1,4 +1,4 @@
-"""A replay buffer as plain Python objects: a deque of games, one dictionary per held position."""
+"""Reference replay buffer in plain Python: a deque of games and one record per position."""
 
 from collections import deque
 from dataclasses import dataclass, field
@@ -46,7 +46,7 @@ class ReplayModel:
     evicted_times: list[int] = field(default_factory=list)
 
     def add(self, game: Game, version: int, priorities: list[float], values: list[float]) -> None:
-        """Positions that are sampled are the game's moves; a cut game takes one more slot."""
+        """Add a game. Only its moves can be sampled; a truncated game takes one extra slot."""
         rows = game.length + game.truncated
         while sum(len(slots) for _, slots in self.games) + rows > self.capacity:
             _, slots = self.games.popleft()
@@ -73,7 +73,7 @@ class ReplayModel:
         self.counts["inserted"] += game.length
 
     def resize(self, capacity: int) -> None:
-        """The newest games that fit take the slots from 0 on; those left behind do not count as evicted."""
+        """Move the newest games that fit to slot 0 onward. Dropped games are not evictions."""
         if capacity == self.capacity:
             return
         games, at = self.games, self.at

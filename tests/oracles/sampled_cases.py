@@ -1,4 +1,4 @@
-"""Draws of one node and whole searches, for the tests of sampled actions."""
+"""Helpers for the tests of sampled actions."""
 
 import numpy as np
 
@@ -10,11 +10,11 @@ from mcts.threads import RowThreads
 
 
 def draw(sampler, parameters, keys, legal=None, *, node=0, threads=None, dtype=np.float64):
-    """Samples of one node of every row, and the logits of the slots."""
+    """Sample one node per row and return its actions, log weights and slot logits."""
     rows = np.arange(len(parameters), dtype=np.int32)
     samples = Samples(sampler, batch_size=len(keys), num_nodes=node + 1, dtype=dtype)
     samples.keys = keys
-    samples.actions.fill(-99)  # whatever an earlier search has left
+    samples.actions.fill(-99)  # simulates stale data from an earlier search
     samples.log_weights.fill(7.0)
     logits = np.full((len(rows), sampler.num_samples), 7.0, dtype)
     sampler.draw(
@@ -34,7 +34,7 @@ def keys_of(seed, num_rows):
 
 
 def spread(actions, weights, num_actions):
-    """`[B, A]`: the weight of every action, over the slots that hold it."""
+    """Sum the slot weights by action, giving `[B, A]`."""
     table = np.zeros((len(actions), num_actions))
     np.add.at(table, (np.arange(len(actions))[:, None], actions[..., 0]), weights)
     return table
@@ -44,7 +44,7 @@ def search_sampled(
     search_settings, model, sampler, root, keys, legal=None, noise_seed=None, *, dtype=np.float64,
     num_threads=1, **options,
 ):  # fmt: skip
-    """A whole search; the model's roots stand already."""
+    """Run a complete search. The model's root states must already be set up."""
     size = {"batch_size": len(root.value), "dtype": dtype, "num_threads": num_threads}
     size["min_rows_per_thread"] = 1
     num_nodes = search_settings.num_simulations + 1
@@ -58,7 +58,7 @@ def search_sampled(
 
 
 def by_action(sampled, per_slot, num_actions):
-    """`[B, A]`: what the slots `[B, K]` say, at the actions they stand for."""
+    """Scatter per-slot values `[B, K]` to their actions, giving `[B, A]`."""
     table = np.zeros((len(per_slot), num_actions), per_slot.dtype)
     np.add.at(
         table,
@@ -69,7 +69,7 @@ def by_action(sampled, per_slot, num_actions):
 
 
 class Indifferent:
-    """Every action leads to the same: reward and value 0, and one policy everywhere."""
+    """Model with reward 0, value 0 and the same policy everywhere."""
 
     def __init__(self, policy):
         self.policy = policy

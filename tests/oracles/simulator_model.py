@@ -1,4 +1,4 @@
-"""The rules of an OpenSpiel game as a model: exact steps, all legal moves alike, every position worth 0."""
+"""The rules of an OpenSpiel game as a model, with a uniform prior and a value of 0."""
 
 import numpy as np
 import pyspiel
@@ -7,7 +7,7 @@ from mcts.base import ModelOutput, RootOutput, Selection
 
 
 class SimulatorModel:
-    """Knows every position of `states` by its frame; an illegal action loses at once."""
+    """Identifies each of `states` by its frame. An illegal action loses immediately."""
 
     def __init__(self, states, frames):
         self._by_frame = {frames.frame(state).tobytes(): state for state in states}

@@ -1,4 +1,4 @@
-"""Random table models: finite state machines behind the search's model protocols."""
+"""Random finite state machines that implement the search's model protocols."""
 
 from dataclasses import dataclass
 
@@ -9,7 +9,7 @@ from mcts import AfterstateOutput, ModelOutput, RootOutput, Selection
 
 @dataclass
 class TableModel:
-    """States with random outputs; `nodes[row, node]` is where each node of a row stands."""
+    """States with random outputs. `nodes[row, node]` is the state of each tree node."""
 
     logits: np.ndarray
     value: np.ndarray
@@ -32,9 +32,10 @@ class TableModel:
         absent_fraction=0.0,
         dtype=np.float64,
     ):
-        """Draw in float32, so that every precision sees the same numbers.
+        """Sample a model in float32, so that every precision sees the same numbers.
 
-        `absent_fraction` of the logits are minus infinity; every state has an action that exists.
+        `absent_fraction` of the logits are minus infinity, but every state keeps at least one
+        action.
         """
         shape = (num_states, num_actions)
         sign = np.ones(shape) if players == 1 else -np.ones(shape)
@@ -65,22 +66,22 @@ class TableModel:
         return len(self.logits)
 
     def root(self, states, num_nodes):
-        """Stand at `states` `[B]`, with room for `num_nodes` nodes."""
+        """Allocate `num_nodes` nodes per row and set the roots to `states` `[B]`."""
         self.nodes = np.full((len(states), num_nodes), -1)
         return self.replant(states)
 
     def replant(self, states):
-        """Stand at `states` `[B]`; all other nodes stay."""
+        """Set the roots to `states` `[B]`, keeping all other nodes."""
         self.nodes[:, 0] = states
         return self.outputs(states)
 
     def outputs(self, states):
-        """What the model says of `states` `[B]` as roots."""
+        """Return the root predictions for `states` `[B]`."""
         logits = self.logits[states][:, : self.num_actions]
         return RootOutput(prior_logits=logits, value=self.value[states])
 
     def move_nodes(self, source, num_nodes):
-        """Follow `Search.keep_subtrees`."""
+        """Apply the node mapping from `Search.keep_subtrees`."""
         before = self.nodes.copy()
         self.nodes[:] = -1
         for row, count in enumerate(num_nodes):
@@ -100,7 +101,7 @@ class TableModel:
         )
 
     def step(self, state, action):
-        """One step for the naive search."""
+        """Take one step, for the reference search."""
         following = int(self.successor[state, action])
         return (
             float(self.reward[state, action]),
@@ -113,9 +114,10 @@ class TableModel:
 
 @dataclass
 class ChanceTable(TableModel):
-    """The first half of the states lead to the second, afterstates, by an action, and those back by an outcome.
+    """Table whose first half holds states and whose second half holds afterstates.
 
-    The tables are as wide as there are actions or outcomes; what a state has fewer of does not exist there.
+    Actions lead to afterstates and outcomes lead back to states. The tables are as wide as the
+    larger of the two counts, and surplus entries are absent.
     """
 
     widths: tuple[int, int] = (0, 0)
@@ -125,7 +127,7 @@ class ChanceTable(TableModel):
     def draw(
         rng, *, num_actions=4, num_outcomes=3, absent_fraction=0.0, absent_outcomes=0.0, **options
     ):
-        """`TableModel.draw` twice; `options` hold for whole steps, which end with the outcome."""
+        """Combine two random tables. `options` apply to whole steps (action and outcome)."""
         states, afterstates = (
             TableModel.draw(rng, num_actions=width, absent_fraction=absent, **options)
             for width, absent in ((num_actions, absent_fraction), (num_outcomes, absent_outcomes))

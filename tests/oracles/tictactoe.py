@@ -1,4 +1,4 @@
-"""Tic-tac-toe in plain Python, without a memory and without OpenSpiel. A game is the tuple of its moves, cells 0 to 8."""
+"""Tic-tac-toe in plain Python, without OpenSpiel. A game is a tuple of cells, 0 to 8."""
 
 from collections.abc import Callable
 from functools import cache
@@ -20,7 +20,7 @@ def legal(moves: Moves) -> list[int]:
 
 
 def value(moves: Moves) -> int:
-    """Outcome under best play, seen by the player to move; of a finished game, by the one who would move."""
+    """Return the result under optimal play for the player who is, or would be, next to move."""
     return _value(frozenset(moves[0::2]), frozenset(moves[1::2]))
 
 
@@ -38,7 +38,7 @@ def _value(first: frozenset[int], second: frozenset[int]) -> int:
 
 
 def lines(choose: Callable[[Moves], int], seat: int, moves: Moves = ()) -> tuple[int, int]:
-    """Lines that `choose` loses in `seat`, and all lines, one by one."""
+    """Return the number of lines of play that `choose` loses as `seat`, and the total."""
     actions = legal(moves)
     if not actions:
         return int(winner(moves) == 1 - seat), 1

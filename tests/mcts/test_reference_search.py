@@ -1,4 +1,4 @@
-"""The compiled search against the naive one: whole trees and results, over random models and chains of moves."""
+"""Compares the compiled search with the reference one on random models and move sequences."""
 
 import numpy as np
 import pytest
@@ -57,8 +57,8 @@ CHANCE = {"num_outcomes": st.integers(1, 10), "absent_outcomes": st.sampled_from
 NUM_ROWS = 3
 
 
-class Duel:
-    """The search and its naive twin, move by move on the same positions."""
+class Comparison:
+    """Runs the search and the reference implementation move by move on the same positions."""
 
     def __init__(self, options, table, seed):
         self.rng = np.random.default_rng(seed)
@@ -80,12 +80,12 @@ class Duel:
         self.kept = [None] * NUM_ROWS
 
     def search_both(self):
-        """Search on in the kept trees; rows without one begin at some state."""
+        """Continue in the kept trees. Rows without one start at a random state."""
         rng, model = self.rng, self.model
         states, elsewhere = model.nodes[:, 0], rng.integers(model.num_states, size=(2, NUM_ROWS))
         states = np.where(states < 0, elsewhere[0], states)
         model.replant(states)
-        # A position looks otherwise than the tree had imagined it.
+        # The root predictions differ from those that the kept tree stored for this state.
         root = model.outputs(elsewhere[1])
         legal = rng.random(root.prior_logits.shape) < 0.7
         for row, logits in enumerate(root.prior_logits):
@@ -99,7 +99,7 @@ class Duel:
             caps = {"num_simulations": counts, "explored": explored}
         is_kept = any(kept is not None for kept in self.kept)
         self.output = run(self.search, self.driver, root, legal, noise, kept=is_kept, **caps)
-        self.twins = [
+        self.references = [
             (PlainChanceSearch if self.num_outcomes else PlainSearch)(
                 self.settings,
                 model.step,
@@ -115,19 +115,19 @@ class Duel:
             for row in range(NUM_ROWS)
         ]
         self.priors = self.search.tree.priors
-        for row, twin in enumerate(self.twins):
-            self.check_tree(row, to_dict(self.search.tree, row), twin.root)
-            self.check_output(row, twin)
+        for row, reference in enumerate(self.references):
+            self.check_tree(row, to_dict(self.search.tree, row), reference.root)
+            self.check_output(row, reference)
 
     def check_tree(self, row, record, node):
-        twin = self.twins[row]
-        if self.kept[row] is None:  # a node is named by the simulation that has made it
+        reference = self.references[row]
+        if self.kept[row] is None:  # a node's index identifies the simulation that created it
             assert record["node"] == node.index
         assert record["visits"] == node.visits
         assert record["value"] == pytest.approx(node.value, abs=1e-9)
         assert record["network_value"] == node.network_value
         expected = np.zeros(self.priors.shape[2])
-        priors = twin.root_priors if node is twin.root else twin.priors(node)
+        priors = reference.root_priors if node is reference.root else reference.priors(node)
         expected[: len(priors)] = priors
         np.testing.assert_allclose(self.priors[row, record["node"]], expected, atol=1e-9)
         children = {child["action"]: child for child in record["children"]}
@@ -136,16 +136,16 @@ class Duel:
             assert child["q"] == pytest.approx(node.q(action), abs=1e-9)
             self.check_tree(row, child, node.edges[action][2])
 
-    def check_output(self, row, twin):
-        output, root = self.output, twin.root
+    def check_output(self, row, reference):
+        output, root = self.output, reference.root
         bounds = self.search.tree.rows[row, [LOW, HIGH]]
-        assert bounds == pytest.approx([min(twin.seen), max(twin.seen)], abs=1e-9)
-        assert output.num_simulations[row] == twin.num_planned
-        assert output.visits[row].tolist() == twin.visit_counts()
+        assert bounds == pytest.approx([min(reference.seen), max(reference.seen)], abs=1e-9)
+        assert output.num_simulations[row] == reference.num_planned
+        assert output.visits[row].tolist() == reference.visit_counts()
         assert output.value[row] == pytest.approx(root.value, abs=1e-9)
-        np.testing.assert_allclose(output.policy[row], twin.policy(), atol=1e-9)
-        assert output.depth[row] == pytest.approx(np.mean(twin.depths))
-        best = twin.best_action()
+        np.testing.assert_allclose(output.policy[row], reference.policy(), atol=1e-9)
+        assert output.depth[row] == pytest.approx(np.mean(reference.depths))
+        best = reference.best_action()
         assert output.best_action[row] == best
         assert output.best_value[row] == pytest.approx(root.q(best), abs=1e-9)
         qvalues = [
@@ -155,24 +155,24 @@ class Duel:
         np.testing.assert_allclose(output.qvalues[row], qvalues, atol=1e-9)
 
     def move_on(self):
-        """Play some action in every row, visited or not, and let one of its outcomes come."""
+        """Play a random action (visited or not) and a random outcome in every row."""
         actions = np.array([self.rng.choice(np.flatnonzero(row)) for row in self.output.visits])
         others = self.rng.integers(-1, self.model.num_actions, size=NUM_ROWS)
         actions = np.where(self.rng.random(NUM_ROWS) < 0.2, others, actions)
         outcomes = self.rng.integers(-1, max(1, self.num_outcomes), size=NUM_ROWS)
-        for row, twin in enumerate(self.twins):
-            _, _, self.kept[row] = twin.root.edges.get(actions[row], (0, 0, None))
+        for row, reference in enumerate(self.references):
+            _, _, self.kept[row] = reference.root.edges.get(actions[row], (0, 0, None))
             if self.num_outcomes and self.kept[row] is not None:
                 _, _, self.kept[row] = self.kept[row].edges.get(outcomes[row], (0, 0, None))
         kept = self.search.keep_subtrees(actions, outcomes if self.num_outcomes else None)
         self.model.move_nodes(kept.source, kept.num_nodes)
-        if self.rng.random() < 0.2:  # the next search begins as if there had been none
+        if self.rng.random() < 0.2:  # start the next search without subtree reuse
             self.kept = [None] * NUM_ROWS
 
 
 @pytest.mark.parametrize("table", [TABLE, TABLE | CHANCE], ids=["plain", "chance"])
 @pytest.mark.parametrize("rule", [PUCT, GUMBEL], ids=["puct", "gumbel"])
-def test_search_equals_its_plain_twin(rule, table):
+def test_search_matches_reference_implementation(rule, table):
     @settings(max_examples=150, deadline=None)
     @given(
         rule,
@@ -181,9 +181,9 @@ def test_search_equals_its_plain_twin(rule, table):
         st.integers(0, 2**32 - 1),
     )
     def play(options, table, num_moves, seed):
-        duel = Duel(options, table, seed)
+        comparison = Comparison(options, table, seed)
         for _ in range(num_moves):
-            duel.search_both()
-            duel.move_on()
+            comparison.search_both()
+            comparison.move_on()
 
     play()
