@@ -1,9 +1,9 @@
-# A Ray cluster on Kubernetes with one run in it; needs the KubeRay operator (1.2 or newer). docs/scaling.md explains it.
+# A Ray cluster on Kubernetes with one run in it; needs the KubeRay operator (1.6 or newer). docs/scaling.md explains it.
 #
 #   kubectl apply -f scripts/cluster/kuberay.yaml
 #   kubectl logs -f -l job-name=muzero
 #
-# Replace the image by one with this package and `ray[default]` of the same version, whose dashboard takes the job, and the claim by a volume that many nodes may write.
+# Replace the image by one with this package, its extra `cluster` and the Ray version named below, and the claim by a volume that many nodes may write.
 apiVersion: ray.io/v1
 kind: RayJob
 metadata:
@@ -17,6 +17,9 @@ spec:
   backoffLimit: 0
   rayClusterSpec:
     rayVersion: "2.60.0"
+    # The operator creates a Secret with a random token and passes it to all Ray containers and to the job's submitter.
+    authOptions:
+      mode: token
     enableInTreeAutoscaling: true
     autoscalerOptions:
       upscalingMode: Default

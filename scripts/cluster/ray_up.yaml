@@ -1,5 +1,6 @@
 # A Ray cluster on machines that you reach by SSH. docs/scaling.md explains it.
 #
+#   RAY_AUTH_MODE=token ray get-auth-token --generate >/dev/null   # once: writes ~/.ray/auth_token
 #   ray up scripts/cluster/ray_up.yaml
 #   ray exec scripts/cluster/ray_up.yaml 'cd ~/muzero && muzero-train experiment=connect_four runtime=ray runtime.address=auto'
 #   ray down scripts/cluster/ray_up.yaml
@@ -24,21 +25,24 @@ idle_timeout_minutes: 10
 # This checkout, from the folder in which `ray up` is called.
 file_mounts:
   "~/muzero": "."
+  # Without a token, anyone on the network could run code on these machines.
+  "~/.ray/auth_token": "~/.ray/auth_token"
 rsync_exclude:
   - "**/.git"
   - "**/.venv"
   - "**/runs"
 
 setup_commands:
-  - python3 -m pip install --quiet ~/muzero
+  - chmod 600 ~/.ray/auth_token
+  - python3 -m pip install --quiet "$HOME/muzero[cluster]"
 
 head_start_ray_commands:
   - ray stop
   # One thread per process: search workers bring the parallelism.
   - >-
-    ulimit -n 65536; OMP_NUM_THREADS=1 ray start --head --port=6379 --include-dashboard=false --disable-usage-stats
+    ulimit -n 65536; OMP_NUM_THREADS=1 RAY_AUTH_MODE=token ray start --head --port=6379 --include-dashboard=false --disable-usage-stats
     --autoscaling-config=~/ray_bootstrap_config.yaml
 
 worker_start_ray_commands:
   - ray stop
-  - ulimit -n 65536; OMP_NUM_THREADS=1 ray start --address=$RAY_HEAD_IP:6379 --disable-usage-stats
+  - ulimit -n 65536; OMP_NUM_THREADS=1 RAY_AUTH_MODE=token ray start --address=$RAY_HEAD_IP:6379 --disable-usage-stats

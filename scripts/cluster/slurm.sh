@@ -27,6 +27,12 @@ source .venv/bin/activate
 export OMP_NUM_THREADS=1 # search workers bring the parallelism
 ulimit -n "$(ulimit -Hn)"
 
+# Without a token, anyone on the network could run code in this job. Each job gets a new one, which is passed
+# through the environment: command lines are visible to other users.
+RAY_AUTH_TOKEN=$(od -An -N32 -tx1 /dev/urandom | tr -d ' \n')
+export RAY_AUTH_TOKEN RAY_AUTH_MODE=token
+export SLURM_EXPORT_ENV=ALL # srun would otherwise follow `sbatch --export=NONE`
+
 mapfile -t nodes < <(scontrol show hostnames "$SLURM_JOB_NODELIST")
 head=${nodes[0]}
 # Some machines print several addresses; the first is taken.

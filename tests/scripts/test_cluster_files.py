@@ -52,6 +52,15 @@ def test_the_ray_up_example_starts_what_it_should() -> None:
         subprocess.run(["bash", "-n", "-c", text], check=True)
 
 
+def test_ray_up_and_kuberay_examples_require_a_token() -> None:
+    config = load("ray_up.yaml")
+    commands = config["head_start_ray_commands"] + config["worker_start_ray_commands"]
+    starts = [command for command in commands if "ray start" in command]
+    assert len(starts) == 2 and all("RAY_AUTH_MODE=token ray start" in each for each in starts)
+    assert "~/.ray/auth_token" in config["file_mounts"]
+    assert load("kuberay.yaml")["spec"]["rayClusterSpec"]["authOptions"] == {"mode": "token"}
+
+
 def fake_commands(folder: Path) -> None:
     """Stand-ins for SLURM, Ray and the trainer that write down how they were called."""
     scripts = {
@@ -75,7 +84,8 @@ def fake_commands(folder: Path) -> None:
     }
     for name, body in scripts.items():
         path = folder / name
-        path.write_text(f"#!/bin/bash\n{body}\n")
+        note = 'echo "$RAY_AUTH_MODE $RAY_AUTH_TOKEN" >> "$CALLS.tokens"'
+        path.write_text(f"#!/bin/bash\n{note}\n{body}\n")
         path.chmod(0o755)
 
 
@@ -134,6 +144,19 @@ def test_the_slurm_script_starts_head_others_and_trainer(tmp_path: Path) -> None
     )
     status = next(n for n, call in enumerate(calls) if call.startswith("ray status"))
     assert calls.index(trainer) > status
+
+
+def test_slurm_script_gives_all_processes_of_a_job_a_new_secret_token(tmp_path: Path) -> None:
+    tokens = []
+    for job in (tmp_path / "first", tmp_path / "second"):
+        job.mkdir()
+        output, _ = start_slurm(job, "experiment=hex").communicate(timeout=20)
+        (seen,) = set((job / "calls.tokens").read_text().splitlines())
+        mode, token = seen.split()
+        assert mode == "token" and len(token) == 64
+        assert token not in output + (job / "calls").read_text()
+        tokens.append(token)
+    assert tokens[0] != tokens[1]
 
 
 def test_the_slurm_script_passes_signals_and_failures_on(tmp_path: Path) -> None:

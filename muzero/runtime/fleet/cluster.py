@@ -2,16 +2,17 @@
 
 import logging
 import os
-import secrets
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
 import ray
 from ray.autoscaler.sdk import request_resources
+from ray.exceptions import AuthenticationError
 
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.host.machine import usable_cores
+from muzero.runtime.fleet.authentication import ADVICE, configure_authentication
 from muzero.runtime.fleet.health import FleetStalled
 from muzero.runtime.fleet.ray_folder import RayFolder
 
@@ -59,6 +60,7 @@ class Cluster:
             )
         for name, value in _ENVIRONMENT.items():
             os.environ.setdefault(name, value)
+        configure_authentication(is_local=self.is_local)
         if config.address is None:
             # Ray keeps the history of 100,000 calls for its dashboard, in memory that grows for an hour.
             os.environ.setdefault("RAY_task_events_report_interval_ms", "0")
@@ -66,9 +68,6 @@ class Cluster:
             os.environ.setdefault("RAY_gcs_rpc_server_reconnect_timeout_s", "20")
             # At the low priority that Ray gives them (15), roles starve beside anything else that the machine does.
             os.environ.setdefault("RAY_worker_niceness", "0")
-            # Ray protects a new cluster by a token, and tells so at each start; this one need not be kept in a file.
-            os.environ.setdefault("RAY_AUTH_TOKEN", secrets.token_hex(32))
-            logging.getLogger("ray._private.authentication").setLevel(logging.ERROR)
             self._folder = RayFolder()
             options |= {
                 "address": "local",
@@ -82,11 +81,12 @@ class Cluster:
         try:
             with _only_gpu(config.device if self.is_local else ""):
                 ray.init(**options)
-        except (ConnectionError, RuntimeError, ValueError, OSError) as error:
+        except (AuthenticationError, RuntimeError, ValueError, OSError) as error:
             self._remove_folder()
             where = "on this machine" if config.address is None else f"at {config.address}"
+            advice = "" if self.is_local else f"\n{ADVICE}"
             raise ValueError(
-                f"Ray cannot be started {where} (runtime.address={config.address}): {error}"
+                f"Ray cannot be started {where} (runtime.address={config.address}): {error}{advice}"
             ) from error
 
     @property
