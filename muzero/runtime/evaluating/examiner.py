@@ -16,7 +16,7 @@ from muzero.runtime.signals import interruptible
 from muzero.weights import Arrays, to_tensors
 
 NICENESS = 10
-"""By which whoever evaluates beside training gives way to it for the processor."""
+"""Niceness of a local run's evaluation process, which uses the CPU time that training leaves."""
 
 _ADVICE = "what it evaluated stays without a result, and the next evaluation gets another process"
 

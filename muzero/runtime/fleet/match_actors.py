@@ -1,23 +1,35 @@
-"""The roles that play matches beside training, as Ray actors; they give way to all others for the processor."""
+"""Ray actors that play matches concurrently with training: the evaluator and the gatekeeper.
 
-import os
+They run at normal priority. Search workers fill every core of a fleet, so a process with a low
+priority would hardly run at all. They are set up by their first task, because loading opponents
+or solving a game can take longer than an actor has to get ready.
+"""
+
+from functools import cached_property
 
 from muzero.config.schema import Config
 from muzero.runtime.build import Builder
-from muzero.runtime.evaluating.examiner import NICENESS, Examiner
+from muzero.runtime.evaluating.examiner import Evaluated, Examiner, Task
 from muzero.runtime.evaluating.gatekeeping import Candidate, Gatekeeper, Match, Verdict
 from muzero.runtime.fleet.actors import Actor
 from muzero.runtime.fleet.process import prepare_process
 from muzero.weights import Arrays, to_tensors
 
 
-class EvaluatorActor(Examiner, Actor):
+class EvaluatorActor(Actor):
     """Evaluates weights."""
 
     def __init__(self, config: Config) -> None:
         prepare_process(config)
-        os.nice(NICENESS)
-        super().__init__(Builder.of(config))
+        self._config = config
+
+    def evaluate(self, task: Task) -> Evaluated:
+        """Evaluates the weights of a task with an `Examiner`."""
+        return self._examiner.evaluate(task)
+
+    @cached_property
+    def _examiner(self) -> Examiner:
+        return Examiner(Builder.of(self._config))
 
 
 class GatekeeperActor(Actor):
@@ -25,13 +37,16 @@ class GatekeeperActor(Actor):
 
     def __init__(self, config: Config) -> None:
         prepare_process(config)
-        os.nice(NICENESS)
-        self._gatekeeper = Gatekeeper(Builder.of(config))
+        self._config = config
 
     def judge(
         self, version: int, weights: Arrays, version_in_use: int, weights_in_use: Arrays
     ) -> Verdict:
-        """See `Gatekeeper`."""
+        """Plays a match between the candidate and the weights in use."""
         candidate = Candidate(version, to_tensors(weights))
         in_use = Candidate(version_in_use, to_tensors(weights_in_use))
         return self._gatekeeper.judge(Match(candidate, in_use))
+
+    @cached_property
+    def _gatekeeper(self) -> Gatekeeper:
+        return Gatekeeper(Builder.of(self._config))
