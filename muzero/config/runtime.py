@@ -29,6 +29,8 @@ class RuntimeConfig:
     """Learner steps between two rows of metrics."""
     memory_limit_gb: float | None = limited(None, POSITIVE)
     """A run whose replay and latents need more is refused at its start; null allows what the machine has free."""
+    replica_timeout_seconds: float = limited(15.0, POSITIVE)
+    """A learner replica that keeps the others waiting this long is replaced. In a fleet, at most a quarter of `watchdog_seconds` applies."""
 
 
 @dataclass(kw_only=True, slots=True)
@@ -68,3 +70,13 @@ class RayRuntimeConfig(RuntimeConfig):
     """A run in which nothing moves for so long is ended, with the reason."""
     log_inserts: bool = True
     """Write inserted segments to the run folder as well, so that a replay shard that dies loses nothing."""
+
+
+def replica_timeout(runtime: RuntimeConfig) -> float:
+    """Returns the longest single wait for a learner replica, in seconds.
+
+    One learner step can include three such waits, which must end before a fleet's watchdog fires.
+    """
+    if isinstance(runtime, RayRuntimeConfig):
+        return min(runtime.replica_timeout_seconds, runtime.watchdog_seconds / 4)
+    return runtime.replica_timeout_seconds

@@ -4,6 +4,7 @@ import importlib
 import os
 import signal
 import socket
+import struct
 import subprocess
 import sys
 import traceback
@@ -16,6 +17,8 @@ from muzero.envs.registered import register, registration
 from muzero.runtime.building.devices import configure_torch
 
 _JOIN_SECONDS = 10.0
+START_SECONDS = 120.0
+"""Time that a child may take to start, on a busy machine."""
 _COMMAND = (  # signals first: the last import takes seconds
     "from muzero.host.second_process import leave_signals_to_parent as leave; leave(); "
     "from muzero.host.garbage import spare_collections; spare_collections(); "
@@ -24,7 +27,7 @@ _COMMAND = (  # signals first: the last import takes seconds
 
 
 class ChildDied(RuntimeError):
-    """A child has ended without having been asked to."""
+    """A child has exited unexpectedly, or was killed because it stopped responding."""
 
 
 class ChildTraceback(Exception):
@@ -44,11 +47,20 @@ class Child:
             holds at the end.
         who: Whose process it is, for errors, such as "self-play".
         advice: What is to be done if it dies, for that error.
-        niceness: By which its priority is lower than this process's.
+        niceness: Added to its niceness once it is ready; the parent waits for its start.
+        timeout_seconds: It is killed if a message to or from it stalls for this long. The time that
+            it takes to compute an answer does not count.
     """
 
     def __init__(
-        self, module: str, config: Config, *, who: str, advice: str, niceness: int = 0
+        self,
+        module: str,
+        config: Config,
+        *,
+        who: str,
+        advice: str,
+        niceness: int = 0,
+        timeout_seconds: float = 30.0,
     ) -> None:
         self._who, self._advice, self._is_ready = who, advice, False
         ours, theirs = socket.socketpair()
@@ -63,9 +75,12 @@ class Child:
             process_group=0,
         )
         theirs.close()
-        self._pipe: Connection[Any, Any] = Connection(ours.detach())
+        self._pipe: Connection[Any, Any] = Connection(os.dup(ours.fileno()))
         try:
-            self.send("config", config, registration(config.env))
+            with ours:
+                _set_timeout(ours, START_SECONDS)  # it reads only after its imports
+                self.send("config", config, registration(config.env))
+                _set_timeout(ours, timeout_seconds)
         except BaseException:
             self.close()
             raise
@@ -94,7 +109,7 @@ class Child:
         try:
             self._pipe.send((name, arguments))
         except OSError as error:
-            raise self._died() from error
+            raise self._died(error) from error
 
     def has_answered(self) -> bool:
         """Whether `receive` would return, or raise, without waiting."""
@@ -113,9 +128,10 @@ class Child:
             RuntimeError: It failed in another way.
         """
         try:
+            self._pipe.poll(None)  # the timeout applies from the answer's first byte
             failure, result = self._pipe.recv()
         except (EOFError, OSError) as error:
-            raise self._died() from error
+            raise self._died(error) from error
         self._is_ready = True
         if failure is not None:
             raise failure.as_error(self._who)
@@ -139,11 +155,28 @@ class Child:
         if self._process.poll() is None:
             os.killpg(self._process.pid, signal.SIGKILL)
 
-    def _died(self) -> ChildDied:
+    def _died(self, error: Exception) -> ChildDied:
+        if isinstance(error, BlockingIOError):  # the socket's timeout
+            self._end(at_once=True)
+            return ChildDied(
+                f"{self._who}'s process stopped responding and was killed; {self._advice}"
+            )
         self._end(at_once=False)
         return ChildDied(
             f"{self._who}'s process died (exit code {self._process.returncode}); {self._advice}"
         )
+
+
+def _set_timeout(connection: socket.socket, seconds: float) -> None:
+    """Makes a stalled read or write raise BlockingIOError within `seconds`.
+
+    `settimeout` would make the descriptor non-blocking, which `Connection` does not support.
+    """
+    # A write that stalls first returns what it has sent; only the next one fails.
+    whole, fraction = divmod(seconds / 2, 1)
+    interval = struct.pack("ll", int(whole), max(1, int(fraction * 1e6)))
+    for option in (socket.SO_SNDTIMEO, socket.SO_RCVTIMEO):
+        connection.setsockopt(socket.SOL_SOCKET, option, interval)
 
 
 class Failure(NamedTuple):
@@ -171,7 +204,6 @@ class Failure(NamedTuple):
 
 def serve(file_descriptor: int, module: str, niceness: int) -> None:
     """The child: answer calls until the pipe is closed."""
-    os.nice(niceness)
     pipe: Connection[Any, Any] = Connection(file_descriptor)
     try:
         _, (config, known) = pipe.recv()
@@ -184,6 +216,7 @@ def serve(file_descriptor: int, module: str, niceness: int) -> None:
         with suppress(OSError):  # the parent has ended
             pipe.send((Failure.of(error), None))
         return
+    os.nice(niceness)
     answer: tuple[Failure | None, Any] = (None, None)
     with suppress(EOFError, OSError):  # nobody listens any more
         while True:

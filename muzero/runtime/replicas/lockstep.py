@@ -13,7 +13,6 @@ from muzero.learner.replication import LOOPBACK, AllReduce, Alone, MeetingPlace,
 from muzero.replay.batch import Batch
 from muzero.runtime.replicas.base import Finished, Several
 from muzero.runtime.replicas.members import Member, Members
-from muzero.runtime.replicas.process import GROUP_SECONDS
 
 logger = logging.getLogger(__name__)
 
@@ -27,7 +26,7 @@ class Lockstep(Several):
 
     Batch norms are the exception: while training, each share is normalised by its own statistics.
 
-    A replica that dies costs the others nothing but its share of one step: they form another group, and its successor joins them
+    A replica that dies or hangs costs the others nothing but its share of one step: they form another group, and its successor joins them
     as a copy of the first learner.
 
     Args:
@@ -63,10 +62,11 @@ class Lockstep(Several):
         parts = [(own, self.learner.step(take_rows(batch, own)))]
         if isinstance(group, AllReduce) and group.has_failed:
             self._group = None
-        for member, rows in asked:
-            answer = self._members.answer(member)
+        answers = self._members.answers([member for member, _ in asked], of_step=True)
+        for (member, rows), answer in zip(asked, answers, strict=True):
             if answer is None:
                 continue
+            member.is_warm = True
             report, was_reduced = answer
             if was_reduced:
                 parts.append((rows, report))
@@ -88,7 +88,7 @@ class Lockstep(Several):
             if not members or self._join(members):
                 self._group = members
                 return
-            num_tries += 1
+            num_tries += self._members.present == members  # a lost replica explains the failure
         raise RuntimeError(
             f"the replicas of the learner do not reach each other at {self._host}, tried {_MOST_TRIES} times; "
             "train with learner.replicas=1 or learner.sync=gossip, which need no connections among them"
@@ -96,16 +96,20 @@ class Lockstep(Several):
 
     def _join(self, members: list[Member]) -> bool:
         meeting, size = self._meeting_place.next_meeting(), 1 + len(members)
-        for number, member in enumerate(members, 1):
-            self._members.ask(member, "join", meeting, number, size)
+        seconds = self._members.timeout_seconds
+        asked = [
+            member
+            for number, member in enumerate(members, 1)
+            if self._members.ask(member, "join", meeting, number, size, seconds)
+        ]
         group = None
         try:
             group = join_group(
-                meeting, 0, size, self.learner.device, host=self._host, seconds=GROUP_SECONDS
+                meeting, 0, size, self.learner.device, host=self._host, seconds=seconds
             )
         except RuntimeError as error:
             logger.debug("the replicas of the learner found no group: %s", error)
-        came = [self._members.answer(member) for member in members]
+        came = self._members.answers(asked)
         if group is None or not all(came):
             return False
         self.learner.synchronization = AllReduce(group)

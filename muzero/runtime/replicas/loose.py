@@ -1,5 +1,6 @@
 """Gossip and asynchronous gradients: every replica makes steps of its own, and nobody waits for another."""
 
+import time
 from abc import ABC, abstractmethod
 from typing import Any, NamedTuple
 
@@ -24,13 +25,14 @@ class _Task(NamedTuple):
 class Loose(Several, ABC):
     """Gives each batch to the free replica that has had the fewest; the first learner works in between.
 
-    A replica that dies takes the batch with it that it had.
+    The batch of a replica that dies or hangs is dropped.
     """
 
     def __init__(self, learner: Learner, members: Members) -> None:
         super().__init__(learner, members)
         self._begun: list[Member] = []
         self._num_batches = 0  # of the first learner
+        self._step_seconds = 0.0  # duration of its latest step
 
     @property
     def wants_batch(self) -> bool:
@@ -43,7 +45,7 @@ class Loose(Several, ABC):
     ) -> list[Finished]:
         """See `Replicas`."""
         self._admit()
-        finished = self._collect(0.0)
+        finished = self._collect(waits=False)
         free = [member for member in self._members.present if member.task is None]
         chosen = min(free, key=lambda member: member.num_batches, default=None)
         task = _Task(batch, origin, self.learner.num_steps_done)
@@ -53,11 +55,14 @@ class Loose(Several, ABC):
             self._give(chosen, task)
             return finished
         self._num_batches += 1
-        return [*finished, Finished(batch, self._step(batch), origin)]
+        start = time.monotonic()
+        report = self._step(batch)
+        self._step_seconds = time.monotonic() - start
+        return [*finished, Finished(batch, report, origin)]
 
     def settle(self) -> list[Finished]:
         """See `Replicas`."""
-        return self._collect(None)
+        return self._collect(waits=True)
 
     def _admit(self) -> None:
         self._members.admit()
@@ -69,15 +74,15 @@ class Loose(Several, ABC):
                 self._welcome(member)
             self._begun = list(self._members.present)
 
-    def _collect(self, seconds: float | None) -> list[Finished]:
+    def _collect(self, *, waits: bool) -> list[Finished]:
         """Take the answers that are there, or wait for all."""
         finished = []
         for member in list(self._members.present):
             task: _Task | None = member.task
-            if task is None or (seconds is not None and not member.place.wait(seconds)):
+            if task is None or not (waits or self._members.is_due(member, self._step_seconds)):
                 continue
-            answer = self._members.answer(member)
-            member.task = None
+            answer = self._members.result(member, self._step_seconds)
+            member.task, member.is_warm = None, True
             report = None if answer is None else self._take(member, task, answer)
             if report is not None:
                 finished.append(Finished(task.batch, report, task.origin))

@@ -5,6 +5,7 @@ from dataclasses import replace
 
 import torch
 
+from muzero.config.runtime import replica_timeout
 from muzero.config.schema import Config
 from muzero.learner import Learner
 from muzero.learner.replication import LOOPBACK
@@ -36,6 +37,7 @@ def make_replicas(
     count = config.learner.replicas
     if count == 1:
         return Replicas(learner)
+    timeout = replica_timeout(config.runtime)
     devices = [] if make else replica_devices(learner.device, count)
 
     def place(rank: int) -> Place:
@@ -46,9 +48,10 @@ def make_replicas(
             replace(config, runtime=replace(config.runtime, device=devices[rank])),
             who=f"replica {rank} of the learner",
             advice="the others do its work",
+            timeout_seconds=timeout,
         )
 
-    members = Members(place, count - 1, waits=make is None)
+    members = Members(place, count - 1, waits=make is None, timeout_seconds=timeout)
     if config.learner.sync == "allreduce":
         return Lockstep(learner, members, host)
     if config.learner.sync == "gossip":

@@ -7,12 +7,11 @@ from dataclasses import dataclass
 from typing import Any, Protocol
 
 from muzero.learner import Learner
-from muzero.runtime.replicas.process import GROUP_SECONDS
+from muzero.runtime.child import START_SECONDS
 from muzero.weights import to_arrays
 
 logger = logging.getLogger(__name__)
 
-ANSWER_SECONDS = 2 * GROUP_SECONDS
 _LONGEST_DELAY = 60.0
 
 
@@ -20,7 +19,7 @@ class Place(Protocol):
     """Where a replica works: see `Child`."""
 
     def send(self, name: str, *arguments: Any) -> None:
-        """Ask for something. Raises RuntimeError if nobody is there."""
+        """Sends a request. Raises RuntimeError if the replica is gone or does not accept it in time."""
 
     def wait(self, seconds: float | None = None) -> bool:
         """Wait for an answer; returns whether `receive` would have one, or raise, without waiting."""
@@ -43,6 +42,10 @@ class Member:
     """That it has been given."""
     task: Any = None
     """What it works at; None if it is idle."""
+    asked_at: float = 0.0
+    """Time of its latest request."""
+    is_warm: bool = False
+    """Whether it has finished a learner step; the first one may compile kernels."""
 
 
 class Members:
@@ -52,6 +55,7 @@ class Members:
         make: Starts the replica of a rank; its first answer says that it is ready.
         count: Replicas, the first learner not counted.
         waits: The first `admit` waits until all are ready.
+        timeout_seconds: How long a replica may keep the others waiting.
     """
 
     def __init__(
@@ -60,9 +64,11 @@ class Members:
         count: int,
         *,
         waits: bool,
+        timeout_seconds: float,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
         self._make, self._waits, self._clock = make, waits, clock
+        self.timeout_seconds = timeout_seconds
         self.present: list[Member] = []
         """Those that work, by rank."""
         self._coming: dict[int, Place] = {}
@@ -85,9 +91,15 @@ class Members:
         for rank in [rank for rank, due in self._absent.items() if now >= due]:
             del self._absent[rank]
             self._coming[rank] = self._make(rank)
-        seconds = None if self._waits else 0.0
+        deadline = now + (START_SECONDS if self._waits else 0.0)
+        ready = [rank for rank, place in self._coming.items() if place.wait(self._left(deadline))]
+        if self._waits and (late := sorted(self._coming.keys() - ready)):
+            logger.warning(
+                "replicas %s of the learner have not started after %g s; training begins without them",
+                late,
+                START_SECONDS,
+            )
         self._waits = False
-        ready = [rank for rank, place in self._coming.items() if place.wait(seconds)]
         admitted = [member for rank in ready if (member := self._admit(rank))]
         self.present = sorted([*self.present, *admitted], key=lambda member: member.rank)
 
@@ -96,7 +108,7 @@ class Members:
         tensors, meta = learner.state()
         arrays = to_arrays(tensors)
         asked = [member for member in members if self.ask(member, "begin", arrays, meta)]
-        return len([m for m in asked if self.answer(m) is not None]) == len(members)
+        return sum(answer is not None for answer in self.answers(asked)) == len(members)
 
     def ask(self, member: Member, name: str, *arguments: Any) -> bool:
         """Ask a member for something; False if it is lost."""
@@ -105,20 +117,59 @@ class Members:
         except RuntimeError as error:
             self.lose(member, str(error))
             return False
+        member.asked_at = self._clock()
         return True
 
-    def answer(self, member: Member, seconds: float = ANSWER_SECONDS) -> Any | None:
-        """A member's answer; None if it is lost."""
+    def answers(self, members: list[Member], *, of_step: bool = False) -> list[Any | None]:
+        """Waits for several members at once; the answer of one that is lost is None.
+
+        Args:
+            of_step: Whether they were asked for a learner step.
+        """
+        start = self._clock()
+        return [
+            self._answer(m, start + (self._step_timeout(m) if of_step else self.timeout_seconds))
+            for m in members
+        ]
+
+    def is_due(self, member: Member, step_seconds: float) -> bool:
+        """Returns whether `result` would return without waiting."""
+        return member.place.wait(0.0) or self._clock() >= self._deadline(member, step_seconds)
+
+    def result(self, member: Member, step_seconds: float) -> Any | None:
+        """Waits for a learner step that a member makes by itself; returns None if it is lost.
+
+        Args:
+            step_seconds: How long such a step takes; the timeout is added to it.
+        """
+        return self._answer(member, self._deadline(member, step_seconds))
+
+    def _deadline(self, member: Member, step_seconds: float) -> float:
+        return member.asked_at + step_seconds + self._step_timeout(member)
+
+    def _step_timeout(self, member: Member) -> float:
+        return self.timeout_seconds * (1 if member.is_warm else 2)
+
+    def _left(self, deadline: float) -> float:
+        return max(0.0, deadline - self._clock())
+
+    def _answer(self, member: Member, deadline: float) -> Any | None:
         try:
-            if member.place.wait(seconds):
+            if member.place.wait(self._left(deadline)):
                 return member.place.receive()
-            self.lose(member, f"no answer within {seconds:g} s")
+            reason = (
+                f"no answer after {self._clock() - member.asked_at:.0f} s (if it is only slow, raise "
+                "runtime.replica_timeout_seconds, and in a fleet runtime.watchdog_seconds)"
+            )
         except RuntimeError as error:
-            self.lose(member, str(error))
+            reason = str(error)
+        self.lose(member, reason)
         return None
 
     def lose(self, member: Member, reason: str) -> None:
         """Do without a member until another one has taken its place."""
+        if member not in self.present:
+            return
         member.place.close(at_once=True)
         self.present = [other for other in self.present if other is not member]
         self._miss(member.rank, reason)

@@ -23,9 +23,6 @@ from muzero.weights import Arrays, to_arrays, to_tensors
 
 logger = logging.getLogger(__name__)
 
-GROUP_SECONDS = 60.0
-"""After which a replica that does not come to a collective is given up."""
-
 
 class Replica:
     """A learner that does what the first one asks.
@@ -42,11 +39,11 @@ class Replica:
         self._learner.restore(to_tensors(tensors), meta)
         return True
 
-    def join(self, meeting: Meeting, rank: int, size: int) -> bool:
-        """Form a process group with the others; False if they have not come."""
+    def join(self, meeting: Meeting, rank: int, size: int, seconds: float) -> bool:
+        """Forms a process group whose timeout is `seconds`; returns False if the others do not join."""
         try:
             group = join_group(
-                meeting, rank, size, self._learner.device, host=self._host, seconds=GROUP_SECONDS
+                meeting, rank, size, self._learner.device, host=self._host, seconds=seconds
             )
         except RuntimeError as error:
             logger.debug("replica %d found no group: %s", rank, error)

@@ -2,8 +2,12 @@
 
 import os
 import signal
+import time
 from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import replace
 
+import psutil
 import pytest
 
 from muzero.config.compose import compose
@@ -59,5 +63,26 @@ def test_actors_reduce_and_are_replaced_when_they_die(config):
             assert isinstance(member.place, ActorPlace)
             os.kill(member.place.process_id, signal.SIGKILL)
             until(lambda: bool(replicas.learn(batch)) and num_replicas(replicas) == 1.0, 200.0)
+    finally:
+        replicas.close()
+
+
+def test_hung_actor_is_dropped_before_the_watchdog_fires(config):
+    config = replace(config, runtime=replace(config.runtime, watchdog_seconds=20.0))
+    learner = Builder.of(config).learner()
+    replicas = replicate(learner, config)
+    batch = random_batch(learner.network.spec, 15, learner.config.num_unroll_steps)
+    try:
+        until(lambda: bool(replicas.learn(batch)) and num_replicas(replicas) == 2.0, 200.0)
+        [member] = replicas._members.present
+        process = psutil.Process(member.place.process_id)
+        process.suspend()
+        try:
+            start = time.monotonic()
+            assert replicas.learn(batch) and replicas.learn(batch)
+            assert time.monotonic() - start < 20.0 and num_replicas(replicas) == 1.0
+        finally:
+            with suppress(psutil.NoSuchProcess):
+                process.kill()
     finally:
         replicas.close()
