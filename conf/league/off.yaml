@@ -1,1 +1,2 @@
 folder: null # self-play against itself alone
+matchmaking: alphastar

@@ -1,1 +1,2 @@
 folder: run # also against copies of its past, kept in the run's folder
+matchmaking: alphastar

@@ -13,7 +13,7 @@ import numpy.typing as npt
 from muzero.config.league import LeagueConfig
 from muzero.selfplay.payoff import Payoff
 
-Weighting = Literal["hard", "even"]
+Weighting = Literal["hard", "capped", "even"]
 
 _TOO_STRONG = 0.3
 """A main player that scores less against another main learns from that one's past first."""
@@ -72,7 +72,8 @@ class League:
             return self._for_main()
         if self.player.role == "main_exploiter":
             return self._for_main_exploiter()
-        return self._by_difficulty(self._copies(), "hard") or self._main_of_the_day()
+        weighting: Weighting = "capped" if self._config.matchmaking == "alphastar" else "hard"
+        return self._by_difficulty(self._copies(), weighting) or self._main_of_the_day()
 
     def record(self, opponent: str, score: float) -> None:
         """Take down a game against somebody else: 1 for the player's win, 0.5 for a draw, 0 for its loss."""
@@ -154,9 +155,12 @@ class League:
 
     def _forgotten(self, other: str) -> str | None:
         """A past exploiter that beats the player, or a past main that it no longer beats."""
+        snapshots = self._copies(of=other)
+        if self._config.matchmaking == "alphastar":
+            snapshots = snapshots[: _num_forgettable(self.payoff.rates(snapshots))]
         for rivals, wanted in (
             (self._copies(role="main_exploiter"), _TOO_STRONG),
-            (self._copies(of=other), self._config.copy_win_rate),
+            (snapshots, self._config.copy_win_rate),
         ):
             rates = self.payoff.rates(rivals)
             if len(rates) > 0 and rates.min() < wanted:
@@ -171,14 +175,30 @@ class League:
         return str(self._rng.choice(list(rivals), p=chances))
 
 
+def _num_forgettable(win_rates: npt.NDArray[np.float64]) -> int:
+    """Returns how many snapshots, oldest first, are checked for forgetting.
+
+    Win rates normally fall from older to newer snapshots, down to 0.5 against the newest. Forgetting
+    shows as a rise, so the snapshots after the last rise are left out.
+    """
+    rises = np.flatnonzero(np.diff(win_rates) > 0)
+    return int(rises[-1]) + 2 if len(rises) else 0
+
+
 def match_chances(
     win_rates: npt.NDArray[np.float64], weighting: Weighting
 ) -> npt.NDArray[np.float64]:
     """`[n]` chances to meet each opponent (prioritised fictitious self-play), from `[n]` win rates against them.
 
-    `hard` is `(1 - x)^2`: who always loses is never met. `even` is `x (1 - x)`: those of one's own strength. Uniform where all are 0.
+    `hard` is `(1 - x)^2`: who always loses is never met. `even` is `x (1 - x)`: those of one's own strength.
+    `capped` is `min(0.5, 1 - x)`: all opponents that are not beaten yet count the same. Uniform where all are 0.
     """
-    weights = (1.0 - win_rates) ** 2 if weighting == "hard" else win_rates * (1.0 - win_rates)
+    loss_rates = 1.0 - win_rates
+    weights = {
+        "hard": loss_rates**2,
+        "capped": np.minimum(0.5, loss_rates),
+        "even": win_rates * loss_rates,
+    }[weighting]
     total = weights.sum()
     if total <= 0.0:
         return np.full(len(win_rates), 1.0 / len(win_rates))

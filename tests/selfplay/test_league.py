@@ -72,6 +72,26 @@ def test_a_main_player_meets_itself_and_the_past_by_how_hard_it_is():
     assert opponents(league) == expected
 
 
+@pytest.mark.parametrize(
+    ("rates", "self_play"),
+    [((0.9, 0.8, 0.5), 0.5), ((0.4, 0.8, 0.5), 0.35), ((0.8, 0.9, 0.5), 0.5)],
+)
+def test_only_a_rise_in_win_rates_counts_as_forgetting(rates, self_play):
+    snapshots = [Player(f"main@{step}", "main", "main") for step in (10, 20, 30)]
+    league = make("main", *snapshots, matchmaking="alphastar")
+    for snapshot, rate in zip(snapshots, rates, strict=True):
+        play(league, snapshot, rate)
+    assert opponents(league)["main"] == pytest.approx(self_play, abs=0.04)
+
+
+@pytest.mark.parametrize(("matchmaking", "expected"), [("alphastar", 0.5), ("squared", 0.8)])
+def test_league_exploiter_weights_opponents_by_the_capped_loss_rate(matchmaking, expected):
+    league = make("league_exploiter", PAST, HUNTED, matchmaking=matchmaking)
+    play(league, PAST, 0.0)
+    play(league, HUNTED, 0.5)
+    assert opponents(league)[PAST.name] == pytest.approx(expected, abs=0.04)
+
+
 def test_a_main_player_meets_an_exploiter_that_beats_it():
     league = make("main", HUNTED, PAST)
     play(league, PAST, 1.0)
@@ -129,7 +149,7 @@ def exploitability(in_league: bool, seed: int) -> float:
     The player estimates what each action brings against those it meets, in 8 matches a step, and plays the better ones more often.
     """
     rng = np.random.default_rng(seed)
-    league = League(MAIN, LeagueConfig(), rng)
+    league = League(MAIN, LeagueConfig(matchmaking="alphastar"), rng)
     values, past, won = rng.normal(size=3), {}, []
 
     def policy() -> np.ndarray:
