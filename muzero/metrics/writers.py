@@ -4,22 +4,25 @@ import importlib.util
 import logging
 import os
 import re
+import secrets
 import socket
 import time
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Protocol
+from typing import Any, Protocol
 
 import numpy as np
 import numpy.typing as npt
 
 from muzero.config.schema import LoggerConfig
+from muzero.host.durable import replace_file
 from muzero.metrics.png import encode_png
 
 logger = logging.getLogger(__name__)
 
 _IMAGES = "tensorboard"  # the writer that takes pictures
 _REPORT = "report"
+_WANDB_ID = "wandb_id.txt"
 
 
 class Writer(Protocol):
@@ -76,9 +79,9 @@ class TensorBoardWriter:
 
 
 class WandbWriter:
-    """Weights & Biases."""
+    """Logs metrics and the run's settings to Weights & Biases. A resumed run continues its W&B run."""
 
-    def __init__(self, run_dir: Path, config: LoggerConfig):
+    def __init__(self, run_dir: Path, config: LoggerConfig, first_step: int = 0):
         import wandb
 
         name = re.sub(r"[^A-Za-z0-9_.-]+", "-", "-".join(run_dir.absolute().parts[-2:]))
@@ -86,18 +89,41 @@ class WandbWriter:
             project=config.wandb_project,
             mode=config.wandb_mode,
             dir=str(run_dir),
-            id=name,
+            id=_wandb_id(run_dir, name, is_resumed=first_step > 0),
             name=name,
             resume="allow",
         )
+        self._run.config.update(_settings(run_dir), allow_val_change=True)
+        self._run.define_metric("*", step_metric="learner_step")
 
     def write(self, row: Mapping[str, float], learner_step: int) -> None:
-        """Log the row at its learner step."""
-        self._run.log(dict(row), step=learner_step)
+        """Logs a row with its learner step as the x-axis.
+
+        W&B ignores rows whose own `step` is not increasing, as after a restart from a checkpoint.
+        """
+        self._run.log({**row, "learner_step": learner_step})
 
     def close(self) -> None:
         """Finish the run."""
         self._run.finish()
+
+
+def _wandb_id(run_dir: Path, name: str, *, is_resumed: bool) -> str:
+    """Returns the run's W&B id, which is random because directory names are reused."""
+    file = run_dir / _WANDB_ID
+    if is_resumed and file.is_file():
+        return file.read_text(encoding="utf-8").strip()
+    # Earlier versions used the name as the id, and wrote no file.
+    run_id = name if is_resumed and (run_dir / "wandb").is_dir() else secrets.token_hex(8)
+    replace_file(file, f"{run_id}\n".encode())
+    return run_id
+
+
+def _settings(run_dir: Path) -> dict[str, Any]:
+    from muzero.config.store import CONFIG_FILE, load_config, plain_settings  # imports Hydra
+
+    # A runtime that is built directly in Python saves no config.
+    return plain_settings(load_config(run_dir)) if (run_dir / CONFIG_FILE).is_file() else {}
 
 
 class Writers:
@@ -173,7 +199,7 @@ class Writers:
 
             return ReportWriter(self._run_dir)
         if name == "wandb":
-            return WandbWriter(self._run_dir, self._config)
+            return WandbWriter(self._run_dir, self._config, first_step)
         return TensorBoardWriter(self._run_dir / "tensorboard", first_step)
 
     def _switch_off(self, name: str, error: Exception) -> None:

@@ -3,15 +3,18 @@ import importlib.util
 import json
 import math
 import os
+import shutil
 import struct
 import sys
 import tracemalloc
-import types
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
+from muzero.config.compose import compose
 from muzero.config.schema import LoggerConfig
+from muzero.config.store import save_config
 from muzero.metrics import (
     MetricsLogger,
     read_rows,
@@ -330,32 +333,43 @@ def test_a_writer_that_cannot_open_or_close_is_a_warning(tmp_path, monkeypatch, 
     assert "ZeroDivisionError" in caplog.text
 
 
-def test_wandb_is_offline_unless_asked_and_continues_its_run(tmp_path, monkeypatch):
-    calls = []
-
-    class Run:
-        def log(self, row, step):
-            calls.append((step, row["learner/loss"]))
-
-        def finish(self):
-            calls.append("finished")
-
-    def init(**settings):
-        calls.append(settings)
-        return Run()
-
-    module = types.ModuleType("wandb")
-    module.__spec__ = importlib.util.spec_from_loader("wandb", None)
-    module.init = init
+@pytest.fixture
+def wandb(monkeypatch):
+    module = mock.Mock(__spec__=importlib.util.spec_from_loader("wandb", None))
     monkeypatch.setitem(sys.modules, "wandb", module)
-    config = LoggerConfig(tensorboard=False, wandb=True)
-    with MetricsLogger(tmp_path / "tictactoe" / "2026-01-01 10:00", config) as metrics:
+    return module
+
+
+def log_to_wandb(wandb, run_dir, resumed_at=None) -> str:
+    """Writes one row and returns the W&B id that was used."""
+    with MetricsLogger(run_dir, LoggerConfig(tensorboard=False, wandb=True)) as metrics:
+        if resumed_at is not None:
+            metrics.rewind(resumed_at)
         metrics.last("learner/loss", 0.25)
         metrics.write(3, 1)
-    settings = calls[0]
-    assert settings["mode"] == "offline" and settings["project"] == "muzero"
-    assert settings["id"] == "tictactoe-2026-01-01-10-00" and settings["resume"] == "allow"
-    assert calls[1:] == [(3, 0.25), "finished"]
+    return wandb.init.call_args.kwargs["id"]
+
+
+def test_wandb_gets_the_settings_and_learner_steps_and_is_offline_by_default(tmp_path, wandb):
+    save_config(compose(["learner.num_steps=777"]), tmp_path)
+    log_to_wandb(wandb, tmp_path)
+    options, run = wandb.init.call_args.kwargs, wandb.init.return_value
+    assert (options["mode"], options["project"]) == ("offline", "muzero")
+    assert run.config.update.call_args.args[0]["learner"]["num_steps"] == 777
+    (row,), keywords = run.log.call_args
+    assert (row["learner_step"], row["learner/loss"], keywords) == (3, 0.25, {})
+    run.finish.assert_called_once()
+
+
+def test_wandb_id_is_new_for_a_reused_directory_and_kept_on_resume(tmp_path, wandb):
+    run_dir = tmp_path / "hex" / "mine"
+    first = log_to_wandb(wandb, run_dir)
+    assert log_to_wandb(wandb, run_dir, resumed_at=2) == first
+    shutil.rmtree(run_dir)
+    assert log_to_wandb(wandb, run_dir) != first
+    (run_dir / "wandb_id.txt").unlink()
+    (run_dir / "wandb").mkdir()  # as earlier versions left a run
+    assert log_to_wandb(wandb, run_dir, resumed_at=2) == "hex-mine"
 
 
 def test_wandb_mode_is_checked(tmp_path):
