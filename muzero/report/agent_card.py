@@ -3,8 +3,12 @@
 In the form that Hugging Face's hub shows: Markdown below some lines of YAML.
 """
 
+import re
+import sys
 from collections.abc import Iterator
 from pathlib import Path
+
+import yaml
 
 from muzero.config.schema import Config
 from muzero.config.store import history, load_config
@@ -12,25 +16,35 @@ from muzero.metrics.file import Row, iterate_rows
 from muzero.report.results import result_tables
 
 CARD = "README.md"
+_MARKUP = re.compile(
+    r"[\\`*<>&|~#$@]"
+    r"|\](?=[(\[:])"  # brackets make a link only with a target; intervals are written in them
+    r"|(?<![^\W_])_|_(?![^\W_])"  # inside a word, an underscore is no emphasis
+    r"|:(?=//)|(?<=www)\."  # bare addresses become links
+    r"|^[-+](?= )|(?<=\d)[.)](?= )"  # list markers
+)
 
 
 def make_card(run_dir: Path, learner_step: int, *, licence: str) -> str:
     """The card of a run's checkpoint; its strength is what training measured of it."""
     config = load_config(run_dir)
-    name = config.env.name
+    name, licence = _one_line(config.env.name), _one_line(licence)
+    metadata = {
+        "license": licence,
+        "library_name": "muzero-trainer",
+        "pipeline_tag": "reinforcement-learning",
+        "tags": ["reinforcement-learning", "muzero", name],
+    }
     row = _evaluation(run_dir, learner_step)
     strength = list(_strength(row, config)) if row else _UNKNOWN.splitlines()
     return "\n".join(
         [
             "---",
-            f"license: {licence}",
-            "library_name: muzero-trainer",
-            "pipeline_tag: reinforcement-learning",
-            f"tags: [reinforcement-learning, muzero, {name!r}]",
+            yaml.safe_dump(metadata, sort_keys=False, width=sys.maxsize).rstrip("\n"),
             "---",
-            f"# {name}",
+            f"# {_escaped(name)}",
             "",
-            f"An agent of muzero-trainer: {learner_step:,} learner steps of a network of the kind {config.network.kind}; it plays with "
+            f"An agent of muzero-trainer: {learner_step:,} learner steps of a network of the kind {_escaped(config.network.kind)}; it plays with "
             f"{_simulations(config)} simulations per move.",
             "",
             "```",
@@ -52,7 +66,7 @@ def make_card(run_dir: Path, learner_step: int, *, licence: str) -> str:
             "",
             "## Licence",
             "",
-            f"{licence}, for the weights and this card.",
+            f"{_escaped(licence)}, for the weights and this card.",
             "",
         ]
     )
@@ -77,7 +91,7 @@ def _strength(row: Row, config: Config) -> Iterator[str]:
     tables = result_tables(row)
     for header, rows in tables:
         for cells in (header, ["---"] * len(header), *rows):
-            yield f"| {' | '.join(cells)} |"
+            yield f"| {' | '.join(map(_escaped, cells))} |"
         yield ""
     simulations = row.get("evaluation/simulations_per_move") or 0.0
     is_match = any("against" in header for header, _ in tables)
@@ -102,8 +116,24 @@ def _strength(row: Row, config: Config) -> Iterator[str]:
 
 def _settings(run_dir: Path) -> Iterator[str]:
     if commands := history(run_dir):
-        yield from ("```", *commands, "```", "")
+        lines = list(map(_printable, commands))
+        longest = max(map(len, re.findall("`+", " ".join(lines))), default=0)
+        fence = "`" * max(3, longest + 1)  # only a fence at least as long ends the block
+        yield from (fence, *lines, fence, "")
     yield "`config.yaml` has them all."
+
+
+def _printable(text: str) -> str:
+    return "".join(character if character.isprintable() else " " for character in text)
+
+
+def _one_line(text: str) -> str:
+    return " ".join(_printable(text).split())
+
+
+def _escaped(text: str) -> str:
+    """Returns Markdown that shows `text` literally, without markup, HTML or links."""
+    return _MARKUP.sub(lambda found: f"&#{ord(found[0])};", _one_line(text))
 
 
 def _simulations(config: Config) -> int:

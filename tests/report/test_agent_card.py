@@ -3,7 +3,9 @@
 import json
 from pathlib import Path
 
+import pytest
 import yaml
+from markdown_it import MarkdownIt
 
 from muzero.config.compose import compose
 from muzero.config.store import save_config
@@ -43,3 +45,29 @@ def test_episodes_and_weights_that_nobody_has_evaluated(tmp_path: Path) -> None:
     )
     assert "with noise of 0.5" in text and "over 30 episodes." in text
     assert "No evaluation of these weights" in make_card(tmp_path, 7, licence="cc0-1.0")
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "<img src=x onerror=alert(1)> &amp;",
+        "![a](http://example.org) *b* _c_ `d` ~~e~~ \\ www.example.org",
+        'it\'s: "x" | y # z',
+        "a\n---\n```\n# b",
+        "- 1. Jürgen_s",
+    ],
+)
+def test_user_text_stays_text(tmp_path: Path, text: str) -> None:
+    config = compose(["experiment=hex"])
+    config.env.name = text
+    save_config(config, tmp_path, header=f"muzero-train {text}")
+    row = {"evaluation/learner_step": 8, f"evaluation/{' '.join(text.split())}/win_rate": 1}
+    (tmp_path / "metrics.jsonl").write_text(json.dumps(row) + "\n")
+    front, body = make_card(tmp_path, 8, licence=text).split("\n---\n", 1)
+    shown, about = " ".join(text.split()), yaml.safe_load(front)
+    assert (about["license"], about["tags"][-1]) == (shown, shown)
+    tokens = MarkdownIt("commonmark").enable(["table", "strikethrough"]).parse(body)
+    inline = [child for token in tokens for child in token.children or ()]
+    assert sum(each.type == "text" and each.content.startswith(shown) for each in inline) == 3
+    assert {each.type for each in inline} == {"text", "code_inline"}
+    assert [t.content for t in tokens if t.type == "fence"][-1] == f"muzero-train {text}\n"
