@@ -73,16 +73,16 @@ def main() -> None:
 
 def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
     """Evaluate and print; each report is a line of text, the last line one JSON object."""
-    from muzero.config.store import load_config  # torch takes seconds, and `--help` should not
+    # torch takes seconds to import, and `--help` should not
     from muzero.config.validate import check_for_playing
     from muzero.runtime.build import Builder
     from muzero.runtime.building.devices import configure_torch
-    from muzero.runtime.players import acting_weights, open_checkpoint
+    from muzero.runtime.players import acting_weights, load_config_for_inference, open_checkpoint
 
     configure_torch(arguments.threads)
     seeds = _seeds(arguments)
     run_dir = run_folder(arguments.run)
-    config = load_config(run_dir, overrides)
+    config = load_config_for_inference(run_dir, overrides)
     evaluation = config.evaluation
     if arguments.opponent is not None:
         evaluation.opponents = [arguments.opponent]
@@ -239,10 +239,11 @@ def _spread(values: list[float]) -> dict[str, float]:
 def describe(report: dict[str, Any]) -> str:
     """A report as a line of text."""
     if "episodes" in report:
-        return (
-            f"{report['episodes']} episodes: mean {report['mean']:.2f}, std {report['std']:.2f}, "
-            f"min {report['min']:.2f}, IQM {report['iqm']:.2f}"
-        )
+        from muzero.metrics.formatting import format_score  # `--help` needs no NumPy
+
+        names = {"mean": "mean", "std": "std", "min": "min", "iqm": "IQM"}
+        scores = ", ".join(f"{title} {format_score(report[key])}" for key, title in names.items())
+        return f"{report['episodes']} episodes: {scores}"
     results = ", ".join(
         f"{report[counts]} {word} [{{:.2f}}, {{:.2f}}]".format(*report[f"{rate}_rate_interval"])
         for counts, word, rate in (
@@ -267,4 +268,5 @@ def conditions(env: Any) -> str:
     """The environment's settings, since they decide what a score means."""
     from dataclasses import asdict
 
-    return "environment: " + ", ".join(f"{name}={value}" for name, value in asdict(env).items())
+    settings = {name: value for name, value in asdict(env).items() if name != "interface"}
+    return "environment: " + ", ".join(f"{name}={value}" for name, value in settings.items())
