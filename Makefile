@@ -56,8 +56,9 @@ format: setup  ## format the code
 docs: setup  ## write docs/configuration.md anew
 	$(BIN)/python scripts/make_config_docs.py
 
-bench: setup  ## print the benchmarks' figures
-	@shopt -s nullglob; for script in scripts/bench_*.py; do echo "== $$script"; $(TEST_ENV) $(BIN)/python "$$script"; done
+bench: setup  ## run the benchmarks, except bench_sample_efficiency.py, which takes hours
+	@shopt -s nullglob; for script in scripts/bench_*.py; do \
+		[ "$$script" != scripts/bench_sample_efficiency.py ] || continue; echo "== $$script"; $(TEST_ENV) $(BIN)/python "$$script"; done
 
 clean:  ## remove the virtual environment, caches and build results (runs/ stays)
 	rm -rf $(VENV) build dist .mypy_cache .pytest_cache .ruff_cache .hypothesis .import_linter_cache

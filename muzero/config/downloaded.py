@@ -27,11 +27,12 @@ _KNOWN_MODULES = {
     "ale_py": ("ale-py", "atari"),
     "minatar": ("minatar", "minatar"),
     "open_spiel.python.games": ("open-spiel", None),
+    "pettingzoo": ("pettingzoo", "pettingzoo"),
     "pettingzoo.classic": ("pettingzoo", "pettingzoo"),
     "shimmy": ("shimmy", "dmcontrol"),
 }
 _KNOWN_NAMESPACES = {"ale", "dm_control", "minatar", "phys2d", "tabular"}
-_ENV_NAME = re.compile(r"(?:([\w-]+)/)?[\w-]+")
+_ENV_NAME = re.compile(r"(?:([\w-]+)/)?(?!_)[\w-]+")
 _PLAIN_TEXT = re.compile(r"[\w -]*|[-+]?\d*\.\d+(?:e[-+]?\d+)?")
 # Even a plain word can name a file in the working directory, a host or a module.
 _NAMES_A_RESOURCE = re.compile(
@@ -39,6 +40,11 @@ _NAMES_A_RESOURCE = re.compile(
     re.IGNORECASE,
 )
 _BUILTIN_OPPONENT = re.compile(r"random|perfect|(rollout|alphabeta):\d+|builtin:\w+")
+_EXEMPT = (
+    ("evaluation", "opponents"),  # filtered instead
+    ("league", "folder"),  # likewise
+    ("env", "interface"),  # JSON that describes spaces; it is only parsed and compared
+)
 # These describe the author's machine and accounts. Without them the defaults apply.
 _AUTHORS_OWN = {
     "runtime": ("address", "max_workers", "device"),
@@ -123,7 +129,7 @@ def _permissions(settings: dict[str, Any]) -> Iterator[tuple[str, str]]:
         elif path == ("env", "name"):
             if not text.isprintable():
                 yield key, f"{key}={text!r} contains control characters"
-        elif path not in (("evaluation", "opponents"), ("league", "folder")):  # filtered above
+        elif path not in _EXEMPT:
             yield from _text_permissions(key, text)
 
 
@@ -137,10 +143,10 @@ def _environment_permissions(key: str, text: str) -> Iterator[tuple[str, str]]:
     """Checks `[module:][namespace/]name[(parameter=value,...)]`."""
     head, _, parameters = text.partition("(")
     module, _, name = head.rpartition(":")
+    module = re.sub(r"^(pettingzoo\.classic)\.\w+_v\d+$", r"\1", module)  # one of its games
     found = _ENV_NAME.fullmatch(name)
     if module and module not in _KNOWN_MODULES:
-        # Gymnasium splits at the colon without regard to parentheses, so those are checked too.
-        module = re.sub(r"[^\w.]", "_", module)
+        module = re.sub(r"[^\w.]", "_", module)  # it is printed in a shell command
         yield module, f"{key}={text!r} would import the module {module}"
     elif found is None:
         yield key, f"{key}={text!r} is not a plain name"

@@ -41,6 +41,7 @@ def spiel(game: str, /, **parameters: Any) -> dict[str, Any]:
         (gym("shimmy.__main__:CartPole-v1"), "shimmy.__main__"),
         (gym("pettingzoo.classic:chess.test_chess"), "env.id"),
         (gym("a(:tidy_up:CartPole-v1"), "env.id"),
+        (gym("shimmy:__main__"), "env.id"),
         (gym("SomePlugin/Game-v0"), "SomePlugin"),
         (gym("GymV26Environment-v0", env_id="tidy_up:X-v0"), "env.kwargs.env_id"),
         (gym("Ant-v5", xml_file="/home/me/a.xml"), "env.kwargs.xml_file"),
