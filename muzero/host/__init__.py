@@ -1,1 +1,1 @@
-"""What the machine gives: files that outlast a power cut, logs, memory and cores, processes."""
+"""Host utilities: durable files, logging, CPU and memory limits, signals and GC tuning."""

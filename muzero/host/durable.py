@@ -1,4 +1,4 @@
-"""Files that survive a kill or a power cut: written in full, synced, then put in place by one rename."""
+"""Atomic file writes that survive a crash or power loss: write, fsync, then rename."""
 
 import errno
 import hashlib
@@ -10,21 +10,21 @@ from typing import NamedTuple
 
 CHUNK_BYTES = 4 << 20
 DISK_FULL = (errno.ENOSPC, errno.EDQUOT)
-"""Numbers of the errors that free space would mend."""
-_CANNOT = (errno.EINVAL, errno.ENOSYS, errno.ENOTSUP, errno.EOPNOTSUPP)
+"""Error numbers that indicate a full disk or an exceeded quota."""
+_UNSUPPORTED = (errno.EINVAL, errno.ENOSYS, errno.ENOTSUP, errno.EOPNOTSUPP)
 
 
 class FileDigest(NamedTuple):
-    """What a manifest tells about a file."""
+    """Size and checksum of a file, as stored in a manifest."""
 
     size: int
-    """Bytes in the file."""
+    """File size in bytes."""
     sha256: str
-    """Hexadecimal digest of its bytes."""
+    """Hexadecimal SHA-256 digest."""
 
 
 def write_synced(path: Path, chunks: Iterable[bytes | memoryview]) -> FileDigest:
-    """Write `chunks` to a new file and sync it; the digest is taken of what was meant to be written."""
+    """Write `chunks` to a new file and fsync it. The digest is computed from the input data."""
     digest = hashlib.sha256()
     size = 0
     descriptor = os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o644)
@@ -42,54 +42,54 @@ def write_synced(path: Path, chunks: Iterable[bytes | memoryview]) -> FileDigest
 
 
 def digest_of(path: Path) -> FileDigest:
-    """Digest a file as it stands on the disk."""
+    """Compute the size and checksum of a file on disk."""
     with path.open("rb") as file:
         digest = hashlib.file_digest(file, "sha256")
         return FileDigest(file.tell(), digest.hexdigest())
 
 
 def replace_file(path: Path, content: bytes | Iterable[bytes]) -> None:
-    """Give a file new content, whole or in pieces: a kill leaves the old or the new content, never a mixture."""
-    aside = path.with_name(path.name + ".tmp")
-    aside.unlink(missing_ok=True)
+    """Atomically replace a file's content, so a crash leaves either the old or the new content."""
+    temporary = path.with_name(path.name + ".tmp")
+    temporary.unlink(missing_ok=True)
     try:
-        write_synced(aside, [content] if isinstance(content, bytes) else content)
+        write_synced(temporary, [content] if isinstance(content, bytes) else content)
     except BaseException:
-        # Others need the room on a full disk, and Ctrl-C is to leave nothing half written.
-        aside.unlink(missing_ok=True)
+        # Free the space on a full disk, and leave no partial file after Ctrl-C.
+        temporary.unlink(missing_ok=True)
         raise
-    os.replace(aside, path)
+    os.replace(temporary, path)
     sync_folder(path.parent)
 
 
 def create_file(path: Path, content: bytes) -> None:
-    """Put a new file in place: whole or not at all, and never over another one.
+    """Atomically create a new file, never overwriting an existing one.
 
     Raises:
-        FileExistsError: There is one.
+        FileExistsError: If `path` already exists.
     """
-    aside = path.with_name(f".{path.name}.{secrets.token_hex(4)}")
+    temporary = path.with_name(f".{path.name}.{secrets.token_hex(4)}")
     try:
-        write_synced(aside, [content])
+        write_synced(temporary, [content])
         try:
-            os.link(aside, path)  # unlike a rename, a link never replaces
+            os.link(temporary, path)  # unlike a rename, a link never overwrites
         except FileExistsError:
             raise
         except OSError:  # exFAT, many network shares and mounted buckets have no hard links
             os.close(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o644))
-            os.replace(aside, path)  # nothing but the empty file that has taken the name
+            os.replace(temporary, path)  # replaces only the empty file that reserved the name
     finally:
-        aside.unlink(missing_ok=True)
+        temporary.unlink(missing_ok=True)
     sync_folder(path.parent)
 
 
 def sync_folder(folder: Path) -> None:
-    """Make the names in a folder (new, renamed, removed) durable, where the file system can."""
+    """Fsync a directory so that changes to its entries are durable, where that is supported."""
     descriptor = os.open(folder, os.O_RDONLY)
     try:
         os.fsync(descriptor)
     except OSError as error:
-        if error.errno not in _CANNOT:
+        if error.errno not in _UNSUPPORTED:
             raise
     finally:
         os.close(descriptor)

@@ -1,18 +1,19 @@
-"""Python's collector of garbage in the trainer's own processes; a program that imports `muzero` keeps its own."""
+"""Garbage collector tuning for the trainer's processes. Importing `muzero` does not apply it."""
 
 import atexit
 import gc
 from functools import cache
 
-_MIDDLE_PER_FULL = 100  # collections; Python's own number is 10
+_MIDDLE_PER_FULL = 100  # generation-1 collections per full collection; Python's default is 10
 
 
 @cache
 def spare_collections() -> None:
-    """Look through all objects seldom, and not at all when the process ends.
+    """Make full garbage collections rare, and skip them at exit.
 
-    Torch and numba bring a million objects that stay. Searching them for garbage again and again while they load, and once more
-    at the end, would be a third of a short run. Young garbage is collected as often as ever.
+    PyTorch and Numba create about a million long-lived objects. Scanning them repeatedly during
+    import and again at exit would take a third of a short run. Young generations are collected as
+    often as before.
     """
     young, middle, _ = gc.get_threshold()
     gc.set_threshold(young, middle, _MIDDLE_PER_FULL)

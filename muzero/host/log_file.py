@@ -1,4 +1,4 @@
-"""The log file of a run: in UTF-8 whatever the locale, quiet when it cannot be written, and the place for tracebacks."""
+"""A run's log file: always UTF-8, tolerant of write errors, and the destination of tracebacks."""
 
 import contextlib
 import logging
@@ -6,15 +6,15 @@ import sys
 
 
 class LogFile(logging.FileHandler):
-    """Writes a run's log. One that cannot be written, as on a full disk, is told once; the run itself goes on."""
+    """Log handler that reports a write error, such as a full disk, once and never raises it."""
 
     def __init__(self, filename: str, delay: bool = False) -> None:
-        # Names that the locale cannot decode are written with the bytes that they have on the disk.
+        # File names that the locale cannot decode are written as their original bytes.
         super().__init__(filename, delay=delay, encoding="utf-8", errors="surrogateescape")
         self._is_silent = False
 
     def handleError(self, record: logging.LogRecord) -> None:
-        """Say it in a line, instead of a traceback for each record."""
+        """Print one line for the first write error instead of a traceback for every record."""
         error = sys.exc_info()[1]
         if not isinstance(error, OSError):
             super().handleError(record)
@@ -23,13 +23,16 @@ class LogFile(logging.FileHandler):
             print(f"{self.baseFilename} cannot be written: {error.strerror}", file=sys.stderr)
 
     def close(self) -> None:
-        """Close the file; what could not be written is given up."""
+        """Close the file, discarding any records that could not be written."""
         with contextlib.suppress(OSError):
             super().close()
 
 
 def write_traceback(error: Exception) -> str | None:
-    """Write where `error` was raised to the log files alone, since people want its sentence; returns the name of the last one."""
+    """Write the traceback of `error` to the log files only, keeping the terminal output short.
+
+    Returns the path of the last log file written, or None if there is none.
+    """
     where = (type(error), error, error.__traceback__)
     record = logging.LogRecord(
         __name__, logging.ERROR, __file__, 0, "stopped by an error", (), where

@@ -1,4 +1,4 @@
-"""Memory and cores as this process has them: the machine's, or less where a container, a job or an affinity allows less."""
+"""CPU and memory available to this process, taking cgroup limits and CPU affinity into account."""
 
 import os
 import re
@@ -19,19 +19,19 @@ _LIMITS = (
 
 
 class Memory(NamedTuple):
-    """What one limit leaves."""
+    """A memory limit and how much of it is still available."""
 
     limit: int
-    """Bytes."""
+    """Limit in bytes."""
     available: int
-    """Bytes that this process may still take, pages of the file cache included: the kernel gives them up when asked."""
+    """Bytes that this process can still allocate, including reclaimable page cache."""
 
 
 def usable_cores(root: Path = ROOT) -> int:
-    """Cores that this process can keep busy: by its affinity and every quota of CPU time above it, at least 1.
+    """Return the number of cores allowed by the CPU affinity and all cgroup quotas (at least 1).
 
     Args:
-        root: Holds `proc` and the control groups' files.
+        root: Directory that contains `proc` and the cgroup files.
     """
     if hasattr(os, "sched_getaffinity"):
         cores = float(len(os.sched_getaffinity(0)))
@@ -40,41 +40,41 @@ def usable_cores(root: Path = ROOT) -> int:
     for folder in _control_groups(root, "cpu"):
         for names in _QUOTAS:
             numbers = " ".join(_text(folder / name) for name in names).split()
-            # No quota is -1 in version 1 and `max` in version 2.
+            # "Unlimited" is -1 in cgroup v1 and `max` in cgroup v2.
             if len(numbers) == 2 and all(number.isdigit() for number in numbers):
                 cores = min(cores, int(numbers[0]) / int(numbers[1]))
     return max(1, int(cores))
 
 
 def available_memory(root: Path = ROOT) -> int:
-    """Bytes that this process may still take; `root` as for `usable_cores`."""
+    """Return the bytes that this process can still allocate. `root` is as in `usable_cores`."""
     return min(memory.available for memory in _memories(root))
 
 
 def used_memory_fraction(root: Path = ROOT) -> float:
-    """Share in use, 0 to 1, of the memory whose limit is nearest; `root` as for `usable_cores`."""
+    """Return the used fraction (0 to 1) of the tightest limit. `root` is as in `usable_cores`."""
     return max(1.0 - memory.available / memory.limit for memory in _memories(root))
 
 
 def _memories(root: Path) -> Iterator[Memory]:
-    """The machine's memory, and what each limit above this process leaves."""
+    """Yield the machine's memory, then each cgroup limit that applies to this process."""
     machine = psutil.virtual_memory()
     yield Memory(machine.total, machine.available)
     for folder in _control_groups(root, "memory"):
         for limit_name, usage_name, prefix in _LIMITS:
             limit, usage = _text(folder / limit_name), _text(folder / usage_name)
-            # No limit is a number above any machine's memory in version 1, and `max` in version 2.
+            # "Unlimited" is a huge number in cgroup v1 and `max` in cgroup v2.
             if not (limit.isdigit() and usage.isdigit()) or int(limit) > machine.total:
                 continue
             pairs = (line.split() for line in _text(folder / "memory.stat").splitlines())
-            figures = {name: int(number) for name, number in pairs}
-            cache = sum(figures.get(f"{prefix}{kind}_file", 0) for kind in ("inactive", "active"))
+            stats = {name: int(number) for name, number in pairs}
+            cache = sum(stats.get(f"{prefix}{kind}_file", 0) for kind in ("inactive", "active"))
             available = int(limit) - max(0, int(usage) - cache)
             yield Memory(max(1, int(limit)), max(0, available))
 
 
 def _control_groups(root: Path, controller: str) -> Iterator[Path]:
-    """Folders of the control groups, version 1 and 2, that this process is in: each one's own, then its parents."""
+    """Yield the directories of this process's cgroups (v1 and v2), each followed by its parents."""
     groups = {}
     for line in _text(root / "proc/self/cgroup").splitlines():
         _, controllers, path = line.split(":", 2)
@@ -85,7 +85,8 @@ def _control_groups(root: Path, controller: str) -> Iterator[Path]:
         name = {"cgroup2": "", "cgroup": controller}.get(version)
         if name not in groups or (name and name not in options.split(",")):
             continue
-        # A container may see its own group as the top of what is mounted, and still be told its path on the host.
+        # In a container, the mount root may be the container's own cgroup even though
+        # /proc/self/cgroup shows its path on the host.
         top, point = (_ESCAPED.sub(lambda m: chr(int(m[1], 8)), p) for p in mount.split()[3:5])
         base = root / point.lstrip("/")
         folder = base / os.path.relpath(groups[name], top)
@@ -98,7 +99,7 @@ def _control_groups(root: Path, controller: str) -> Iterator[Path]:
 
 
 def _text(path: Path) -> str:
-    """The text of a file of the kernel's; empty where there is none."""
+    """Read a kernel pseudo-file, or return an empty string if it cannot be read."""
     try:
         return path.read_text(encoding="utf-8", errors="surrogateescape").strip()
     except OSError:

@@ -1,20 +1,25 @@
-"""Signals in the processes that a run makes: Ctrl-C and batch systems send them to all, and one alone decides when to end."""
+"""Signal handling for the child processes of a run.
+
+Ctrl-C and batch schedulers signal every process, but only the parent decides when to stop.
+"""
 
 import signal
 
 
 def leave_signals_to_parent(*, grace_seconds: int | None = None) -> None:
-    """Go on after SIGINT and SIGTERM.
+    """Ignore SIGINT and SIGTERM in this process.
 
-    The handlers are functions, since programs that this process starts would inherit SIG_IGN, and could not be ended.
+    This installs handler functions rather than SIG_IGN, which subprocesses would inherit, making
+    them impossible to stop with these signals.
 
     Args:
-        grace_seconds: Ends this process so long after a SIGTERM, where its parent may know no other way; None never does.
+        grace_seconds: If set, the process exits this many seconds after a SIGTERM, in case its
+            parent has no other way to stop it.
     """
 
-    def note(*_: object) -> None:
+    def on_sigterm(*_: object) -> None:
         if grace_seconds is not None:
             signal.alarm(grace_seconds)
 
     signal.signal(signal.SIGINT, lambda *_: None)
-    signal.signal(signal.SIGTERM, note)
+    signal.signal(signal.SIGTERM, on_sigterm)

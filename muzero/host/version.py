@@ -1,3 +1,3 @@
-"""The trainer's version, below all that write it down."""
+"""The package version, defined in the lowest layer so that every package can import it."""
 
 __version__ = "0.1.0"

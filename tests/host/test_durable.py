@@ -1,4 +1,4 @@
-"""Files are put in place whole, on file systems that can less than others too."""
+"""Atomic file writes, including on file systems with limited features."""
 
 import errno
 import os
@@ -11,12 +11,12 @@ from muzero.host.durable import create_file, replace_file
 
 @pytest.fixture(params=["links", "no links"])
 def file_system(request, monkeypatch):
-    """A file system with hard links, and one such as exFAT's, which also cannot sync folders."""
+    """Use a file system with hard links, or emulate exFAT: no hard links or directory fsync."""
     if request.param == "links":
         return
     sync = os.fsync
 
-    def refuse(*_):
+    def deny(*_):
         raise PermissionError(errno.EPERM, "Operation not permitted")
 
     def sync_files_only(descriptor):
@@ -24,12 +24,12 @@ def file_system(request, monkeypatch):
             raise OSError(errno.EINVAL, "Invalid argument")
         sync(descriptor)
 
-    monkeypatch.setattr(os, "link", refuse)
+    monkeypatch.setattr(os, "link", deny)
     monkeypatch.setattr(os, "fsync", sync_files_only)
 
 
 @pytest.mark.usefixtures("file_system")
-def test_a_new_file_is_whole_and_replaces_none(tmp_path):
+def test_create_file_writes_content_and_never_overwrites(tmp_path):
     create_file(tmp_path / "config.yaml", b"first")
     with pytest.raises(FileExistsError):
         create_file(tmp_path / "config.yaml", b"second")
@@ -40,7 +40,7 @@ def test_a_new_file_is_whole_and_replaces_none(tmp_path):
     }
 
 
-def test_a_full_disk_is_told(tmp_path, monkeypatch):
+def test_full_disk_raises_and_leaves_no_files(tmp_path, monkeypatch):
     def fail(_):
         raise OSError(errno.ENOSPC, "No space left on device")
 

@@ -1,4 +1,4 @@
-"""Whose processes spare collections, and that nothing which is written is lost by it."""
+"""GC tuning applies to commands but not to imports, and loses no buffered output."""
 
 import subprocess
 import sys
@@ -26,7 +26,7 @@ log.write("never closed")
 """
 
 
-def test_a_command_spares_collections_and_an_import_does_not(tmp_path):
+def test_command_tunes_gc_but_import_does_not(tmp_path):
     done = subprocess.run(
         [sys.executable, "-c", PROGRAM, tmp_path / "log"],
         capture_output=True,

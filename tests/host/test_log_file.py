@@ -1,4 +1,4 @@
-"""A run's log file, on a full disk and without a locale."""
+"""A run's log file on a full disk and in the C locale."""
 
 import logging
 import os
@@ -11,7 +11,7 @@ from muzero.host.log_file import LogFile
 
 
 @pytest.mark.skipif(not os.path.exists("/dev/full"), reason="needs a device that is always full")
-def test_a_full_disk_is_told_in_one_line(capfd):
+def test_full_disk_is_reported_in_one_line(capfd):
     handler = LogFile("/dev/full", delay=True)
     for number in range(100):
         handler.handle(logging.makeLogRecord({"msg": f"record {number}"}))
@@ -19,7 +19,7 @@ def test_a_full_disk_is_told_in_one_line(capfd):
     assert capfd.readouterr().err == "/dev/full cannot be written: No space left on device\n"
 
 
-def test_the_log_is_utf_8_whatever_the_locale(tmp_path):
+def test_log_is_utf_8_in_any_locale(tmp_path):
     program = (
         "import logging, sys; from muzero.host.log_file import LogFile\n"
         "LogFile('log').handle(logging.makeLogRecord({'msg': chr(30849) + ' ' + sys.argv[1]}))"

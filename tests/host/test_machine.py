@@ -1,4 +1,4 @@
-"""What a process may use of its machine, read from control groups as kernels, containers and batch systems set them up."""
+"""CPU and memory limits, read from cgroup layouts of kernels, containers and batch schedulers."""
 
 import os
 from types import SimpleNamespace
@@ -15,7 +15,7 @@ V1_CPU = "34 32 0:30 {top} /sys/fs/cgroup/cpu,cpuacct rw - cgroup cgroup rw,cpu,
 
 @pytest.fixture(autouse=True)
 def machine(monkeypatch):
-    """A machine of 64 GB, an eighth in use: whatever runs beside the tests would decide their figures."""
+    """Fake a 64 GB machine with an eighth in use, so that other processes cannot affect results."""
     memory = SimpleNamespace(total=64 * 10**9, available=56 * 10**9)
     monkeypatch.setattr(psutil, "virtual_memory", lambda: memory)
     return memory
@@ -32,7 +32,7 @@ def make(root, cgroup, mounts, files):
     return root
 
 
-def test_the_file_cache_of_a_container_counts_as_free(tmp_path):
+def test_container_page_cache_counts_as_available(tmp_path):
     files = {
         "memory.max": "8000",
         "memory.high": "max",
@@ -44,7 +44,7 @@ def test_the_file_cache_of_a_container_counts_as_free(tmp_path):
     assert used_memory_fraction(root) == pytest.approx(1400 / 8000)
 
 
-def test_the_fuller_of_machine_and_container_counts(tmp_path, machine):
+def test_used_fraction_is_maximum_of_machine_and_container(tmp_path, machine):
     files = {"memory.max": "8000", "memory.current": "4000"}
     root = make(tmp_path, "0::/", [V2_MOUNT.format(top="/")], files)
     assert used_memory_fraction(root) == pytest.approx(0.5)
@@ -53,7 +53,7 @@ def test_the_fuller_of_machine_and_container_counts(tmp_path, machine):
 
 
 @pytest.mark.parametrize("limited", ["slurm/memory.max", "slurm/job_7/memory.max", "memory.high"])
-def test_a_jobs_own_limit_counts_and_those_above_it(tmp_path, limited):
+def test_limits_of_job_and_parent_cgroups_apply(tmp_path, limited):
     files = {f"{folder}memory.current": "100" for folder in ("", "slurm/", "slurm/job_7/")}
     files |= {f"{folder}memory.max": "max" for folder in ("", "slurm/", "slurm/job_7/")}
     mounts = [V2_MOUNT.format(top="/")]
@@ -62,14 +62,14 @@ def test_a_jobs_own_limit_counts_and_those_above_it(tmp_path, limited):
 
 
 @pytest.mark.parametrize("top", ["/", "/docker/4f"])
-def test_version_1_counts_seen_from_the_host_and_from_inside_a_container(tmp_path, top):
+def test_cgroup_v1_limits_apply_on_host_and_in_container(tmp_path, top):
     memory, cpu = "memory/", "cpu,cpuacct/"
     if top == "/":
         memory, cpu = memory + "docker/4f/", cpu + "docker/4f/"
     files = {
         memory + "memory.limit_in_bytes": "8000",
         memory + "memory.usage_in_bytes": "7000",
-        # Without `total_` the groups below this one are left out.
+        # Entries without the `total_` prefix exclude child cgroups.
         memory + "memory.stat": "inactive_file 1\ntotal_inactive_file 3000\ntotal_active_file 2000",
         cpu + "cpu.cfs_quota_us": "100000",
         cpu + "cpu.cfs_period_us": "100000",
@@ -80,9 +80,9 @@ def test_version_1_counts_seen_from_the_host_and_from_inside_a_container(tmp_pat
     assert usable_cores(root) == 1
 
 
-def test_without_limits_the_machine_counts(tmp_path, machine):
+def test_machine_resources_apply_without_cgroup_limits(tmp_path, machine):
     files = {
-        "memory/memory.limit_in_bytes": "9223372036854771712",  # version 1 writes no limit so
+        "memory/memory.limit_in_bytes": "9223372036854771712",  # "unlimited" in cgroup v1
         "memory/memory.usage_in_bytes": "9000",
         "cpu,cpuacct/cpu.cfs_quota_us": "-1",
         "cpu,cpuacct/cpu.cfs_period_us": "100000",
@@ -102,14 +102,14 @@ def test_without_limits_the_machine_counts(tmp_path, machine):
         ("50000 100000", "", 1),
     ],
 )
-def test_quotas_of_cpu_time_count(tmp_path, monkeypatch, own, above, cores):
+def test_cpu_quota_limits_usable_cores(tmp_path, monkeypatch, own, above, cores):
     monkeypatch.setattr(os, "sched_getaffinity", lambda _: set(range(64)))
     files = {"job/cpu.max": own, "cpu.max": above}
     root = make(tmp_path, "0::/job", [V2_MOUNT.format(top="/")], files)
     assert usable_cores(root) == cores
 
 
-def test_affinity_counts(tmp_path, monkeypatch):
+def test_cpu_affinity_limits_usable_cores(tmp_path, monkeypatch):
     monkeypatch.setattr(os, "sched_getaffinity", lambda _: {3, 5, 7})
     root = make(tmp_path, "0::/", [V2_MOUNT.format(top="/")], {"cpu.max": "800000 100000"})
     assert usable_cores(root) == 3
