@@ -1,1 +1,1 @@
-"""Play against a run's agent on OpenSpiel's board games, in the terminal or on a page, and look into its search."""
+"""Play OpenSpiel board games against a trained agent, watch it play, and inspect its search."""

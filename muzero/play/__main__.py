@@ -1,4 +1,4 @@
-"""`muzero-play`: play against a run's agent, or watch it, in the terminal or on a page."""
+"""`muzero-play`: play against a trained agent, or watch it, in the terminal or a browser."""
 
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
@@ -13,32 +13,38 @@ if TYPE_CHECKING:
 
 @dataclass(kw_only=True, slots=True)
 class PlayArguments:
-    """Play a run's agent, in the terminal or on a page, and look into its search."""
+    """Play against a trained agent in the terminal or a browser, and inspect its search."""
 
     run: str = REQUIRED
-    """Run folder, `latest`, or `builtin:connect_four`: an agent that comes with the package. Board games are played, other environments watched."""
+    """Run directory, `latest`, or a bundled agent such as `builtin:connect_four`.
+
+    You play board games and watch other environments.
+    """
     web: bool = False
-    """Serve a page instead of playing in the terminal; what is watched always has one."""
+    """Start the web UI instead of playing in the terminal.
+
+    Environments other than board games always use the web UI.
+    """
     host: str = "127.0.0.1"
-    """`web`: address to listen on; there is no password, so leave it on this machine unless everybody who can reach it may play."""
+    """Address for the web UI. There is no authentication, so anyone who can reach it can play."""
     port: int = 8600
-    """`web`: port; 0 takes a free one."""
+    """Port for the web UI; 0 picks a free one."""
     side: str = "first"
-    """Whom you play: `first`, `second`, `both`, or `watch`, where the agent plays by itself."""
+    """Your side: `first`, `second`, `both`, or `watch` to let the agent play by itself."""
     strength: str = "strong"
-    """How well the agent plays: `easy`, `medium` or `strong`."""
+    """Playing strength of the agent: `easy`, `medium` or `strong`."""
     simulations: int | None = None
-    """Simulations per move; null takes the run's setting."""
+    """Simulations per move; null uses the run's setting."""
     checkpoint: str = "newest"
-    """`newest`, or `best`: the one that did best in training's evaluations."""
+    """`newest`, or `best` for the checkpoint with the best evaluation result during training."""
     step: int | None = None
-    """Learner step of the checkpoint; null leaves it to `checkpoint`."""
+    """Learner step of the checkpoint to load; null uses `checkpoint`."""
     time_limit: float = 30.0
-    """Seconds per search; one that takes longer ends with the simulations it has made."""
+    """Time limit per search in seconds. A search that reaches it uses the simulations so far."""
     chance_seed: int = 0
-    """Seed of chance's moves, in games that have some, and of the first episode that is watched."""
+    """Seed for chance events in board games, and for the first episode that you watch."""
     threads: int = 1
-    """CPU threads of torch."""
+    """Number of CPU threads for PyTorch."""
 
 
 def main() -> None:
@@ -47,13 +53,14 @@ def main() -> None:
 
 
 def play(arguments: PlayArguments, overrides: list[str]) -> None:
-    """Play until the person quits."""
-    from muzero.config.schema import OpenSpielConfig  # torch takes seconds, and `--help` should not
+    """Load the agent and play until the user quits."""
+    # Imported here so that `--help` does not spend seconds loading PyTorch.
+    from muzero.config.schema import OpenSpielConfig
     from muzero.config.store import load_config
     from muzero.config.validate import check_for_playing
     from muzero.play.analyst import Analyst, RunCheckpoints
     from muzero.play.episode import Episode
-    from muzero.play.refusal import Refusal
+    from muzero.play.errors import RequestError
     from muzero.play.session import Session
     from muzero.runtime.build import Builder
     from muzero.runtime.building.devices import configure_torch
@@ -72,7 +79,7 @@ def play(arguments: PlayArguments, overrides: list[str]) -> None:
     check_fit(checkpoint, builder)
     step = checkpoint.step
     simulations = arguments.simulations
-    # Evaluation may have none at all, and then there is no search to look into.
+    # Evaluation may use 0 simulations, which would leave no search to inspect.
     if simulations is None:
         simulations = config.evaluation.num_simulations or config.search.num_simulations
     analyst = Analyst(builder, RunCheckpoints(run_dir), time_limit=arguments.time_limit)
@@ -91,11 +98,12 @@ def play(arguments: PlayArguments, overrides: list[str]) -> None:
             )
         else:
             session = Episode(analyst, step=step, num_simulations=simulations, seed=seed)
-    except Refusal as refusal:  # here a setting, not a click
-        raise ValueError(str(refusal)) from refusal
+    except RequestError as exc:  # report it as an invalid command-line argument
+        raise ValueError(str(exc)) from exc
     session.warm_up()
     print(
-        f"{config.env.name}, learner step {step}, {simulations} simulations per move; run {run_dir}",
+        f"{config.env.name}, learner step {step}, {simulations} simulations per move; run "
+        f"{run_dir}",
         flush=True,
     )
     try:
@@ -113,7 +121,7 @@ def _serve(session: "Session | Episode", host: str, port: int) -> None:
     from muzero.play.web import PlayServer
 
     with PlayServer(session, host, port) as server:
-        print(f"play at {server.url} (Ctrl-C ends)", flush=True)
+        print(f"play at {server.url} (press Ctrl-C to stop)", flush=True)
         server.serve_forever()
 
 

@@ -1,6 +1,6 @@
-"""What one finished search says of one position, copied out of the search's own arrays.
+"""Results of searching one position, copied out of the search's buffers.
 
-Letters: `A` actions.
+`A` is the number of actions.
 """
 
 from dataclasses import dataclass
@@ -15,46 +15,46 @@ from muzero.evaluation.saved_tree import SavedTree
 
 @dataclass(frozen=True, slots=True)
 class Analysis:
-    """A search of one position by one checkpoint."""
+    """Results of one search of one position with one checkpoint."""
 
     step: int
     """Learner step of the weights."""
     planned: int
-    """Simulations that were asked for."""
+    """Number of simulations requested."""
     made: int
-    """Simulations that were made: fewer if the time ran out."""
+    """Number of simulations run; fewer than `planned` if the time limit was reached."""
     legal: BoolArray
     """`[A]` legal actions."""
     prior: FloatArray
     """`[A]` prior probability of the root's actions; 0 where illegal."""
     visits: IntArray
-    """`[A]` see `mcts.SearchOutput`, as the fields below."""
+    """`[A]` visit counts. This and the fields below are defined as in `mcts.SearchOutput`."""
     qvalues: FloatArray
     policy: FloatArray
     value: float
-    """Seen by the player to move, as all values here."""
+    """Root value. All values here are from the perspective of the player to move."""
     network_value: float
     """The network's value of the root."""
     best_action: int
-    """The slot of `actions`, as in the arrays."""
+    """Index into `actions` and the other per-action arrays."""
     best_value: float
     depth: float
     tree: SavedTree
     actions: ActionArray
-    """`[A]` or `[A, D]` what the root's entries stand for."""
+    """`[A]` or `[A, D]` environment action for each root entry."""
 
     @property
     def move(self) -> Any:
-        """The best action as an environment's stage takes it: a number, or a list of them."""
+        """The best action as `Stage.step` takes it: a number or a list of numbers."""
         return self.actions[self.best_action].tolist()
 
     def summary(self) -> dict[str, Any]:
-        """What is told of every search, as JSON types."""
+        """Return the summary statistics of the search as JSON types."""
         names = ("step", "planned", "made", "value", "network_value", "depth")
         return {name: getattr(self, name) for name in names}
 
     def numbers_of(self, slot: int) -> dict[str, Any]:
-        """What the search says of one of the root's entries, as JSON types."""
+        """Return the statistics of one root action as JSON types."""
         return {
             "prior": float(self.prior[slot]),
             "visits": int(self.visits[slot]),
@@ -64,7 +64,7 @@ class Analysis:
         }
 
     def draw_move(self, temperature: float, rng: np.random.Generator) -> int:
-        """A legal action, drawn from the prior; the higher the temperature, the more the moves are alike to the agent."""
+        """Sample a legal action from the prior. Higher temperatures are closer to uniform."""
         (legal,) = np.nonzero(self.legal)
         weights = np.maximum(self.prior[legal].astype(np.float64), 1e-12) ** (1.0 / temperature)
         return int(rng.choice(legal, p=weights / weights.sum()))

@@ -1,6 +1,6 @@
-"""A run's agent as it is looked into: searches positions, and compares what it imagined with what came.
+"""Runs a trained agent for analysis: searches positions and unrolls the learned model.
 
-Letters: `n` positions or moves, `A` actions.
+`n` is the number of positions or moves, and `A` the number of actions.
 """
 
 import threading
@@ -27,71 +27,73 @@ from muzero.inference.rules import SearchModel, plant_roots
 from muzero.inference.slots import Slots
 from muzero.inference.stochastic import StochasticLocalModel
 from muzero.play.analysis import Analysis
-from muzero.play.refusal import Refusal
+from muzero.play.errors import RequestError
 from muzero.runtime.build import Builder
 from muzero.runtime.building.searches import search_settings
 from muzero.runtime.players import acting_weights, agent_player, open_checkpoint
 
 MAX_SIMULATIONS = 10_000
 MAX_UNROLL = 16
-"""Moves that `Analyst.unroll` follows at most."""
+"""Maximum number of moves that `Analyst.unroll` follows."""
 
 
-class Seen(NamedTuple):
-    """What an agent sees of a position."""
+class AgentInput(NamedTuple):
+    """The agent's input for one position."""
 
     observation: npt.NDArray[Any]
-    """`[1, *O]`, stacked."""
+    """`[1, *O]` stacked observation."""
     legal: BoolArray
-    """`[1, A]`."""
+    """`[1, A]` mask of legal actions."""
 
 
 class Checkpoints(Protocol):
-    """Weights to choose from."""
+    """Source of network weights, indexed by learner step."""
 
     def steps(self) -> list[int]:
-        """Learner steps, oldest first."""
+        """Return the available learner steps, oldest first."""
         ...
 
     def load(self, step: int) -> tuple[Mapping[str, Tensor], int]:
-        """Weights and their version; raises ValueError if there are none."""
+        """Return the weights and their version, or raise ValueError if they are unavailable."""
         ...
 
 
 class RunCheckpoints:
-    """The checkpoints of a run's folder; reads only."""
+    """Read-only access to the checkpoints in a run directory."""
 
     def __init__(self, run_dir: Path) -> None:
         self._run_dir = run_dir
         self._manager = CheckpointManager(run_dir / "checkpoints", owner=False)
 
     def steps(self) -> list[int]:
-        """See `Checkpoints`."""
+        """Return the learner steps of the run's checkpoints, oldest first."""
         return self._manager.steps()
 
     def load(self, step: int) -> tuple[Mapping[str, Tensor], int]:
-        """See `Checkpoints`."""
+        """Return the acting weights of a checkpoint and their version."""
         return acting_weights(open_checkpoint(self._run_dir, step))
 
 
 @dataclass(frozen=True, slots=True)
-class Imagined:
-    """One step of the model along given moves."""
+class Prediction:
+    """The model's predictions for one step of an unroll."""
 
     reward: float
-    """Of the move, seen by who moved."""
+    """Reward of the move, from the perspective of the player who moved."""
     discount: float
     """Signed discount of the move."""
     value: float
-    """The network's value of what the move led to, seen by its player to move."""
+    """Network value of the resulting state, from the perspective of the player to move."""
 
 
 class Analyst:
-    """Searches with the weights and the number of simulations that each question names, one question at a time.
+    """Serves search requests one at a time, each with its own checkpoint and simulation count.
 
     Args:
-        time_limit: Seconds that a question may take; a search that takes longer ends with the simulations it has made.
-        clock: Seconds, rising.
+        builder: Builds the run's models and searches.
+        checkpoints: Source of the weights.
+        time_limit: Seconds per request. A search that reaches it returns the results so far.
+        clock: Monotonic clock, in seconds.
     """
 
     def __init__(
@@ -103,7 +105,7 @@ class Analyst:
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
         if not time_limit > 0:
-            raise ValueError(f"time_limit={time_limit:g}: a search needs more than 0 seconds")
+            raise ValueError(f"time_limit={time_limit:g}: must be more than 0 seconds")
         self.builder, self.checkpoints, self.time_limit = builder, checkpoints, time_limit
         self._clock = clock
         self._lock = threading.Lock()
@@ -111,10 +113,10 @@ class Analyst:
         self._noise = ChoiceNoise(0.0)
         if isinstance(builder.config.env, OpenSpielConfig):
             self._player = agent_player(builder, builder.agent(1, 0))
-        else:  # is watched as it is evaluated
+        else:  # watched episodes use the same noise as evaluation
             noise = builder.config.evaluation.noise_for(builder.spec.num_players)
             self._noise = ChoiceNoise(noise)
-        # With codes, two for each move.
+        # With chance codes, each move takes two nodes.
         self._unroller: SearchModel = builder.model(1, 2 * MAX_UNROLL)
         self._search: Search | None = None
         self._model: SearchModel | None = None
@@ -129,48 +131,54 @@ class Analyst:
         return self.builder.config.targets.gamma
 
     def check_simulations(self, num_simulations: int) -> None:
-        """Raise Refusal unless a search can have as many."""
+        """Raise RequestError if the number of simulations is out of range."""
         if not 1 <= num_simulations <= MAX_SIMULATIONS:
-            raise Refusal(
+            raise RequestError(
                 "bad_value",
-                f"simulations={num_simulations}: give 1 to {MAX_SIMULATIONS} simulations per move",
+                f"simulations={num_simulations}: must be between 1 and {MAX_SIMULATIONS}",
             )
 
     def check_step(self, step: int) -> None:
-        """Raise Refusal if there is no checkpoint of that learner step that can be loaded."""
+        """Raise RequestError unless the checkpoint of this learner step can be loaded."""
         steps = self.checkpoints.steps()
         if step not in steps:
-            raise Refusal("bad_value", f"step={step}: there are checkpoints of the steps {steps}")
-        with self._turn():
+            raise RequestError(
+                "bad_value", f"step={step}: no such checkpoint; available steps: {steps}"
+            )
+        with self._exclusive():
             self._load(step)
 
     def reseed(self, seed: int) -> None:
-        """An episode begins: the same seed lets the agent play it in the same way."""
+        """Reseed the noise for a new episode, so that the same seed gives the same play."""
         self._noise.reseed(seed)
 
     def analyse(
         self,
-        seen: State | Seen,
+        seen: State | AgentInput,
         step: int,
         num_simulations: int,
         is_cancelled: Callable[[], bool] = lambda: False,
     ) -> Analysis:
-        """Search a position at which a player is to move.
+        """Search a position in which a player is to move.
 
         Args:
-            seen: A state of an OpenSpiel game, which is searched without noise; what shows any other is searched as evaluated agents do.
-            is_cancelled: Is asked between simulations.
+            seen: An OpenSpiel state, which is searched without noise, or the input from another
+                environment, which is searched with the evaluation noise.
+            step: Learner step of the checkpoint to use.
+            num_simulations: Number of simulations to run.
+            is_cancelled: Polled after each simulation.
 
         Raises:
-            Refusal: `stale` if it was cancelled before the first simulation ended, `busy` if others were before it for too long.
+            RequestError: `stale` if the search was cancelled, or `busy` if it timed out waiting for
+                other requests.
         """
         deadline = self._clock() + self.time_limit
-        with self._turn():
+        with self._exclusive():
             search, model, slots = self._prepare(step, num_simulations)
             states = None
-            if not isinstance(seen, Seen):
+            if not isinstance(seen, AgentInput):
                 player, states = self._board_player(), [seen]
-                seen = Seen(player.observations(states), player.legal(states))
+                seen = AgentInput(player.observations(states), player.legal(states))
             root, legal = slots.roots(
                 plant_roots(model, seen.observation, states), seen.legal, None
             )
@@ -178,14 +186,14 @@ class Analyst:
             while (selection := search.select()) is not None:
                 search.update(slots.model.recurrent(selection))
                 if is_cancelled():
-                    raise Refusal("stale", "the position has changed while it was searched")
+                    raise RequestError("stale", "the position changed during the search")
                 if self._clock() >= deadline:
                     break
             output = self._noise.choose(search.settings, search.result(), legal)
-            # Scores beside these are the environment's own, so values are, too.
+            # Undo the reward scaling, so that values have the same unit as the displayed scores.
             unit = 1.0 / (getattr(self.builder.config.env, "reward_scale", None) or 1.0)
             tree = SavedTree.of(search.tree, unit=unit, rows=slots.rows_of(search.tree))
-            # The search's own arrays are written to by the next one.
+            # Copy the arrays, because the next search overwrites the originals.
             return Analysis(
                 step=step,
                 planned=num_simulations,
@@ -205,24 +213,25 @@ class Analyst:
             )
 
     def values(self, states: Sequence[State], step: int) -> list[float]:
-        """The network's values `[n]` of positions, each seen by its player to move."""
+        """Return the network values `[n]` of positions, each for its player to move."""
         if not states:
             return []
-        with self._turn():
+        with self._exclusive():
             self._load(step)
             values: list[float] = self._unroller.values(
                 self._board_player().observations(states)
             ).tolist()
             return values
 
-    def unroll(self, state: State, actions: Sequence[int], step: int) -> list[Imagined]:
-        """What the model makes of moves played from `state`, without ever seeing what they led to; the first `MAX_UNROLL` of them.
+    def unroll(self, state: State, actions: Sequence[int], step: int) -> list[Prediction]:
+        """Unroll the model open-loop from `state` along the first `MAX_UNROLL` of `actions`.
 
-        Learned dynamics imagine, with chance codes the most likely of them; with `search.dynamics=rules` the moves are played.
+        A learned model never sees the resulting observations, and follows the most likely chance
+        code if it has any. With `search.dynamics=rules`, the moves are actually played.
         """
-        with self._turn():
+        with self._exclusive():
             self._load(step)
-            model, told = self._unroller, []
+            model, predictions = self._unroller, []
             plant_roots(model, self._board_player().observations([state]), [state])
             node = ROOT_INDEX
             for action in actions[:MAX_UNROLL]:
@@ -231,23 +240,23 @@ class Analyst:
                 if isinstance(model, StochasticLocalModel):
                     output = model.recurrent(_edge(node, int(output.prior_logits[0].argmax())))
                     node += 1
-                told.append(
-                    Imagined(
+                predictions.append(
+                    Prediction(
                         float(output.reward[0]), float(output.discount[0]), float(output.value[0])
                     )
                 )
-            return told
+            return predictions
 
     def _board_player(self) -> AgentPlayer:
         assert self._player is not None, "only OpenSpiel's games have states"
         return self._player
 
     @contextmanager
-    def _turn(self) -> Iterator[None]:
-        """One question at a time: models and trees are shared."""
-        # More than `TIMEOUT_MAX`, some centuries, is an error.
+    def _exclusive(self) -> Iterator[None]:
+        """Serialize requests, since they share the models and trees."""
+        # A timeout above `TIMEOUT_MAX` (several centuries) would raise an error.
         if not self._lock.acquire(timeout=min(self.time_limit + 1.0, threading.TIMEOUT_MAX)):
-            raise Refusal("busy", "other searches are going on; try again")
+            raise RequestError("busy", "the server is busy with other searches; try again")
         try:
             yield
         finally:
@@ -259,16 +268,16 @@ class Analyst:
         try:
             self._weights, _ = self.checkpoints.load(step)
         except (CheckpointError, ValueError, OSError) as error:
-            # A run that goes on removes old ones.
-            raise Refusal("unknown", f"checkpoint {step} cannot be loaded: {error}") from error
-        self._step = None  # until all have them
+            # A run that is still training deletes old checkpoints.
+            raise RequestError("unknown", f"checkpoint {step} cannot be loaded: {error}") from error
+        self._step = None  # stays None until every model has the new weights
         for model in (self._unroller, self._model):
             if model is not None:
                 model.load(self._weights, step)
         self._step = step
 
     def _prepare(self, step: int, num_simulations: int) -> tuple[Search, SearchModel, Slots]:
-        """Search and model of that size, with these weights, and what the search's slots stand for."""
+        """Return a search, model and slot mapping for this simulation count and checkpoint."""
         self.check_simulations(num_simulations)
         self._load(step)
         if self._search is None or self._model is None or num_simulations != self._num_simulations:
@@ -285,5 +294,5 @@ class Analyst:
 
 
 def _edge(parent: int, action: int) -> Selection:
-    """From node `parent` of the only row to the node behind it."""
+    """Return the selection of the edge from node `parent` to the next node, in row 0."""
     return Selection(*(np.array([number], np.int32) for number in (0, parent, action, parent + 1)))

@@ -1,12 +1,12 @@
-"""The questions that a page may ask: what answers each, and the fields that it takes. Nothing here knows HTTP."""
+"""API endpoints of the web UI: their handlers and fields, independent of HTTP."""
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
 from muzero.play.episode import Episode
+from muzero.play.errors import RequestError
 from muzero.play.insight import compare_lines, tree_children
-from muzero.play.refusal import Refusal
 from muzero.play.session import Session
 from muzero.play.view import view
 
@@ -16,44 +16,46 @@ Json = dict[str, Any]
 
 def _number(name: str, value: Any) -> int:
     if type(value) is not int or abs(value) > 2**53:
-        raise Refusal("bad_value", f"{name} must be a whole number")
+        raise RequestError("bad_value", f"{name} must be an integer")
     return value
 
 
 def _word(name: str, value: Any) -> str:
     if not isinstance(value, str) or len(value) > 100:
-        raise Refusal("bad_value", f"{name} must be a short string")
+        raise RequestError("bad_value", f"{name} must be a short string")
     return value
 
 
 def _numbers(name: str, values: Any) -> list[int]:
     if not isinstance(values, list) or any(type(value) is not int for value in values):
-        raise Refusal("bad_value", f"{name} must be a list of whole numbers")
+        raise RequestError("bad_value", f"{name} must be a list of integers")
     if len(values) > MAX_MOVES:
-        raise Refusal("bad_value", f"{name} has {len(values)} entries; {MAX_MOVES} are allowed")
+        raise RequestError(
+            "bad_value", f"{name} has {len(values)} entries; the maximum is {MAX_MOVES}"
+        )
     return values
 
 
 @dataclass(frozen=True, slots=True)
-class Question:
-    """What a page may ask."""
+class Endpoint:
+    """One API endpoint."""
 
     answer: Callable[..., Any]
-    """Is called with the session or the episode, and the fields by name."""
+    """Handler, called with the session or episode and the fields as keyword arguments."""
     numbers: tuple[str, ...] = ()
-    """Whole numbers that have to be given."""
+    """Names of the required integer fields."""
     optional: Mapping[str, Callable[[str, Any], Any]] = field(default_factory=dict)
-    """What may be absent or null, and what checks it otherwise."""
+    """Validators of the fields that may be missing or null."""
 
     def checked(self, given: Mapping[str, Any]) -> Json:
-        """The fields of a request; raises Refusal if one is missing, wrong, or not of this question."""
+        """Return the validated fields; raise RequestError if one is missing, invalid or unknown."""
         fields = {name: value for name, value in given.items() if value is not None}
         kinds = {**dict.fromkeys(self.numbers, _number), **self.optional}
         for name in self.numbers:
             if name not in fields:
-                raise Refusal("bad_value", f"{name} is missing: give a whole number")
+                raise RequestError("bad_value", f"{name} is required and must be an integer")
         for name in sorted(given.keys() - kinds.keys()):
-            raise Refusal("bad_value", f"unknown field {name[:100]!r}")
+            raise RequestError("bad_value", f"unknown field {name[:100]!r}")
         return {name: kinds[name](name, value) for name, value in fields.items()}
 
 
@@ -65,55 +67,55 @@ def _change(
 
 @dataclass(frozen=True, slots=True)
 class Api:
-    """All that a page may ask, under `/api/`."""
+    """The endpoints of one page, served under `/api/`."""
 
     page: str
-    """The page's file."""
-    reads: Mapping[str, Question]
-    """For GET; none of it changes the game."""
-    writes: Mapping[str, Question]
-    """For POST; they are answered by `state`."""
+    """Name of the page's HTML file."""
+    reads: Mapping[str, Endpoint]
+    """GET endpoints, which never change the game."""
+    writes: Mapping[str, Endpoint]
+    """POST endpoints, which respond with the new `state`."""
 
 
 GAME = Api(
     page="index.html",
     reads={
-        "state": Question(view, optional={"ply": _number}),
-        "record": Question(Session.record),
-        "tree": Question(tree_children, ("version", "ply", "node")),
-        "lines": Question(compare_lines, ("version", "ply")),
+        "state": Endpoint(view, optional={"ply": _number}),
+        "record": Endpoint(Session.record),
+        "tree": Endpoint(tree_children, ("version", "ply", "node")),
+        "lines": Endpoint(compare_lines, ("version", "ply")),
     },
     writes={
-        "new": Question(Session.new_game, ("version",), {"moves": _numbers}),
-        "settings": Question(
+        "new": Endpoint(Session.new_game, ("version",), {"moves": _numbers}),
+        "settings": Endpoint(
             _change,
             ("version",),
             {"side": _word, "strength": _word, "step": _number, "simulations": _number},
         ),
-        "move": Question(Session.play, ("version", "action")),
-        "agent": Question(Session.play_agent, ("version",)),
-        "undo": Question(Session.undo, ("version",)),
-        "analyse": Question(Session.analyse, ("version",), {"ply": _number}),
+        "move": Endpoint(Session.play, ("version", "action")),
+        "agent": Endpoint(Session.play_agent, ("version",)),
+        "undo": Endpoint(Session.undo, ("version",)),
+        "analyse": Endpoint(Session.analyse, ("version",), {"ply": _number}),
     },
 )
 EPISODE = Api(
     page="episode.html",
-    reads={"state": Question(Episode.view), "record": Question(Episode.record)},
+    reads={"state": Endpoint(Episode.view), "record": Endpoint(Episode.record)},
     writes={
-        "new": Question(Episode.restart, ("version",), {"seed": _number}),
-        "settings": Question(_change, ("version",), {"step": _number, "simulations": _number}),
-        "agent": Question(Episode.advance, ("version",)),
+        "new": Endpoint(Episode.restart, ("version",), {"seed": _number}),
+        "settings": Endpoint(_change, ("version",), {"step": _number, "simulations": _number}),
+        "agent": Endpoint(Episode.advance, ("version",)),
     },
 )
 
 
 def ask(api: Api, game: Session | Episode, name: str, given: Mapping[str, Any]) -> Json:
-    """Answer one of the questions of `api`; raises Refusal where it cannot be."""
-    question = api.reads.get(name) or api.writes[name]
-    fields = question.checked(given)
-    answer: Json = question.answer(game, **fields)
+    """Handle a request to one endpoint of `api`, or raise RequestError."""
+    endpoint = api.reads.get(name) or api.writes[name]
+    fields = endpoint.checked(given)
+    answer: Json = endpoint.answer(game, **fields)
     if name in api.writes:
-        # An analysis is of one position, and that is shown.
+        # After analysing a position, return the state for that position.
         seen = {"ply": fields["ply"]} if "ply" in fields else {}
         answer = api.reads["state"].answer(game, **seen)
     return answer

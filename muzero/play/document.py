@@ -1,4 +1,4 @@
-"""The page as one file: its parts, written into its HTML, and the policy under which nothing else runs."""
+"""Bundles a page into a single HTML document and computes its Content Security Policy."""
 
 import base64
 import hashlib
@@ -10,7 +10,7 @@ _SCRIPT = re.compile(r'<script src="([\w.]+)"></script>')
 
 
 def read_page(name: str) -> str:
-    """The HTML of a page, styles and scripts in it: it loads nothing."""
+    """Return a page's HTML with its styles and scripts inlined, so that it loads nothing else."""
     folder = files("muzero.play").joinpath("page")
 
     def part(file: str) -> str:
@@ -21,7 +21,7 @@ def read_page(name: str) -> str:
 
 
 def content_security_policy(page: str) -> str:
-    """A policy under which the page's own script and style run, and nothing else, and which talks to its server alone."""
+    """Return a policy that allows only the page's own scripts, styles and server."""
 
     def hashes(tag: str) -> str:
         parts = re.findall(rf"<{tag}>(.*?)</{tag}>", page, re.DOTALL)
@@ -29,6 +29,7 @@ def content_security_policy(page: str) -> str:
         return " ".join(f"'sha256-{base64.b64encode(digest).decode()}'" for digest in digests)
 
     return (
-        f"default-src 'none'; script-src {hashes('script')}; style-src {hashes('style')}; connect-src 'self'; "
+        f"default-src 'none'; script-src {hashes('script')}; style-src {hashes('style')}; "
+        "connect-src 'self'; "
         "img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
     )

@@ -1,4 +1,4 @@
-"""An agent that plays an environment while people watch: what it sees, does and thinks, a move at a time."""
+"""An episode that the agent plays step by step while the user watches."""
 
 import base64
 from concurrent.futures import ThreadPoolExecutor
@@ -11,23 +11,25 @@ from muzero.envs.stacking import FrameStack
 from muzero.envs.stage import Scene, Stage, make_stage
 from muzero.metrics.png import encode_png
 from muzero.play.analysis import Analysis
-from muzero.play.analyst import MAX_SIMULATIONS, Analyst, Seen
-from muzero.play.refusal import Refusal, Versioned
+from muzero.play.analyst import MAX_SIMULATIONS, AgentInput, Analyst
+from muzero.play.errors import RequestError, Versioned
 from muzero.runtime.evaluating.evaluator import limited_env
 
 MAX_LINE = 8
 
 
 class Episode(Versioned):
-    """An episode of an agent, played as its evaluations are.
+    """An episode played by the agent with the same settings as in evaluation.
 
     Args:
+        analyst: Runs the agent's searches.
         step: Learner step of the checkpoint.
-        seed: Of the first episode; those after it count on.
+        num_simulations: Simulations per move.
+        seed: Seed of the first episode. It increases by one for each later episode.
 
     Raises:
-        ValueError: If the environment cannot be had, or draws what is no picture.
-        Refusal: If there is no such checkpoint, or `num_simulations` are too many.
+        ValueError: If the environment cannot be created, or does not render a valid image.
+        RequestError: If the checkpoint does not exist, or `num_simulations` is out of range.
     """
 
     def __init__(self, analyst: Analyst, *, step: int, num_simulations: int, seed: int = 0) -> None:
@@ -38,36 +40,42 @@ class Episode(Versioned):
         self.analyst, self.name = analyst, config.name
         self.step, self.num_simulations, self.seed = step, num_simulations, seed
         spec = analyst.builder.spec
-        self._thread = ThreadPoolExecutor(1)  # renderers want to be called from one thread alone
+        self._thread = ThreadPoolExecutor(1)  # renderers must always be called from the same thread
         self._stage: Stage = self._thread.submit(make_stage, config, spec).result()
         self._stack = FrameStack(spec, 1)
         self.scene: Scene
         self.analysis: Analysis | None = None
-        """Of the position before the last move."""
+        """Search of the position before the last move."""
         self.actions: list[Any] = []
         self.scores = [0.0] * spec.num_players
         self.values: list[float] = []
-        """Of the searched positions, seen by who moved."""
+        """Search value of each position, from the perspective of the player who moved."""
         self._begin()
 
     def warm_up(self) -> None:
-        """See `Session.warm_up`."""
+        """Run one search, so that kernel compilation does not delay the first move."""
         self._search(self.version)
 
     def restart(self, version: int, seed: int | None = None) -> None:
-        """Begin another episode: of that seed, or the next one. Raises Refusal for a seed below 0."""
+        """Start a new episode with `seed`, or with the next seed if it is None.
+
+        Raises RequestError if the seed is negative.
+        """
         if seed is not None and seed < 0:
-            raise Refusal("bad_value", f"seed={seed}: must be 0 or more")
+            raise RequestError("bad_value", f"seed={seed}: must be 0 or more")
         with self.changing(version):
             self.seed = self.seed + 1 if seed is None else seed
             self._begin()
 
     def advance(self, version: int) -> None:
-        """Let the agent search and move; raises Refusal if the episode is over, or goes on meanwhile."""
+        """Let the agent search and move.
+
+        Raises RequestError if the episode is over, or if it changes during the search.
+        """
         with self.lock:
             self.check_version(version)
             if self.scene.is_over:
-                raise Refusal("game_over", "the episode is over")
+                raise RequestError("game_over", "the episode is over")
             player = self.scene.to_play
         analysis = self._search(version)
         with self.changing(version):
@@ -81,7 +89,10 @@ class Episode(Versioned):
     def change(
         self, version: int, *, step: int | None = None, num_simulations: int | None = None
     ) -> None:
-        """Change the checkpoint or the simulations; None leaves each as it is. Raises Refusal, and then changes nothing."""
+        """Change the checkpoint or the simulation count. None keeps the current value.
+
+        Nothing changes if a RequestError is raised.
+        """
         if num_simulations is not None:
             self.analyst.check_simulations(num_simulations)
         if step is not None:
@@ -91,12 +102,12 @@ class Episode(Versioned):
             self.num_simulations = num_simulations or self.num_simulations
 
     def close(self) -> None:
-        """Free the environment."""
+        """Close the environment."""
         self._thread.submit(self._stage.close).result()
         self._thread.shutdown()
 
     def record(self) -> dict[str, Any]:
-        """What it takes to play the episode again, and what came of it."""
+        """Return the seed and actions needed to replay the episode, and its results."""
         with self.lock:
             return {
                 "environment": self.name,
@@ -110,7 +121,7 @@ class Episode(Versioned):
             }
 
     def view(self) -> dict[str, Any]:
-        """Everything that the page shows at once."""
+        """Return the complete state that the page displays."""
         with self.lock:
             scene, shown = self.scene, self.scene.picture
             return {
@@ -134,13 +145,13 @@ class Episode(Versioned):
                     "simulations": self.num_simulations,
                     "max_simulations": MAX_SIMULATIONS,
                 },
-                "analysis": None if self.analysis is None else self._told(self.analysis),
+                "analysis": None if self.analysis is None else self._analysis_json(self.analysis),
             }
 
     def _search(self, version: int) -> Analysis:
         with self.lock:
             self.check_version(version)
-            seen = Seen(self._stack.observation, self.scene.legal[None])
+            seen = AgentInput(self._stack.observation, self.scene.legal[None])
             step, num_simulations = self.step, self.num_simulations
         return self.analyst.analyse(seen, step, num_simulations, lambda: self.version != version)
 
@@ -151,11 +162,11 @@ class Episode(Versioned):
         self.analysis, self.actions, self.values = None, [], []
         self.scores = [0.0] * len(self.scores)
 
-    def _told(self, analysis: Analysis) -> dict[str, Any]:
-        """A search as JSON: its root actions, the most visited first, and the line that it expected."""
+    def _analysis_json(self, analysis: Analysis) -> dict[str, Any]:
+        """Return a search as JSON: root actions, best first, and the principal variation."""
         named, tree = self._stage.named, analysis.tree
         best = tree.children(ROOT_INDEX)[:1]
-        # With chance codes every other node is an outcome, which is no action.
+        # With chance codes, every second node is an outcome rather than an action.
         line = tree.line(best[0], 2 * MAX_LINE) if best else []
         moves_expected = [node for node in line if not tree.is_outcome[node]][:MAX_LINE]
         (legal,) = np.nonzero(analysis.legal)

@@ -1,6 +1,7 @@
-"""What the agent thought of a game: blunders, the line it imagined beside the one that was played, its tree node by node.
+"""Game analysis: blunders, predicted versus played lines, and the search tree.
 
-Values of lines are all seen by one player, the one to move where the line begins; those of the game by player 0.
+All values of a line are from the perspective of the player to move where the line starts. Values
+over the whole game are from the perspective of player 0.
 """
 
 import math
@@ -15,20 +16,21 @@ from muzero.envs.states import State
 from muzero.evaluation.saved_tree import SavedTree
 from muzero.play.analysis import Analysis
 from muzero.play.analyst import MAX_UNROLL
+from muzero.play.errors import RequestError
 from muzero.play.position import Position, move_label
-from muzero.play.refusal import Refusal
 from muzero.play.session import Session
 
 BLUNDER, MISTAKE = 0.4, 0.2
-"""Value lost by a move, as a share of the most that can be lost from an even position."""
+"""Thresholds on the value lost by a move, as a fraction of half the range of game results."""
 MAX_LINE = 12
 MAX_LINES = 24
 
 
 def value_of(session: Session, position: Position) -> tuple[float | None, str]:
-    """Value of a position for player 0, and whose it is.
+    """Return the value of a position for player 0, and its source.
 
-    `search` (q of the best move), `network`, `result` (the game is over: nothing is to come) or `none`.
+    The source is `search` (Q-value of the best move), `network`, `result` (the game is over, so the
+    value is 0) or `none`.
     """
     if position.is_over:
         return 0.0, "result"
@@ -41,7 +43,11 @@ def value_of(session: Session, position: Position) -> tuple[float | None, str]:
 
 
 def losses(session: Session) -> list[float | None]:
-    """Value that each move lost, seen by who moved; None unless both positions were searched (or the game was over)."""
+    """Return the value that each move lost, from the perspective of the player who moved.
+
+    An entry is None unless the positions before and after the move were both searched. The final
+    position of a finished game needs no search.
+    """
     found: list[float | None] = []
     for ply, move in enumerate(session.moves):
         before, after = session.positions[ply], session.positions[ply + 1]
@@ -57,7 +63,7 @@ def losses(session: Session) -> list[float | None]:
 
 
 def mark_of(session: Session, loss: float | None) -> str:
-    """`blunder`, `mistake` or nothing."""
+    """Classify a loss of value as `blunder`, `mistake` or an empty string."""
     low, high = session.game.min_utility(), session.game.max_utility()
     most = (high - low) / 2
     if loss is None or not math.isfinite(most) or most <= 0:
@@ -67,7 +73,7 @@ def mark_of(session: Session, loss: float | None) -> str:
 
 
 def root_moves(session: Session, position: Position) -> list[dict[str, Any]]:
-    """A search's root moves, the best first by visits and q; with the line that follows where it was visited."""
+    """Return the root moves, best first, each with its principal variation if it was visited."""
     analysis = position.analysis
     if analysis is None:
         return []
@@ -87,14 +93,15 @@ def root_moves(session: Session, position: Position) -> list[dict[str, Any]]:
 def imagined_line(
     session: Session, position: Position, analysis: Analysis, nodes: Sequence[int]
 ) -> list[dict[str, Any]]:
-    """Nodes of a tree that follow each other, as steps: what was imagined, and what the rules say to it (`_Followed.status`).
+    """Convert a path of tree nodes to steps with predictions and a `_Followed.status`.
 
-    `reward` and `value` (search), `network_value` are seen by the player to move at the position.
+    `reward`, `value` (from the search) and `network_value` are from the perspective of the player
+    to move at `position`.
     """
     tree, steps, sign = analysis.tree, [], 1.0
     line = _follow_all(session, position.state, tree, nodes)
     for node, followed in zip(nodes, line, strict=True):
-        step = _told(tree, node, followed)
+        step = _node_json(tree, node, followed)
         step["reward"] *= sign
         sign *= float(np.sign(tree.discount[node]))
         step["value"] *= sign
@@ -104,27 +111,30 @@ def imagined_line(
 
 
 def tree_children(session: Session, version: int, ply: int, node: int) -> dict[str, Any]:
-    """Children of a node of a position's tree; raises Refusal if it was not searched or has no such node."""
+    """Return the children of a node in a position's search tree.
+
+    Raises RequestError if the position was not searched or the node does not exist.
+    """
     with session.lock:
         session.check_version(version)
         position = session.position_at(ply)
         if position.analysis is None:
-            raise Refusal("unknown", f"the position after {ply} moves was not searched")
+            raise RequestError("unknown", f"the position after {ply} moves was not searched")
         tree = position.analysis.tree
         if not 0 <= node < len(tree.parent) or (node != ROOT_INDEX and tree.parent[node] < 0):
-            raise Refusal("unknown", f"node={node}: the tree has no such node")
+            raise RequestError("unknown", f"node={node}: the tree has no such node")
         above = _follow_all(session, position.state, tree, tree.path(node))
         state = above[-1].state if above else position.state
         children = [
-            _told(tree, child, _follow(session, state, tree, child))
+            _node_json(tree, child, _follow(session, state, tree, child))
             | {"q": float(tree.q[child]), "num_children": int((tree.parent == child).sum())}
             for child in tree.children(node)
         ]
     return {"ply": ply, "node": node, "children": children}
 
 
-def _told(tree: SavedTree, node: int, followed: "_Followed") -> dict[str, Any]:
-    """A node as JSON: `reward` is seen by who moved there, the values by who is to move then."""
+def _node_json(tree: SavedTree, node: int, followed: "_Followed") -> dict[str, Any]:
+    """Return a node as JSON. `reward` is for the mover; values are for the next player to move."""
     return {
         "node": node,
         "action": int(tree.action[node]),
@@ -141,19 +151,25 @@ def _told(tree: SavedTree, node: int, followed: "_Followed") -> dict[str, Any]:
 
 
 def compare_lines(session: Session, version: int, ply: int) -> dict[str, Any]:
-    """The line that the agent imagined after `ply` moves beside the moves that were played, and how far its values drift.
+    """Compare the model's predictions from the position after `ply` moves with the real game.
 
-    `imagined`: the principal variation of the search, if there was one; each step with `real_value` and `real_reward`, the
-    network's value of the position that the rules lead to and its true reward: null behind an impossible move.
-    `played`: the moves of the game; `value` and `reward` are the model's, which has followed the moves from the position
-    without seeing anything again, `real_value` the network's at the position that was reached, `drift` their difference.
-    All are seen by the player to move after `ply` moves; a finished game has the value 0.
+    The result has two lists of steps:
+
+    - `imagined`: the principal variation, if the position was searched.
+    - `played`: the moves of the game, unrolled open-loop by the model.
+
+    In both, `network_value` and `reward` are the model's predictions. `real_value` is the network's
+    value of the position that the rules lead to, `real_reward` is the true reward, and `drift` is
+    `network_value - real_value`. These three are null from an illegal move onward.
+
+    All values are from the perspective of the player to move after `ply` moves. A finished game has
+    the value 0.
     """
     with session.lock:
         session.check_version(version)
         position = session.position_at(ply)
         if position.is_over:
-            raise Refusal("game_over", "the game is over there: nothing was imagined")
+            raise RequestError("game_over", "the game is over at this position")
         analysis, step = position.analysis, session.step
         moves = session.moves[ply : ply + MAX_UNROLL]
         reached = [after.state for after in session.positions[ply + 1 : ply + 1 + MAX_UNROLL]]
@@ -166,14 +182,14 @@ def compare_lines(session: Session, version: int, ply: int) -> dict[str, Any]:
                 if followed.state is None or followed.state.is_chance_node():
                     break
                 states.append(followed.state)
-    for stage in imagined:
-        stage["real_value"] = stage["real_reward"] = stage["drift"] = None
+    for entry in imagined:
+        entry["real_value"] = entry["real_reward"] = entry["drift"] = None
     _compare(session, position, imagined, states, step)
-    told = session.analyst.unroll(position.state, [move.action for move in moves], step)
+    predictions = session.analyst.unroll(position.state, [move.action for move in moves], step)
     played, sign = [], 1.0
-    for move, made in zip(moves, told, strict=True):
-        reward = sign * made.reward
-        sign *= float(np.sign(made.discount))
+    for move, prediction in zip(moves, predictions, strict=True):
+        reward = sign * prediction.reward
+        sign *= float(np.sign(prediction.discount))
         played.append(
             {
                 "action": move.action,
@@ -182,7 +198,7 @@ def compare_lines(session: Session, version: int, ply: int) -> dict[str, Any]:
                 "cells": move.cells,
                 "by_agent": move.is_agents,
                 "reward": reward,
-                "network_value": sign * made.value,
+                "network_value": sign * prediction.value,
             }
         )
     _compare(session, position, played, reached, step)
@@ -192,36 +208,39 @@ def compare_lines(session: Session, version: int, ply: int) -> dict[str, Any]:
 def _compare(
     session: Session,
     position: Position,
-    stages: list[dict[str, Any]],
+    entries: list[dict[str, Any]],
     states: Sequence[State],
     step: int,
 ) -> None:
-    """Write what is true beside what was imagined, as far as there are states."""
-    going = [state for state in states if not state.is_terminal()]
-    values = iter(session.analyst.values(going, step))
+    """Add the real value, real reward and drift to each entry that has a real state."""
+    ongoing = [state for state in states if not state.is_terminal()]
+    values = iter(session.analyst.values(ongoing, step))
     player, before = position.to_play, position.state
-    for stage, state in zip(stages, states, strict=False):
+    for entry, state in zip(entries, states, strict=False):
         if state.is_terminal():
             value = 0.0
         else:
             value = next(values) * (1.0 if state.current_player() == player else -1.0)
-        stage["real_value"] = value
-        stage["real_reward"] = float(state.returns()[player] - before.returns()[player])
-        stage["drift"] = stage["network_value"] - value
+        entry["real_value"] = value
+        entry["real_reward"] = float(state.returns()[player] - before.returns()[player])
+        entry["drift"] = entry["network_value"] - value
         before = state
 
 
 @dataclass(frozen=True, slots=True)
 class _Followed:
-    """What the rules make of an action that was imagined."""
+    """Result of applying an action from the search tree under the real rules."""
 
     status: str
-    """`legal`; `impossible`: the rules do not have it; `over`: the game has ended before; `unknown`: it follows something
-    impossible, or a move of chance."""
+    """One of `legal`, `impossible`, `over` or `unknown`.
+
+    `impossible` is an illegal move, `over` a move after the end of the game, and `unknown` a move
+    after an illegal move or a chance event.
+    """
     state: State | None
-    """The state behind it; None where nothing is known, and the final state behind the end."""
+    """The resulting state: None if unknown, and the terminal state after the end of the game."""
     label: str
-    """Its name on the drawn board."""
+    """Name of the move on the displayed board."""
     name: str = ""
     cells: Sequence[int] = ()
 
@@ -229,7 +248,7 @@ class _Followed:
 def _follow_all(
     session: Session, state: State, tree: SavedTree, nodes: Sequence[int]
 ) -> list[_Followed]:
-    """Nodes that follow each other, the first of them from `state`."""
+    """Apply a path of tree nodes in order, starting from `state`."""
     line: list[_Followed] = []
     for node in nodes:
         line.append(_follow(session, line[-1].state if line else state, tree, node))
@@ -237,10 +256,11 @@ def _follow_all(
 
 
 def _follow(session: Session, state: State | None, tree: SavedTree, node: int) -> _Followed:
-    """Try the action of a node, or what the model took for an outcome of chance: that has a number, and is no move."""
+    """Apply a node's action to `state`. A chance code is labelled but not applied as a move."""
     action = int(tree.action[node])
     if tree.is_outcome[node]:
-        # Where the rules have no chance, as within a double of backgammon, the position stays.
+        # If the rules have no chance event here (within a backgammon double, for example), the
+        # position is unchanged.
         after = None if state is None or state.is_chance_node() else state
         is_over = after is not None and after.is_terminal()
         return _Followed("over" if is_over else "unknown", after, f"#{action}")

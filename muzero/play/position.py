@@ -1,4 +1,4 @@
-"""Positions and moves of a game that is played."""
+"""Positions and moves of a game in progress."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass
@@ -10,38 +10,38 @@ from muzero.play.analysis import Analysis
 
 @dataclass(frozen=True, slots=True)
 class Move:
-    """A move that the rules allow."""
+    """A legal move."""
 
     action: int
     name: str
-    """As OpenSpiel calls it."""
+    """OpenSpiel's name for the move."""
     label: str
-    """As the drawn board's axes call it, see `move_label`."""
+    """Name in the coordinates of the displayed board, from `move_label`."""
     cells: list[int]
-    """Cells of the board that it touches, from and to, so that it can be clicked."""
+    """Board cells that the user clicks to play it, such as origin and destination."""
 
 
 @dataclass(frozen=True, slots=True)
 class MadeMove(Move):
-    """A move of the game."""
+    """A move that was played."""
 
     player: int
     reward: float
-    """Seen by who moved."""
+    """Reward from the perspective of the player who moved."""
     is_agents: bool
 
 
 @dataclass(slots=True)
 class Position:
-    """A position of the game, chance's moves made."""
+    """A position of the game, after any chance events."""
 
     state: State
     board: Board
     to_play: int
-    """Player to move; negative where the game is over."""
+    """Player to move; negative if the game is over."""
     analysis: Analysis | None = None
     network_value: float | None = None
-    """The network's value, seen by the player to move; None where it was not asked, or the game is over."""
+    """Network value for the player to move; None if not computed or if the game is over."""
 
     @property
     def is_over(self) -> bool:
@@ -50,12 +50,13 @@ class Position:
 
 
 def move_label(reader: BoardReader, board: Board, name: str, cells: Sequence[int]) -> str:
-    """What a move is called on a drawn board: the column or the cell, by the labels that the page draws beside them.
+    """Return a move's column or cell in the coordinates that the page displays.
 
     Args:
+        reader: Board reader of the game.
         board: The position before the move.
-        name: What OpenSpiel calls it, which stays where a move is more than a cell.
-        cells: The cells that it touches.
+        name: OpenSpiel's name for the move, which is used if a single cell does not identify it.
+        cells: The cells that the move touches.
     """
     if "pass" in name.lower():
         return "pass"
@@ -68,7 +69,7 @@ def move_label(reader: BoardReader, board: Board, name: str, cells: Sequence[int
 
 
 def moved_piece(before: Board, after: Board, player: int) -> list[int]:
-    """From where and to where a player's piece has gone; of castling's two pieces the king."""
+    """Return the origin and destination of the piece that moved (the king when castling)."""
     ends = []
     for board, other in ((before, after), (after, before)):
         cells = [

@@ -1,4 +1,4 @@
-"""One game between a person and an agent: moves, undo, hints, and who may do what when."""
+"""A game between the user and an agent: moves, turn order, undo and hints."""
 
 from collections.abc import Sequence
 from dataclasses import asdict
@@ -13,24 +13,29 @@ from muzero.envs.open_spiel_game import sample_chance
 from muzero.envs.states import State
 from muzero.play.analysis import Analysis
 from muzero.play.analyst import Analyst
+from muzero.play.errors import RequestError, Versioned
 from muzero.play.position import MadeMove, Move, Position, move_label, moved_piece
-from muzero.play.refusal import Refusal, Versioned
 
 SIDES = ("first", "second", "both", "watch")
 STRENGTHS: dict[str, float | None] = {"easy": 5.0, "medium": 2.5, "strong": None}
-"""How well the agent plays: the temperature at which it draws its moves from the network's first guess; None: it searches and plays
-the best."""
+"""Temperature at which the agent samples moves from its policy prior, for each strength.
+
+None means that it runs the full search and plays the best move.
+"""
 
 
 class Session(Versioned):
-    """A game that is being played, and what the agent thinks of its positions.
+    """A game in progress, with the agent's analysis of its positions.
 
     Args:
-        config: Of the game.
-        side: The person plays `first`, `second` (or alone: `first`), `both`, or nobody (`watch`).
+        analyst: Runs the agent's searches.
+        config: The OpenSpiel game to play.
+        side: The user's side: `first` (also for single-player games), `second`, `both`, or `watch`
+            for neither.
         step: Learner step of the checkpoint.
-        seed: Of chance's moves, and of an easy agent's.
-        strength: One of `STRENGTHS`, for the agent's own moves.
+        num_simulations: Simulations per search.
+        seed: Seed for chance events and for the sampled moves of a weaker agent.
+        strength: Playing strength of the agent, a key of `STRENGTHS`.
     """
 
     def __init__(
@@ -53,7 +58,7 @@ class Session(Versioned):
         self.positions: list[Position] = []
         self.moves: list[MadeMove] = []
         self._rng = np.random.default_rng(seed)
-        self._own_rng = np.random.default_rng([seed, 1])
+        self._agent_rng = np.random.default_rng([seed, 1])
         self._check_side(side)
         _check_strength(strength)
         analyst.check_simulations(num_simulations)
@@ -61,27 +66,27 @@ class Session(Versioned):
         self.side, self.step, self.num_simulations = side, step, num_simulations
         self.strength = strength
         self._begin([])
-        self._note_values()
+        self._update_values()
 
     @property
     def position(self) -> Position:
-        """The newest."""
+        """The current position."""
         return self.positions[-1]
 
     @property
     def is_persons_turn(self) -> bool:
-        """Whether the person is to move; False where the game is over."""
+        """Whether the user is to move; False if the game is over."""
         return self._is_persons(self.position.to_play)
 
     def warm_up(self) -> None:
-        """Search once: the first search of a process compiles or loads its kernels, which is no part of thinking."""
+        """Run one search, so that kernel compilation does not count against the time limit."""
         self.analyst.analyse(self.position.state, self.step, self.num_simulations)
 
     def new_game(self, version: int, moves: Sequence[int] = ()) -> None:
-        """Begin anew, after the given moves; raises Refusal if one of them is illegal."""
+        """Start a new game and play `moves`. Raises RequestError if one of them is illegal."""
         with self.changing(version):
             self._begin(moves)
-        self._note_values()
+        self._update_values()
 
     def change(
         self,
@@ -92,9 +97,10 @@ class Session(Versioned):
         num_simulations: int | None = None,
         strength: str | None = None,
     ) -> None:
-        """Change who plays, how well, the checkpoint or the simulations; None leaves each as it is.
+        """Change the side, strength, checkpoint or simulations. None keeps the current value.
 
-        Raises Refusal, and then changes nothing. Another checkpoint's thoughts of the game are forgotten.
+        Nothing changes if a RequestError is raised. Changing the checkpoint discards all earlier
+        analysis.
         """
         if side is not None:
             self._check_side(side)
@@ -113,46 +119,46 @@ class Session(Versioned):
                     position.analysis = position.network_value = None
             self.side, self.strength = side or self.side, strength or self.strength
             self.num_simulations = num_simulations or self.num_simulations
-        self._note_values()
+        self._update_values()
 
     def play(self, version: int, action: int) -> None:
-        """Make the person's move; raises Refusal if it is not theirs to make."""
+        """Play the user's move. Raises RequestError if it is illegal or out of turn."""
         with self.changing(version):
-            self._check_going()
+            self._check_not_over()
             if not self.is_persons_turn:
-                raise Refusal("wrong_turn", "it is the agent's turn")
+                raise RequestError("wrong_turn", "it is the agent's turn")
             self._apply(action, is_agents=False)
-        self._note_values()
+        self._update_values()
 
     def play_agent(self, version: int) -> Analysis:
-        """Let the agent search and move; raises Refusal if it is not its turn."""
+        """Let the agent search and move. Raises RequestError if it is not the agent's turn."""
         with self.lock:
             self.check_version(version)
-            self._check_going()
+            self._check_not_over()
             if self.is_persons_turn:
-                raise Refusal("wrong_turn", "it is your turn")
+                raise RequestError("wrong_turn", "it is your turn")
             temperature, state, step = STRENGTHS[self.strength], self.position.state, self.step
         if temperature is None:
             analysis = self.analyse(version)
             action = analysis.best_action
-        else:  # is not kept as the position's analysis, which is the whole search
+        else:  # not stored as the position's analysis, which must be a full search
             analysis = self.analyst.analyse(state, step, 1, lambda: self.version != version)
-            action = analysis.draw_move(temperature, self._own_rng)
+            action = analysis.draw_move(temperature, self._agent_rng)
         with self.changing(version):
             self._apply(action, is_agents=True)
-        self._note_values()
+        self._update_values()
         return analysis
 
     def analyse(self, version: int, ply: int | None = None) -> Analysis:
-        """Search a position of the game (None: the newest), unless it has been, with the settings as they are.
+        """Search the position after `ply` moves (None: the current one), or return a cached search.
 
-        Raises Refusal: `stale` if the game goes on meanwhile.
+        Raises RequestError with the code `stale` if the game changes during the search.
         """
         with self.lock:
             self.check_version(version)
             position = self.position_at(ply)
             if position.is_over:
-                raise Refusal("game_over", "the game is over there: nothing can be searched")
+                raise RequestError("game_over", "the game is over at this position")
             step, num_simulations = self.step, self.num_simulations
             known = position.analysis
             if known and (known.step, known.planned) == (step, num_simulations):
@@ -166,18 +172,18 @@ class Session(Versioned):
         return analysis
 
     def undo(self, version: int) -> None:
-        """Take back moves to the position where the person moved last; a single move if they play both sides or none."""
+        """Undo up to and including the user's last move, or one move for `both` and `watch`."""
         with self.changing(version):
             kept = len(self.moves) - 1
             if self.side in ("first", "second"):
                 while kept >= 0 and not self._is_persons(self.positions[kept].to_play):
                     kept -= 1
             if kept < 0:
-                raise Refusal("nothing_to_undo", "there is no move of yours to take back")
+                raise RequestError("nothing_to_undo", "there is no move of yours to take back")
             del self.positions[kept + 1 :], self.moves[kept:]
 
     def record(self) -> dict[str, Any]:
-        """The game as it stands: what `pyspiel.load_game` takes, its actions (chance's included), names, result."""
+        """Return the game's name and parameters, its actions (including chance) and its result."""
         with self.lock:
             state = self.position.state
             return {
@@ -192,15 +198,15 @@ class Session(Versioned):
             }
 
     def legal_moves(self, position: Position) -> list[Move]:
-        """What can be played at a position; nothing where the game is over."""
+        """Return the legal moves of a position; empty if the game is over."""
         state = position.state
         actions = [] if position.is_over else state.legal_actions()
         return [self.named(state, position.board, action) for action in actions]
 
     def named(self, state: State, board: Board, action: int) -> Move:
-        """A legal action of `state`, which is drawn as `board`."""
+        """Describe a legal action of `state`, whose displayed form is `board`."""
         name = state.action_to_string(action)
-        if board.style == "chess":  # its names leave out where a piece comes from
+        if board.style == "chess":  # chess notation omits the origin square
             after = self.reader.read(state.child(action))
             cells = moved_piece(board, after, state.current_player())
         else:
@@ -208,38 +214,38 @@ class Session(Versioned):
         return Move(action, name, move_label(self.reader, board, name, cells), cells)
 
     def position_at(self, ply: int | None) -> Position:
-        """The position after `ply` moves (None: the newest); raises Refusal if there is none."""
+        """Return the position after `ply` moves (None: the current one), or raise RequestError."""
         if ply is None:
             return self.position
         if not 0 <= ply < len(self.positions):
-            raise Refusal("unknown", f"ply={ply}: the game has 0 to {len(self.moves)}")
+            raise RequestError("unknown", f"ply={ply}: must be between 0 and {len(self.moves)}")
         return self.positions[ply]
 
     def _check_side(self, side: str) -> None:
         if side not in SIDES:
-            raise Refusal("bad_value", f"side={side!r}: must be one of {', '.join(SIDES)}")
+            raise RequestError("bad_value", f"side={side!r}: must be one of {', '.join(SIDES)}")
         if side == "second" and self.num_players == 1:
-            raise Refusal("bad_value", "side='second': this game has one player")
+            raise RequestError("bad_value", "side='second': this game has one player")
 
-    def _check_going(self) -> None:
+    def _check_not_over(self) -> None:
         if self.position.is_over:
-            raise Refusal("game_over", "the game is over")
+            raise RequestError("game_over", "the game is over")
 
     def _is_persons(self, player: int) -> bool:
         own = {"first": (0,), "second": (1,), "both": (0, 1), "watch": ()}
         return player in own[self.side]
 
     def _begin(self, moves: Sequence[int]) -> None:
-        """A new game; the old one stays if a move is illegal."""
+        """Start a new game, keeping the old one if a move is illegal."""
         before = self.positions, self.moves
         state = self.game.new_initial_state()
         sample_chance(state, self._rng)
         self.positions, self.moves = [self._position(state)], []
         try:
             for action in moves:
-                self._check_going()
+                self._check_not_over()
                 self._apply(action, is_agents=not self.is_persons_turn)
-        except Refusal:
+        except RequestError:
             self.positions, self.moves = before
             raise
 
@@ -248,8 +254,9 @@ class Session(Versioned):
         state, player = position.state, position.to_play
         legal = state.legal_actions()
         if action not in legal:
-            raise Refusal(
-                "illegal_move", f"action {action} is not legal here; legal are {_some(legal)}"
+            raise RequestError(
+                "illegal_move",
+                f"action {action} is not legal here; legal actions: {_abbreviated(legal)}",
             )
         move = self.named(state, position.board, action)
         after = state.clone()
@@ -266,8 +273,8 @@ class Session(Versioned):
         to_play = -1 if state.is_terminal() else int(state.current_player())
         return Position(state, self.reader.read(state), to_play)
 
-    def _note_values(self) -> None:
-        """Ask the network for the values of positions that have none yet; where others search for long, they stay without."""
+    def _update_values(self) -> None:
+        """Compute missing network values of the positions. Skipped if the analyst stays busy."""
         with self.lock:
             step = self.step
             missing = [
@@ -277,7 +284,7 @@ class Session(Versioned):
             ]
         try:
             values = self.analyst.values([position.state for position in missing], step)
-        except Refusal:
+        except RequestError:
             return
         with self.lock:
             if step == self.step:
@@ -287,10 +294,12 @@ class Session(Versioned):
 
 def _check_strength(strength: str) -> None:
     if strength not in STRENGTHS:
-        raise Refusal("bad_value", f"strength={strength!r}: must be one of {', '.join(STRENGTHS)}")
+        raise RequestError(
+            "bad_value", f"strength={strength!r}: must be one of {', '.join(STRENGTHS)}"
+        )
 
 
-def _some(actions: Sequence[int]) -> str:
-    """The first few of a list."""
+def _abbreviated(actions: Sequence[int]) -> str:
+    """Format the first few actions of a list."""
     more = ", ..." if len(actions) > 12 else ""
     return ", ".join(str(action) for action in actions[:12]) + more

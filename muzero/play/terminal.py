@@ -1,25 +1,26 @@
-"""A game in the terminal: the board as text, moves by OpenSpiel's name or number."""
+"""Terminal interface: prints the board and reads moves by OpenSpiel name or number."""
 
 import json
 from collections.abc import Callable
 
+from muzero.play.errors import RequestError
 from muzero.play.insight import root_moves
-from muzero.play.refusal import Refusal
 from muzero.play.session import Session
 from muzero.play.words import headline
 
 HELP = """\
-a move: its name or its number (m lists them)
-u undo   h hint (what the search says)   m moves   n new game   r record   s first|second|both|watch
-q quit   ? this list   an empty line lets the agent go on, where you watch"""
+Enter a move by its name or number (m lists them).
+u undo   h hint   m moves   n new game   r record   s first|second|both|watch
+q quit   ? help   when watching, an empty line plays the next move"""
 
 
 class Terminal:
-    """Reads lines and prints until the person quits or input ends.
+    """Runs a game in the terminal until the user quits or the input ends.
 
     Args:
-        ask: Shows a prompt and returns a line; raises EOFError where there are no more.
-        show: Prints a text.
+        session: The game to play.
+        ask: Shows a prompt and returns a line; raises EOFError at the end of the input.
+        show: Prints text.
     """
 
     def __init__(
@@ -31,7 +32,7 @@ class Terminal:
         self.session, self._ask, self._show = session, ask, show
 
     def run(self) -> None:
-        """Play."""
+        """Run the input loop."""
         self._show(HELP)
         self._draw()
         while True:
@@ -48,8 +49,8 @@ class Terminal:
                 return
             try:
                 self._do(line)
-            except Refusal as refusal:
-                self._show(f"{refusal}")
+            except RequestError as exc:
+                self._show(f"{exc}")
 
     def _prompt(self, over: bool) -> str:
         if over:
@@ -86,10 +87,13 @@ class Terminal:
             self._draw()
 
     def _action(self, text: str) -> int:
-        """The legal action that a text names; raises Refusal if there is none, or more than one."""
+        """Return the legal action named by `text`.
+
+        Raises RequestError unless exactly one matches.
+        """
         moves = self.session.legal_moves(self.session.position)
         if not moves:
-            raise Refusal("game_over", "the game is over")
+            raise RequestError("game_over", "the game is over")
         for matches in (
             [move.action for move in moves if move.name == text],
             [move.action for move in moves if move.name.lower() == text.lower()],
@@ -98,8 +102,12 @@ class Terminal:
             if len(matches) == 1:
                 return matches[0]
             if matches:
-                raise Refusal("illegal_move", f"{text!r} names the moves {matches}; give a number")
-        raise Refusal("illegal_move", f"{text!r} is no legal move here; m lists them, ? tells more")
+                raise RequestError(
+                    "illegal_move", f"{text!r} matches the moves {matches}; enter a number"
+                )
+        raise RequestError(
+            "illegal_move", f"{text!r} is not a legal move; m lists the moves, ? shows help"
+        )
 
     def _agent_moves(self) -> None:
         session = self.session
@@ -115,9 +123,11 @@ class Terminal:
         session = self.session
         analysis = session.analyse(session.version)
         lines = [
-            f"value {analysis.value:+.3f} (network alone {analysis.network_value:+.3f}), seen by the player to move; "
+            f"value {analysis.value:+.3f} (network value {analysis.network_value:+.3f}) "
+            "for the player to move; "
             f"{analysis.made} simulations with the weights of step {analysis.step}",
-            f"{'move':>12} {'number':>6} {'prior':>6} {'visits':>6} {'q':>7} {'policy':>6}  line imagined",
+            f"{'move':>12} {'number':>6} {'prior':>6} {'visits':>6} {'q':>7} {'policy':>6}  "
+            "predicted line",
         ]
         for move in root_moves(session, session.position)[:16]:
             line = " ".join(
@@ -127,8 +137,8 @@ class Terminal:
             q = f"{move['q']:+.3f}" if move["visits"] else "-"
             star = "*" if move["best"] else " "
             lines.append(
-                f"{star}{move['name']:>11} {move['action']:6d} {move['prior']:6.3f} {move['visits']:6d} {q:>7} "
-                f"{move['policy']:6.3f}  {line}"
+                f"{star}{move['name']:>11} {move['action']:6d} {move['prior']:6.3f} "
+                f"{move['visits']:6d} {q:>7} {move['policy']:6.3f}  {line}"
             )
         self._show("\n".join(lines))
 

@@ -1,4 +1,4 @@
-"""A session as one JSON object: everything that a page shows at once."""
+"""Serializes a session to the JSON object that the page displays."""
 
 from dataclasses import asdict
 from typing import Any
@@ -12,10 +12,10 @@ from muzero.play.words import headline, player_names
 
 
 def view(session: Session, ply: int | None = None) -> dict[str, Any]:
-    """The game as it stands, with the search of the position after `ply` moves (None: the newest).
+    """Return the game state, with the search of the position after `ply` moves (None: current).
 
-    Values of positions are seen by player 0; those of a search, and its q, by its player to move.
-    Raises Refusal if there is no such position.
+    Position values are from the perspective of player 0. The values and Q-values of a search are
+    from the perspective of its player to move. Raises RequestError if the position does not exist.
     """
     with session.lock:
         shown = session.position_at(ply)
@@ -70,7 +70,7 @@ def _turn(session: Session) -> str:
 
 
 def _winning_cells(session: Session, position: Position) -> list[int]:
-    """What decided the game, where `position` is its end and somebody won on the board."""
+    """Return the winning cells if `position` ends the game with a win on the board."""
     returns = position.state.returns() if position.is_over else []
     last = session.moves[-1].cells if session.moves else []
     if len(returns) != 2 or returns[0] == returns[1] or not last:
@@ -97,7 +97,7 @@ def _moves(session: Session) -> list[dict[str, Any]]:
 
 
 def _values(session: Session) -> list[dict[str, Any]]:
-    """Values of all positions for player 0; at the end, what it got in all."""
+    """Return each position's value for player 0; for a terminal position, the total return."""
     values = []
     for position in session.positions:
         value, source = value_of(session, position)

@@ -1,7 +1,7 @@
-"""The page and its API over HTTP, for one person on this machine; the standard library's server.
+"""HTTP server for the web UI and its API, for a single local user.
 
-Who may talk to it: requests whose `Host` is this server's own (so no name that somebody points at this machine will do) and
-whose `Origin`, where there is one, is its page. Bodies are JSON of at most `MAX_BODY` bytes.
+It only accepts requests whose `Host` header names this server (which prevents DNS rebinding) and
+whose `Origin`, if present, is the page itself. Request bodies are JSON of at most `MAX_BODY` bytes.
 """
 
 import ipaddress
@@ -20,14 +20,14 @@ from urllib.parse import parse_qsl
 from muzero.play.api import EPISODE, GAME, ask
 from muzero.play.document import content_security_policy, read_page
 from muzero.play.episode import Episode
-from muzero.play.refusal import Refusal
+from muzero.play.errors import RequestError
 from muzero.play.session import Session
 
 logger = logging.getLogger(__name__)
 
 MAX_BODY = 64 * 1024
 MAX_REQUESTS = 16
-"""Requests that are answered at the same time."""
+"""Maximum number of concurrent requests."""
 IDLE_SECONDS = 30.0
 CLOSING_SECONDS = 10.0
 _STATUS = {
@@ -58,14 +58,15 @@ _HEADERS = {
 
 
 class PlayServer(ThreadingHTTPServer):
-    """Serves one session, or an episode to watch; `serve_forever` and `shutdown` are the standard library's.
+    """Serves one game or episode. Use the inherited `serve_forever` and `shutdown` to run it.
 
     Args:
+        session: The game to play or the episode to watch.
         host: Address to listen on.
-        port: 0 takes a free one; `port` says which.
+        port: Port to listen on. 0 picks a free one, which is then available as `self.port`.
 
     Raises:
-        ValueError: If the address cannot be had.
+        ValueError: If the server cannot listen on the address.
     """
 
     daemon_threads = True
@@ -83,20 +84,25 @@ class PlayServer(ThreadingHTTPServer):
             super().__init__((host, port), _Handler)
         except (OSError, OverflowError) as error:
             raise ValueError(
-                f"host={host} port={port}: cannot be listened on ({error}); port=0 takes a free port"
+                f"host={host} port={port}: cannot listen on this address ({error}); use port=0 to "
+                "pick a free port"
             ) from error
         self.host, self.port = host, int(self.server_address[1])
 
     @property
     def url(self) -> str:
-        """Where the page is."""
+        """URL of the page."""
         name = {"": "127.0.0.1", "0.0.0.0": "127.0.0.1", "::": "[::1]"}.get(self.host, self.host)
         if ":" in name and not name.startswith("["):
             name = f"[{name}]"
         return f"http://{name}:{self.port}/"
 
     def is_own_host(self, value: str) -> bool:
-        """Whether a `Host` header names this server by its host, an address, or `localhost`: never by a foreign name."""
+        """Return whether a `Host` header is this server's host, an IP address or `localhost`.
+
+        Any other host name is rejected, and a server bound to loopback accepts only loopback
+        addresses.
+        """
         name, colon, port = value.rpartition(":")
         if not colon or port != str(self.port):
             return False
@@ -110,7 +116,7 @@ class PlayServer(ThreadingHTTPServer):
         return address.is_loopback or not _is_loopback(self.host)
 
     def process_request(self, request: Any, client_address: Any) -> None:
-        """Answer in a thread, while there are few."""
+        """Handle the request in a new thread, or drop it if `MAX_REQUESTS` are in progress."""
         with self._changed:
             is_free = len(self._open) < MAX_REQUESTS
             if is_free:
@@ -121,18 +127,21 @@ class PlayServer(ThreadingHTTPServer):
         try:
             super().process_request(request, client_address)
         except BaseException:
-            self._forget(request)
+            self._release(request)
             raise
 
     def process_request_thread(self, request: Any, client_address: Any) -> None:
-        """What a thread does."""
+        """Handle one request and then release its slot."""
         try:
             super().process_request_thread(request, client_address)
         finally:
-            self._forget(request)
+            self._release(request)
 
     def server_close(self) -> None:
-        """End searches, hang up, and wait for the threads: one that still computed when Python ends would abort it."""
+        """Cancel searches, close connections and wait for the request threads.
+
+        A thread that is still computing at interpreter exit would abort the process.
+        """
         super().server_close()
         self.session.end_searches()
         with self._changed:
@@ -141,37 +150,37 @@ class PlayServer(ThreadingHTTPServer):
                     request.shutdown(socket.SHUT_RD)
             self._changed.wait_for(lambda: not self._open, timeout=CLOSING_SECONDS)
 
-    def _forget(self, request: socket.socket) -> None:
+    def _release(self, request: socket.socket) -> None:
         with self._changed:
             self._open.discard(request)
             self._changed.notify_all()
 
     def handle_error(self, request: Any, client_address: Any) -> None:
-        """A connection broke: that is no news."""
+        """Log a broken connection at debug level, since this is routine."""
         logger.debug("a connection from %s broke", client_address, exc_info=True)
 
 
 class _Handler(BaseHTTPRequestHandler):
     server_version, sys_version = "muzero-play", ""
-    protocol_version = "HTTP/1.0"  # one request a connection: nothing is left unread in it
+    protocol_version = "HTTP/1.0"  # one request per connection, so unread data cannot carry over
     timeout = IDLE_SECONDS
     server: BaseServer
 
     def do_GET(self) -> None:
-        """The page, or a read."""
-        self._answer(reads=True)
+        """Serve the page or a read-only endpoint."""
+        self._handle_request(reads=True)
 
     def do_POST(self) -> None:
-        """A write."""
-        self._answer(reads=False)
+        """Serve an endpoint that changes the game."""
+        self._handle_request(reads=False)
 
     def do_other(self) -> None:
-        """Any other method."""
-        self._refuse(Refusal("wrong_method", "only GET and POST are understood"))
+        """Reject any other method."""
+        self._reject(RequestError("wrong_method", "only GET and POST are supported"))
 
     do_PUT = do_DELETE = do_PATCH = do_OPTIONS = do_HEAD = do_other
 
-    def _answer(self, *, reads: bool) -> None:
+    def _handle_request(self, *, reads: bool) -> None:
         try:
             self._check_sender()
             path, _, query = self.path.partition("?")
@@ -181,17 +190,19 @@ class _Handler(BaseHTTPRequestHandler):
             name = path.removeprefix("/api/") if path.startswith("/api/") else ""
             api = self._play_server.api
             if name in (api.writes if reads else api.reads):
-                raise Refusal("wrong_method", f"/api/{name} takes {'POST' if reads else 'GET'}")
+                raise RequestError(
+                    "wrong_method", f"/api/{name} takes {'POST' if reads else 'GET'}"
+                )
             if name not in (api.reads if reads else api.writes):
-                raise Refusal("unknown", "there is nothing at this address")
+                raise RequestError("unknown", "no such path")
             given = _query(query) if reads else self._body()
             answer = ask(api, self._play_server.session, name, given)
             body = json.dumps(answer, allow_nan=False).encode()
-        except Refusal as refusal:
-            self._refuse(refusal)
+        except RequestError as exc:
+            self._reject(exc)
         except Exception:
             logger.exception("%s %s failed", self.command, self.path)
-            self._refuse(Refusal("internal", "the server failed; its own output says why"))
+            self._reject(RequestError("internal", "internal server error; see the server's log"))
         else:
             self._send(200, body, "application/json")
 
@@ -203,37 +214,38 @@ class _Handler(BaseHTTPRequestHandler):
     def _check_sender(self) -> None:
         hosts = self.headers.get_all("Host") or []
         if len(hosts) != 1 or not self._play_server.is_own_host(hosts[0]):
-            raise Refusal("forbidden", "the Host of this request is not this server")
+            raise RequestError("forbidden", "the Host of this request is not this server")
         origin = self.headers.get("Origin")
         if origin is not None and origin != f"http://{hosts[0]}":
-            raise Refusal("forbidden", "requests from other pages are not answered")
+            raise RequestError("forbidden", "cross-origin requests are not allowed")
         is_foreign = self.headers.get("Sec-Fetch-Site") in ("cross-site", "same-site")
-        if is_foreign and (self.command, self.path) != ("GET", "/"):  # a link to the page is fine
-            raise Refusal("forbidden", "requests from other pages are not answered")
+        # links to the page are allowed
+        if is_foreign and (self.command, self.path) != ("GET", "/"):
+            raise RequestError("forbidden", "cross-origin requests are not allowed")
 
     def _body(self) -> Mapping[str, Any]:
         if self.headers.get_content_type() != "application/json":
-            raise Refusal("wrong_type", "the body must be application/json")
+            raise RequestError("wrong_type", "the body must be application/json")
         length = self.headers.get("Content-Length", "")
         if "Transfer-Encoding" in self.headers or not re.fullmatch(r"[0-9]{1,18}", length):
-            raise Refusal("length_required", "the body's length must be given")
+            raise RequestError("length_required", "a valid Content-Length header is required")
         if int(length) > MAX_BODY:
-            raise Refusal("too_large", f"a body may have {MAX_BODY} bytes")
+            raise RequestError("too_large", f"the body must be at most {MAX_BODY} bytes")
         data = self.rfile.read(int(length))
         if len(data) < int(length):
-            raise Refusal("bad_json", "the body is shorter than its length says")
+            raise RequestError("bad_json", "the body is shorter than its Content-Length")
         try:
             values = json.loads(data, parse_constant=_no_constant)
         except (ValueError, RecursionError) as error:
-            raise Refusal("bad_json", "the body is not JSON") from error
+            raise RequestError("bad_json", "the body is not JSON") from error
         if not isinstance(values, dict):
-            raise Refusal("bad_json", "the body must be a JSON object")
+            raise RequestError("bad_json", "the body must be a JSON object")
         return values
 
-    def _refuse(self, refusal: Refusal) -> None:
-        error = {"code": refusal.code, "message": str(refusal)}
+    def _reject(self, exc: RequestError) -> None:
+        error = {"code": exc.code, "message": str(exc)}
         body = json.dumps({"error": error}).encode()
-        self._send(_STATUS[refusal.code], body, "application/json")
+        self._send(_STATUS[exc.code], body, "application/json")
 
     def _send(self, status: int, body: bytes, content_type: str) -> None:
         self.send_response(status)
@@ -249,25 +261,25 @@ class _Handler(BaseHTTPRequestHandler):
             self.wfile.write(body)
 
     def send_error(self, code: int, message: str | None = None, explain: str | None = None) -> None:
-        """What the standard library refuses itself (a broken request line): JSON too, and nothing of the request in it."""
+        """Report protocol errors from the base class as JSON, without echoing the request."""
         if not hasattr(self, "headers"):
             self.command = self.command or "GET"
-        error = {"code": "bad_request", "message": "this request is not understood"}
+        error = {"code": "bad_request", "message": "malformed request"}
         self._send(code, json.dumps({"error": error}).encode(), "application/json")
 
     def log_message(self, format: str, *args: Any) -> None:
-        """Requests are no news."""
+        """Log requests at debug level."""
         logger.debug(format, *args)
 
 
 def _query(query: str) -> dict[str, Any]:
-    """The fields of an address, whole numbers as such."""
+    """Parse a query string, converting integer values to `int`."""
     try:
         pairs = parse_qsl(
             query, keep_blank_values=True, strict_parsing=bool(query), max_num_fields=8
         )
     except ValueError as error:
-        raise Refusal("bad_value", "the query is not understood") from error
+        raise RequestError("bad_value", "malformed query string") from error
     return {
         name: int(value) if re.fullmatch(r"-?[0-9]{1,15}", value) else value
         for name, value in pairs

@@ -1,4 +1,4 @@
-"""The pieces that decided a game: so many in a row, or the chain across a board of hexagons."""
+"""Finds the pieces that won a game: a line of pieces, or a chain across a Hex board."""
 
 from collections import deque
 from typing import Any
@@ -11,10 +11,12 @@ _IN_A_ROW = {"connect_four": "x_in_row", "mnk": "k", "gomoku": "connect"}
 
 
 def winning_cells(game: Any, board: Board, winner: int, last: int) -> list[int]:
-    """Cells of the final `board` that won; empty for games that are won otherwise.
+    """Return the winning cells of the final `board`; empty for games won in other ways.
 
     Args:
         game: A `pyspiel.Game`.
+        board: The final position.
+        winner: The winning player.
         last: The cell of the last move.
     """
     name, parameters = game.get_type().short_name, game.get_parameters()
@@ -34,7 +36,7 @@ def winning_cells(game: Any, board: Board, winner: int, last: int) -> list[int]:
 
 
 def _runs(own: set[tuple[int, int]], last: tuple[int, int], length: int) -> set[tuple[int, int]]:
-    """All runs through `last` of at least `length`: a move may finish two at once."""
+    """Return all runs of at least `length` through `last`; one move can complete several."""
     found: set[tuple[int, int]] = set()
     for down, right in _DIRECTIONS:
         run = {last}
@@ -48,23 +50,23 @@ def _runs(own: set[tuple[int, int]], last: tuple[int, int], length: int) -> set[
 
 
 def _chain(own: set[tuple[int, int]], board: Board, winner: int) -> set[tuple[int, int]]:
-    """A shortest chain between the winner's edges: top and bottom of player 0, left and right of player 1."""
+    """Return a shortest winning chain: top to bottom for player 0, left to right for player 1."""
     last = (board.columns if winner else board.rows) - 1
-    above: dict[tuple[int, int], tuple[int, int] | None] = {
+    parents: dict[tuple[int, int], tuple[int, int] | None] = {
         cell: None for cell in sorted(own) if cell[winner] == 0
     }
-    waiting = deque(above)
-    while waiting:
-        cell = waiting.popleft()
+    queue = deque(parents)
+    while queue:
+        cell = queue.popleft()
         if cell[winner] == last:
             chain = {cell}
-            while (before := above[cell]) is not None:
+            while (before := parents[cell]) is not None:
                 cell = before
                 chain.add(cell)
             return chain
         for down, right in _NEIGHBOURS:
-            beside = cell[0] + down, cell[1] + right
-            if beside in own and beside not in above:
-                above[beside] = cell
-                waiting.append(beside)
+            neighbour = cell[0] + down, cell[1] + right
+            if neighbour in own and neighbour not in parents:
+                parents[neighbour] = cell
+                queue.append(neighbour)
     return set()

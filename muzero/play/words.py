@@ -1,4 +1,4 @@
-"""How a game stands, in the words of people who play it: colours instead of player numbers."""
+"""Player names and game status text, using colours instead of player numbers."""
 
 from muzero.play.session import Session
 
@@ -7,7 +7,7 @@ _CROSSES = ("tic_tac_toe", "mnk")
 
 
 def player_names(session: Session) -> list[str]:
-    """What each player is called: by the pieces that are drawn for them; nothing in games of one player."""
+    """Return each player's name, based on their pieces; empty in single-player games."""
     if session.num_players == 1:
         return [""]
     if session.reader.name in _CROSSES:
@@ -17,7 +17,7 @@ def player_names(session: Session) -> list[str]:
 
 
 def headline(session: Session) -> str:
-    """How the game stands, told to the person who plays: "Your turn (yellow)", "You lost"."""
+    """Return the game status for the user, such as "Your turn (yellow)" or "You lost"."""
     names, newest = player_names(session), session.position
     if newest.is_over:
         return _outcome(session, names)

@@ -1,4 +1,4 @@
-"""One server for the tests of a file; every test begins a new game."""
+"""One server per test module, with a new game for every test."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Sessions with untrained agents, shared by the tests of play."""
+"""Sessions with untrained agents, shared by the play tests."""
 
 import random
 from collections.abc import Mapping
@@ -13,7 +13,7 @@ from muzero.runtime.build import Builder
 
 
 class TwoCheckpoints:
-    """The untrained weights as step 0; the same, a little changed, as step 5; step 9 is listed and cannot be loaded."""
+    """Step 0 is the untrained network, step 5 a perturbed copy, and step 9 fails to load."""
 
     def __init__(self, builder: Builder) -> None:
         first = builder.network().state_dict()
@@ -40,7 +40,7 @@ def make_builder(*arguments: str) -> Builder:
 
 
 def make_session(*arguments: str, side: str = "first", num_simulations: int = 12, **options):
-    """A session of the game that hydra's `arguments` name; further options are the analyst's."""
+    """Create a session from the Hydra `arguments`. `options` are passed to the `Analyst`."""
     builder = make_builder(*arguments)
     analyst = Analyst(builder, TwoCheckpoints(builder), **options)
     return Session(
@@ -54,7 +54,7 @@ HEX = ("env=open_spiel", "env.game=hex", "env.parameters.board_size=3", "network
 
 
 def random_game(game, *, seed: int, most: int):
-    """(state, action) of a random game, a clone each, chance's moves left out."""
+    """Yield (cloned state, action) along a random game, skipping chance nodes."""
     rng = random.Random(seed)
     state = game.new_initial_state()
     for _ in range(most):

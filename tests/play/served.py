@@ -1,4 +1,4 @@
-"""A server of a session in a thread, and a client that asks as the page does."""
+"""A play server in a background thread, and an HTTP client that behaves like the page."""
 
 import http.client
 import json
@@ -10,7 +10,7 @@ from muzero.play.web import PlayServer
 
 @contextmanager
 def serving(session, **address):
-    """A server of a session, in a thread."""
+    """Serve a session in a background thread."""
     with PlayServer(session, **address) as server:
         thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
         thread.start()
@@ -22,13 +22,13 @@ def serving(session, **address):
 
 
 class Client:
-    """Asks as the page does, unless told otherwise."""
+    """Sends the same requests as the page, unless headers are overridden."""
 
     def __init__(self, server):
         self.server = server
 
     def request(self, method, path, body=None, **headers):
-        """Status, headers and JSON (or text) of an answer; a header that is None is left out."""
+        """Return the response's status, headers and JSON (or text). None headers are omitted."""
         connection = http.client.HTTPConnection("127.0.0.1", self.server.port, timeout=60)
         given = {"Host": f"127.0.0.1:{self.server.port}", "Content-Type": "application/json"}
         given |= {name.replace("_", "-"): value for name, value in headers.items()}
@@ -61,8 +61,8 @@ class Client:
         assert status == 200, answer
         return answer
 
-    def refused(self, method, path, body=None, **headers):
-        """Status and code of a refusal, which has a sentence."""
+    def rejected(self, method, path, body=None, **headers):
+        """Return the status and code of an error response, and check that it has a message."""
         status, _, answer = self.request(method, path, body, **headers)
         assert set(answer) == {"error"}
         assert answer["error"]["message"]

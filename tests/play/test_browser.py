@@ -1,4 +1,4 @@
-"""The page in a real browser: by mouse, by keyboard alone, on a telephone, and while things go wrong."""
+"""The page in a real browser: mouse, keyboard, phone-sized screens and error handling."""
 
 import threading
 from contextlib import contextmanager
@@ -22,7 +22,7 @@ NINE_MENS_MORRIS = ("env=open_spiel", "env.game=nine_mens_morris", "network=mlp"
 TWENTY_FORTY_EIGHT = ("env=open_spiel", "env.game=2048", "network=mlp")
 READY = "typeof game !== 'undefined' && game && !ui.busy"
 LOST = [0, 3, 0, 3, 1, 3, 1, 3]
-"""Connect four: the second player has four in the fourth column."""
+"""Connect Four moves after which the second player has four in the fourth column."""
 
 
 @pytest.fixture(scope="module")
@@ -34,24 +34,24 @@ def browser():
 
 @contextmanager
 def page(browser, *game, moves=(), address="", **options):
-    """The page of a new session after `moves`; what the browser complains about fails the test."""
+    """Open the page of a new session after `moves`. Any browser error fails the test."""
     session = make_session(*game, **options)
     session.new_game(session.version, moves)
-    browser.complaints.clear()
+    browser.errors.clear()
     browser.requests.clear()
     with serving(session) as server:
         browser.page.goto(server.url + address)
         browser.wait(READY)
         try:
             yield session
-            assert browser.complaints == []
+            assert browser.errors == []
             assert all(url.startswith((server.url, "data:")) for url in browser.requests)
         finally:
             browser.page.evaluate("localStorage.clear()")
             browser.page.goto("about:blank")
 
 
-def test_a_game_by_mouse_with_nothing_but_the_game_on_the_page(browser):
+def test_play_with_mouse_and_analysis_hidden(browser):
     with page(browser, *TIC_TAC_TOE) as session:
         assert browser.text("#headline") == "Your turn (X)"
         browser.page.click('[data-cell="4"]')
@@ -69,7 +69,7 @@ def test_a_game_by_mouse_with_nothing_but_the_game_on_the_page(browser):
         browser.wait("game.moves.length === 0 && !ui.busy")
 
 
-def test_who_loses_is_told_so_and_sees_the_winning_four(browser):
+def test_loss_is_announced_and_winning_line_marked(browser):
     with page(browser, *CONNECT_FOUR, moves=LOST):
         assert browser.text("#headline") == "You lost"
         marked = (
@@ -82,7 +82,7 @@ def test_who_loses_is_told_so_and_sees_the_winning_four(browser):
         assert browser.texts("#moves button") == ["1", "4", "1", "4", "2", "4", "2", "4"]
 
 
-def test_a_new_game_can_be_taken_back(browser):
+def test_undo_restores_previous_game(browser):
     with page(browser, *TIC_TAC_TOE, moves=[4, 0]) as session:
         browser.page.select_option("#side", "second")
         browser.wait("game.moves.length === 1 && game.turn === 'person' && !ui.busy")
@@ -94,14 +94,14 @@ def test_a_new_game_can_be_taken_back(browser):
         assert session.side == "first"
 
 
-def test_the_strength_is_chosen_by_a_word(browser):
+def test_strength_selector_changes_strength(browser):
     with page(browser, *TIC_TAC_TOE) as session:
         browser.page.click("#strengths label:has-text('Easy')")
         browser.wait("game.settings.strength === 'easy' && !ui.busy")
         assert session.strength == "easy"
 
 
-def test_the_analysis_is_behind_one_switch_which_is_remembered(browser):
+def test_analysis_switch_shows_panels_and_persists(browser):
     with page(browser, *TIC_TAC_TOE, side="both") as session:
         browser.page.click("#switch")
         assert browser.page.is_visible("#roots")
@@ -112,7 +112,8 @@ def test_the_analysis_is_behind_one_switch_which_is_remembered(browser):
         browser.wait("game.analysis && !ui.busy")
         analysis = session.position.analysis
         on_board = browser.value(
-            "Object.fromEntries([...document.querySelectorAll('.cell')].filter((c) => c.querySelector('.number'))"
+            "Object.fromEntries([...document.querySelectorAll('.cell')]"
+            ".filter((c) => c.querySelector('.number'))"
             ".map((c) => [c.dataset.cell, c.querySelector('.number').textContent]))"
         )
         assert on_board == {str(a): str(n) for a, n in enumerate(analysis.visits.tolist()) if n}
@@ -123,7 +124,7 @@ def test_the_analysis_is_behind_one_switch_which_is_remembered(browser):
         assert not browser.page.is_visible("#roots")
 
 
-def test_a_game_by_keys_alone(browser):
+def test_play_with_keyboard_only(browser):
     with page(browser, *TIC_TAC_TOE, address="#analysis") as session:
         browser.press("ArrowRight", "ArrowDown", "Enter")
         browser.wait("game.moves.length === 2 && !ui.busy")
@@ -182,7 +183,7 @@ def test_lines_tree_and_blunders(browser):
         assert browser.value("document.querySelectorAll('#values .flag').length") == flags
 
 
-def test_columns_of_connect_four_take_clicks_anywhere_and_digits(browser):
+def test_connect_four_column_is_chosen_by_click_or_digit(browser):
     with page(browser, *CONNECT_FOUR, side="both", num_simulations=4) as session:
         browser.page.click('[data-cell="3"]')  # the top of a column
         browser.wait("game.moves.length === 1 && !ui.busy")
@@ -222,17 +223,17 @@ def test_moves_without_a_cell_have_buttons_or_a_list(browser):
         assert session.moves[0].name == name
 
 
-def test_a_click_on_a_game_that_went_on_is_explained(browser):
+def test_click_on_outdated_position_shows_message(browser):
     with page(browser, *TIC_TAC_TOE, side="both") as session:
-        session.play(session.version, 0)  # somebody else's page
+        session.play(session.version, 0)  # a move from another window
         browser.page.click('[data-cell="4"]')
         browser.wait("document.getElementById('note').textContent.includes('changed in the')")
         assert len(session.moves) == 1
         assert browser.value("game.moves.length") == 1
-        browser.complaints.clear()  # the browser logs the refusal
+        browser.errors.clear()  # the browser logs the error response
 
 
-def test_a_bad_checkpoint_is_said_so(browser):
+def test_unloadable_checkpoint_shows_error(browser):
     with page(browser, *TIC_TAC_TOE, address="#analysis") as session:
         browser.page.select_option("#step", "5")
         browser.wait("game.settings.step === 5 && !ui.busy")
@@ -241,7 +242,7 @@ def test_a_bad_checkpoint_is_said_so(browser):
         browser.wait("document.getElementById('note').textContent.includes('cannot be loaded')")
         browser.wait("!ui.busy")
         assert browser.page.input_value("#step") == "5"
-        browser.complaints.clear()
+        browser.errors.clear()
 
 
 def test_a_game_is_watched_to_its_end(browser):
@@ -258,7 +259,7 @@ def test_a_game_is_watched_to_its_end(browser):
     [TIC_TAC_TOE, CONNECT_FOUR, HEX, NINE_MENS_MORRIS, TWENTY_FORTY_EIGHT],
     ids=["tic_tac_toe", "connect_four", "hex", "nine_mens_morris", "2048"],
 )
-def test_nothing_is_wider_than_a_telephone(browser, game):
+def test_page_fits_phone_screen(browser, game):
     browser.page.set_viewport_size({"width": 390, "height": 844})
     try:
         with page(browser, *game, side="both"):
@@ -273,7 +274,7 @@ def test_nothing_is_wider_than_a_telephone(browser, game):
         browser.page.set_viewport_size({"width": 1280, "height": 800})
 
 
-def test_a_server_that_is_gone_is_said_so(browser):
+def test_stopped_server_shows_error(browser):
     session = make_session(*TIC_TAC_TOE, side="both")
     with PlayServer(session) as server:
         thread = threading.Thread(target=server.serve_forever, kwargs={"poll_interval": 0.01})
@@ -283,14 +284,14 @@ def test_a_server_that_is_gone_is_said_so(browser):
         server.shutdown()
         thread.join()
     browser.page.click('[data-cell="4"]')
-    browser.wait("document.getElementById('note').textContent.includes('does not answer')")
+    browser.wait("document.getElementById('note').textContent.includes('not responding')")
     browser.page.goto("about:blank")
 
 
 def test_an_episode_is_watched(browser):
-    """Steps, play and pause, the picture, and nothing too wide."""
+    """Covers stepping, play and pause, the rendered image, and the layout on a phone."""
     episode = make_episode("PlayCorridor-v0", Corridor)
-    browser.complaints.clear()
+    browser.errors.clear()
     browser.page.set_viewport_size({"width": 390, "height": 844})
     with serving(episode) as server:
         browser.page.goto(server.url + "#analysis")
@@ -304,10 +305,10 @@ def test_an_episode_is_watched(browser):
         browser.page.select_option("#speed", "1000")
         browser.press("p")
         browser.wait("episode.episode.is_over && !isBusy")
-        assert browser.text("#headline") == f"Over: {episode.scores[0]:g} points"
+        assert browser.text("#headline") == f"Episode over: {episode.scores[0]:g} points"
         browser.page.click("#new")
         browser.wait("episode.episode.seed === 1 && !isBusy")
-        assert browser.complaints == []
+        assert browser.errors == []
         browser.page.goto("about:blank")
     episode.close()
     browser.page.set_viewport_size({"width": 1280, "height": 800})

@@ -1,4 +1,4 @@
-"""`muzero-play` as a user types it."""
+"""The `muzero-play` command line."""
 
 import http.client
 import json
@@ -17,7 +17,7 @@ from tests.typed import type_command
 
 @pytest.fixture(scope="module")
 def run_dir(tmp_path_factory):
-    """The folder of a run with two checkpoints, neither of them trained."""
+    """Create a run directory with two untrained checkpoints."""
     folder = tmp_path_factory.mktemp("run")
     builder = make_builder(*TIC_TAC_TOE)
     save_config(builder.config, folder)
@@ -33,7 +33,7 @@ def test_a_game_in_the_terminal(run_dir):
     output = type_command("muzero-play", *arguments, folder=run_dir, keys="4\nh\nr\nq\n").out
     assert "learner step 5, 8 simulations per move" in output
     assert "The agent plays o(" in output
-    assert "line imagined" in output
+    assert "predicted line" in output
     (record,) = [
         json.loads(line[line.index("{") :]) for line in output.splitlines() if '"game"' in line
     ]
@@ -42,14 +42,14 @@ def test_a_game_in_the_terminal(run_dir):
 
 
 @pytest.fixture
-def heeds_ctrl_c():
-    """A shell's background jobs ignore Ctrl-C, and so would all that a test there starts."""
+def sigint_enabled():
+    """Restore SIGINT, which shell background jobs and their subprocesses would ignore."""
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
     yield
     signal.signal(signal.SIGINT, before)
 
 
-@pytest.mark.usefixtures("heeds_ctrl_c")
+@pytest.mark.usefixtures("sigint_enabled")
 def test_the_page_is_served_until_ctrl_c(run_dir):
     arguments = ("web=true", "port=0", "step=0", "side=second", "simulations=4")
     with subprocess.Popen(
@@ -95,6 +95,6 @@ def test_the_page_is_served_until_ctrl_c(run_dir):
         (("prot=1",), "port"),
     ],
 )
-def test_what_cannot_be_is_told_without_a_traceback(run_dir, arguments, message):
+def test_invalid_arguments_are_reported_without_traceback(run_dir, arguments, message):
     command = ("muzero-play", f"run={run_dir}", *arguments)
     assert message in type_command(*command, folder=run_dir, status=2).err

@@ -1,19 +1,19 @@
-"""Environments that are watched: the agent's own searches are played, and the picture is the environment's."""
+"""Watched episodes: the agent plays its search results and the environment is rendered."""
 
 import gymnasium
 import numpy as np
 import pytest
 
 from muzero.envs.stage import as_image, make_stage
-from muzero.play.analyst import Analyst, Seen
+from muzero.play.analyst import AgentInput, Analyst
 from muzero.play.episode import Episode
-from muzero.play.refusal import Refusal
+from muzero.play.errors import RequestError
 from tests.play.games import TwoCheckpoints, make_builder
 from tests.play.served import Client, serving
 
 
 class Corridor(gymnasium.Env):
-    """Three fields to the right is the goal; the picture is a row of pixels with a white one at the agent's place."""
+    """The goal is three steps to the right. Renders a row of pixels with the agent in white."""
 
     observation_space = gymnasium.spaces.Box(0.0, 3.0, (1,), np.float32)
     action_space = gymnasium.spaces.Discrete(2)
@@ -41,7 +41,7 @@ class Corridor(gymnasium.Env):
 
 
 class Blind(Corridor):
-    """The same, and nothing is drawn."""
+    """The same environment without rendering."""
 
     metadata = {"render_modes": []}  # noqa: RUF012
     render = gymnasium.Env.render
@@ -62,10 +62,10 @@ def episode():
     episode.close()
 
 
-def test_the_agent_plays_what_its_search_says_and_the_picture_follows(episode):
+def test_agent_plays_best_action_and_image_updates(episode):
     place = 0
     for _ in range(5):
-        seen = Seen(np.array([[place]], np.float32), np.ones((1, 2), np.bool_))
+        seen = AgentInput(np.array([[place]], np.float32), np.ones((1, 2), np.bool_))
         expected = episode.analyst.analyse(seen, step=0, num_simulations=8)
         episode.advance(episode.version)
         assert episode.actions[-1] == expected.best_action
@@ -76,23 +76,25 @@ def test_the_agent_plays_what_its_search_says_and_the_picture_follows(episode):
             break
 
 
-def test_an_episode_ends_is_refused_and_begins_anew_with_the_next_seed(episode, monkeypatch):
+def test_finished_episode_rejects_moves_and_restarts_with_next_seed(episode, monkeypatch):
     step = Corridor.step
-    monkeypatch.setattr(Corridor, "step", lambda env, _: step(env, 1))  # the shortest way
+    # always move toward the goal
+    monkeypatch.setattr(Corridor, "step", lambda env, _: step(env, 1))
     for _ in range(3):
         episode.advance(episode.version)
     assert episode.view()["episode"] | {"name": ""} == {
-        "name": "", "seed": 0, "num_steps": 3, "scores": [3.0], "is_over": True, "steps_per_second": 4.0,
+        "name": "", "seed": 0, "num_steps": 3, "scores": [3.0], "is_over": True,
+        "steps_per_second": 4.0,
     }  # fmt: skip
-    with pytest.raises(Refusal, check=lambda refusal: refusal.code == "game_over"):
+    with pytest.raises(RequestError, check=lambda exc: exc.code == "game_over"):
         episode.advance(episode.version)
     episode.restart(episode.version)
     assert (episode.seed, episode.actions, episode.scores) == (1, [], [0.0])
-    with pytest.raises(Refusal, match="seed=-1"):
+    with pytest.raises(RequestError, match="seed=-1"):
         episode.restart(episode.version, -1)
 
 
-def test_a_long_episode_is_cut_as_in_evaluations(monkeypatch):
+def test_episode_is_truncated_at_evaluation_step_limit(monkeypatch):
     limits = ("env.max_episode_steps=1", "evaluation.max_episode_steps=2")
     episode = make_episode("PlayCorridor-v0", Corridor, *limits)
     step = Corridor.step
@@ -103,7 +105,7 @@ def test_a_long_episode_is_cut_as_in_evaluations(monkeypatch):
     episode.close()
 
 
-def test_the_agent_draws_the_noise_of_evaluations_and_a_seed_gives_its_episode_again():
+def test_evaluation_noise_is_used_and_reproducible_by_seed():
     episode = make_episode("PlayCorridor-v0", Corridor, "evaluation.noise=4")
     played = []
     for seed in (*range(4), 0):
@@ -116,8 +118,8 @@ def test_the_agent_draws_the_noise_of_evaluations_and_a_seed_gives_its_episode_a
     assert len({tuple(actions) for actions in played}) > 1
 
 
-def test_the_line_that_is_expected_has_no_moves_of_chance():
-    """With chance codes outcomes stand between the actions, and have numbers too."""
+def test_predicted_line_excludes_chance_outcomes():
+    """With chance codes, outcome nodes alternate with actions and also have indices."""
     episode = make_episode("PlayCorridor-v0", Corridor, "network.num_chance_codes=32")
     episode.change(episode.version, step=5, num_simulations=40)
     episode.advance(episode.version)
@@ -126,8 +128,8 @@ def test_the_line_that_is_expected_has_no_moves_of_chance():
     episode.close()
 
 
-def test_values_are_told_in_the_units_of_the_scores():
-    told = []
+def test_values_are_reported_in_score_units():
+    reported = []
     for scale in (1.0, 0.125):
         episode = make_episode(
             "PlayCorridor-v0", Corridor, "evaluation.noise=0", f"env.reward_scale={scale}", step=5
@@ -136,13 +138,13 @@ def test_values_are_told_in_the_units_of_the_scores():
         view = episode.view()
         episode.close()
         analysis = view["analysis"]
-        told.append(
+        reported.append(
             [view["value"], analysis["network_value"], *(move["q"] for move in analysis["moves"])]
         )
-    np.testing.assert_allclose(told[1], np.array(told[0]) * 8, rtol=1e-5)
+    np.testing.assert_allclose(reported[1], np.array(reported[0]) * 8, rtol=1e-5)
 
 
-def test_what_draws_nothing_shows_what_the_agent_sees():
+def test_environment_without_render_shows_observation():
     episode = make_episode("PlayBlind-v0", Blind)
     view = episode.view()
     assert (view["picture"], view["text"]) == (None, "[0.]")
@@ -150,7 +152,7 @@ def test_what_draws_nothing_shows_what_the_agent_sees():
     episode.close()
 
 
-def test_what_is_no_picture_is_said_so():
+def test_as_image_converts_images_and_rejects_other_shapes():
     assert as_image(np.full((2, 2), 7)).tolist() == [[[7] * 3] * 2] * 2
     assert as_image(np.zeros((2, 5, 4), np.uint8)).shape == (2, 5, 3)
     with pytest.raises(ValueError, match=r"shape \(3,\); a picture is"):
@@ -165,19 +167,19 @@ def test_an_episode_over_http(episode):
         moved = client.post("agent", version=state["version"])
         assert moved["last"] in ("left", "right")
         assert sum(move["visits"] for move in moved["analysis"]["moves"]) == 8
-        assert client.refused("POST", "/api/agent", {"version": 0}) == (409, "stale")
+        assert client.rejected("POST", "/api/agent", {"version": 0}) == (409, "stale")
         changed = client.post("settings", version=moved["version"], step=5, simulations=3)
         assert (changed["settings"]["step"], changed["settings"]["simulations"]) == (5, 3)
         again = client.post("new", version=changed["version"], seed=7)
         assert again["episode"]["seed"] == 7
         assert client.get("/api/record")["actions"] == []
-        assert client.refused("POST", "/api/move", {"version": 0}) == (404, "unknown")
+        assert client.rejected("POST", "/api/move", {"version": 0}) == (404, "unknown")
         assert 'id="picture"' in client.request("GET", "/")[2]
 
 
 @pytest.mark.atari
-def test_an_atari_game_is_seen_in_colour_as_the_agent_plays_it():
-    """The coloured twin, made gray and small, is the agent's frame."""
+def test_atari_colour_image_matches_agent_frame():
+    """The colour image, converted to grayscale and downsampled, matches the agent's frame."""
     pytest.importorskip("ale_py")
     builder = make_builder("env=atari", "env.game=pong", "network=mlp")
     stage = make_stage(builder.config.env, builder.spec)

@@ -1,4 +1,4 @@
-"""What the agent thought: lines, drift, trees and blunders, against the network itself and against the rules."""
+"""Lines, drift, trees and blunders, checked against the network and the game rules."""
 
 from dataclasses import replace
 
@@ -6,8 +6,8 @@ import numpy as np
 import pytest
 import torch
 
+from muzero.play.errors import RequestError
 from muzero.play.insight import compare_lines, losses, mark_of, root_moves, tree_children
-from muzero.play.refusal import Refusal
 from muzero.play.view import view
 from muzero.runtime.players import agent_player
 from tests.play.games import HEX, TIC_TAC_TOE, make_session
@@ -22,58 +22,58 @@ def session():
     return session
 
 
-def test_the_played_line_is_the_network_unrolled_without_looking(session):
-    """Against the torch module itself, called by hand."""
-    told = compare_lines(session, session.version, 1)
+def test_played_line_matches_open_loop_unroll(session):
+    """Compares with direct calls to the PyTorch module."""
+    result = compare_lines(session, session.version, 1)
     builder = session.analyst.builder
     network, player = builder.network().eval(), agent_player(builder, builder.agent(1, 0))
     observation = torch.as_tensor(player.observations([session.positions[1].state]))
     sign = 1.0
     with torch.no_grad():
         latent = network.initial_inference(observation.float()).latent
-        for stage in told["played"]:
-            output = network.recurrent_inference(latent, torch.tensor([stage["action"]]))
+        for entry in result["played"]:
+            output = network.recurrent_inference(latent, torch.tensor([entry["action"]]))
             latent = output.latent
             value = float(network.value_support.decode(output.value_logits)[0])
             sign = -sign
-            assert stage["network_value"] == pytest.approx(sign * value, abs=1e-4)
-    assert [stage["action"] for stage in told["played"]] == [0, 1, 7, 2]
+            assert entry["network_value"] == pytest.approx(sign * value, abs=1e-4)
+    assert [entry["action"] for entry in result["played"]] == [0, 1, 7, 2]
 
 
-def test_drift_is_the_difference_to_the_networks_value_of_the_true_position(session):
-    told = compare_lines(session, session.version, 0)
-    for depth, stage in enumerate(told["played"], 1):
+def test_drift_is_predicted_minus_real_value(session):
+    result = compare_lines(session, session.version, 0)
+    for depth, entry in enumerate(result["played"], 1):
         position = session.positions[depth]
         sign = 1.0 if position.to_play == 0 else -1.0
-        assert stage["real_value"] == pytest.approx(sign * position.network_value, abs=1e-5)
-        assert stage["drift"] == pytest.approx(stage["network_value"] - stage["real_value"])
-        assert stage["real_reward"] == 0.0
-    assert len(told["played"]) == 5
+        assert entry["real_value"] == pytest.approx(sign * position.network_value, abs=1e-5)
+        assert entry["drift"] == pytest.approx(entry["network_value"] - entry["real_value"])
+        assert entry["real_reward"] == 0.0
+    assert len(result["played"]) == 5
 
 
-def test_the_end_of_the_game_has_its_reward_and_the_value_zero():
+def test_terminal_step_has_real_reward_and_zero_value():
     session = make_session(*TIC_TAC_TOE, side="both", num_simulations=8)
     session.new_game(session.version, [0, 3, 1, 4, 2])
     last = compare_lines(session, session.version, 1)["played"][-1]
-    assert (last["real_value"], last["real_reward"]) == (0.0, -1.0)  # seen by the one who loses
+    assert (last["real_value"], last["real_reward"]) == (0.0, -1.0)  # from the loser's perspective
 
 
-def test_with_the_rules_nothing_drifts():
-    """Where the model plays the true rules, it sees what is there: an oracle for signs and places."""
+def test_drift_is_zero_with_rule_dynamics():
+    """A model that uses the real rules is exact, so this checks the signs and indices."""
     session = make_session(*HEX, "search.dynamics=rules", "reanalyze.fresh_fraction=0", side="both")
     session.new_game(session.version, [0, 1, 4, 2, 8, 3])
     for ply in (0, 1, 2):
         session.analyse(session.version, ply)
-        told = compare_lines(session, session.version, ply)
-        assert len(told["played"]) == 6 - ply
-        for stage in told["played"] + told["imagined"]:
-            assert stage["drift"] == pytest.approx(0.0, abs=1e-5)
-            assert stage["real_reward"] == stage["reward"]
-        assert {stage["status"] for stage in told["imagined"]} <= {"legal", "over"}
+        result = compare_lines(session, session.version, ply)
+        assert len(result["played"]) == 6 - ply
+        for entry in result["played"] + result["imagined"]:
+            assert entry["drift"] == pytest.approx(0.0, abs=1e-5)
+            assert entry["real_reward"] == entry["reward"]
+        assert {entry["status"] for entry in result["imagined"]} <= {"legal", "over"}
 
 
-def test_an_imagined_move_that_the_rules_do_not_have_is_said_to_be_one():
-    """Untrained dynamics know no occupied cells, and near the end of a game they soon meet one."""
+def test_illegal_predicted_moves_are_marked():
+    """Untrained dynamics ignore occupied cells, so they soon pick one late in a game."""
     session = make_session(*TIC_TAC_TOE, side="both", num_simulations=60)
     session.new_game(session.version, [4, 0, 1, 7, 2, 6])
     session.analyse(session.version)
@@ -103,21 +103,21 @@ def test_an_imagined_move_that_the_rules_do_not_have_is_said_to_be_one():
 
 
 @pytest.mark.parametrize("game", ["connect_four", "tictactoe"])
-def test_an_outcome_of_chance_is_no_move_where_the_rules_have_no_chance(game):
+def test_chance_outcome_is_not_a_move_in_deterministic_game(game):
     session = make_session(f"env={game}", "network=mlp", "network.num_chance_codes=32", side="both")
     session.change(session.version, step=5, num_simulations=150)
     tree = session.analyse(session.version).tree
     (first,) = (move["line"] for move in root_moves(session, session.position) if move["best"])
     assert [bool(tree.is_outcome[step["node"]]) for step in first[:3]] == [False, True, False]
     statuses = [step["status"] for step in first[:3]]
-    # The position stays, so that the rules can tell of the next move.
+    # The position is unchanged, so the next move can be checked against the rules.
     assert statuses[:2] == ["legal", "unknown"] and statuses[2] in ("legal", "impossible")
     below = tree_children(session, session.version, 0, first[0]["node"])["children"]
     assert {child["status"] for child in below} == {"unknown"}
     assert compare_lines(session, session.version, 0)["imagined"][1]["real_value"] is not None
 
 
-def test_the_tree_is_opened_node_by_node_and_adds_up(session):
+def test_tree_children_match_search_statistics(session):
     analysis = session.positions[1].analysis
     top = tree_children(session, session.version, 1, 0)["children"]
     assert sum(child["visits"] for child in top) == 40
@@ -135,12 +135,12 @@ def test_the_tree_is_opened_node_by_node_and_adds_up(session):
 
 
 @pytest.mark.parametrize(("ply", "node"), [(1, -1), (1, 10**6), (-1, 0), (7, 0)])
-def test_nodes_and_positions_that_are_not_there_are_refused(session, ply, node):
-    with pytest.raises(Refusal, match=r"no such node|has 0 to"):
+def test_missing_nodes_and_positions_are_rejected(session, ply, node):
+    with pytest.raises(RequestError, match=r"no such node|must be between 0 and"):
         tree_children(session, session.version, ply, node)
 
 
-def test_a_line_of_alternating_players_flips_values_once_a_move(session):
+def test_line_values_flip_sign_with_each_move(session):
     position = session.positions[0]
     analysis = position.analysis
     line = root_moves(session, position)[0]["line"]
@@ -149,7 +149,7 @@ def test_a_line_of_alternating_players_flips_values_once_a_move(session):
         assert step["reward"] == (-1) ** (depth - 1) * analysis.tree.reward[step["node"]]
 
 
-def test_losses_are_what_a_move_gave_away():
+def test_losses_measure_value_lost_by_each_move():
     session = make_session(*TIC_TAC_TOE, side="both", num_simulations=4)
     session.new_game(session.version, [0, 3, 1, 4, 2])
     for ply in range(5):
@@ -163,7 +163,7 @@ def test_losses_are_what_a_move_gave_away():
         0.1 - gamma * -0.8,
         0.8 - gamma * 0.9,
         -0.9 - gamma * -1.0,
-        1.0 - 1.0,  # wins: the reward is all
+        1.0 - 1.0,  # the winning move has only its reward
     ]
     assert losses(session) == pytest.approx(expected)
     marks = [mark_of(session, loss) for loss in losses(session)]
@@ -173,10 +173,10 @@ def test_losses_are_what_a_move_gave_away():
     assert [move["mark"] for move in view(session)["moves"]] == [""] * 5
 
 
-def test_the_view_tells_values_for_the_first_player(session):
+def test_view_reports_values_for_player_0(session):
     values = view(session)["values"]
-    for position, told in zip(session.positions, values, strict=True):
+    for position, result in zip(session.positions, values, strict=True):
         sign = 1.0 if position.to_play == 0 else -1.0
-        assert told["value"] == pytest.approx(sign * position.analysis.best_value)
-        assert told["source"] == "search"
-    assert np.isfinite([told["value"] for told in values]).all()
+        assert result["value"] == pytest.approx(sign * position.analysis.best_value)
+        assert result["source"] == "search"
+    assert np.isfinite([result["value"] for result in values]).all()

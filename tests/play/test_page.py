@@ -1,4 +1,4 @@
-"""The pages as files: they need nothing from anywhere, and their parts fit each other."""
+"""Static checks of the pages: they are self-contained and internally consistent."""
 
 import base64
 import hashlib
@@ -48,22 +48,22 @@ def elements(page):
     return reader.elements
 
 
-def test_nothing_is_loaded_from_anywhere(page, elements):
+def test_page_loads_no_external_resources(page, elements):
     addresses = re.findall(r"(?:https?:)?//[^\s\"'<>`]+", page)
-    assert set(addresses) == {"http://www.w3.org/2000/svg"}  # a name, not an address
+    assert set(addresses) == {"http://www.w3.org/2000/svg"}  # an XML namespace, never fetched
     for tag, attributes in elements:
         assert "src" not in attributes
         assert attributes.get("href", "data:,") == "data:,", tag
     assert not re.search(r"@import|url\(", page)
 
 
-def test_no_text_becomes_markup_or_code(page):
+def test_page_never_interprets_text_as_markup_or_code(page):
     assert not re.search(
         r"innerHTML|outerHTML|insertAdjacentHTML|document\.write|\beval\(|new Function", page
     )
 
 
-def test_the_policy_lets_the_pages_own_code_run_and_needs_no_exception(page, elements):
+def test_content_security_policy_allows_page_scripts_by_hash(page, elements):
     assert not [
         name
         for _, attributes in elements
@@ -80,7 +80,7 @@ def test_the_policy_lets_the_pages_own_code_run_and_needs_no_exception(page, ele
     assert content_security_policy(page.replace("use strict", "use lax")) != policy
 
 
-def test_ids_are_unique_and_all_that_the_script_asks_for_are_there(page, elements):
+def test_ids_are_unique_and_all_referenced_ids_exist(page, elements):
     ids = [attributes["id"] for _, attributes in elements if "id" in attributes]
     assert len(ids) == len(set(ids))
     assert set(re.findall(r"\$\(\"([\w-]+)\"\)", page)) <= set(ids)
@@ -88,12 +88,12 @@ def test_ids_are_unique_and_all_that_the_script_asks_for_are_there(page, element
         assert set(attributes.get("aria-labelledby", "").split()) <= set(ids)
 
 
-def test_the_script_asks_for_all_that_the_api_has_and_for_nothing_else(name, page):
+def test_script_uses_exactly_the_api_endpoints(name, page):
     asked = set(re.findall(r"\b(?:ask|act|busily)\(\"(\w+)\"", page))
     assert asked == {*PAGES[name].reads, *PAGES[name].writes}
 
 
-def test_everything_has_a_name(page, elements):
+def test_elements_have_accessible_names(page, elements):
     tags = [tag for tag, _ in elements]
     assert ("html", {"lang": "en"}) in elements
     assert tags.count("h1") == tags.count("main") == tags.count("title") == 1

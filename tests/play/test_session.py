@@ -1,4 +1,4 @@
-"""The rules of a session: whose turn, what undo takes back, what is stale, what is recorded."""
+"""Session behaviour: turn order, undo, stale requests and the game record."""
 
 import numpy as np
 import pyspiel
@@ -6,26 +6,26 @@ import pytest
 
 from mcts import run
 from muzero.inference.rules import plant_roots
-from muzero.play.refusal import Refusal
+from muzero.play.errors import RequestError
 from muzero.runtime.building.searches import search_settings
 from muzero.runtime.players import agent_player
 from tests.play.games import CONNECT_FOUR, HEX, TIC_TAC_TOE, make_session
 
 
-def refused(code):
-    """What a refusal of one code is expected as."""
-    return pytest.raises(Refusal, check=lambda refusal: refusal.code == code)
+def rejected(code):
+    """Expect a RequestError with the given code."""
+    return pytest.raises(RequestError, check=lambda exc: exc.code == code)
 
 
 @pytest.fixture(scope="module")
 def shared():
-    """An analyst of tic-tac-toe; sessions are made anew."""
+    """A tic-tac-toe session that the tests reset and reuse."""
     return make_session(*TIC_TAC_TOE)
 
 
 @pytest.fixture
 def session(shared):
-    """A new game that the person begins."""
+    """A new game in which the user moves first."""
     shared.new_game(shared.version)
     shared.change(shared.version, side="first", step=0, num_simulations=12)
     return shared
@@ -35,7 +35,7 @@ def history(session):
     return session.position.state.history()
 
 
-def test_the_agent_answers_with_the_best_action_of_its_search(session):
+def test_agent_plays_best_action_of_its_search(session):
     session.play(session.version, 4)
     analysis = session.play_agent(session.version)
     assert history(session) == [4, analysis.best_action]
@@ -43,7 +43,7 @@ def test_the_agent_answers_with_the_best_action_of_its_search(session):
     assert session.is_persons_turn
 
 
-def test_a_search_has_the_numbers_of_the_same_search_made_by_hand(session):
+def test_analysis_matches_direct_search(session):
     session.play(session.version, 4)
     analysis = session.analyse(session.version)
     builder = session.analyst.builder
@@ -67,27 +67,27 @@ def test_a_search_has_the_numbers_of_the_same_search_made_by_hand(session):
     np.testing.assert_allclose(analysis.prior, weights / weights.sum(), rtol=1e-5)
 
 
-def test_undo_goes_back_to_the_persons_own_move(session):
+def test_undo_reverts_to_users_last_move(session):
     session.play(session.version, 4)
     session.play_agent(session.version)
     session.play(session.version, session.legal_moves(session.position)[0].action)
-    session.undo(session.version)  # the agent has not answered yet
+    session.undo(session.version)  # the agent has not replied yet
     assert len(session.moves) == 2
-    session.undo(session.version)  # its answer goes with the move that it answered
+    session.undo(session.version)  # removes the agent's reply and the move before it
     assert history(session) == []
-    with refused("nothing_to_undo"):
+    with rejected("nothing_to_undo"):
         session.undo(session.version)
 
 
-def test_undo_leaves_the_agents_first_move_alone(session):
+def test_undo_keeps_agents_opening_move(session):
     session.change(session.version, side="second")
     session.play_agent(session.version)
-    with refused("nothing_to_undo"):
+    with rejected("nothing_to_undo"):
         session.undo(session.version)
     assert len(session.moves) == 1
 
 
-def test_undo_takes_single_moves_of_one_who_plays_both_sides(session):
+def test_undo_reverts_one_move_when_playing_both_sides(session):
     session.change(session.version, side="both")
     for action in (0, 1, 2):
         session.play(session.version, action)
@@ -95,9 +95,9 @@ def test_undo_takes_single_moves_of_one_who_plays_both_sides(session):
     assert history(session) == [0, 1]
 
 
-def test_undo_after_the_end_goes_on(session):
+def test_undo_resumes_finished_game(session):
     session.new_game(session.version, [0, 3, 1, 4, 2])
-    with refused("game_over"):
+    with rejected("game_over"):
         session.play(session.version, 5)
     assert session.record()["returns"] == [1.0, -1.0]
     session.undo(session.version)
@@ -105,15 +105,15 @@ def test_undo_after_the_end_goes_on(session):
     assert session.is_persons_turn
 
 
-def test_nobody_moves_out_of_turn(session):
-    with refused("wrong_turn"):
+def test_moves_out_of_turn_are_rejected(session):
+    with rejected("wrong_turn"):
         session.play_agent(session.version)
     session.play(session.version, 4)
-    with refused("wrong_turn"):
+    with rejected("wrong_turn"):
         session.play(session.version, 0)
 
 
-def test_what_was_meant_for_an_older_position_is_refused(session):
+def test_requests_with_old_version_are_rejected(session):
     seen = session.version
     session.play(seen, 4)
     for act in (
@@ -124,22 +124,22 @@ def test_what_was_meant_for_an_older_position_is_refused(session):
         lambda: session.new_game(seen),
         lambda: session.change(seen, side="both"),
     ):
-        with refused("stale"):
+        with rejected("stale"):
             act()
     assert history(session) == [4]
     assert session.side == "first"
 
 
-def test_an_illegal_line_leaves_the_old_game(session):
+def test_new_game_with_illegal_moves_keeps_old_game(session):
     session.play(session.version, 4)
-    with refused("illegal_move"):
+    with rejected("illegal_move"):
         session.new_game(session.version, [0, 0])
-    with refused("game_over"):
+    with rejected("game_over"):
         session.new_game(session.version, [0, 3, 1, 4, 2, 5])
     assert history(session) == [4]
 
 
-def test_another_checkpoint_thinks_otherwise_and_the_old_thoughts_go(session):
+def test_changing_checkpoint_discards_old_analysis(session):
     before = session.analyse(session.version)
     value = session.position.network_value
     session.change(session.version, step=5)
@@ -154,18 +154,18 @@ def test_another_checkpoint_thinks_otherwise_and_the_old_thoughts_go(session):
     assert again.value == before.value
 
 
-def test_more_simulations_are_made_when_asked_for(session):
+def test_changing_simulations_triggers_new_search(session):
     assert session.analyse(session.version).made == 12
     session.change(session.version, num_simulations=30)
     analysis = session.analyse(session.version)
     assert analysis.made == 30 == analysis.visits.sum()
 
 
-def test_a_search_is_made_once(session):
+def test_analysis_is_cached(session):
     assert session.analyse(session.version) is session.analyse(session.version)
 
 
-def test_a_search_that_the_game_left_behind_is_thrown_away(session, monkeypatch):
+def test_search_is_discarded_if_game_changes(session, monkeypatch):
     searching = session.analyst.analyse
 
     def overtaken(*arguments):
@@ -174,13 +174,13 @@ def test_a_search_that_the_game_left_behind_is_thrown_away(session, monkeypatch)
 
     session.play(session.version, 4)
     monkeypatch.setattr(session.analyst, "analyse", overtaken)
-    with refused("stale"):
+    with rejected("stale"):
         session.play_agent(session.version)
     assert history(session) == []
     assert session.position.analysis is None
 
 
-def test_time_runs_out_and_the_simulations_made_count():
+def test_time_limit_returns_partial_search():
     times = iter(range(1000))
     session = make_session(
         *TIC_TAC_TOE, num_simulations=50, time_limit=5.0, clock=lambda: float(next(times))
@@ -191,7 +191,7 @@ def test_time_runs_out_and_the_simulations_made_count():
     assert analysis.visits[analysis.best_action] > 0
 
 
-def test_a_search_may_have_all_the_time_there_is():
+def test_infinite_time_limit_is_accepted():
     session = make_session(*TIC_TAC_TOE, time_limit=float("inf"))
     assert session.analyse(session.version).made == 12
 
@@ -216,7 +216,7 @@ def test_the_agent_plays_a_whole_game_and_the_record_replays_it(game):
     )
 
 
-def test_a_game_of_one_player_with_chance_is_played_watched_and_taken_back():
+def test_single_player_game_with_chance_supports_watch_and_undo():
     session = make_session(
         "env=open_spiel", "env.game=2048", "network=mlp", side="watch", num_simulations=4
     )
@@ -226,8 +226,8 @@ def test_a_game_of_one_player_with_chance_is_played_watched_and_taken_back():
     session.undo(session.version)
     assert len(session.moves) == 2
     assert before[: len(history(session))] == history(session)
-    assert len(history(session)) > 2  # chance's moves are in it
+    assert len(history(session)) > 2  # includes chance events
     session.change(session.version, side="first")
     assert session.is_persons_turn
-    with refused("bad_value"):
+    with rejected("bad_value"):
         session.change(session.version, side="second")

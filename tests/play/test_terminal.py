@@ -1,4 +1,4 @@
-"""A game in the terminal: what is typed and what is shown."""
+"""Input and output of the terminal interface."""
 
 import json
 
@@ -8,8 +8,8 @@ from muzero.play.terminal import Terminal
 from tests.play.games import CONNECT_FOUR, TIC_TAC_TOE, make_session
 
 
-def typed(session, *lines):
-    """Everything that is shown while the lines are typed; then input ends."""
+def run_terminal(session, *lines):
+    """Enter the lines, then end the input, and return all output."""
     pending, shown = iter(lines), []
 
     def ask(prompt):
@@ -36,8 +36,8 @@ def session(shared):
 
 
 @pytest.mark.parametrize("text", ["4", "x(1,1)", "X(1,1)", "  x(1,1) "])
-def test_a_move_by_name_or_number_and_the_agents_answer(session, text):
-    shown = typed(session, text)
+def test_move_by_name_or_number_gets_agent_reply(session, text):
+    shown = run_terminal(session, text)
     assert session.moves[0].action == 4
     assert len(session.moves) == 2
     assert f"The agent plays {session.moves[1].name}" in shown
@@ -45,14 +45,14 @@ def test_a_move_by_name_or_number_and_the_agents_answer(session, text):
 
 
 @pytest.mark.parametrize("text", ["9", "x(3,3)", "o(0,0)", "-1", "jump", "4 4"])
-def test_what_is_no_move_is_said_so(session, text):
-    shown = typed(session, text)
-    assert "no legal move" in shown
+def test_invalid_move_shows_error(session, text):
+    shown = run_terminal(session, text)
+    assert "not a legal move" in shown
     assert session.moves == []
 
 
 def test_undo_moves_new_and_record(session):
-    shown = typed(session, "4", "u", "m", "0", "r", "n", "u")
+    shown = run_terminal(session, "4", "u", "m", "0", "r", "n", "u")
     assert "4:x(1,1)" in shown
     (record,) = [json.loads(line) for line in shown.splitlines() if line.startswith("{")]
     assert record["actions"][0] == 0
@@ -61,8 +61,8 @@ def test_undo_moves_new_and_record(session):
     assert session.moves == []
 
 
-def test_a_hint_is_the_searchs_table(session):
-    shown = typed(session, "h")
+def test_hint_prints_search_table(session):
+    shown = run_terminal(session, "h")
     analysis = session.position.analysis
     (best,) = [line for line in shown.splitlines() if line.startswith("*")]
     _, number, _, visits, *_ = best[1:].split()
@@ -72,20 +72,20 @@ def test_a_hint_is_the_searchs_table(session):
 
 
 def test_a_game_is_watched_to_its_end(session):
-    shown = typed(session, "s watch", *[""] * 9, "q", "never read")
+    shown = run_terminal(session, "s watch", *[""] * 9, "q", "never read")
     assert session.position.is_over
     result = {1.0: "X won", 0.0: "A draw", -1.0: "O won"}[session.position.state.returns()[0]]
     assert f"\n{result}\n" in shown
     assert shown.rstrip().endswith("q quit)>")
 
 
-def test_an_unknown_side_is_refused(session):
-    assert "must be one of first, second, both, watch" in typed(session, "s third")
+def test_unknown_side_is_rejected(session):
+    assert "must be one of first, second, both, watch" in run_terminal(session, "s third")
 
 
 def test_columns_are_drawn_for_connect_four():
     session = make_session(*CONNECT_FOUR, side="both", num_simulations=4)
-    shown = typed(session, "x3", "o3", "3")
+    shown = run_terminal(session, "x3", "o3", "3")
     assert [move.action for move in session.moves] == [3, 3, 3]
     assert " 0 1 2 3 4 5 6\n" in shown
     assert " . . . x . . .\n . . . o . . .\n . . . x . . .\n" in shown

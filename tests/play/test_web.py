@@ -1,4 +1,4 @@
-"""The page's API over real HTTP: it plays, refuses what the game does not allow, and lives on, whatever happens."""
+"""The API over real HTTP: playing, rejecting invalid moves, and recovering from failures."""
 
 import http.client
 import json
@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from muzero.play.refusal import Refusal
+from muzero.play.errors import RequestError
 from muzero.play.web import MAX_REQUESTS
 from tests.play.games import TIC_TAC_TOE, make_session
 from tests.play.served import Client, serving
@@ -32,16 +32,16 @@ def test_a_game_over_http(client):
     assert undone["board"]["cells"] == [None] * 9
 
 
-def test_overlays_show_the_searchs_own_numbers(client):
+def test_analysis_response_matches_search(client):
     session = client.server.session
-    told = client.post("analyse", version=session.version)["analysis"]
+    reported = client.post("analyse", version=session.version)["analysis"]
     analysis = session.position.analysis
-    assert told["value"] == analysis.value
-    assert told["network_value"] == analysis.network_value
-    assert told["best_action"] == analysis.best_action
-    assert (told["made"], told["planned"], told["step"]) == (12, 12, 0)
-    assert len(told["moves"]) == 9
-    for move in told["moves"]:
+    assert reported["value"] == analysis.value
+    assert reported["network_value"] == analysis.network_value
+    assert reported["best_action"] == analysis.best_action
+    assert (reported["made"], reported["planned"], reported["step"]) == (12, 12, 0)
+    assert len(reported["moves"]) == 9
+    for move in reported["moves"]:
         action = move["action"]
         assert move["cells"] == [action]
         assert move["visits"] == analysis.visits[action]
@@ -70,7 +70,7 @@ def test_tree_lines_and_record(client):
     top = client.get(f"/api/tree?version={version}&ply=1&node=0")["children"]
     assert sum(child["visits"] for child in top) == 12
     lines = client.get(f"/api/lines?version={version}&ply=1")
-    assert [stage["action"] for stage in lines["played"]] == [0, 8]
+    assert [entry["action"] for entry in lines["played"]] == [0, 8]
     assert (
         lines["imagined"][0]["action"]
         == max(top, key=lambda child: (child["visits"], child["q"]))["action"]
@@ -107,14 +107,14 @@ def test_tree_lines_and_record(client):
         ("none", {}, 404, "unknown"),
     ],
 )
-def test_what_is_refused_changes_nothing(client, name, fields, status, code):
+def test_rejected_request_leaves_game_unchanged(client, name, fields, status, code):
     before = client.get("/api/state")
     body = {"version": before["version"], **fields}
-    assert client.refused("POST", f"/api/{name}", body) == (status, code)
+    assert client.rejected("POST", f"/api/{name}", body) == (status, code)
     assert client.get("/api/state") == before
 
 
-def test_a_fault_of_the_server_is_logged_and_not_told(client, monkeypatch, caplog):
+def test_internal_error_is_logged_but_not_exposed(client, monkeypatch, caplog):
     def broken(*_):
         raise RuntimeError("secret")
 
@@ -126,8 +126,8 @@ def test_a_fault_of_the_server_is_logged_and_not_told(client, monkeypatch, caplo
     assert "secret" in caplog.text
 
 
-def test_a_search_does_not_keep_readers_waiting_and_a_new_move_ends_it(client):
-    """The agent searches in one request; another undoes meanwhile, and what was searched is not played."""
+def test_search_does_not_block_reads_and_is_cancelled_by_undo(client):
+    """One request undoes a move while another is searching, so the search result is dropped."""
     session = client.server.session
     session.change(session.version, num_simulations=1000)
     session.play(session.version, 4)
@@ -145,7 +145,7 @@ def test_a_search_does_not_keep_readers_waiting_and_a_new_move_ends_it(client):
     session.analyst.analyse = slow
     try:
         with ThreadPoolExecutor(1) as pool:
-            answer = pool.submit(client.refused, "POST", "/api/agent", {"version": version})
+            answer = pool.submit(client.rejected, "POST", "/api/agent", {"version": version})
             assert entered.wait(60)
             assert client.get("/api/state")["turn"] == "agent"
             assert client.post("undo", version=version)["turn"] == "person"
@@ -164,21 +164,21 @@ def test_closing_ends_searches_and_idle_connections():
         while not is_cancelled():
             threading.Event().wait(0.01)
         ended.set()
-        raise Refusal("stale", "cancelled")
+        raise RequestError("stale", "cancelled")
 
     session.analyst.analyse = endless
     with ThreadPoolExecutor(1) as pool, serving(session) as server:
         idle = socket.create_connection(("127.0.0.1", server.port), timeout=60)
         body = {"version": session.version}
-        answer = pool.submit(Client(server).refused, "POST", "/api/agent", body)
+        answer = pool.submit(Client(server).rejected, "POST", "/api/agent", body)
         assert entered.wait(60)
     assert ended.is_set()
     assert answer.result(60) == (409, "stale")
-    assert idle.recv(1) == b""  # hung up
+    assert idle.recv(1) == b""  # closed by the server
     idle.close()
 
 
-def test_of_many_clicks_at_once_one_moves(client):
+def test_only_one_of_concurrent_moves_is_applied(client):
     version = client.server.session.version
     body = {"version": version, "action": 4}
     with ThreadPoolExecutor(8) as pool:
@@ -187,14 +187,14 @@ def test_of_many_clicks_at_once_one_moves(client):
     assert len(client.server.session.moves) == 1
 
 
-def test_too_many_connections_are_dropped_and_the_server_lives(client):
+def test_excess_connections_are_dropped_and_server_recovers(client):
     held = [
         socket.create_connection(("127.0.0.1", client.server.port), timeout=60)
         for _ in range(MAX_REQUESTS)
     ]
     try:
         for connection in held:
-            connection.sendall(b"GET /")  # and nothing more
+            connection.sendall(b"GET /")  # leave the request incomplete
         with pytest.raises((http.client.RemoteDisconnected, ConnectionError)):
             for _ in range(1000):
                 client.request("GET", "/api/state")
@@ -207,4 +207,4 @@ def test_too_many_connections_are_dropped_and_the_server_lives(client):
             return
         except (http.client.RemoteDisconnected, ConnectionError):
             threading.Event().wait(0.01)
-    pytest.fail("the server does not answer any more")
+    pytest.fail("the server stopped responding")

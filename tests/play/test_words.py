@@ -1,9 +1,9 @@
-"""How a game stands in words, what moves are called, which pieces won, and how strong the agent plays."""
+"""Status text, move labels, winning cells and playing strength."""
 
 import numpy as np
 import pytest
 
-from muzero.play.refusal import Refusal
+from muzero.play.errors import RequestError
 from muzero.play.session import STRENGTHS
 from muzero.play.view import view
 from muzero.play.words import headline, player_names
@@ -33,13 +33,13 @@ def connect_four():
         ("watch", [0, 3, 0, 3, 1, 3, 1, 3], "Red won"),
     ],
 )
-def test_how_it_stands(connect_four, side, moves, words):
+def test_headline_describes_game_status(connect_four, side, moves, words):
     connect_four.change(connect_four.version, side=side)
     connect_four.new_game(connect_four.version, moves)
     assert headline(connect_four) == view(connect_four)["headline"] == words
 
 
-def test_a_draw_and_a_game_of_one():
+def test_headline_for_draw_and_single_player_game():
     session = make_session(*TIC_TAC_TOE)
     session.new_game(session.version, [4, 0, 2, 6, 3, 5, 1, 7, 8])
     assert headline(session) == "A draw"
@@ -58,11 +58,11 @@ def test_a_draw_and_a_game_of_one():
         (GO, ["black", "white"], 25, "pass"),
         (GO, ["black", "white"], 0, "a1"),
         (CHESS, ["black", "white"], 89, "a3"),
-        (PENTAGO, ["black", "white"], 1, "a1t"),  # a marble, and what is turned then
+        (PENTAGO, ["black", "white"], 1, "a1t"),  # a marble placement and a rotation
     ],
     ids=lambda value: str(value) if isinstance(value, int) else "",
 )
-def test_moves_are_named_as_the_axes_are(game, players, action, label):
+def test_move_labels_use_board_coordinates(game, players, action, label):
     session = make_session(*game, num_simulations=2)
     assert player_names(session) == players
     assert {move["action"]: move["label"] for move in view(session)["legal"]}[action] == label
@@ -79,14 +79,14 @@ def test_moves_are_named_as_the_axes_are(game, players, action, label):
         (GOMOKU, [0, 30, 1, 31, 2, 32, 3, 33, 4], [0, 1, 2, 3, 4]),
     ],
 )  # fmt: skip
-def test_the_pieces_that_won(game, moves, cells):
+def test_winning_cells_are_reported(game, moves, cells):
     session = make_session(*game, num_simulations=2)
     session.new_game(session.version, moves)
     assert view(session)["winning_cells"] == cells
     assert view(session, 0)["winning_cells"] == []
 
 
-def test_a_weaker_agent_draws_its_moves_and_leaves_the_analysis_to_the_whole_search():
+def test_weak_agent_samples_moves_and_stores_no_analysis():
     session = make_session(*TIC_TAC_TOE, side="second")
     session.change(session.version, strength="easy")
     found = set()
@@ -96,11 +96,11 @@ def test_a_weaker_agent_draws_its_moves_and_leaves_the_analysis_to_the_whole_sea
         assert session.positions[0].analysis is None
         found.add(session.moves[0].action)
     assert len(found) > 2
-    with pytest.raises(Refusal, match="must be one of easy, medium, strong"):
+    with pytest.raises(RequestError, match="must be one of easy, medium, strong"):
         session.change(session.version, strength="weak")
 
 
-def test_the_easier_the_more_the_moves_are_alike():
+def test_easier_strength_samples_more_uniformly():
     session = make_session(*TIC_TAC_TOE)
     session.new_game(session.version, [4])
     analysis = session.analyse(session.version)
@@ -110,14 +110,14 @@ def test_the_easier_the_more_the_moves_are_alike():
     for name in ("easy", "medium"):
         rng = np.random.default_rng(0)
         drawn = [analysis.draw_move(STRENGTHS[name], rng) for _ in range(2000)]
-        assert 4 not in drawn  # taken
+        assert 4 not in drawn  # occupied
         shares[name] = drawn.count(2) / 2000
         weights = np.array([0.92, *[0.01] * 7]) ** (1 / STRENGTHS[name])
         assert shares[name] == pytest.approx(weights[0] / weights.sum(), abs=0.04)
     assert shares["easy"] < shares["medium"]
 
 
-def test_a_move_of_chess_goes_from_one_cell_to_another():
+def test_chess_move_has_origin_and_destination_cells():
     session = make_session(*CHESS, side="both", num_simulations=2)
     for name, cells in (("e4", [52, 36]), ("e5", [12, 28]), ("Nf3", [62, 45]), ("Nc6", [1, 18]),
                         ("Bc4", [61, 34]), ("Bc5", [5, 26]), ("O-O", [60, 62])):  # fmt: skip

@@ -1,9 +1,9 @@
-/* What the agent thinks: numbers on the board, value over the game, root moves, lines, drift, tree. */
+/* The analysis panels: board overlay, value chart, root moves, lines, drift and search tree. */
 "use strict";
 const OVERLAYS = ["none", "prior", "visits", "q"];
-const REMARKS = {legal: "", impossible: " (not in the rules)", over: " (after the end)", unknown: " (beyond)"};
+const REMARKS = {legal: "", impossible: " (illegal)", over: " (after the end)", unknown: " (unverified)"};
 const plies = (n) => n === 1 ? "1 move" : n + " moves";
-const seenBy = (player) => game.game.num_players > 1 ? `, seen by ${game.game.players[player]}` : "";
+const seenBy = (player) => game.game.num_players > 1 ? `, from ${game.game.players[player]}'s side` : "";
 
 const numbered = (k, step) => [make("span", {class: "faint"}, `${k + 1}. `), step.label + REMARKS[step.status || "legal"]];
 
@@ -53,12 +53,12 @@ function drawSearch() {
   $("search-title").textContent = "Search after " + plies(game.shown);
   body.replaceChildren();
   if (!analysis) {
-    $("search-text").textContent = game.turn === "over" && game.is_newest ? "The game is over here." : "Not searched yet: Hint searches this position, “Search all positions” the whole game.";
+    $("search-text").textContent = game.turn === "over" && game.is_newest ? "The game is over here." : "Not searched yet. Use Hint for this position or “Search all positions” for the whole game.";
     fillLine(null);
     return;
   }
-  const cut = analysis.made < analysis.planned ? ` of ${analysis.planned} (time ran out, or enough was known)` : "";
-  $("search-text").textContent = `Value ${signed(analysis.value)}, network alone ${signed(analysis.network_value)}${seenBy(analysis.to_play)}; ${analysis.made}${cut} simulations with the weights of step ${analysis.step}, mean depth ${analysis.depth.toFixed(1)}.`;
+  const cut = analysis.made < analysis.planned ? ` of ${analysis.planned} (stopped early)` : "";
+  $("search-text").textContent = `Value ${signed(analysis.value)}, network value ${signed(analysis.network_value)}${seenBy(analysis.to_play)}; ${analysis.made}${cut} simulations with the weights of step ${analysis.step}, mean depth ${analysis.depth.toFixed(1)}.`;
   for (const move of analysis.moves) {
     const first = move.line && move.line[0];
     const row = make("tr", {class: "pick", tabindex: "0", "data-action": move.action, "aria-label": `${move.label}: prior ${share(move.prior)}, ${move.visits} visits, q ${move.visits ? signed(move.q) : "unknown"}`},
@@ -102,7 +102,7 @@ async function loadLines() {
     catch (error) { if (error.code !== "stale") $("lines-text").textContent = error.message; return; }
   }
   if (asked !== linesAsked) return;
-  $("lines-text").textContent = `From the position after ${plies(ply)}${seenBy(lines.to_play)}. Drift: what the model says after so many moves without looking, less what the network says of the true position.`;
+  $("lines-text").textContent = `From the position after ${plies(ply)}${seenBy(lines.to_play)}. Drift is the value that the model predicts open-loop minus the network's value of the real position.`;
   fillCompared($("imagined").tBodies[0], lines.imagined);
   fillCompared($("played").tBodies[0], lines.played);
   drawDrift(lines);
@@ -116,9 +116,9 @@ function fillCompared(body, steps) {
 }
 function drawDrift(lines) {
   const steps = lines.played.length >= Math.min(lines.imagined.length, 3) ? lines.played : lines.imagined;
-  $("drift-of").textContent = steps === lines.played ? "played" : "imagined";
+  $("drift-of").textContent = steps === lines.played ? "played" : "predicted";
   const all = steps.flatMap((step) => [step.network_value, step.real_value]), [low, high] = bounds(all);
-  const chart = makeChart($("drift"), low, high, Math.max(steps.length, 2) - 1, "Value by depth, imagined and true");
+  const chart = makeChart($("drift"), low, high, Math.max(steps.length, 2) - 1, "Value by depth, predicted and real");
   for (const [key, name] of [["network_value", ""], ["real_value", "real"]]) {
     const points = steps.map((step, k) => step[key] === null || step[key] === undefined ? null : [chart.x(k), chart.y(step[key])]).filter(Boolean);
     draw(chart.svg, "polyline", {points: points.map((p) => p.join(",")).join(" "), class: "curve " + name});

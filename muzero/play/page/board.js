@@ -1,6 +1,6 @@
-/* The board: drawn from cells with pieces, played by mouse, touch and keys. */
+/* The board: rendering, and input by mouse, touch and keyboard. */
 "use strict";
-const CHESS = {k: "♚", q: "♛", r: "♜", b: "♝", n: "♞", p: "♟\uFE0E"};  // as text, not as a picture
+const CHESS = {k: "♚", q: "♛", r: "♜", b: "♝", n: "♞", p: "♟\uFE0E"};  // U+FE0E selects the text glyph, not the emoji
 
 function geometry(board) {
   const hex = board.style === "hex", left = board.row_labels.some(Boolean) ? 56 : 12, h = hex ? 86.6 : 100, top = hex ? 62 : 46;
@@ -47,7 +47,7 @@ function drawAxes(svg, board, size) {
   board.column_labels.forEach((label, c) => draw(svg, "text", {x: size.at(c)[0], y: 24, class: "axis"}, board.style === "drop" ? String(c + 1) : label));
   board.row_labels.forEach((label, r) => draw(svg, "text", {x: size.at(r * board.columns)[0] - (board.style === "hex" ? 84 : 78), y: size.at(r * board.columns)[1], class: "axis"}, label));
 }
-/* Hex: each player's two edges, in the colour of the pieces that are to join them. */
+/* Hex: each player's two edges, in the colour of the pieces that must connect them. */
 function drawEdges(svg, board, size) {
   const last = board.columns - 1, bottom = (board.rows - 1) * board.columns;
   const along = (cells, corners) => cells.flatMap((i) => corners.map((k) => hexPoint(...size.at(i), 64, k))).join(" ");
@@ -75,8 +75,8 @@ function pieceName([token, owner]) {
 function drawCell(parent, size, i, {isLegal, isLanding, isHinted, number}) {
   const board = game.board, [x, y] = size.at(i), piece = board.cells[i], style = board.style, isWinner = game.winning_cells.includes(i);
   const isLast = game.last_cells.includes(i);
-  const told = [piece ? pieceName(piece) : "empty", isWinner && "part of the win", isLast && "last move", isLegal && "can be played", isHinted && "hint", number && `${ui.overlay} ${number.text}`];
-  const cell = draw(parent, "g", {role: "gridcell", class: "cell" + (isLegal ? " legal" : "") + (isWinner ? " winner" : ""), tabindex: i === ui.cursor ? "0" : "-1", "data-cell": i, "aria-label": `${cellName(i)}: ${told.filter(Boolean).join(", ")}`});
+  const description = [piece ? pieceName(piece) : "empty", isWinner && "part of the win", isLast && "last move", isLegal && "can be played", isHinted && "hint", number && `${ui.overlay} ${number.text}`];
+  const cell = draw(parent, "g", {role: "gridcell", class: "cell" + (isLegal ? " legal" : "") + (isWinner ? " winner" : ""), tabindex: i === ui.cursor ? "0" : "-1", "data-cell": i, "aria-label": `${cellName(i)}: ${description.filter(Boolean).join(", ")}`});
   const square = {x: x - 50, y: y - 50, width: 100, height: 100};
   if (style === "hex") draw(cell, "polygon", {points: hexPoints(x, y, 57), class: "base"});
   else if (style === "stones") draw(cell, "rect", {...square, fill: "transparent"});
@@ -101,7 +101,7 @@ function drawCell(parent, size, i, {isLegal, isLanding, isHinted, number}) {
   cell.addEventListener("mouseenter", () => aim(i));
   cell.addEventListener("mouseleave", () => aim(-1));
 }
-/* Where the piece would lie if one clicked here. */
+/* Preview where a click on this cell would place the piece. */
 function aim(i) {
   const drops = game.board.style === "drop", columns = game.board.columns;
   for (const cell of $("board").querySelectorAll(".cell")) {
@@ -118,7 +118,7 @@ function drawPiece(place, style, [token, owner], x, y) {
   else if (owner === null || !name) draw(place, "text", {x, y, class: "token"}, token);
   else {
     draw(place, "circle", {cx: x, cy: y, r: 40, class: "piece " + name});
-    if ("8*".includes(token)) draw(place, "text", {x, y, class: "crown"}, "♛");  // a king of checkers
+    if ("8*".includes(token)) draw(place, "text", {x, y, class: "crown"}, "♛");  // a king in checkers
   }
 }
 function drawLineSteps(svg, size) {
@@ -130,7 +130,7 @@ function drawLineSteps(svg, size) {
     draw(svg, "text", {x: x + 30, y: y - 29, class: "steptext"}, String(k + 1));
   });
 }
-/* Cells that can be clicked next: columns, where pieces fall. */
+/* Cells that can be clicked next; columns in games where pieces drop. */
 function starts() {
   const n = ui.picked.length, drops = game.board.style === "drop";
   const fits = game.legal.filter((move) => move.cells.length > n && ui.picked.every((cell, k) => move.cells[k] === cell));
@@ -139,23 +139,23 @@ function starts() {
 }
 const landings = () => new Set(canPlay() && game.game.num_players > 1 && game.board.style !== "chess" ? game.legal.filter((move) => move.cells.length === 1).map((move) => move.cells[0]) : []);
 function choose(cell) {
-  if (!canPlay() || ui.busy) { if (!game.is_newest) say("This is an old position; Esc goes back to the game.", true); return; }
+  if (!canPlay() || ui.busy) { if (!game.is_newest) say("This is an earlier position. Press Esc to return to the game.", true); return; }
   const drops = game.board.style === "drop";
   const matching = (path) => game.legal.filter((move) => path.every((c, k) => drops ? move.cells[k] % game.board.columns === c % game.board.columns : move.cells[k] === c) && move.cells.length >= path.length);
   let path = [...ui.picked, cell], found = matching(path);
   if (!found.length) { path = [cell]; found = matching(path); }
-  if (!found.length) { ui.picked = []; drawBoard(); say(`Nothing can be played at ${cellName(cell)}.`, true); return; }
+  if (!found.length) { ui.picked = []; drawBoard(); say(`No legal move at ${cellName(cell)}.`, true); return; }
   if (found.length === 1 && (found[0].cells.length === path.length || path.length > 1)) { play(found[0].action); return; }
   if (found.every((move) => move.cells.length === path.length)) { offer(found); return; }
   ui.picked = path;
   drawBoard();
-  say("From " + path.map(cellName).join(" to ") + ": to where?");
+  say("From " + path.map(cellName).join(" to ") + ": choose a destination.");
 }
 function offer(moves) {
   $("choices").replaceChildren(...moves.map((move) => make("button", {type: "button", onclick: () => { $("choice-dialog").close(); play(move.action); }}, move.label)));
   $("choice-dialog").showModal();
 }
-/* Moves that no cell stands for (a pass, 2048's directions) get a button each; where there are many, the list has them. */
+/* Moves without a cell (a pass, the directions of 2048) get buttons, or a list if there are many. */
 function fillList() {
   const list = $("list"), kept = list.value, apart = canPlay() ? game.legal.filter((move) => !move.cells.length) : [];
   list.replaceChildren(...game.legal.map((move) => make("option", {value: move.action}, move.label)));

@@ -1,4 +1,4 @@
-/* What both pages use: elements, questions to the server, the switch of the analysis, play and pause. */
+/* Shared by both pages: DOM helpers, API requests, the analysis switch and playback controls. */
 "use strict";
 const $ = (id) => document.getElementById(id);
 const SVG = "http://www.w3.org/2000/svg";
@@ -32,7 +32,7 @@ async function ask(name, body = null, query = "") {
   const options = body === null ? {} : {method: "POST", headers: {"Content-Type": "application/json"}, body: JSON.stringify(body)};
   let reply;
   try { reply = await fetch("/api/" + name + query, options); }
-  catch (error) { throw Object.assign(new Error("The server does not answer; is muzero-play still running?"), {code: "gone"}); }
+  catch (error) { throw Object.assign(new Error("The server is not responding. Is muzero-play still running?"), {code: "gone"}); }
   const answer = await reply.json();
   if (!reply.ok) throw Object.assign(new Error(answer.error.message), {code: answer.error.code});
   return answer;
@@ -48,13 +48,13 @@ function fillSettings(settings) {
   $("simulations").max = settings.max_simulations;
 }
 
-/* One switch shows what the agent thinks; it is remembered, and #analysis at the end of the address turns it on. */
+/* The analysis switch is stored in localStorage. Adding #analysis to the URL turns it on. */
 const shows = () => document.body.classList.contains("analysis");
 function keepSwitch(changed) {
   const box = $("switch");
   const set = (isOn) => { box.checked = isOn; document.body.classList.toggle("analysis", isOn); };
   let kept = null;
-  try { kept = localStorage.getItem("analysis"); } catch (error) { /* a browser that stores nothing */ }
+  try { kept = localStorage.getItem("analysis"); } catch (error) { /* storage is disabled */ }
   set(location.hash === "#analysis" || kept === "on");
   box.addEventListener("change", () => {
     set(box.checked);
@@ -63,10 +63,10 @@ function keepSwitch(changed) {
   });
 }
 
-/* An agent that plays while one watches. */
+/* Playback state while watching the agent. */
 const player = {
   isPlaying: false, last: 0, timer: 0, seconds: 1,
-  /* Whether the next move is due; if not, `again` is called when it is. */
+  /* Return whether the next move is due; if not, schedule `again` for when it is. */
   isTime(again) {
     clearTimeout(this.timer);
     const left = this.last + 1000 * this.seconds / Number($("speed").value) - performance.now();

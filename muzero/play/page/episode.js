@@ -1,4 +1,4 @@
-/* An agent that plays an environment: its picture, play, pause, step and speed. */
+/* The episode page: the rendered environment with play, pause, step and speed controls. */
 "use strict";
 let episode = null, isBusy = false, values = [];
 
@@ -9,7 +9,7 @@ async function busily(name, body = {}) {
   try { show(await ask(name, {version: episode.version, ...body})); }
   catch (error) {
     player.set(false);
-    if (error.code === "stale") { await load(); say("The episode has gone on in another window; this is how it stands.", true); }
+    if (error.code === "stale") { await load(); say("The episode changed in another window. This is its current state.", true); }
     else { fillSettings(episode.settings); say(error.message, true); }
   }
   isBusy = false;
@@ -38,9 +38,9 @@ function show(view) {
   $("title").textContent = name.replaceAll("_", " ");
   document.title = name + " – muzero-play";
   const score = scores.map((x) => Number(x.toFixed(2))).join(" : ");
-  // Said when it changes its kind, not at every move: a screen reader would never end.
-  const headline = isOver ? `Over: ${score} points` : count ? "The agent plays" : "Ready";
-  if ($("headline").textContent !== headline) { $("headline").textContent = headline; say(isOver ? `After ${count} moves.` : count ? "" : "Play lets the agent begin."); }
+  // Update only when the status changes; announcing every move would flood a screen reader.
+  const headline = isOver ? `Episode over: ${score} points` : count ? "The agent is playing" : "Ready";
+  if ($("headline").textContent !== headline) { $("headline").textContent = headline; say(isOver ? `After ${count} moves.` : count ? "" : "Press Play to start."); }
   $("picture").hidden = view.picture === null;
   if (view.picture !== null) $("picture").src = view.picture;
   $("text").hidden = view.text === null;
@@ -67,7 +67,7 @@ function drawValues() {
   draw(chart.svg, "polyline", {points: values.map((v, k) => v === undefined ? "" : `${chart.x(k)},${chart.y(v)}`).join(" "), class: "curve"});
 }
 function drawSearch(analysis) {
-  $("search-text").textContent = analysis ? `Value ${signed(analysis.value)}, network alone ${signed(analysis.network_value)}; ${analysis.made} simulations with the weights of step ${analysis.step}. It expects: ${analysis.line.join(", ")}.` : "No move yet.";
+  $("search-text").textContent = analysis ? `Value ${signed(analysis.value)}, network value ${signed(analysis.network_value)}; ${analysis.made} simulations with the weights of step ${analysis.step}. Predicted line: ${analysis.line.join(", ")}.` : "No move yet.";
   $("roots").tBodies[0].replaceChildren(...(analysis ? analysis.moves : []).map((move) => make("tr", {},
     make("td", {}, (move.best ? "★ " : "") + move.name), make("td", {}, share(move.prior)), make("td", {}, String(move.visits)),
     make("td", {}, move.visits ? signed(move.q) : "–"), make("td", {}, share(move.policy)))));

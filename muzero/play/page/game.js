@@ -1,11 +1,11 @@
-/* The game: who moves when, what the buttons and keys do. */
+/* The game page: turn handling, buttons and keyboard shortcuts. */
 "use strict";
 const ui = {wantsLines: false, overlay: "visits", cursor: 0, picked: [], line: null, busy: false, hinted: -1, left: null};
 const COLOURS = ["black", "white", "yellow", "red"];
 let game = null, failed = -1, reading = Promise.resolve();
 
 const act = (name, body = {}, note = "") => busily(async () => show(await ask(name, {version: game.version, ...body})), note);
-/* One thing at a time; what is still being read is waited for, so that it does not come too late. */
+/* Run one task at a time, after any pending read, so that a stale response cannot arrive later. */
 async function busily(task, note = "") {
   if (ui.busy) return false;
   ui.busy = true;
@@ -17,7 +17,7 @@ async function busily(task, note = "") {
     await task();
     return true;
   } catch (error) {
-    if (error.code === "stale") { await refresh(); say("The game has changed in the meantime; this is how it stands.", true); }
+    if (error.code === "stale") { await refresh(); say("The game changed in the meantime. This is its current state.", true); }
     else { if (game) show(game); say(error.message, true); }
     return false;
   } finally {
@@ -32,7 +32,7 @@ async function refresh(ply = null) {
   try { await load(ply); }
   catch (error) { say(error.message, true); }
 }
-/* What has to be done without being asked: the agent's move, searches, lines. */
+/* Run the automatic steps: the agent's move, searches and loading the line comparison. */
 async function goOn() {
   if (!game || ui.busy || failed === game.version) return;
   const version = game.version, isWatched = game.settings.side === "watch";
@@ -63,7 +63,7 @@ function drawHeadline() {
   $("chip").className = "chip " + turn;
   $("chip").hidden = !game.is_newest || !COLOURS.includes(turn);
   const last = game.moves.at(-1), side = game.settings.side;
-  if (!game.is_newest) say("An older position; Esc goes back to the game.");
+  if (!game.is_newest) say("This is an earlier position. Press Esc to return to the game.");
   else if (!last) say(game.turn === "person" && game.legal.some((move) => move.cells.length) ? "Choose a move on the board." : "");
   else say(`${side === "both" || side === "watch" ? capital(game.game.players[last.player]) || "The agent" : last.by_agent ? "The agent" : "You"} played ${last.label}.`);
 }
@@ -72,7 +72,7 @@ function drawMoves() {
   $("moves").replaceChildren(...game.moves.map((move) => {
     const mark = deep ? move.mark : "", who = game.game.players[move.player];
     return make("li", {}, make("button", {type: "button", class: mark === "blunder" ? "bad" : mark ? "fair" : "", "aria-current": move.ply + 1 === game.shown ? "step" : null, "aria-pressed": String(move.ply + 1 === game.shown),
-      "aria-label": `move ${move.ply + 1}${who && ", " + who}: ${move.label}${mark && ", " + mark}`, title: deep && move.loss !== null ? "lost " + signed(move.loss) : null, onclick: () => browse(move.ply + 1)},
+      "aria-label": `move ${move.ply + 1}${who && ", " + who}: ${move.label}${mark && ", " + mark}`, title: deep && move.loss !== null ? "value lost: " + signed(move.loss) : null, onclick: () => browse(move.ply + 1)},
       COLOURS.includes(who) ? make("span", {class: "chip little " + who}) : make("span", {class: "faint"}, `${move.ply + 1}. `), `${move.label}${mark === "blunder" ? " ??" : mark ? " ?" : ""}`));
   }));
   $("no-moves").hidden = game.moves.length > 0;
@@ -80,9 +80,9 @@ function drawMoves() {
 function drawSettings() {
   const {settings, game: {players, begins, num_players}} = game, [first, second] = begins ? ["second", "first"] : ["first", "second"];
   const sides = num_players === 1 ? [["first", "You play"], ["watch", "The agent plays"]]
-    : [[first, `You begin (${players[begins]})`], [second, `The agent begins (you: ${players[1 - begins]})`], ["both", "You play both sides"], ["watch", "The agent plays itself"]];
+    : [[first, `You move first (${players[begins]})`], [second, `The agent moves first (you: ${players[1 - begins]})`], ["both", "You play both sides"], ["watch", "The agent plays itself"]];
   fillSelect($("side"), num_players === 1 && settings.side === "both" ? [...sides, ["both", "You play"]] : sides, settings.side);
-  $("side-title").textContent = num_players === 1 ? "Who plays" : "Who begins";
+  $("side-title").textContent = num_players === 1 ? "Who plays" : "Who moves first";
   if (!$("strengths").childElementCount) {
     $("strengths").append(...settings.strengths.map((name) => make("label", {}, make("input", {type: "radio", name: "strength", value: name, onchange: () => act("settings", {strength: name})}), capital(name))));
   }
@@ -91,7 +91,7 @@ function drawSettings() {
   $("watching").hidden = settings.side !== "watch";
 }
 const canPlay = () => game.is_newest && game.turn === "person";
-/* The agent's first move is not the person's to take back. */
+/* The user cannot undo the agent's opening move. */
 const canUndo = () => game.moves.some((move) => !move.by_agent) || (game.moves.length > 0 && ["both", "watch"].includes(game.settings.side));
 function setButtons() {
   if (!game) return;
@@ -112,7 +112,7 @@ function play(action) { return act("move", {action}); }
 async function browse(ply) {
   if (ply >= 0 && ply <= game.moves.length) await busily(() => load(ply === game.moves.length ? null : ply));
 }
-/* The game that is left can be had again by undo from the beginning of the new one; chance would deal otherwise. */
+/* Undo at the start of a new game restores the previous one, unless the game has chance events. */
 function newGame(side = null) {
   const left = canUndo() && !game.game.has_chance ? {moves: game.moves.map((move) => move.action), side: game.settings.side} : ui.left;
   return busily(async () => {
@@ -150,7 +150,7 @@ async function record() {
   try {
     const text = JSON.stringify(await ask("record"));
     $("record-area").value = text;
-    $("record-text").textContent = "OpenSpiel's actions, in order.";
+    $("record-text").textContent = "The game's OpenSpiel actions, in order.";
     $("record-dialog").showModal();
     $("record-area").select();
     await navigator.clipboard.writeText(text);
