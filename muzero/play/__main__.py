@@ -56,7 +56,6 @@ def play(arguments: PlayArguments, overrides: list[str]) -> None:
     """Load the agent and play until the user quits."""
     # Imported here so that `--help` does not spend seconds loading PyTorch.
     from muzero.config.schema import OpenSpielConfig
-    from muzero.config.store import load_config
     from muzero.config.validate import check_for_playing
     from muzero.play.analyst import Analyst, RunCheckpoints
     from muzero.play.episode import Episode
@@ -65,14 +64,14 @@ def play(arguments: PlayArguments, overrides: list[str]) -> None:
     from muzero.runtime.build import Builder
     from muzero.runtime.building.devices import configure_torch
     from muzero.runtime.fit import check_fit
-    from muzero.runtime.players import open_checkpoint
+    from muzero.runtime.players import load_config_for_inference, open_checkpoint
 
     check_checkpoint(arguments.checkpoint, arguments.step)
     if arguments.chance_seed < 0:
         raise ValueError(f"chance_seed={arguments.chance_seed} must be at least 0")
     configure_torch(arguments.threads)
     run_dir = run_folder(arguments.run)
-    config = load_config(run_dir, overrides)
+    config = load_config_for_inference(run_dir, overrides)
     check_for_playing(config)
     builder = Builder.of(config)
     checkpoint = open_checkpoint(run_dir, arguments.step, best=arguments.checkpoint == "best")

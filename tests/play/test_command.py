@@ -3,6 +3,7 @@
 import http.client
 import json
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -10,7 +11,7 @@ import sys
 import pytest
 
 from muzero.checkpoint import CheckpointManager
-from muzero.config.store import save_config
+from muzero.config.store import load_config, save_config
 from tests.play.games import TIC_TAC_TOE, TwoCheckpoints, make_builder
 from tests.typed import type_command
 
@@ -39,6 +40,17 @@ def test_a_game_in_the_terminal(run_dir):
     ]
     assert record["actions"][0] == 4
     assert record["learner_step"] == 5
+
+
+def test_run_trained_on_missing_gpu_is_playable(run_dir, tmp_path):
+    folder = shutil.copytree(run_dir, tmp_path / "run")
+    config = load_config(folder)
+    config.runtime.device = "cuda:99"
+    (folder / "config.yaml").unlink()
+    save_config(config, folder)
+    arguments = (f"run={folder}", "simulations=8")
+    output = type_command("muzero-play", *arguments, folder=folder, keys="4\nq\n").out
+    assert "The agent plays o(" in output
 
 
 @pytest.fixture
