@@ -1,7 +1,7 @@
-"""Evaluation: agents, episodes, matches, exact play, statistics.
+"""Evaluation: agents, episodes, matches, exact solvers and statistics.
 
-What plays OpenSpiel games is imported from its module (`exact`, `players`, `arena`, `evaluator`): the rest, which is
-listed here, does without OpenSpiel.
+The names exported here do not need OpenSpiel. Import the parts that do from their own modules
+(`exact`, `players`, `arena`, `evaluator`).
 """
 
 from muzero.evaluation.agent import Agent, BatchedAgent

@@ -1,6 +1,6 @@
-"""Normalised scores of several runs on several games as a few figures, with intervals (Agarwal et al. 2021, rliable).
+"""Aggregate metrics with bootstrap intervals over runs and games (Agarwal et al. 2021, rliable).
 
-Letters: `G` games, `R` runs of a game (may differ from game to game), `S` resamples, `T` thresholds.
+Shapes: `G` games, `R` runs of a game (may vary between games), `T` thresholds.
 """
 
 from collections.abc import Callable, Sequence
@@ -10,30 +10,30 @@ import numpy.typing as npt
 
 FloatArray = npt.NDArray[np.float64]
 Statistic = Callable[[Sequence[FloatArray]], FloatArray]
-"""From scores of each game `[..., R]` to `[...]`."""
+"""Maps each game's normalised scores `[..., R]` to an aggregate `[...]`."""
 
-_CHUNK = 2_000  # resamples held at once
+_CHUNK = 2_000  # bootstrap resamples held in memory at once
 
 
 def mean(scores: Sequence[FloatArray]) -> FloatArray:
-    """Mean over games of the mean over runs."""
+    """Return the mean over games of the mean over runs."""
     return _per_game(scores).mean(-1)
 
 
 def median(scores: Sequence[FloatArray]) -> FloatArray:
-    """Median over games of the mean over runs."""
+    """Return the median over games of the mean over runs."""
     return np.asarray(np.median(_per_game(scores), -1))
 
 
 def iqm(scores: Sequence[FloatArray]) -> FloatArray:
-    """Mean of the middle half of all runs of all games."""
+    """Return the interquartile mean (IQM): the mean of the middle half of all runs and games."""
     ordered = np.sort(np.concatenate(scores, -1), -1)
     cut = ordered.shape[-1] // 4
     return np.asarray(ordered[..., cut : ordered.shape[-1] - cut].mean(-1))
 
 
 def optimality_gap(scores: Sequence[FloatArray]) -> FloatArray:
-    """How far scores fall short of 1 on average, those beyond counting as 1."""
+    """Return the mean shortfall from a score of 1. Scores above 1 count as 1."""
     return 1.0 - mean([np.minimum(game, 1.0) for game in scores])
 
 
@@ -46,7 +46,10 @@ STATISTICS: dict[str, Statistic] = {
 
 
 def profile(scores: Sequence[FloatArray], thresholds: FloatArray) -> FloatArray:
-    """`[..., T]` share of runs that score more than each threshold, games counting alike."""
+    """Return the performance profile `[..., T]`: the fraction of runs above each threshold.
+
+    All games have equal weight.
+    """
     return np.stack(
         [
             mean([(game > threshold).astype(np.float64) for game in scores])
@@ -63,7 +66,10 @@ def stratified_interval(
     *,
     num_resamples: int,
 ) -> tuple[FloatArray, FloatArray]:
-    """95 % percentile bootstrap interval: runs are drawn anew within each game. With one run of each game it has no width."""
+    """Return a 95% percentile bootstrap interval, resampling the runs within each game.
+
+    With one run per game, the interval has zero width.
+    """
     found = []
     for first in range(0, num_resamples, _CHUNK):
         size = min(_CHUNK, num_resamples - first)
@@ -74,5 +80,5 @@ def stratified_interval(
 
 
 def _per_game(scores: Sequence[FloatArray]) -> FloatArray:
-    """`[..., G]`."""
+    """Return the mean score of each game, `[..., G]`."""
     return np.stack([game.mean(-1) for game in scores], -1)

@@ -1,7 +1,8 @@
-"""Matches of two players at an OpenSpiel game, all games in lock step.
+"""Matches between two players of an OpenSpiel game, with all games played as one batch.
 
-Games come in pairs: both players play the same random opening once in each seat, and no two pairs share an opening while
-there are others. A game is described by its `Setup` alone, so any game of a match can be played again by itself.
+Games come in pairs that share a random opening, with the seats swapped. Openings are not repeated
+while unused ones are available. Given the players, a game is fully determined by its `Setup`, so
+any game of a match can be replayed on its own.
 """
 
 import json
@@ -23,20 +24,20 @@ from muzero.host.durable import replace_file
 
 logger = logging.getLogger(__name__)
 
-_CHANCE_STREAM, _OPENING_STREAM = 3, 4  # players.py has the others
+_CHANCE_STREAM, _OPENING_STREAM = 3, 4  # random streams; players.py defines the others
 _MAX_TRIES = 200
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Setup:
-    """All that decides a game besides its players."""
+    """Everything that determines a game, apart from its players."""
 
     opening: tuple[int, ...]
-    """Actions played before the players are asked, chance's included."""
+    """Actions played before the players take over, including chance outcomes."""
     first_seat: int
     """Seat of the match's first player, 0 or 1."""
     seed: int
-    """Seed of the game's chance events and of the players' draws."""
+    """Seed for the game's chance events and the players' random choices."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -45,19 +46,19 @@ class GameRecord:
 
     setup: Setup
     actions: tuple[int, ...]
-    """All actions from the initial position, the opening and chance's actions included."""
+    """All actions from the initial position, including the opening and chance outcomes."""
     score: float
-    """Return of the match's first player minus that of the second; 0 if the game was cut."""
+    """Return of the match's first player minus that of the second; 0 if truncated."""
     cut: bool = False
-    """Whether the game was stopped at the limit of moves."""
+    """Whether the game was truncated at the move limit."""
 
     def to_json(self) -> dict[str, Any]:
-        """As JSON types; `from_json` reads it back."""
+        """Convert the record to JSON types, for `from_json`."""
         return asdict(self)
 
     @classmethod
     def from_json(cls, fields: dict[str, Any]) -> "GameRecord":
-        """Raises ValueError if `fields` is not what `to_json` gives."""
+        """Parse the output of `to_json`. Raises ValueError if `fields` is invalid."""
         try:
             setup = fields["setup"]
             return cls(
@@ -71,32 +72,34 @@ class GameRecord:
                 cut=bool(fields["cut"]),
             )
         except (KeyError, TypeError) as error:
-            raise ValueError(f"not the record of a game: {fields!r}") from error
+            raise ValueError(f"invalid game record: {fields!r}") from error
 
 
 def slug(name: object) -> str:
-    """A name as part of a file's: words joined by hyphens."""
+    """Convert a name to hyphen-separated words for use in a file name."""
     return re.sub(r"[^A-Za-z0-9]+", "-", str(name)).strip("-")
 
 
 def write_records(path: Path, records: Sequence[GameRecord]) -> None:
-    """One game a line, as JSON. Where it cannot be written, that is told: what the games came to is worth more than they.
+    """Write games as JSON Lines. A write error is only logged, so the match result is not lost.
 
-    Half a file is never left, which would keep the run's report from being made.
+    The write is atomic, because a partial file would prevent the run's report from being built.
     """
     lines = "".join(json.dumps(record.to_json()) + "\n" for record in records)
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
         replace_file(path, lines.encode())
     except OSError as error:
-        logger.warning("The games are not kept, %s cannot be written: %s", path, error.strerror)
+        logger.warning(
+            "The games are not kept because %s cannot be written: %s", path, error.strerror
+        )
 
 
 def read_records(path: Path) -> list[GameRecord]:
-    """What `write_records` wrote.
+    """Read games written by `write_records`.
 
     Raises:
-        ValueError: There is no such file, or it holds something else.
+        ValueError: If the file cannot be read or does not contain game records.
     """
     try:
         lines = path.read_text(encoding="utf-8").splitlines()
@@ -109,21 +112,21 @@ def read_records(path: Path) -> list[GameRecord]:
 
 @dataclass(frozen=True, slots=True)
 class MatchResult:
-    """The games of a match, counted for its first player."""
+    """The games of a match, scored from the perspective of its first player."""
 
     records: list[GameRecord]
 
     def distinct(self) -> list[GameRecord]:
-        """The games without those that an earlier one equals move for move, seats included."""
+        """Return the games without duplicates (same moves and same seats)."""
         return first_of_each(
             self.records, [(record.setup.first_seat, record.actions) for record in self.records]
         )
 
     def summary(self) -> dict[str, Any]:
-        """Counts, rates and intervals, in both seats together and in each, as JSON types.
+        """Return counts, rates and confidence intervals, overall and per seat, as JSON types.
 
-        A game played twice says nothing new: all figures are of the distinct games, `games` of them; `games_played` and
-        `duplicate_games` tell of the others.
+        A repeated game adds no information, so all statistics cover only the distinct games, whose
+        number is `games`. `games_played` and `duplicate_games` account for the rest.
         """
         records = self.distinct()
         return {
@@ -144,13 +147,15 @@ def draw_setups(
     seed: int,
     only_sound_openings: ExactValues | None = None,
 ) -> list[Setup]:
-    """Openings of 0 to `max_opening_moves` random moves, each for two games with the seats swapped.
+    """Sample openings of 0 to `max_opening_moves` random moves, each played from both seats.
 
-    With the solution of the game, openings that are lost for the first player are left out: a pair begins with a drawn
-    opening, or, in games without draws, with one opening for each seat that is won. Where the wishes cannot be met (with 0
-    opening moves, say) openings come again, and at last the initial position is taken, lost or not.
+    If `only_sound_openings` is given, openings that are lost for the match's first player are
+    excluded: a pair starts from a drawn opening or, in games without draws, from one winning
+    opening per seat. If these conditions cannot be met (with 0 opening moves, for example),
+    openings are repeated, and as a last resort the initial position is used even if it is lost.
 
-    An odd number of games leaves the last one without its counterpart. More games never change the earlier ones.
+    With an odd number of games, the last one has no counterpart. Increasing `games` never changes
+    the earlier setups.
     """
     taken: set[str] = set()
     setups: list[Setup] = []
@@ -173,7 +178,7 @@ def _draw_pair(
     taken: set[str],
     solution: ExactValues | None,
 ) -> tuple[pyspiel.State, pyspiel.State]:
-    """Openings for the first player in seat 0 and in seat 1, the same one if possible."""
+    """Return openings for the first player in seat 0 and in seat 1, the same one if possible."""
 
     def draw(seats: tuple[int, ...], fresh: bool) -> pyspiel.State | None:
         for _ in range(_MAX_TRIES):
@@ -196,7 +201,7 @@ def _draw_pair(
 
 
 def is_lost(solution: ExactValues, state: pyspiel.State, seat: int) -> bool:
-    """Whether the rewards still to come are below 0 for `seat` under best play."""
+    """Return whether the future return of `seat` is negative under optimal play."""
     value = solution.value(state)
     return (value if seat == state.current_player() else -value) < -TOLERANCE
 
@@ -213,7 +218,7 @@ def _random_opening(game: pyspiel.Game, num_moves: int, rng: np.random.Generator
 
 
 def opening_state(game: pyspiel.Game, setup: Setup) -> pyspiel.State:
-    """The position from which the players take over."""
+    """Return the position at which the players take over."""
     state = game.new_initial_state()
     for action in setup.opening:
         state.apply_action(action)
@@ -228,7 +233,10 @@ def play_games(
     *,
     max_moves: int | None = None,
 ) -> list[GameRecord]:
-    """Play the games of `setups` side by side; games that reach `max_moves` actions are cut and count as drawn."""
+    """Play the games of `setups` as one batch.
+
+    Games that reach `max_moves` actions are truncated and count as draws.
+    """
     states = [opening_state(game, setup) for setup in setups]
 
     def is_live(state: pyspiel.State) -> bool:
@@ -236,7 +244,8 @@ def play_games(
         return not state.is_terminal() and not is_cut
 
     while any(is_live(state) for state in states):
-        # One player after the other: after the first round every game is in phase and the batches are full.
+        # Alternate between the players, so that after the first round all games are in phase and
+        # the batches are full.
         for player, swap in ((first, 0), (second, 1)):
             rows = [
                 row

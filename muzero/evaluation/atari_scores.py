@@ -1,4 +1,7 @@
-"""What random play, people and published agents score in Atari's games; atari_scores.json names the source of each figure."""
+"""Atari reference scores of random play, humans and published agents.
+
+atari_scores.json lists the source of each score.
+"""
 
 import json
 from collections.abc import Mapping
@@ -10,36 +13,40 @@ from typing import Any
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class PublishedAgent:
-    """An agent trained on 100,000 environment steps of each of 26 games."""
+    """A published Atari 100k agent: 100,000 environment steps on each of 26 games."""
 
     name: str
     source: str
     scores: Mapping[str, float] | None = None
-    """The game's own score, by game; None where only the figures below are known."""
+    """Raw score per game; None if only the aggregates below are known."""
     mean: float | None = None
     """Mean human-normalised score over all 26 games."""
     median: float | None = None
-    """Median of the same."""
+    """Median human-normalised score over all 26 games."""
 
 
 def human_normalised(game: str, score: float) -> float:
-    """0 is random play, 1 a professional player. Raises ValueError for a game without reference scores."""
+    """Return the human-normalised score: 0 is random play and 1 is a professional human player.
+
+    Raises ValueError if the game has no reference scores.
+    """
     reference = _data()["reference"]["games"].get(game)
     if reference is None:
         raise ValueError(
-            f"env.game={game} has no reference scores: they are known of the 57 games of the usual benchmark alone"
+            f"env.game={game} has no reference scores; they are only available for the 57 games "
+            "of the standard Atari benchmark"
         )
     span = reference["human"] - reference["random"]
     return float((score - reference["random"]) / span)
 
 
 def reference_games() -> list[str]:
-    """The 57 games, as `env.game` names them."""
+    """Return the `env.game` names of the 57 games with reference scores."""
     return sorted(_data()["reference"]["games"])
 
 
 def published_agents() -> list[PublishedAgent]:
-    """All in the data file."""
+    """Return all published agents in the data file."""
     return [PublishedAgent(**agent) for agent in _data()["published"]]
 
 

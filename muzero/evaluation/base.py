@@ -1,4 +1,4 @@
-"""What matches and exact checks ask of a player."""
+"""The player interface used by matches and exhaustive evaluation."""
 
 from collections.abc import Sequence
 from typing import Protocol
@@ -10,8 +10,8 @@ class Player(Protocol):
     """Chooses moves for a batch of games."""
 
     num_frames: int
-    """Newest positions that a move hangs on: 1 if the position alone decides."""
+    """Number of recent positions that a move depends on; 1 if only the current one matters."""
 
     def select(self, states: Sequence[pyspiel.State], seeds: Sequence[int]) -> list[int]:
-        """A legal action for every state; `seeds[i]` is the seed of the game that state `i` belongs to."""
+        """Return a legal action for each state. `seeds[i]` is the seed of the game of state `i`."""
         ...

@@ -1,4 +1,4 @@
-"""One move of an agent, with what its search saw, for whoever uses it in Python."""
+"""An agent's move and its search statistics, for users of the Python API."""
 
 from collections import deque
 from dataclasses import dataclass, field
@@ -12,30 +12,36 @@ from muzero.evaluation.saved_tree import SavedTree
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """What an agent chose at one position, and why. Actions are the environment's own."""
+    """An agent's action at one position, with the statistics that led to it.
+
+    Actions are in the environment's own format.
+    """
 
     action: Any
-    """What to play: a number, or what else the environment's `step` takes."""
+    """The action to play, in the form that the environment's `step` takes."""
     value: float
-    """Return that the agent expects from here on, in the environment's units, discounted, seen by the player to move."""
+    """Expected discounted return in the environment's units, for the player to move."""
     visits: dict[Any, int]
-    """Simulations that went through each legal action; empty for an agent that does not search. An action that is no number has
-    its numbers as a tuple for a key, and of a continuous one there are those that the search has drawn."""
+    """Visit count of each legal action; empty if the agent does not search.
+
+    Non-scalar actions are keyed by a tuple of their components. For continuous actions, the keys
+    are the actions that the search sampled.
+    """
     policy: dict[Any, float]
-    """Probability of each of these actions: the search's, which is what training learns from, or the network's without one."""
+    """Probability of each action: the search's policy target, or without search the network's."""
     tree: SavedTree | None = field(repr=False)
-    """Every position that the search imagined; it prints as an outline. None without a search."""
+    """The search tree, which prints as an outline; None if the agent does not search."""
 
 
 class Frames:
-    """The newest frames of one episode, which make one observation."""
+    """Frame stack for a single episode."""
 
     def __init__(self, num_stacked_frames: int = 1):
         self._frames: deque[npt.NDArray[Any]] = deque(maxlen=num_stacked_frames)
 
     def see(self, frame: npt.NDArray[Any]) -> npt.NDArray[Any]:
-        """Add a frame `[*F]` and return the observation `[1, *O]`; the first one stands in for those before it."""
-        frame = frame.copy()  # many environments write the next observation to the same array
+        """Add a frame `[*F]` and return the observation `[1, *O]`, padded with the first frame."""
+        frame = frame.copy()  # many environments reuse their observation array
         if not self._frames:
             self._frames.extend([frame] * (self._frames.maxlen or 1))
         else:
@@ -43,5 +49,5 @@ class Frames:
         return np.concatenate(self._frames)[None]
 
     def forget(self) -> None:
-        """An episode begins."""
+        """Clear the stack for a new episode."""
         self._frames.clear()

@@ -1,7 +1,8 @@
-"""Boards and policies as pixels, with numpy alone.
+"""Renders boards and policies as images, using only NumPy.
 
-A panel shows one board: pieces as discs, the second player's lighter, kinds of pieces not told apart. A policy's panel shades the
-cells that its moves lead to. Letters: `H`, `W` pixels, `A` actions, `N` cells.
+A panel shows one board. Pieces are discs, lighter for the second player, and piece types are not
+distinguished. A policy panel shades the destination cell of each move. Shapes: `H` and `W` pixels,
+`A` actions, `N` cells.
 """
 
 from collections.abc import Sequence
@@ -15,9 +16,9 @@ Image = npt.NDArray[np.uint8]
 FloatArray = npt.NDArray[np.floating]
 
 CELL = 24
-"""Pixels of a cell's side."""
+"""Side length of a cell in pixels."""
 STRIP = CELL // 4
-"""Height of the strip below a panel: how much of a policy goes to moves without a cell, such as a pass."""
+"""Height of the bar below a panel that shows the probability of cell-less moves, such as a pass."""
 MARGIN = CELL // 2
 """Pixels around and between panels."""
 
@@ -26,19 +27,20 @@ _PIECES = {
     0: (40, 40, 40),
     1: (235, 150, 60),
     None: (150, 150, 150),
-}  # of player 0, of player 1, of nobody
-_SHADE = (20, 90, 200)  # of probability 1
-_BEST = (200, 30, 30)  # frame of the likeliest cell
+}  # player 0, player 1, neutral
+_SHADE = (20, 90, 200)  # colour for probability 1
+_BEST = (200, 30, 30)  # outline of the most likely cell
 
 
 def shares(
     policy: FloatArray, targets: Sequence[int | None], num_cells: int
 ) -> tuple[npt.NDArray[np.float64], float]:
-    """`[N]` probability that leads to each cell, and that of the moves without one.
+    """Return the probability of each cell `[N]`, and the total of the moves without a cell.
 
     Args:
-        policy: `[A]` probabilities.
-        targets: `[A]` cell that each action leads to; None where the drawing has none.
+        policy: `[A]` action probabilities.
+        targets: `[A]` destination cell of each action, or None if it has none.
+        num_cells: Number of cells, `N`.
     """
     cells, rest = np.zeros(num_cells), 0.0
     for probability, cell in zip(policy.tolist(), targets, strict=True):
@@ -50,7 +52,7 @@ def shares(
 
 
 def draw_board(board: Board) -> Image:
-    """`[H, W, 3]` the position. The board must have cells."""
+    """Render a position as an image `[H, W, 3]`. The board must have cells."""
     image = _canvas(board)
     for number in range(board.rows * board.columns):
         square = _square(image, board, number)
@@ -60,9 +62,11 @@ def draw_board(board: Board) -> Image:
 
 
 def draw_policy(board: Board, cells: FloatArray, rest: float) -> Image:
-    """`[H, W, 3]` a policy: cells are shaded by the square root of their probability `[N]`, the likeliest one has a frame.
+    """Render a policy as an image `[H, W, 3]`.
 
-    Pieces stand small on top. `rest`, the probability of moves without a cell, is the filled part of the strip below.
+    Cells are shaded by the square root of their probability `cells` `[N]`, with the most likely one
+    outlined and small pieces on top. `rest`, the probability of moves without a cell, fills the bar
+    below the board.
     """
     image = _canvas(board)
     for number, probability in enumerate(cells.tolist()):
@@ -78,7 +82,7 @@ def draw_policy(board: Board, cells: FloatArray, rest: float) -> Image:
 
 
 def arrange(rows: Sequence[Sequence[Image]]) -> Image:
-    """`[H, W, 3]` panels of one size as a table with margins."""
+    """Arrange equally sized panels in a grid with margins, `[H, W, 3]`."""
     height, width, _ = rows[0][0].shape
     table = np.full(
         (
@@ -105,7 +109,7 @@ def _canvas(board: Board) -> Image:
 
 
 def _square(image: Image, board: Board, number: int) -> Image:
-    """View of the pixels of a cell; the rows of a board of hexagons lean to the right."""
+    """Return a view of a cell's pixels. On a Hex board, each row is shifted to the right."""
     row, column = divmod(number, board.columns)
     left = column * CELL + (row * CELL // 2 if board.style == "hex" else 0)
     return image[row * CELL : (row + 1) * CELL, left : left + CELL]
@@ -122,11 +126,11 @@ def _draw_piece(square: Image, board: Board, number: int, radius: float) -> None
         return
     y, x = np.mgrid[:CELL, :CELL] - (CELL - 1) / 2
     distance = np.hypot(y, x)
-    square[distance <= radius * CELL] = _PIECES[None]  # its rim
+    square[distance <= radius * CELL] = _PIECES[None]  # outline
     square[distance <= radius * CELL - 1] = _PIECES[cell.player]
 
 
 def _shade(probability: float) -> npt.NDArray[np.uint8]:
-    weight = np.sqrt(min(max(probability, 0.0), 1.0))  # so that small ones can be seen
+    weight = np.sqrt(min(max(probability, 0.0), 1.0))  # keeps small probabilities visible
     paper, shade = np.asarray(_PAPER, np.float64), np.asarray(_SHADE, np.float64)
     return np.rint(paper + weight * (shade - paper)).astype(np.uint8)

@@ -1,11 +1,12 @@
-"""Elo ratings of a set of players from all their games together, with intervals.
+"""Maximum-likelihood Elo ratings with confidence intervals, fitted to all games at once.
 
-The model is Bradley and Terry's: a player who is `d` points stronger takes `1 / (1 + 10 ** (-d / 400))` of a game on average, a
-drawn game being half a win for each side. The ratings are the most likely ones. As a prior, every pair that met has drawn
-one game more; that keeps the rating of a player who won or lost all of its games finite, and is soon outweighed.
-Intervals come from the inverse of the Fisher information. It counts a draw like a coin's toss, so where draws are common the
-intervals are wider than need be.
-Letters: `N` players.
+In the Bradley-Terry model, a player who is `d` points stronger has an expected score of
+`1 / (1 + 10 ** (-d / 400))`, where a draw counts as half a win. As a prior, every pair that has
+played gets one extra draw. This keeps the rating finite for a player who won or lost every game,
+and is quickly outweighed by real games.
+
+The intervals come from the inverse Fisher information. It treats a draw like a coin toss, so they
+are conservative when draws are common. `N` is the number of players.
 """
 
 from collections.abc import Sequence
@@ -15,36 +16,41 @@ import numpy as np
 import numpy.typing as npt
 
 POINTS_PER_E = 400.0 / np.log(10.0)
-"""Elo points of a factor e in the odds."""
+"""Elo difference that multiplies the odds by e."""
 _TOLERANCE = 1e-9
-"""Length of the Newton step at which the ratings stand. Not of the gradient: where one side took all, a small one is far from the top."""
+"""Convergence threshold on the Newton step.
+
+The gradient is not used, because with one-sided results it is small even far from the optimum.
+"""
 _ROUNDING = 1e-12
-"""Of a log-likelihood, relative."""
+"""Relative rounding error allowed in the log-likelihood."""
 _MAX_ROUNDS = 200
 
 RealArray = npt.NDArray[np.float64]
 
 
 def fit(names: Sequence[str], points: RealArray, *, anchor: str) -> tuple[RealArray, RealArray]:
-    """The most likely ratings `[N]`, and for each the ends `[N, 2]` of its 95 % interval, as seen from the anchor.
+    """Return the ratings `[N]` and their 95% confidence intervals `[N, 2]` relative to `anchor`.
 
     Example:
         >>> fit(["new", "old"], np.array([[0.0, 75.0], [25.0, 0.0]]), anchor="old")[0].round(1)
         array([188.6,   0. ])
 
     Args:
-        names: Of the `N` players.
-        points: `[N, N]`: what the row's player took off the column's, 1 for a win and 1/2 for a draw.
-        anchor: Whose rating is 0.
+        names: Names of the `N` players.
+        points: `[N, N]` points that the row player scored against the column player: 1 per win and
+            1/2 per draw.
+        anchor: The player whose rating is fixed at 0.
 
     Raises:
-        ValueError: Games do not link all players.
+        ValueError: If the games do not connect all players.
     """
     root = list(names).index(anchor)
     games = points + points.T
     if far := [names[i] for i in np.flatnonzero(~_reached(games > 0.0, root)).tolist()]:
         raise ValueError(
-            f"no games link {', '.join(far)} to the anchor {anchor}, so they cannot be rated on one scale"
+            f"no games link {', '.join(far)} to the anchor {anchor}, so they cannot be rated on "
+            "one scale"
         )
     table = points + np.where(games > 0.0, 0.5, 0.0)
     free = np.arange(len(names)) != root
@@ -53,7 +59,7 @@ def fit(names: Sequence[str], points: RealArray, *, anchor: str) -> tuple[RealAr
     for _ in range(_MAX_ROUNDS):
         step = np.zeros(len(names))
         step[free] = np.linalg.solve(information[np.ix_(free, free)], gradient[free])
-        strength = _climb(table, strength, step)
+        strength = _line_search(table, strength, step)
         gradient, information = _derivatives(table, strength)
         if np.abs(step).max(initial=0.0) < _TOLERANCE:
             break
@@ -65,20 +71,20 @@ def fit(names: Sequence[str], points: RealArray, *, anchor: str) -> tuple[RealAr
 
 
 def log_likelihood(table: RealArray, strength: RealArray) -> float:
-    """Of points `[N, N]` under natural strengths `[N]` (Elo points over `POINTS_PER_E`)."""
+    """Return the log-likelihood of points `[N, N]` given strengths `[N]` (Elo / `POINTS_PER_E`)."""
     return -float((table * np.logaddexp(0.0, strength[None, :] - strength[:, None])).sum())
 
 
 def _derivatives(table: RealArray, strength: RealArray) -> tuple[RealArray, RealArray]:
-    """Gradient `[N]` of the log-likelihood, and its Fisher information `[N, N]`."""
+    """Return the gradient `[N]` of the log-likelihood and the Fisher information `[N, N]`."""
     share = 1.0 / (1.0 + np.exp(strength[None, :] - strength[:, None]))
     games = table + table.T
     weight = games * share * share.T
     return (table - games * share).sum(axis=1), np.diag(weight.sum(axis=1)) - weight
 
 
-def _climb(table: RealArray, strength: RealArray, step: RealArray) -> RealArray:
-    """Along Newton's step, cut until the likelihood does not fall: far from the top a whole one overshoots."""
+def _line_search(table: RealArray, strength: RealArray, step: RealArray) -> RealArray:
+    """Take a Newton step with backtracking, since a full step overshoots far from the optimum."""
     here = log_likelihood(table, strength)
     here -= _ROUNDING * abs(here)
     step = step / max(1.0, float(np.abs(step).max()) / 4.0)
@@ -90,7 +96,7 @@ def _climb(table: RealArray, strength: RealArray, step: RealArray) -> RealArray:
 
 
 def _reached(links: npt.NDArray[np.bool_], root: int) -> npt.NDArray[np.bool_]:
-    """`[N]` who can be reached from `root` along `links` `[N, N]`."""
+    """Return a mask `[N]` of the players reachable from `root` along `links` `[N, N]`."""
     reached = np.arange(len(links)) == root
     while True:
         more = reached | links[reached].any(axis=0)

@@ -1,7 +1,7 @@
-"""Evaluation through `BatchedEnv`: episodes of one player, and games against random moves.
+"""Evaluation on a `BatchedEnv`: single-player episodes, and games against a random opponent.
 
-Every row has its quota of episodes, so short ones do not count more; a row that has met it is no longer searched.
-Letters: `B` rows.
+Each of the `B` environments plays a fixed number of episodes, so short episodes are not
+over-represented. An environment that has finished its episodes is no longer searched.
 """
 
 from collections.abc import Sequence
@@ -29,14 +29,26 @@ def evaluate_episodes(
     seed: int,
     first: list[Any] | None = None,
 ) -> dict[str, Any]:
-    """Play `episodes` episodes of a single-agent environment and report the environment's own scores.
+    """Play episodes of a single-agent environment and report its raw scores.
 
-    Episode `k * B + i` is the `k`-th of row `i` and the scores come in that order. With `B = episodes` each is the first of its
-    row, so it hangs on the seed and its own number alone. `first` takes the actions of episode 0.
+    Episode `k * B + i` is the `k`-th episode of environment `i`, and the scores are in that order.
+    With `B = episodes`, every episode is the first of its environment, so it depends only on the
+    seed and its own index.
+
+    Args:
+        env: The environments to play in.
+        agent: The agent to evaluate.
+        episodes: Total number of episodes.
+        seed: Seed for the environments and the bootstrap interval.
+        first: If given, the actions of episode 0 are appended to this list.
+
+    Returns:
+        The scores and their summary statistics, as JSON types.
     """
     if env.spec.num_players != 1:
         raise ValueError(
-            f"{env.spec.name} has {env.spec.num_players} players, episodes of one player are asked for"
+            f"{env.spec.name} has {env.spec.num_players} players, but evaluate_episodes needs a "
+            "single-player environment; use evaluate_versus_random"
         )
     played = _play(env, agent, episodes, seed)
     if first is not None:
@@ -66,17 +78,18 @@ def evaluate_episodes(
 def evaluate_versus_random(
     env: BatchedEnv, agent: BatchedAgent, *, games: int, seed: int
 ) -> dict[str, Any]:
-    """Play `games` games of a two-player environment against random moves; the agent's seat alternates from game to game.
+    """Play `games` two-player games against a random opponent, alternating the agent's seat.
 
-    A game that was cut counts by the scores so far, and in `cut_games`. Of games that are equal move for move, seats
-    included, one counts; see `MatchResult.summary`.
+    A truncated game is decided by the scores so far and counted in `cut_games`. Duplicate games
+    (same moves and same seats) count once, as in `MatchResult.summary`.
     """
     if env.spec.num_players != 2:
         raise ValueError(
-            f"{env.spec.name} has {env.spec.num_players} player, a game of two is asked for"
+            f"{env.spec.name} has {env.spec.num_players} player, but evaluate_versus_random needs "
+            "two; use evaluate_episodes"
         )
     every = [(number % 2, game) for number, game in enumerate(_play(env, agent, games, seed))]
-    # As bytes, since an action may be a row of numbers.
+    # Use bytes as keys, since an action may be a vector.
     keys = [(seat, np.array(episode.actions).tobytes()) for seat, episode in every]
     results = first_of_each(every, keys)
     outcomes = [
@@ -95,7 +108,7 @@ def evaluate_versus_random(
 
 
 def _at_step_limit(env: BatchedEnv, episodes: Sequence["_Episode"]) -> int:
-    """How many episodes were cut because they had the most moves that `env.spec` allows, and not by a rule of their own."""
+    """Count the episodes that were truncated at the step limit of `env.spec`."""
     limit = env.spec.max_episode_steps
     return sum(episode.truncated and len(episode.actions) == limit for episode in episodes)
 
@@ -104,23 +117,23 @@ def _at_step_limit(env: BatchedEnv, episodes: Sequence["_Episode"]) -> int:
 class _Episode:
     actions: list[Any] = field(default_factory=list)
     scores: list[float] = field(default_factory=lambda: [0.0, 0.0])
-    """For each seat the sum of the scores of its own moves."""
+    """Total score of each seat's own moves."""
     truncated: bool = False
 
 
 def _play(env: BatchedEnv, agent: BatchedAgent, count: int, seed: int) -> list[_Episode]:
-    """Play so many episodes. In games of two the agent has seat `number % 2` and the other seat moves at random."""
+    """Play `count` episodes. With two players, the agent has seat `number % 2` against random."""
     if count < 1:
         raise ValueError(f"evaluation.games={count} must be at least 1")
     episodes = [_Episode() for _ in range(count)]
-    numbers = np.arange(env.batch_size)  # of the episode that each row plays now
+    numbers = np.arange(env.batch_size)  # index of the episode that each environment is playing
     stack = FrameStack(env.spec, env.batch_size)
     step = env.reset(seed)
     stack.reset_rows(np.ones(env.batch_size, np.bool_), step.frame)
     while active := [
         (row, number) for row, number in enumerate(numbers.tolist()) if number < count
     ]:
-        # Rows that are done go on with any legal move: an environment has no other way of standing still.
+        # Finished environments cannot be paused, so they play any legal move.
         actions = env.spec.actions.first_legal(step.legal)
         searched = []
         for row, number in active:

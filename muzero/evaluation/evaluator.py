@@ -1,4 +1,4 @@
-"""Evaluation of an agent at an OpenSpiel game: opponents by name, matches, and play held against exact values."""
+"""Evaluation on OpenSpiel games: named opponents, matches and comparison with exact values."""
 
 from collections.abc import Callable, Mapping
 from pathlib import Path
@@ -28,22 +28,24 @@ from muzero.evaluation.players import (
 )
 
 _SETTING = "evaluation.opponents"
-_LARGEST = 2**31 - 1  # of OpenSpiel's numbers
+_LARGEST = 2**31 - 1  # OpenSpiel takes 32-bit integers
 _NUMBERED = {"rollout": "rollout:<simulations>", "alphabeta": "alphabeta:<depth>"}
 
 
 def make_opponent(
     name: str, game: pyspiel.Game, load_run: Callable[[Path], Player] | None = None
 ) -> Player:
-    """The opponent that `name` stands for: `random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, or a run.
+    """Create the opponent called `name`.
 
     Args:
-        name: As in `EvaluationConfig.opponents`.
-        game: The game to be played.
-        load_run: Makes a player of a run, by its folder.
+        name: `random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, or a run, as in
+            `EvaluationConfig.opponents`.
+        game: The game to play.
+        load_run: Creates a player from a run directory.
 
     Raises:
-        ValueError: There is no such opponent, or the game is too large for `perfect` (connect four: its solver is missing).
+        ValueError: If the name is unknown, or `perfect` is unavailable because the game is too
+            large or the Connect Four solver is not installed.
     """
     kind, _, argument = name.partition(":")
     if name == "random":
@@ -55,7 +57,8 @@ def make_opponent(
     if kind in _NUMBERED:
         if not (argument.isascii() and argument.isdigit() and 0 < int(argument) <= _LARGEST):
             raise ValueError(
-                f"{_SETTING}: {name!r} must be {_NUMBERED[kind]} with at least 1 and at most {_LARGEST}, such as {kind}:"
+                f"{_SETTING}: {name!r} must be {_NUMBERED[kind]} with at least 1 "
+                f"and at most {_LARGEST}, such as {kind}:"
                 f"{100 if kind == 'rollout' else 4}"
             )
         number = int(argument)
@@ -63,7 +66,8 @@ def make_opponent(
     if load_run is not None and name and (folder := run_folder(name)).is_dir():
         return load_run(folder)
     raise ValueError(
-        f"{_SETTING}: {name!r} is none of random, rollout:<simulations>, alphabeta:<depth>, perfect, and no folder of a run is found there"
+        f"{_SETTING}: {name!r} is none of random, rollout:<simulations>, alphabeta:<depth>, "
+        "perfect, or an existing run directory"
     )
 
 
@@ -79,24 +83,26 @@ def evaluate_opponents(
     max_moves: int | None = None,
     folder: Path | None = None,
 ) -> list[dict[str, Any]]:
-    """Play a match against each rival and report it as JSON types.
+    """Play a match against each opponent and return one report per match, as JSON types.
 
-    Against perfect play the openings are not lost already, as far as there are such; `lost_openings` counts the others.
+    Against a perfect player, openings that are already lost are avoided where possible;
+    `lost_openings` counts those that could not be avoided.
 
     Args:
-        player: Who is evaluated.
-        rivals: By name, such as `make_opponent` makes them.
-        games: Number of games against each, half of them in each seat.
-        max_opening_moves: Each pair of games begins with up to so many random moves.
-        seed: Decides openings, chance events and the players' draws.
-        exhaustive: Each report also holds `evaluate_exhaustively`.
-        max_moves: Games of so many actions are cut and count as drawn.
-        folder: Gets the games against each rival as `games_<rival>.jsonl`, one JSON object a line.
+        player: The player to evaluate.
+        rivals: Opponents by name, for example from `make_opponent`.
+        game: The game to play.
+        games: Number of games per opponent, half of them in each seat.
+        max_opening_moves: Maximum number of random opening moves for each pair of games.
+        seed: Seed for the openings, chance events and the players' random choices.
+        exhaustive: Whether to add the results of `evaluate_exhaustively` to each report.
+        max_moves: Games that reach this many actions are truncated and count as draws.
+        folder: Directory in which to save each match as `games_<opponent>.jsonl`.
     """
-    everywhere = evaluate_exhaustively(player, game) if exhaustive else {}
+    exhaustive_report = evaluate_exhaustively(player, game) if exhaustive else {}
     reports = []
-    for (name, rival), file in zip(rivals.items(), _game_files(list(rivals)), strict=True):
-        solution = rival.solution if isinstance(rival, PerfectPlayer) else None
+    for (name, opponent), file in zip(rivals.items(), _game_files(list(rivals)), strict=True):
+        solution = opponent.solution if isinstance(opponent, PerfectPlayer) else None
         setups = draw_setups(
             game,
             games=games,
@@ -104,7 +110,7 @@ def evaluate_opponents(
             seed=seed,
             only_sound_openings=solution,
         )
-        result = MatchResult(play_games(player, rival, game, setups, max_moves=max_moves))
+        result = MatchResult(play_games(player, opponent, game, setups, max_moves=max_moves))
         if folder is not None:
             write_records(folder / file, result.records)
         report = {"opponent": name, **result.summary()}
@@ -113,15 +119,17 @@ def evaluate_opponents(
                 is_lost(solution, opening_state(game, record.setup), record.setup.first_seat)
                 for record in result.distinct()
             )
-        reports.append(report | everywhere)
+        reports.append(report | exhaustive_report)
     return reports
 
 
 def evaluate_exhaustively(player: Player, game: pyspiel.Game) -> dict[str, Any]:
-    """The player's moves at every position, and its losses to every sequence of replies, as JSON types.
+    """Check the player's move in every position and against every sequence of replies.
+
+    Returns the results as JSON types.
 
     Raises:
-        ValueError: The game is too large.
+        ValueError: If the game is too large to solve.
     """
     report = play_exhaustively(player, require_solution(game, "evaluation.exhaustive"))
     return {
@@ -135,7 +143,7 @@ def evaluate_exhaustively(player: Player, game: pyspiel.Game) -> dict[str, Any]:
 
 
 def _game_files(opponents: list[str]) -> list[str]:
-    """A file for each opponent; runs whose folders have the same name are told apart by a number."""
+    """Return a file name for each opponent, numbering runs whose directories share a name."""
     slugs = [slug(Path(name).name) for name in opponents]
     return [
         f"games_{slug}.jsonl" if slugs.count(slug) == 1 else f"games_{slug}_{number}.jsonl"

@@ -1,8 +1,9 @@
-"""Exact values of small two-player games, and an agent's play held against them everywhere.
+"""Exact solution of small two-player games, and exhaustive evaluation of an agent against it.
 
-A position is what `str(state)` prints together with the player to move: two histories that print alike are taken for one
-position. That holds for board games whose future hangs on the board alone; a game whose positions print alike but differ
-in their legal actions, or come back in the course of play, is refused.
+A position is identified by `str(state)` and the player to move, so two histories with the same
+string count as one position. This is valid for board games whose future depends only on the board.
+A game is rejected if positions with the same string have different legal actions, or if a position
+can repeat during play.
 """
 
 from collections.abc import Iterator
@@ -22,43 +23,43 @@ _QUERY_SIZE = 4_096
 
 
 def position_key(state: pyspiel.State) -> str:
-    """Names a position, whatever moves led to it."""
+    """Return a key that identifies a position regardless of the moves that led to it."""
     return f"{state.current_player()}|{state}"
 
 
 class ExactValues(Protocol):
-    """Knows the value of every position of a game, and the best moves there."""
+    """Source of the exact value and the optimal moves for every position of a game."""
 
     def value(self, state: pyspiel.State) -> float:
-        """Rewards still to come under best play, seen by the player to move."""
+        """Return the future return under optimal play, for the player to move."""
         ...
 
     def optimal_actions(self, state: pyspiel.State) -> list[int]:
-        """The best legal actions, all of which keep the value of the position."""
+        """Return the best legal actions, all of which preserve the value of the position."""
         ...
 
 
 @dataclass(frozen=True)
 class Solution:
-    """Values of every position that can be reached, under best play of both sides, undiscounted."""
+    """Undiscounted minimax values of all reachable positions."""
 
     game: pyspiel.Game
     values: dict[str, float]
-    """`position_key` -> rewards still to come, seen by the player to move (0 at the end of the game).
+    """Future return for the player to move, by `position_key`; 0 for terminal positions.
 
-    Ordered so that a position stands behind all that can follow it.
+    Each position comes after all of its successors.
     """
     _origins: dict[str, tuple[str, int]] = field(repr=False)
     _num_terminal: int = field(repr=False)
 
     @property
     def num_positions(self) -> int:
-        """Positions at which somebody has to move."""
+        """Number of non-terminal positions."""
         return len(self.values) - self._num_terminal
 
     @property
     def positions(self) -> Iterator[pyspiel.State]:
-        """One state for every position at which somebody has to move, the initial one first."""
+        """One state per non-terminal position, starting with the initial one."""
         states: dict[str, pyspiel.State] = {}
         for key in reversed(self.values):
             origin = self._origins.get(key)
@@ -68,11 +69,11 @@ class Solution:
                 yield state
 
     def value(self, state: pyspiel.State) -> float:
-        """Rewards still to come, seen by the player to move."""
+        """Return the future return for the player to move."""
         return self.values[position_key(state)]
 
     def action_values(self, state: pyspiel.State) -> dict[int, float]:
-        """Legal action -> rewards still to come, seen by the player to move at `state`."""
+        """Return the future return of each legal action, for the player to move at `state`."""
         values = {}
         for action in state.legal_actions():
             child = state.child(action)
@@ -80,28 +81,28 @@ class Solution:
         return values
 
     def optimal_actions(self, state: pyspiel.State) -> list[int]:
-        """Actions that keep the value of the position."""
+        """Return the actions that preserve the value of the position."""
         values = self.action_values(state)
         best = max(values.values())
         return [action for action, value in values.items() if value >= best - TOLERANCE]
 
 
 def solve(game: pyspiel.Game, max_positions: int = MAX_POSITIONS) -> Solution | None:
-    """Exact values by depth-first search with a memory; remembered for the process.
+    """Solve a game by memoized depth-first search. The result is cached per process.
 
-    Returns None, after some seconds at most, if the game has more than `max_positions` positions or lines longer than
-    `MAX_LINE` moves.
+    Returns None, within a few seconds, if the game has more than `max_positions` positions or lines
+    of play longer than `MAX_LINE` moves.
 
     Raises:
-        ValueError: The game is not of two players, sequential, deterministic, zero-sum and of perfect information, or its
-            positions repeat or do not tell what is legal.
+        ValueError: If the game is not a sequential, deterministic, two-player zero-sum game of
+            perfect information, or if its positions repeat or do not determine the legal actions.
     """
     check_kind(game, "exact play")
     return _solve(str(game), max_positions)
 
 
 def check_kind(game: pyspiel.Game, what: str) -> None:
-    """Raises ValueError if `game` is of a kind that `what`, a search of its rules, is not for."""
+    """Raise ValueError unless `game` is suitable for minimax. `what` names the caller's feature."""
     kind = game.get_type()
     wanted = {
         "two players": game.num_players() == 2,
@@ -111,18 +112,20 @@ def check_kind(game: pyspiel.Game, what: str) -> None:
         "zero-sum rewards": kind.utility == pyspiel.GameType.Utility.ZERO_SUM,
     }
     if missing := [name for name, met in wanted.items() if not met]:
-        raise ValueError(f"{what} needs {', '.join(missing)}: {game} does not have that")
+        raise ValueError(
+            f"{what} needs a game with {', '.join(missing)}, so {game} is not supported"
+        )
 
 
 def require_solution(
     game: pyspiel.Game, setting: str, max_positions: int = MAX_POSITIONS
 ) -> Solution:
-    """`solve`, or a ValueError that names the `setting` that asked for it."""
+    """Like `solve`, but raise a ValueError that names `setting` if the game is too large."""
     solution = solve(game, max_positions)
     if solution is None:
         raise ValueError(
-            f"{setting}: exact play needs a game small enough to list all of its positions (at most {max_positions:,}, "
-            f"in lines of at most {MAX_LINE:,} moves); {game} has more. "
+            f"{setting}: exact play needs a game small enough to enumerate (at most "
+            f"{max_positions:,} positions and {MAX_LINE:,} moves per game), but {game} is larger. "
             "Use the opponent rollout:<simulations> instead, such as rollout:1000."
         )
     return solution
@@ -130,7 +133,7 @@ def require_solution(
 
 @dataclass(slots=True)
 class _Node:
-    """A position on the path of the search."""
+    """A position on the depth-first search stack."""
 
     key: str
     state: pyspiel.State
@@ -143,7 +146,7 @@ def _solve(game_string: str, max_positions: int) -> Solution | None:
     game = pyspiel.load_game(game_string)
     values: dict[str, float] = {}
     origins: dict[str, tuple[str, int]] = {}
-    legal: dict[str, int] = {}  # hashes suffice to notice that positions that print alike differ
+    legal: dict[str, int] = {}  # hashes of the legal actions, to detect ambiguous keys
     num_terminal = 0
     root = game.new_initial_state()
     path = [_Node(position_key(root), root, root.legal_actions(), float("-inf"))]
@@ -165,13 +168,14 @@ def _solve(game_string: str, max_positions: int) -> Solution | None:
         known = legal.setdefault(key, hash(tuple(actions)))
         if known != hash(tuple(actions)):
             raise ValueError(
-                f"{game}: positions that print alike differ in their legal actions, exact play cannot tell them apart"
+                f"{game}: positions with the same string have different legal actions, so exact "
+                "play cannot distinguish them"
             )
         if key in values:
             node.best = max(node.best, _edge_value(node.state, child, values[key]))
         elif key in origins or key == path[0].key:
             raise ValueError(
-                f"{game}: positions come back in the course of play, exact play cannot value them"
+                f"{game}: positions can repeat during play, which exact play does not support"
             )
         else:
             origins[key] = (node.key, action)
@@ -192,28 +196,32 @@ def _edge_value(state: pyspiel.State, child: pyspiel.State, child_value: float) 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ExhaustiveReport:
-    """An agent against every position and every line of play."""
+    """Results of evaluating an agent in every position and against every line of play."""
 
     optimal_move_rate: float
-    """Share of all positions at which the agent's move keeps the value of the game."""
+    """Fraction of positions in which the agent's move preserves the game-theoretic value."""
     positions: int
-    """Positions at which somebody has to move."""
+    """Number of non-terminal positions."""
     losing_lines: int
-    """Lines that the agent loses though a position on the way was not lost: sequences of replies of the opponent from the initial
-    position, either seat. Where the initial position is lost for a seat, only lines count in which the opponent let go of the win."""
+    """Number of lines of play that the agent loses from a position that was not already lost.
+
+    A line is a sequence of opponent replies from the initial position, with the agent in either
+    seat. If the initial position is lost for a seat, only the lines in which the opponent gave up
+    the win count.
+    """
     losing_lines_by_seat: tuple[int, int]
-    """The same, with the agent in seat 0 and in seat 1."""
+    """`losing_lines` with the agent in seat 0 and in seat 1."""
     lines_by_seat: tuple[int, int]
-    """All lines."""
+    """Total number of lines with the agent in seat 0 and in seat 1."""
 
 
 def exhaustive(agent: Player, solution: Solution) -> ExhaustiveReport:
-    """Ask the agent for its move everywhere, and play it against every sequence of replies.
+    """Query the agent in every position, and play it against every sequence of replies.
 
-    The opponent may move several times in a row, and so may the agent.
+    Either side may move several times in a row.
 
-    The agent is asked once per position, so its play is a fixed answer to every position even if it draws its moves at
-    random. An agent that sees several frames is asked once per sequence of so many positions.
+    The agent is queried once per position, so even a stochastic agent is evaluated as a fixed
+    policy. An agent that stacks several frames is queried once per sequence of that many positions.
     """
     moves: dict[tuple[str, ...], int] = {}
     optimal = 0
@@ -233,7 +241,7 @@ def exhaustive(agent: Player, solution: Solution) -> ExhaustiveReport:
 
 
 def _window(state: pyspiel.State, num_frames: int) -> tuple[str, ...]:
-    """Keys of the newest `num_frames` positions: all that the agent's move can hang on."""
+    """Return the keys of the last `num_frames` positions, which determine the agent's move."""
     if num_frames == 1:
         return (position_key(state),)
     past, keys = state.get_game().new_initial_state(), []
@@ -246,11 +254,14 @@ def _window(state: pyspiel.State, num_frames: int) -> tuple[str, ...]:
 def _count_lines(
     agent: Player, solution: Solution, seat: int, moves: dict[tuple[str, ...], int]
 ) -> tuple[int, int]:
-    """`ExhaustiveReport.losing_lines` in `seat`, and all lines; transpositions are searched once and counted as often as they occur."""
+    """Return the losing lines (see `ExhaustiveReport`) and the total lines for `seat`.
+
+    Transpositions are searched once but counted as often as they occur.
+    """
     Window = tuple[str, ...]
     children: dict[Window, list[Window]] = {}
     counts: dict[Window, _Lines] = {}
-    saved: set[Window] = set()  # positions that are not lost for the agent
+    not_lost: set[Window] = set()  # positions that are not lost for the agent
     root = solution.game.new_initial_state()
     frontier = {_window(root, agent.num_frames): root}
     while frontier:
@@ -272,7 +283,7 @@ def _count_lines(
             value = solution.value(state)
             to_come = value if state.current_player() == seat else -value
             if state.player_return(seat) + to_come > -TOLERANCE:
-                saved.add(window)
+                not_lost.add(window)
             actions = [moves[window]] if state.current_player() == seat else state.legal_actions()
             children[window] = []
             for action in actions:
@@ -286,16 +297,16 @@ def _count_lines(
     for window in sorted(children, key=lambda w: rank[w[-1]]):
         below = [counts[child] for child in children[window]]
         lost = sum(each.lost for each in below)
-        thrown = lost if window in saved else sum(each.thrown for each in below)
-        counts[window] = _Lines(thrown, lost, sum(each.all for each in below))
+        avoidable = lost if window in not_lost else sum(each.avoidable for each in below)
+        counts[window] = _Lines(avoidable, lost, sum(each.all for each in below))
     total = counts[_window(root, agent.num_frames)]
-    return total.thrown, total.all
+    return total.avoidable, total.all
 
 
 class _Lines(NamedTuple):
-    """Numbers of lines from a position on."""
+    """Counts of the lines of play from a position."""
 
-    thrown: int
-    """Lost after a position, this one included, that was not."""
+    avoidable: int
+    """Lines lost after passing through a position (possibly this one) that was not lost."""
     lost: int
     all: int

@@ -1,7 +1,4 @@
-"""A ladder: a run's checkpoints and fixed players, rated together from the games of a sparse schedule.
-
-Letters: `N` players.
-"""
+"""Elo ladder that rates a run's checkpoints and fixed opponents from a sparse match schedule."""
 
 import csv
 import importlib.util
@@ -23,18 +20,19 @@ _NEIGHBOURS = 2
 
 @dataclass(frozen=True, slots=True)
 class Entrant:
-    """A player of a ladder."""
+    """A player in the ladder."""
 
     name: str
     learner_step: int | None = None
-    """Of a checkpoint; None for a fixed player."""
+    """Learner step of a checkpoint; None for a fixed opponent."""
 
 
 def make_schedule(entrants: Sequence[Entrant]) -> list[tuple[int, int]]:
-    """Who meets whom, as pairs of indices into `entrants`, checkpoints being in the order of their steps.
+    """Return the matches to play, as pairs of indices into `entrants`.
 
-    A checkpoint meets the next two; a fixed player meets the first, the middle and the last checkpoint, and all other fixed
-    players. So the number of pairs grows with the number of checkpoints, not with its square, and all are linked.
+    Checkpoints must be ordered by step. Each checkpoint plays the next two. Each fixed opponent
+    plays the first, middle and last checkpoint and all other fixed opponents. The number of matches
+    is therefore linear in the number of checkpoints, and all players are connected.
     """
     checkpoints = [i for i, entrant in enumerate(entrants) if entrant.learner_step is not None]
     fixed = [i for i, entrant in enumerate(entrants) if entrant.learner_step is None]
@@ -50,17 +48,17 @@ def make_schedule(entrants: Sequence[Entrant]) -> list[tuple[int, int]]:
 
 @dataclass(frozen=True, slots=True)
 class Standing:
-    """How an entrant did."""
+    """An entrant's rating and results."""
 
     entrant: Entrant
     elo: float
     interval: tuple[float, float]
-    """95 % interval of `elo`, as seen from the anchor."""
+    """95% confidence interval of `elo`, relative to the anchor."""
     scores: tuple[float, ...]
-    """Of its distinct games: above 0 won, below 0 lost."""
+    """Scores of its distinct games: positive for a win, negative for a loss."""
 
     def to_json(self) -> dict[str, Any]:
-        """As JSON types, with the 95 % Wilson intervals of the shares of games won, drawn and lost."""
+        """Convert to JSON types, with 95% Wilson intervals for the win, draw and loss rates."""
         return {
             "player": self.entrant.name,
             "learner_step": self.entrant.learner_step,
@@ -71,28 +69,28 @@ class Standing:
 
 
 class Ladder:
-    """Collects the games of the scheduled pairs and rates the entrants.
+    """Collects match results and rates the entrants.
 
     Args:
-        entrants: In the order in which the schedule and the table have them.
-        anchor: Name of the entrant whose rating is 0.
+        entrants: The players, in the order used by the schedule and the standings.
+        anchor: Name of the entrant whose rating is fixed at 0.
 
     Raises:
-        ValueError: Two entrants go by one name, or there is no such anchor.
+        ValueError: If two entrants have the same name, or the anchor is not an entrant.
     """
 
     def __init__(self, entrants: Sequence[Entrant], anchor: str) -> None:
         self.entrants, self.anchor = list(entrants), anchor
         self.names = [entrant.name for entrant in entrants]
         if len(set(self.names)) < len(self.names):
-            raise ValueError(f"players {', '.join(self.names)}: one comes twice")
+            raise ValueError(f"players {', '.join(self.names)}: names must be unique")
         if anchor not in self.names:
             raise ValueError(f"anchor={anchor!r} is none of the players {', '.join(self.names)}")
         self._points = np.zeros((len(self.names), len(self.names)))
         self._scores: list[list[float]] = [[] for _ in self.names]
 
     def add(self, first: int, second: int, records: Sequence[GameRecord]) -> None:
-        """Count games in which `first` was the match's first player; duplicates are to be left out before."""
+        """Add a match in which `first` was the first player. Remove duplicate games beforehand."""
         for record in records:
             share = 0.5 + 0.5 * float(np.sign(record.score))
             self._points[first, second] += share
@@ -101,7 +99,10 @@ class Ladder:
             self._scores[second].append(-record.score)
 
     def standings(self) -> list[Standing]:
-        """All entrants with their ratings, in their own order; raises ValueError as long as games do not link all of them."""
+        """Return the standings in entrant order.
+
+        Raises ValueError if the games do not yet connect all entrants.
+        """
         ratings, intervals = fit(self.names, self._points, anchor=self.anchor)
         return [
             Standing(entrant, float(elo), (float(low), float(high)), tuple(scores))
@@ -112,40 +113,41 @@ class Ladder:
 
 
 def as_table(standings: Sequence[Standing]) -> str:
-    """Lines of text, the strongest first."""
+    """Format the standings as a text table, strongest first."""
     width = max(len(standing.entrant.name) for standing in standings)
     lines = [f"{'player':<{width}}   elo  95 % interval  games   won  drawn  lost"]
     for standing in sorted(standings, key=lambda s: -s.elo):
         counts = tally(standing.scores)
         low, high = standing.interval
         lines.append(
-            f"{standing.entrant.name:<{width}} {standing.elo:+5.0f}  [{low:+5.0f}, {high:+5.0f}] {counts['games']:6d} "
+            f"{standing.entrant.name:<{width}} {standing.elo:+5.0f}  "
+            f"[{low:+5.0f}, {high:+5.0f}] {counts['games']:6d} "
             f"{counts['wins']:5d} {counts['draws']:6d} {counts['losses']:5d}"
         )
     return "\n".join(lines)
 
 
 def write_csv(path: Path, standings: Sequence[Standing]) -> None:
-    """A row for every entrant; `learner_step` is empty for fixed players."""
+    """Write one CSV row per entrant. `learner_step` is empty for fixed opponents."""
     counts = ("games", "wins", "draws", "losses")
     with path.open("w", encoding="utf-8", newline="") as file:
         writer = csv.writer(file)
         writer.writerow(("player", "learner_step", "elo", "elo_low", "elo_high", *counts))
         for standing in standings:
-            told = standing.to_json()
+            data = standing.to_json()
             elo = (f"{value:.1f}" for value in (standing.elo, *standing.interval))
-            # None is written as nothing.
-            row = (told["player"], told["learner_step"], *elo, *(told[name] for name in counts))
+            # None is written as an empty field.
+            row = (data["player"], data["learner_step"], *elo, *(data[name] for name in counts))
             writer.writerow(row)
 
 
 def can_draw() -> bool:
-    """Whether matplotlib, of the extra `plots`, is installed."""
+    """Return whether matplotlib (from the `plots` extra) is installed."""
     return importlib.util.find_spec("matplotlib") is not None
 
 
 def write_png(path: Path, standings: Sequence[Standing], title: str) -> None:
-    """The checkpoints' ratings over their learner steps, with intervals; fixed players are levels."""
+    """Plot checkpoint ratings by learner step, with fixed opponents as horizontal lines."""
     from matplotlib.figure import Figure
 
     figure = Figure(figsize=(7.0, 4.5), layout="constrained")

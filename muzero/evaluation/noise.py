@@ -1,4 +1,4 @@
-"""What evaluated and watched agents draw, so that they do not lose in the same way each time."""
+"""Action noise for evaluation, so that a deterministic agent does not repeat the same failure."""
 
 from dataclasses import replace
 
@@ -9,10 +9,11 @@ from mcts.base import BoolArray, FloatArray
 
 
 class ChoiceNoise:
-    """Lets a search choose a move that is nearly as good as the best.
+    """Randomizes the search's choice among moves that are nearly as good as the best.
 
     Args:
-        scale: Of Gumbel's noise at the root, or the temperature of PUCT's visits; 0 plays the best.
+        scale: Scale of the root noise (Gumbel) or temperature for the visit counts (PUCT). With 0,
+            the agent always plays the best move.
     """
 
     def __init__(self, scale: float) -> None:
@@ -20,16 +21,16 @@ class ChoiceNoise:
         self.reseed(0)
 
     def reseed(self, seed: int) -> None:
-        """Begin anew, so that the same games come out the same."""
+        """Reset the random number generator, to make the games reproducible."""
         self._rng = np.random.default_rng(seed)
 
     def scaled(self, settings: SearchSettings) -> SearchSettings:
-        """The settings of a search that is to have this noise; one whose visits are drawn from makes all of them."""
+        """Return `settings` with this noise. Sampling from visit counts disables early stopping."""
         stops = settings.stop_early and not self._draws_from_visits(settings)
         return replace(settings, gumbel_scale=self._scale, stop_early=stops)
 
     def draw(self, settings: SearchSettings, legal: BoolArray) -> FloatArray | None:
-        """`[B, A]` for `Search.begin`; None where the choice comes behind the search, or there is no noise."""
+        """Return root noise `[B, A]` for `Search.begin`, or None for PUCT or a scale of 0."""
         if self._scale > 0.0 and settings.kind == "gumbel":
             return draw_noise(settings, legal, self._rng)
         return None
@@ -37,7 +38,7 @@ class ChoiceNoise:
     def choose(
         self, settings: SearchSettings, output: SearchOutput, legal: BoolArray
     ) -> SearchOutput:
-        """What a finished search said, with the action to play as its best."""
+        """Return the search output with `best_action` set to the action to play."""
         if self._draws_from_visits(settings):
             chosen = select_actions(output, legal, self._scale, self._rng)
             return replace(output, best_action=chosen)

@@ -1,6 +1,6 @@
-"""What the network and its search would play at a few positions, drawn evaluation after evaluation.
+"""Images of the network and search policies at fixed positions, rendered at each evaluation.
 
-Letters: `P` positions, `A` actions, `H`, `W` pixels.
+Shapes: `P` positions, `A` actions, `H` and `W` pixels.
 """
 
 from collections.abc import Mapping
@@ -20,12 +20,14 @@ NUM_POSITIONS = 4
 
 
 class PolicyPictures:
-    """Draws a table: a row for each position, and in it the board, the network's policy and the search's.
+    """Renders a grid with one row per position: the board, network policy and search policy.
 
     Args:
-        agent: Searches the positions; is no other's, and has room for `NUM_POSITIONS`.
-        game: One that `can_draw`.
-        rng: Draws the positions, which stay the same: see `draw_positions`.
+        agent: Searches the positions. It must not be shared, and needs a batch size of at least
+            `NUM_POSITIONS`.
+        game: A game for which `can_draw` is true.
+        frames: Converts the game's states to observations.
+        rng: Samples the positions once, with `draw_positions`.
     """
 
     def __init__(
@@ -41,7 +43,7 @@ class PolicyPictures:
         self._observation, self._legal = player.observations(self.states), player.legal(self.states)
 
     def draw(self, weights: Mapping[str, Tensor], version: int) -> Image:
-        """`[H, W, 3]` the table, with these weights."""
+        """Render the grid `[H, W, 3]` for the given weights."""
         self._agent.model.load(weights, version)
         policies = self._agent.policies(self._observation, self._legal, self.states)
         rows = []
@@ -56,7 +58,7 @@ class PolicyPictures:
 
 
 def move_targets(reader: BoardReader, state: pyspiel.State) -> list[int | None]:
-    """`[A]` the cell that an action leads to; None if it is illegal, or the drawing cannot tell."""
+    """Return the destination cell of each action `[A]`; None if it is illegal or has no cell."""
     board = reader.read(state)
     found: list[int | None] = [None] * state.num_distinct_actions()
     for action in state.legal_actions():
@@ -66,14 +68,17 @@ def move_targets(reader: BoardReader, state: pyspiel.State) -> list[int | None]:
 
 
 def can_draw(game: pyspiel.Game) -> bool:
-    """Whether positions of the game are drawn as cells, and its moves lead to cells (not so in 2048, say)."""
+    """Return whether the game has a board of cells and its moves target cells (unlike 2048)."""
     state = game.new_initial_state()
     sample_chance(state, np.random.default_rng(0))
     return any(cell is not None for cell in move_targets(BoardReader(game), state))
 
 
 def draw_positions(game: pyspiel.Game, rng: np.random.Generator) -> list[pyspiel.State]:
-    """`P` positions with a player to move: the first of each quarter of a random game, each of a game of its own."""
+    """Sample `P` non-terminal positions, each from the start of a different quarter of a game.
+
+    Each position comes from its own random game.
+    """
     positions = []
     for quarter in range(NUM_POSITIONS):
         met = []

@@ -1,4 +1,4 @@
-"""Performance profiles as a picture (extra `plots`)."""
+"""Performance profile plots (requires the `plots` extra)."""
 
 from collections.abc import Sequence
 from functools import partial
@@ -11,10 +11,14 @@ from muzero.evaluation.atari_scores import human_normalised, published_agents
 
 
 def write_profiles(path: Path, scores: Sequence[FloatArray], rng: np.random.Generator) -> None:
-    """Which share of runs scores more than tau, over tau; published agents by their mean score of each of 26 games.
+    """Plot the fraction of runs that score above tau, as a function of tau.
+
+    Published agents are plotted from their mean score on each of the 26 games.
 
     Args:
-        scores: Human-normalised, `[R]` of each game.
+        path: Image file to write.
+        scores: Human-normalised scores `[R]` of each game.
+        rng: Random number generator for the bootstrap interval.
     """
     from matplotlib.figure import Figure
 
@@ -39,7 +43,7 @@ def write_profiles(path: Path, scores: Sequence[FloatArray], rng: np.random.Gene
     axes.axvline(1.0, color="grey", linestyle=":", label="human")
     axes.set(
         xlabel="human-normalised score tau",
-        ylabel="share of runs that score more than tau",
+        ylabel="fraction of runs with score > tau",
         ylim=(-0.02, 1.02),
         title=f"runs: {sum(map(len, scores))}, games: {len(scores)} (95 % interval)",
     )

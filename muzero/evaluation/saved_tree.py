@@ -1,6 +1,6 @@
-"""A search's tree, copied out of the search's own arrays.
+"""A copy of one search tree that outlives the search's buffers.
 
-Letters: `N` nodes.
+`N` is the number of nodes.
 """
 
 from collections.abc import Callable
@@ -16,22 +16,25 @@ from muzero.envs.actions import ActionArray
 
 @dataclass(frozen=True, slots=True)
 class SavedTree:
-    """A searched tree. Edge `n` leads to node `n`; slots that stayed unused have the parent -1, as the root has."""
+    """A search tree in which edge `n` leads to node `n`.
+
+    The root and unused slots have the parent -1.
+    """
 
     parent: IntArray
-    """`[N]` node above."""
+    """`[N]` parent node."""
     action: IntArray
-    """`[N]` action of the edge, or outcome of chance."""
+    """`[N]` action or chance outcome of the edge."""
     is_outcome: BoolArray
-    """`[N]` whether it is an outcome."""
+    """`[N]` whether the edge is a chance outcome."""
     visits: IntArray
     """`[N]` visits of the node."""
     value: FloatArray
-    """`[N]` mean value, seen by the node's player to move."""
+    """`[N]` mean value, from the perspective of the player to move at the node."""
     network_value: FloatArray
-    """`[N]` the network's value, seen by the node's player to move."""
+    """`[N]` network value, from the perspective of the player to move at the node."""
     reward: FloatArray
-    """`[N]` predicted reward of the edge, seen by who moved."""
+    """`[N]` predicted reward of the edge, from the perspective of the player who moved."""
     discount: FloatArray
     """`[N]` signed discount of the edge."""
     prior: FloatArray
@@ -39,10 +42,12 @@ class SavedTree:
     q: FloatArray
     """`[N]` `reward + discount * value` of the edge."""
     rows: ActionArray | None = None
-    """`[N, D]` actions of the edges where they are rows of numbers, as the trainer has them; `action` then counts those that were
-    sampled at the node above."""
+    """`[N, D]` continuous or multi-discrete actions of the edges, in the trainer's format.
+
+    If set, `action` is an index into the actions sampled at the parent node.
+    """
     names: dict[int, Any] = field(default_factory=dict)
-    """The environment's own action of each edge that is no outcome; empty where nobody has told them."""
+    """Action of each non-chance edge in the environment's own format; empty if not provided."""
 
     @classmethod
     def of(
@@ -55,17 +60,20 @@ class SavedTree:
         rows: ActionArray | None = None,
         named: Callable[[ActionArray], Any] | None = None,
     ) -> "SavedTree":
-        """A copy of row `row`, in the words of an environment.
+        """Copy one tree of a batch, converting it to the environment's actions and units.
 
         Args:
-            first_action: What it calls the search's action 0.
-            unit: Its reward for each 1 of the search's.
-            rows: See the field.
-            named: Turns the trainer's actions `[n]` or `[n, D]` into the environment's own, for `names`.
+            tree: The batch of trees.
+            row: Index of the tree to copy.
+            first_action: The environment's number for the search's action 0.
+            unit: Factor that converts the search's rewards to the environment's.
+            rows: Value of the `rows` field.
+            named: Converts the trainer's actions `[n]` or `[n, D]` to the environment's format, for
+                `names`.
         """
         parent, action = tree.parents[row].copy(), tree.actions[row].copy()
         (edges,) = np.nonzero(parent >= 0)
-        # With chance nodes actions and outcomes take turns, the root's edges being actions.
+        # With chance nodes, actions and outcomes alternate, starting with actions at the root.
         is_outcome = (parent >= 0) & tree.has_chance & (tree.depths[row] % 2 == 0)
         prior, q = np.zeros((2, len(parent)), tree.values.dtype)
         prior[edges] = tree.priors[row][parent[edges], action[edges]]
@@ -92,17 +100,17 @@ class SavedTree:
         )
 
     def move(self, node: int) -> Any:
-        """The action that led to a node: its number, or its row of numbers."""
+        """Return the action that leads to a node, as an integer or a vector."""
         return int(self.action[node]) if self.rows is None else self.rows[node]
 
     def children(self, node: int) -> list[int]:
-        """Nodes below `node`, the most visited first, of equals the higher q."""
+        """Return the children of `node`, most visited first; ties go to the higher Q-value."""
         (nodes,) = np.nonzero(self.parent == node)
         order = np.lexsort((self.action[nodes], -self.q[nodes], -self.visits[nodes]))
         return [int(child) for child in nodes[order]]
 
     def path(self, node: int) -> list[int]:
-        """Nodes from below the root down to `node`; empty for the root."""
+        """Return the path from the root (excluded) to `node`; empty for the root itself."""
         nodes: list[int] = []
         while node != ROOT_INDEX:
             nodes.insert(0, node)
@@ -110,14 +118,14 @@ class SavedTree:
         return nodes
 
     def line(self, node: int, most: int) -> list[int]:
-        """`node` and what follows it by the most visited children, at most `most` nodes."""
+        """Return `node` and its most visited continuation, up to `most` nodes in total."""
         nodes = [node]
         while len(nodes) < most and (below := self.children(nodes[-1])):
             nodes.append(below[0])
         return nodes
 
     def outline(self, depth: int = 3, width: int = 5) -> str:
-        """The nodes down to `depth`, one a line, the `width` most visited of each."""
+        """Format the tree down to `depth`, showing each node's `width` most visited children."""
         lines = [
             f"root  visits {self.visits[ROOT_INDEX]}  value {self.value[ROOT_INDEX]:+.3f}",
         ]
@@ -126,7 +134,7 @@ class SavedTree:
             children = self.children(node) if level <= depth else []
             for child in children[:width]:
                 kind = "outcome " if self.is_outcome[child] else ""
-                action = _in_a_line(self.names.get(child, self.move(child)))
+                action = _format_action(self.names.get(child, self.move(child)))
                 lines.append(
                     f"{'  ' * level}{kind}{action}  visits {self.visits[child]}  "
                     f"q {self.q[child]:+.3f}  prior {self.prior[child]:.3f}"
@@ -141,12 +149,16 @@ class SavedTree:
     __str__ = outline
 
 
-def _in_a_line(action: Any) -> str:
-    """An action of any space, with three decimals."""
+def _format_action(action: Any) -> str:
+    """Format an action from any action space on one line, with three decimals."""
     if isinstance(action, dict):
-        return "{" + ", ".join(f"{name}: {_in_a_line(part)}" for name, part in action.items()) + "}"
+        return (
+            "{"
+            + ", ".join(f"{name}: {_format_action(part)}" for name, part in action.items())
+            + "}"
+        )
     if isinstance(action, tuple):
-        return "(" + ", ".join(map(_in_a_line, action)) + ")"
+        return "(" + ", ".join(map(_format_action, action)) + ")"
     if np.ndim(action) > 0:
-        return "[" + " ".join(map(_in_a_line, action)) + "]"
+        return "[" + " ".join(map(_format_action, action)) + "]"
     return f"{action:.3f}" if isinstance(action, float | np.floating) else str(action)

@@ -1,4 +1,4 @@
-"""Games of Go in SGF (version 4), which every Go program reads."""
+"""Export of Go games in SGF (version 4), the standard file format of Go programs."""
 
 import re
 
@@ -10,18 +10,18 @@ _LETTERS = "abcdefghijklmnopqrstuvwxyz"
 
 
 def to_sgf(record: GameRecord, game: pyspiel.Game, *, names: tuple[str, str]) -> str:
-    """A game of Go as one line of SGF, its result included.
+    """Return a game of Go, including its result, as one line of SGF.
 
     Args:
-        record: The game.
-        game: What it was played by: `go`, of any size up to 25, with any komi and handicap.
-        names: Of the match's first and second player.
+        record: The game that was played.
+        game: OpenSpiel's `go`, with a board size of up to 25 and any komi and handicap.
+        names: Names of the match's first and second player.
 
     Raises:
-        ValueError: `game` is not Go.
+        ValueError: If `game` is not Go.
     """
     if game.get_type().short_name != "go":
-        raise ValueError(f"format=sgf is for games of Go, and this is {game}; use format=text")
+        raise ValueError(f"format=sgf only supports Go, but the game is {game}; use format=text")
     parameters = game.get_parameters()
     size = parameters["board_size"]
     black, white = names if record.setup.first_seat == 0 else names[::-1]
@@ -52,13 +52,13 @@ def to_sgf(record: GameRecord, game: pyspiel.Game, *, names: tuple[str, str]) ->
 
 
 def _point(action: int, size: int) -> str:
-    """Column, then row from the top; an action counts from the bottom left, row by row."""
+    """Return the SGF point (column, row from the top). Actions count rows from the bottom left."""
     row, column = divmod(action, size)
     return _LETTERS[column] + _LETTERS[size - 1 - row]
 
 
 def _handicap(state: pyspiel.State, size: int) -> list[str]:
-    """Points of the black stones on the board at the start."""
+    """Return the SGF points of the black handicap stones."""
     rows = re.findall(r"^ *\d+ ([+XO]+)$", str(state), re.MULTILINE)
     assert len(rows) == size
     return [

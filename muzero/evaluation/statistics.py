@@ -1,4 +1,4 @@
-"""Results of games counted, with intervals."""
+"""Win, draw and loss statistics with confidence intervals."""
 
 from collections.abc import Hashable, Sequence
 from statistics import NormalDist
@@ -10,7 +10,7 @@ Item = TypeVar("Item")
 
 
 def first_of_each(items: Sequence[Item], keys: Sequence[Hashable]) -> list[Item]:
-    """The items whose key no earlier item has, in order; `keys[i]` is that of `items[i]`."""
+    """Return the first item for each distinct key, in order. `keys[i]` belongs to `items[i]`."""
     first: dict[Hashable, Item] = {}
     for item, key in zip(items, keys, strict=True):
         first.setdefault(key, item)
@@ -18,12 +18,13 @@ def first_of_each(items: Sequence[Item], keys: Sequence[Hashable]) -> list[Item]
 
 
 def wilson_interval(successes: int, trials: int) -> tuple[float, float]:
-    """95 % Wilson score interval of a success rate; (0, 1) without trials.
+    """Return the 95% Wilson score interval of a success rate, or (0, 1) if there are no trials.
 
-    Unlike mean plus and minus the standard error it stays inside [0, 1] and says something at 0 and at `trials` successes.
+    Unlike the normal approximation, it stays within [0, 1] and remains informative when no trials
+    or all trials succeed.
     """
     if not 0 <= successes <= trials:
-        raise ValueError(f"successes={successes} must lie between 0 and trials={trials}")
+        raise ValueError(f"successes={successes} must be between 0 and trials={trials}")
     if trials == 0:
         return 0.0, 1.0
     z = NormalDist().inv_cdf(0.975)
@@ -38,7 +39,7 @@ def wilson_interval(successes: int, trials: int) -> tuple[float, float]:
 
 
 def tally(scores: Sequence[float]) -> dict[str, Any]:
-    """Games won (score above 0), drawn and lost, and the share of each with its 95 % Wilson interval."""
+    """Count wins (positive scores), draws and losses, with rates and 95% Wilson intervals."""
     games, wins = len(scores), sum(score > 0 for score in scores)
     losses = sum(score < 0 for score in scores)
     counts = {"wins": wins, "draws": games - wins - losses, "losses": losses}

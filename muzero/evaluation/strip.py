@@ -1,4 +1,4 @@
-"""Pictures of an evaluated episode, for the run's report: it is played once more, by the actions that were made."""
+"""Snapshots of an evaluation episode for the run's report, made by replaying its actions."""
 
 import base64
 import json
@@ -19,20 +19,26 @@ from muzero.metrics.png import encode_png
 logger = logging.getLogger(__name__)
 
 STRIP = "episode.json"
-"""Where a run's folder `evaluation` keeps them."""
-MOST_PICTURES = 40
-_MOST_PIXELS = 240  # of the longer side
-_MOST_SECONDS = 5.0  # a simulator may be slow, and MuJoCo draws ten pictures a second without a GPU
+"""Name of the snapshot file in a run's `evaluation` directory."""
+MAX_IMAGES = 40
+_MAX_PIXELS = 240  # length of the longer side
+# simulators can be slow: without a GPU, MuJoCo renders about ten frames per second
+_MAX_SECONDS = 5.0
 
 
 def keep_strip(
     path: Path, config: EnvConfig, spec: EnvSpec, seed: int, actions: Sequence[Any], step: int
 ) -> None:
-    """Write pictures of the first row's first episode in a batch of `config` that was reset with `seed`.
+    """Replay the first episode of an evaluation and save snapshots of it.
 
-    What goes wrong is told, and costs no more than the pictures.
+    Any error is logged as a warning and only loses the snapshots.
 
     Args:
+        path: JSON file to write.
+        config: The environment that was evaluated.
+        spec: Specification of that environment.
+        seed: Seed with which the batch of environments was reset.
+        actions: Actions of the first episode of the first environment.
         step: Learner step of the agent.
     """
     try:
@@ -42,11 +48,11 @@ def keep_strip(
             positions = _play(make_stage(config, spec), _stage_seed(config, seed), actions)
         title = f"the first evaluated episode of learner step {step}"
         path.parent.mkdir(parents=True, exist_ok=True)
-        # Whole or not at all: the run's report reads it.
+        # Write atomically, because the run's report reads this file.
         replace_file(path, json.dumps({"title": title, "positions": positions}).encode())
     except Exception as error:
-        # Environments may raise anything, and drawing is not what they are tested by.
-        logger.warning("%s: there are no pictures of an episode: %s", spec.name, error)
+        # Environments can raise any exception, and their rendering code is often untested.
+        logger.warning("%s: could not render the evaluation episode: %s", spec.name, error)
 
 
 def _stage_seed(config: EnvConfig, seed: int) -> int:
@@ -58,27 +64,28 @@ def _stage_seed(config: EnvConfig, seed: int) -> int:
 
 
 def _play(stage: Stage, seed: int, actions: Sequence[Any]) -> list[dict[str, Any]]:
-    shown, end = _shown(actions), time.monotonic() + _MOST_SECONDS
+    shown, end = _shown(actions), time.monotonic() + _MAX_SECONDS
     score, positions = 0.0, []
     try:
         scene = stage.reset(seed)
         for number, action in enumerate(actions):
             if number in shown:
-                positions.append(_picture(scene) | _told(number, score, stage.named(action)))
+                positions.append(_picture(scene) | _caption(number, score, stage.named(action)))
             is_last = number + 1 == len(actions) or time.monotonic() > end
             scene = stage.step(action, draws=is_last or number + 1 in shown)
             score += scene.score
             if is_last:
                 break
-        positions.append(_picture(scene) | _told(number + 1, score))
+        positions.append(_picture(scene) | _caption(number + 1, score))
     finally:
         stage.close()
     return positions
 
 
 def _play_game(config: OpenSpielConfig, seed: int, actions: Sequence[Any]) -> list[dict[str, Any]]:
-    """Of a board game for one player, which is drawn as its text."""
-    from muzero.envs.open_spiel import OpenSpielEnv  # other games need no OpenSpiel
+    """Replay a single-player OpenSpiel game, using its text form as the snapshots."""
+    # keeps OpenSpiel optional for other environments
+    from muzero.envs.open_spiel import OpenSpielEnv
 
     shown, env = _shown(actions), OpenSpielEnv(config, 1)
     score, positions = 0.0, []
@@ -86,18 +93,18 @@ def _play_game(config: OpenSpielConfig, seed: int, actions: Sequence[Any]) -> li
     for number, action in enumerate(actions):
         (state,) = env.states([0])
         if number in shown:
-            told = _told(number, score, state.action_to_string(action))
-            positions.append({"board": str(state)} | told)
+            caption = _caption(number, score, state.action_to_string(action))
+            positions.append({"board": str(state)} | caption)
         score += float(env.step(np.array([action])).score[0])
     return positions
 
 
 def _shown(actions: Sequence[Any]) -> set[int]:
-    """Steps to show, evenly spaced."""
-    return set(np.linspace(0, len(actions) - 1, MOST_PICTURES).round().astype(int).tolist())
+    """Return the evenly spaced steps to show."""
+    return set(np.linspace(0, len(actions) - 1, MAX_IMAGES).round().astype(int).tolist())
 
 
-def _told(number: int, score: float, move: str = "") -> dict[str, str]:
+def _caption(number: int, score: float, move: str = "") -> dict[str, str]:
     return {"who": "", "move": move, "note": f"step {number}, score {score:g}"}
 
 
@@ -105,6 +112,6 @@ def _picture(scene: Scene) -> dict[str, str]:
     picture = scene.picture
     if isinstance(picture, str):
         return {"board": picture}
-    every = -(-max(picture.shape[:2]) // _MOST_PIXELS)
+    every = -(-max(picture.shape[:2]) // _MAX_PIXELS)
     png = encode_png(np.ascontiguousarray(picture[::every, ::every]))
     return {"picture": f"data:image/png;base64,{base64.b64encode(png).decode()}"}

@@ -1,4 +1,4 @@
-"""An episode as an animated picture, and beside the game what the search thought of it (pillow, of the extra `plots`)."""
+"""Video of an episode with the search value plotted next to it (needs the `plots` extra)."""
 
 import importlib.util
 from collections.abc import Iterator
@@ -18,36 +18,40 @@ if TYPE_CHECKING:
     from PIL.Image import Image
 
 FORMATS = (".gif", ".webp")
-_HEIGHT, _PANEL = 240, 200  # pixels of a frame, and the width of what stands beside the game
+_HEIGHT, _PANEL = 240, 200  # frame height and side panel width, in pixels
 _PAPER, _INK, _CURVE = (250, 250, 250), (30, 30, 30), (200, 60, 30)
 
 
 @dataclass(slots=True)
-class Film:
-    """What an episode was like, filled while it is played."""
+class EpisodeLog:
+    """Values, actions and score of an episode, filled in as it is played."""
 
     values: list[float] = field(default_factory=list)
-    """Of each position, by the search, in the units of training."""
+    """Search value of each position, in the scaled units used for training."""
     actions: list[str] = field(default_factory=list)
     score: float = 0.0
-    """The game's own."""
+    """The environment's raw score."""
 
 
 def check_video(path: Path, config: EnvConfig) -> None:
-    """Raise ValueError if no such file can be written, or the environment is a board game."""
+    """Raise ValueError if the format is unsupported, Pillow is missing, or it is a board game."""
     if path.suffix not in FORMATS:
         raise ValueError(f"video={path} must end in {' or '.join(FORMATS)}")
     if importlib.util.find_spec("PIL") is None:
         raise ValueError(f"video={path} needs pillow: pip install 'muzero-trainer[plots]'")
     if isinstance(config, OpenSpielConfig):
         raise ValueError(
-            f"video={path}: {config.name} is a board game, which muzero-inspect show=game replays"
+            f"video={path}: {config.name} is a board game; replay its games with muzero-inspect "
+            "show=game"
         )
 
 
-def write_video(path: Path, config: EnvConfig, agent: Agent, *, seed: int) -> Film:
-    """Play one episode and write it, a frame for each step, in the game's own time; see `check_video`."""
-    spec, film = make_spec(config), Film()
+def write_video(path: Path, config: EnvConfig, agent: Agent, *, seed: int) -> EpisodeLog:
+    """Play one episode and write it as a real-time video with one frame per step.
+
+    Call `check_video` first to validate the arguments.
+    """
+    spec, log = make_spec(config), EpisodeLog()
     stage = make_stage(config, spec)
 
     def frames() -> "Iterator[Image]":
@@ -56,25 +60,25 @@ def write_video(path: Path, config: EnvConfig, agent: Agent, *, seed: int) -> Fi
         stack.reset_rows(np.ones(1, np.bool_), scene.frame[None])
         while not scene.is_over:
             actions, values = agent.judge(stack.observation, scene.legal[None])
-            film.values.append(float(values[0]))
-            film.actions.append(stage.named(actions[0]))
-            yield _draw(scene, film)
+            log.values.append(float(values[0]))
+            log.actions.append(stage.named(actions[0]))
+            yield _draw(scene, log)
             scene = stage.step(actions[0])
-            film.score += scene.score
+            log.score += scene.score
             stack.push(scene.frame[None])
 
     path.parent.mkdir(parents=True, exist_ok=True)
-    # Browsers show a frame of less than 20 ms for 100.
+    # Browsers display frames shorter than 20 ms for 100 ms.
     duration = max(round(1000.0 / stage.steps_per_second), 20)
     drawn = frames()
     try:
         next(drawn).save(path, save_all=True, append_images=drawn, duration=duration, loop=0)
     finally:
         stage.close()
-    return film
+    return log
 
 
-def _draw(scene: Scene, film: Film) -> "Image":
+def _draw(scene: Scene, log: EpisodeLog) -> "Image":
     from PIL import Image, ImageDraw
 
     if isinstance(scene.picture, str):
@@ -87,16 +91,16 @@ def _draw(scene: Scene, film: Film) -> "Image":
     frame.paste(game.resize((width, _HEIGHT)))
     pen = ImageDraw.Draw(frame)
     lines = (
-        f"step {len(film.values)}",
-        f"score {film.score:g}",
-        f"value {film.values[-1]:.3f}",
-        film.actions[-1],
+        f"step {len(log.values)}",
+        f"score {log.score:g}",
+        f"value {log.values[-1]:.3f}",
+        log.actions[-1],
     )
     pen.multiline_text((width + 12, 10), "\n".join(lines), fill=_INK, font_size=16, spacing=6)
-    # The newest values as a curve, between the lowest and the highest of the episode so far.
+    # Plot the most recent values, scaled to the range of the episode so far.
     left, top, bottom = width + 12, 120, _HEIGHT - 16
-    recent = np.array(film.values[-(_PANEL - 24) :])
-    low, high = min(film.values), max(film.values)
+    recent = np.array(log.values[-(_PANEL - 24) :])
+    low, high = min(log.values), max(log.values)
     heights = bottom - (recent - low) / max(high - low, 1e-6) * (bottom - top)
     pen.line([(left + x, y) for x, y in enumerate(heights.tolist())], fill=_CURVE, width=2)
     return frame

@@ -1,4 +1,4 @@
-"""Tic-tac-toe, its solution, and the solver of connect four."""
+"""Fixtures for tic-tac-toe, its solution, and the Connect Four solver."""
 
 import pyspiel
 import pytest

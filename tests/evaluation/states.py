@@ -1,10 +1,10 @@
-"""Positions of OpenSpiel's games."""
+"""Helper for building OpenSpiel positions."""
 
 import pyspiel
 
 
 def state_of(name: str, *actions: int) -> pyspiel.State:
-    """The position of a game after these actions."""
+    """Return the state of a game after the given actions."""
     state = pyspiel.load_game(name).new_initial_state()
     for action in actions:
         state.apply_action(action)

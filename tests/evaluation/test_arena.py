@@ -104,7 +104,7 @@ def record(seat, actions, score=0.0, cut=False):
     return GameRecord(setup=setup, actions=actions, score=score, cut=cut)
 
 
-def test_a_game_counts_once_in_each_seat_however_often_it_is_played():
+def test_duplicate_games_count_once_per_seat():
     won, lost, cut = record(0, (1, 2), 2.0), record(1, (1, 2), -2.0), record(1, (5,), cut=True)
     result = MatchResult([won] * 19 + [lost] * 20 + [cut] * 3)
     assert result.distinct() == [won, lost, cut]
@@ -127,7 +127,7 @@ def test_scores_are_those_of_the_first_player_in_its_seat(game):
         assert state.is_terminal()
         assert np.sign(record.score) == state.player_return(record.setup.first_seat)
         assert record.actions[: len(record.setup.opening)] == record.setup.opening
-        # the first player made every move of its seat behind the opening
+        # The first player made every move of its seat after the opening.
         replay = opening_state(game, record.setup)
         for action in record.actions[len(record.setup.opening) :]:
             if replay.current_player() == record.setup.first_seat:
@@ -146,11 +146,11 @@ def test_scores_are_those_of_the_first_player_in_its_seat(game):
 def test_games_run_in_full_batches(game):
     player = LowestPlayer()
     play_match(player, RandomPlayer(), game, games=64, max_opening_moves=0, seed=0)
-    assert len(player.batches) <= 6  # a game has at most five moves of a player
+    assert len(player.batches) <= 6  # each player makes at most five moves
     assert player.batches[1] == 64
 
 
-def test_chance_is_part_of_the_game_and_hangs_on_its_seed_alone():
+def test_chance_events_depend_only_on_game_seed():
     game = pyspiel.load_game("pig")
     setups = draw_setups(game, games=6, max_opening_moves=2, seed=3)
     together = play_games(RandomPlayer(), RandomPlayer(), game, setups)
@@ -161,7 +161,7 @@ def test_chance_is_part_of_the_game_and_hangs_on_its_seed_alone():
     assert play_games(RandomPlayer(), RandomPlayer(), game, setups) == together
 
 
-def test_games_are_cut_at_the_limit_and_count_as_drawn(game):
+def test_games_truncated_at_move_limit_count_as_draws(game):
     result = play_match(
         LowestPlayer(), RandomPlayer(), game, games=8, max_opening_moves=0, seed=0, max_moves=4
     )
@@ -170,18 +170,18 @@ def test_games_are_cut_at_the_limit_and_count_as_drawn(game):
     assert all(len(record.actions) == 4 for record in result.records)
 
 
-def test_an_illegal_move_is_told_with_its_player(game):
+def test_illegal_move_error_names_player(game):
     with pytest.raises(ValueError, match="IllegalPlayer chose action 99"):
         play_match(IllegalPlayer(), RandomPlayer(), game, games=2, max_opening_moves=0, seed=0)
 
 
-def test_a_full_disk_leaves_the_games_before(game, tmp_path, caplog):
+def test_full_disk_keeps_previous_games_file(game, tmp_path, caplog):
     def records(games):
         players = RandomPlayer(), RandomPlayer()
         return play_match(*players, game, games=games, max_opening_moves=2, seed=0).records
 
     write_records(tmp_path / "games.jsonl", records(2))
-    with room_for(num_bytes=100):
+    with file_size_limit(num_bytes=100):
         write_records(tmp_path / "games.jsonl", records(9))
     assert "The games are not kept" in caplog.text
     assert read_records(tmp_path / "games.jsonl") == records(2)
@@ -189,8 +189,8 @@ def test_a_full_disk_leaves_the_games_before(game, tmp_path, caplog):
 
 
 @contextmanager
-def room_for(num_bytes):
-    """No file can be written beyond so many bytes."""
+def file_size_limit(num_bytes):
+    """Limit the size of written files to `num_bytes`."""
     limits = resource.getrlimit(resource.RLIMIT_FSIZE)
     resource.setrlimit(resource.RLIMIT_FSIZE, (num_bytes, limits[1]))
     try:
@@ -200,6 +200,6 @@ def room_for(num_bytes):
 
 
 @pytest.mark.parametrize("fields", [{}, {"setup": 3}, {"setup": {"opening": []}}])
-def test_records_of_something_else_are_refused(fields):
-    with pytest.raises(ValueError, match="not the record of a game"):
+def test_invalid_game_records_are_rejected(fields):
+    with pytest.raises(ValueError, match="invalid game record"):
         GameRecord.from_json(fields)

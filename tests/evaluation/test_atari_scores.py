@@ -1,4 +1,4 @@
-"""Scores of many runs as a few figures, against scipy, and the reference scores against what papers state."""
+"""Aggregate metrics checked against SciPy, and reference scores checked against the papers."""
 
 import numpy as np
 import pytest
@@ -11,7 +11,7 @@ RNG = np.random.default_rng(0)
 SCORES = [RNG.normal(centre, 1.0, 5) for centre in (0.2, 1.0, 3.0, 0.7, 1.4, 0.1, 8.0)]
 
 
-def test_figures_equal_their_definitions():
+def test_aggregates_match_their_definitions():
     flat, per_game = np.concatenate(SCORES), np.array([game.mean() for game in SCORES])
     expected = {
         "mean": flat.mean(),
@@ -25,7 +25,7 @@ def test_figures_equal_their_definitions():
 
 @pytest.mark.parametrize("name", STATISTICS)
 def test_intervals_equal_those_of_scipys_bootstrap(name):
-    """Scipy draws anew within each of several samples too."""
+    """SciPy also resamples within each of several samples."""
 
     def statistic(*games, axis):
         return STATISTICS[name]([np.moveaxis(game, axis, -1) for game in games])
@@ -41,19 +41,19 @@ def test_intervals_equal_those_of_scipys_bootstrap(name):
     np.testing.assert_allclose(found, expected, atol=0.05 * width)
 
 
-def test_one_run_of_each_game_has_no_width():
+def test_interval_has_zero_width_with_one_run_per_game():
     alone = [game[:1] for game in SCORES]
     low, high = stratified_interval(alone, STATISTICS["iqm"], RNG, num_resamples=100)
     assert low == high == STATISTICS["iqm"](alone)
 
 
-def test_a_profile_is_the_share_above_each_threshold():
+def test_profile_is_fraction_of_runs_above_threshold():
     games = [np.array([0.0, 1.0, 2.0, 3.0]), np.array([5.0, 0.5])]
     shares = profile(games, np.array([-1.0, 0.5, 2.5, 9.0]))
     np.testing.assert_allclose(shares, [1.0, (0.75 + 0.5) / 2, (0.25 + 0.5) / 2, 0.0])
 
 
-def test_efficientzeros_scores_give_the_figures_of_its_abstract():
+def test_efficientzero_scores_reproduce_published_aggregates():
     agents = {agent.name: agent for agent in published_agents() if agent.scores is not None}
     assert all(len(agent.scores) == 26 for agent in agents.values())
     scores = [human_normalised(*pair) for pair in agents["EfficientZero"].scores.items()]
@@ -70,7 +70,7 @@ def test_reference_scores():
 
 
 @pytest.mark.atari
-def test_games_are_named_as_the_environment_names_them():
+def test_reference_game_names_are_valid_rom_ids():
     from ale_py import roms
 
     assert set(reference_games()) <= set(roms.get_all_rom_ids())

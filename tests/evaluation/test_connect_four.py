@@ -1,4 +1,4 @@
-"""The connect four solver against naive search, and as a player."""
+"""The Connect Four solver, compared with exhaustive search and used as a player."""
 
 import sys
 
@@ -20,7 +20,7 @@ def game():
 
 
 def random_state(game, num_stones, rng):
-    """A position of `num_stones` stones where somebody has to move."""
+    """Return a random non-terminal position with `num_stones` stones."""
     while True:
         state = game.new_initial_state()
         while state.move_number() < num_stones and not state.is_terminal():
@@ -33,7 +33,7 @@ def test_the_scores_of_the_empty_board_are_the_known_ones(solver):
     assert solver.scores([]) == {0: -2, 1: -1, 2: 0, 3: 1, 4: 0, 5: -1, 6: -2}
 
 
-def test_every_move_of_late_positions_scores_as_naive_search_says(game, solver):
+def test_late_position_scores_match_exhaustive_search(game, solver):
     rng = np.random.default_rng(0)
     signs = []
     for num_stones in (28, 30, 31, 33, 34, 36, 37, 39, 40, 41) * 4:
@@ -47,8 +47,8 @@ def test_every_move_of_late_positions_scores_as_naive_search_says(game, solver):
     assert {-1, 0, 1} <= set(signs)
 
 
-def test_a_win_at_once_counts_its_own_stone(solver):
-    # Seven stones lie there; the mover has three of them and wins with its fourth.
+def test_immediate_win_score_counts_winning_stone(solver):
+    # The player to move has three stones on the board and wins with the fourth.
     assert solver.scores([3, 0, 3, 0, 3, 0])[3] == 22 - 4
     assert solver.scores([3, 0, 3, 0, 3, 0, 6])[0] == 22 - 4
 
@@ -69,19 +69,19 @@ def test_the_value_of_a_finished_game_is_zero(game, solver):
         ([-1], "stone 1 cannot be put into column -1"),
     ],
 )
-def test_what_cannot_be_scored_is_told(solver, columns, message):
+def test_invalid_move_sequences_are_reported(solver, columns, message):
     with pytest.raises(ValueError, match=message):
         solver.scores(columns)
 
 
-def test_boards_of_other_sizes_are_left_to_exhaustive_search(game):
+def test_solver_only_applies_to_standard_board(game):
     assert is_connect_four(game)
     assert is_connect_four(pyspiel.load_game("connect_four(egocentric_obs_tensor=true)"))
     assert not is_connect_four(pyspiel.load_game("connect_four(rows=4,columns=4,x_in_row=3)"))
     assert not is_connect_four(pyspiel.load_game("tic_tac_toe"))
 
 
-def test_perfect_by_name_wins_from_the_empty_board(game, solver, tmp_path):
+def test_perfect_opponent_wins_from_empty_board(game, solver, tmp_path):
     perfect, rivals = make_opponent("perfect", game), {"random": RandomPlayer()}
     (report,) = evaluate_opponents(
         perfect, rivals, game, games=6, max_opening_moves=0, seed=1, folder=tmp_path
@@ -91,7 +91,7 @@ def test_perfect_by_name_wins_from_the_empty_board(game, solver, tmp_path):
     assert {record.actions[0] for record in first} == {3}  # the only move that wins
 
 
-def test_without_the_solver_perfect_names_the_extra(game, monkeypatch):
+def test_missing_solver_error_names_the_extra(game, monkeypatch):
     monkeypatch.setitem(sys.modules, "bitbully", None)
     with pytest.raises(
         ValueError,

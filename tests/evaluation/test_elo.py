@@ -1,4 +1,4 @@
-"""Elo ratings against closed forms, a general optimiser, and simulated tournaments."""
+"""Elo ratings checked against closed forms, a general optimiser and simulated tournaments."""
 
 import numpy as np
 import pytest
@@ -9,7 +9,7 @@ from scipy.optimize import minimize
 from muzero.evaluation.elo import POINTS_PER_E, fit, log_likelihood
 
 
-@example(wins=0, losses=192, draws=0)  # the gradient vanishes well before the top
+@example(wins=0, losses=192, draws=0)  # the gradient vanishes well before the optimum
 @example(wins=0, losses=100_000, draws=0)
 @example(wins=100_000, losses=99_999, draws=50_000)
 @settings(max_examples=60, deadline=None)
@@ -29,7 +29,7 @@ def test_two_players_have_a_closed_form(wins, losses, draws):
 
 
 def random_table(rng, num_players, density=0.6):
-    """Points of a linked tournament."""
+    """Return the points table of a random connected tournament."""
     table = np.zeros((num_players, num_players))
     for i in range(num_players):
         for j in range(i):
@@ -41,7 +41,7 @@ def random_table(rng, num_players, density=0.6):
 
 
 @pytest.mark.parametrize("seed", range(6))
-def test_the_optimum_is_a_general_optimisers_and_its_width_the_curvature_there(seed):
+def test_ratings_match_bfgs_and_intervals_match_hessian(seed):
     table = random_table(np.random.default_rng(seed), 6)
     elo, intervals = fit(list("abcdef"), table, anchor="c")
     with_prior = table + 0.5 * ((table + table.T) > 0)
@@ -65,14 +65,14 @@ def test_the_optimum_is_a_general_optimisers_and_its_width_the_curvature_there(s
     np.testing.assert_allclose(widths, 2 * 1.96 * POINTS_PER_E * np.sqrt(variance), rtol=1e-3)
 
 
-def test_another_anchor_moves_all_and_keeps_the_differences():
+def test_changing_anchor_preserves_rating_differences():
     table = random_table(np.random.default_rng(3), 5)
     (first, _), (second, _) = (fit(list("abcde"), table, anchor=anchor) for anchor in "ae")
     np.testing.assert_allclose(first - first[4], second, atol=1e-5)
 
 
 def coverage(draw_rate, seed, tournaments=300, games=60):
-    """Share of the intervals that hold the true rating, over simulated tournaments of a sparse schedule."""
+    """Return the fraction of intervals that contain the true rating in simulated tournaments."""
     rng = np.random.default_rng(seed)
     true = np.array([0.0, 150.0, 260.0, 90.0, -120.0])
     pairs = [(0, 1), (1, 2), (2, 3), (3, 4), (4, 0), (1, 3)]
@@ -91,6 +91,6 @@ def coverage(draw_rate, seed, tournaments=300, games=60):
     return float(np.mean(held))
 
 
-def test_95_percent_intervals_hold_the_truth_as_often_as_they_say_and_draws_only_widen_them():
+def test_intervals_have_95_percent_coverage_and_more_with_draws():
     assert coverage(0.0, seed=1) == pytest.approx(0.95, abs=0.02)
     assert coverage(0.6, seed=2) > 0.97

@@ -15,7 +15,10 @@ from muzero.evaluation.exact import solve
 
 
 class ScriptedEnv:
-    """Episode `k` of row `i` has `1 + (5 * i + 3 * k) % 7` steps of reward 0.5 and score 2; odd lengths are truncated."""
+    """Episode `k` of environment `i` has `1 + (5 * i + 3 * k) % 7` steps.
+
+    Each step has reward 0.5 and score 2. Episodes of odd length are truncated.
+    """
 
     def __init__(self, batch_size, num_stacked_frames=1):
         self.batch_size = batch_size
@@ -71,7 +74,7 @@ class FirstLegal:
 
 
 @pytest.mark.parametrize(("batch_size", "episodes"), [(3, 7), (1, 5), (8, 3), (4, 4)])
-def test_each_row_plays_its_quota_whatever_the_lengths(batch_size, episodes):
+def test_each_environment_plays_fixed_number_of_episodes(batch_size, episodes):
     report = evaluate_episodes(ScriptedEnv(batch_size), FirstLegal(), episodes=episodes, seed=0)
     lengths = [ScriptedEnv.length(e % batch_size, e // batch_size) for e in range(episodes)]
     scores = [2.0 * length for length in lengths]
@@ -86,7 +89,7 @@ def test_each_row_plays_its_quota_whatever_the_lengths(batch_size, episodes):
     assert json.loads(json.dumps(report)) == report
 
 
-def test_rows_that_are_done_are_not_searched():
+def test_finished_environments_are_not_searched():
     agent = FirstLegal()
     evaluate_episodes(ScriptedEnv(3), agent, episodes=7, seed=0)
     steps = sum(ScriptedEnv.length(e % 3, e // 3) for e in range(7))
@@ -94,7 +97,7 @@ def test_rows_that_are_done_are_not_searched():
     assert all(len(observation) > 0 for observation in agent.observations)
 
 
-def test_observations_are_stacked_and_start_anew_with_every_episode():
+def test_frame_stack_resets_with_every_episode():
     agent = FirstLegal()
     evaluate_episodes(ScriptedEnv(1, num_stacked_frames=3), agent, episodes=3, seed=0)
     seen = [observation[0].tolist() for observation in agent.observations]
@@ -105,14 +108,14 @@ def test_observations_are_stacked_and_start_anew_with_every_episode():
     assert seen == expected
 
 
-def test_the_seed_reaches_the_environment_and_repeats_the_report():
+def test_seed_is_passed_to_environment_and_report_is_reproducible():
     env = ScriptedEnv(2)
     first = evaluate_episodes(env, FirstLegal(), episodes=4, seed=11)
     assert evaluate_episodes(env, FirstLegal(), episodes=4, seed=11) == first
     assert env.seeds == [11, 11]
 
 
-def test_no_episodes_are_refused():
+def test_zero_episodes_are_rejected():
     with pytest.raises(ValueError, match=r"evaluation\.games=0"):
         evaluate_episodes(ScriptedEnv(2), FirstLegal(), episodes=0, seed=0)
 
@@ -121,7 +124,7 @@ CONFIG = OpenSpielConfig(name="tic_tac_toe", game="tic_tac_toe")
 
 
 class PerfectAgent:
-    """Knows the best moves of every frame of tic-tac-toe."""
+    """Looks up an optimal move for every tic-tac-toe frame."""
 
     def __init__(self):
         game = pyspiel.load_game("tic_tac_toe")
@@ -153,7 +156,7 @@ def test_perfect_play_never_loses_to_random_through_an_environment(batch_size):
     assert json.loads(json.dumps(report)) == report
 
 
-def test_first_legal_move_against_random_scores_as_a_replay_says():
+def test_results_against_random_match_replayed_games():
     played = []
 
     class Recording(OpenSpielEnv):
@@ -195,9 +198,9 @@ def test_the_number_of_players_is_checked():
         evaluate_versus_random(ScriptedEnv(1), FirstLegal(), games=1, seed=0)
 
 
-def test_games_whose_actions_are_rows_are_told_apart():
+def test_duplicate_detection_supports_vector_actions():
     class Rows(ScriptedEnv):
-        """Games of one move, a row of two choices, by player 0."""
+        """One-move games in which player 0 takes a multi-discrete action of two binary choices."""
 
         def __init__(self):
             super().__init__(1)
@@ -217,6 +220,6 @@ def test_games_whose_actions_are_rows_are_told_apart():
             return np.array([[1, 0]], np.int32)
 
     report = evaluate_versus_random(Rows(), Always(), games=40, seed=0)
-    # Where the agent has seat 0 it repeats itself; elsewhere random moves do, which are four.
+    # In seat 0 the agent always plays the same game; in seat 1 there are four random moves.
     assert (report["as_first"]["games"], report["as_second"]["games"]) == (1, 4)
     assert report["duplicate_games"] == 35

@@ -47,7 +47,7 @@ def test_some_opponents_need_a_number(game, name):
 
 
 @pytest.mark.parametrize("name", ["randm", "runs/none", ""])
-def test_unknown_opponents_are_told(game, name):
+def test_unknown_opponents_are_reported(game, name):
     with pytest.raises(ValueError, match=r"evaluation\.opponents.*none of random"):
         make_opponent(name, game, lambda path: RandomPlayer())
 
@@ -104,7 +104,7 @@ def test_lost_openings_are_counted_where_there_are_no_others():
     assert report["as_second"]["wins"] == 4
 
 
-def test_games_against_two_runs_of_one_name_lie_in_two_files(game, tmp_path):
+def test_opponent_runs_with_same_name_get_separate_game_files(game, tmp_path):
     player = make_opponent("random", game)
     evaluate_opponents(
         player,

@@ -8,7 +8,7 @@ from tests.oracles.dots_and_boxes import DotsAndBoxes
 
 
 class HistoryPlayer:
-    """Plays `choose(moves)` of a game's moves."""
+    """Plays `choose(moves)`, where `moves` is the game's history."""
 
     def __init__(self, choose, num_frames=1):
         self.choose, self.num_frames, self.num_asked = choose, num_frames, 0
@@ -23,7 +23,7 @@ def lowest(moves):
 
 
 def zigzag(moves):
-    """Hangs on the position and on the cell that was filled last."""
+    """Choose a move that depends on both the position and the last move."""
     actions = tictactoe.legal(moves)
     return actions[-1 if moves and moves[-1] % 2 else 0]
 
@@ -63,12 +63,12 @@ def test_other_games_with_known_winners(name, winner):
     assert solve(game).value(game.new_initial_state()) == winner
 
 
-def test_solving_twice_takes_the_first_answer(game, solution):
+def test_solution_is_cached(game, solution):
     assert solve(pyspiel.load_game("tic_tac_toe")) is solution
 
 
 @pytest.mark.parametrize("name", ["connect_four", "chess"])
-def test_large_games_are_refused_with_a_way_out(name):
+def test_large_games_are_rejected_with_suggested_alternative(name):
     game = pyspiel.load_game(name)
     assert solve(game, max_positions=5_000) is None
     with pytest.raises(ValueError, match=rf"evaluation\.exhaustive.*5,000.*{name}.*rollout:1000"):
@@ -90,13 +90,13 @@ def test_connect_four_is_too_large_by_default():
         ("2048", "two players"),
     ],
 )
-def test_games_of_another_kind_are_refused(name, reason):
+def test_unsupported_game_types_are_rejected(name, reason):
     with pytest.raises(ValueError, match=f"exact play needs.*{reason}"):
         solve(pyspiel.load_game(name))
 
 
 @pytest.mark.parametrize("choose", [lowest, lambda moves: tictactoe.legal(moves)[-1]])
-def test_lines_of_a_fixed_player_are_counted_one_by_one(solution, choose):
+def test_line_counts_of_fixed_player_match_enumeration(solution, choose):
     report = exhaustive(HistoryPlayer(choose), solution)
     expected = [tictactoe.lines(choose, seat) for seat in (0, 1)]
     assert report.losing_lines_by_seat == tuple(lost for lost, _ in expected)
@@ -109,17 +109,17 @@ def test_lines_of_a_fixed_player_are_counted_one_by_one(solution, choose):
     assert report.optimal_move_rate == sum(kept) / 4_520
 
 
-def test_a_player_that_sees_two_frames_is_asked_once_per_pair(solution):
+def test_two_frame_player_is_queried_once_per_position_pair(solution):
     player = HistoryPlayer(zigzag, num_frames=2)
     report = exhaustive(player, solution)
     expected = [tictactoe.lines(zigzag, seat) for seat in (0, 1)]
     assert report.losing_lines_by_seat == tuple(lost for lost, _ in expected)
     assert report.lines_by_seat == tuple(count for _, count in expected)
-    # The same player, taken for one that sees the position alone, is somebody else.
+    # Treating the same player as a single-frame player gives a different policy.
     assert exhaustive(HistoryPlayer(zigzag), solution).losing_lines != report.losing_lines
 
 
-def test_every_position_is_asked_for_once(solution):
+def test_every_position_is_queried_once(solution):
     player = HistoryPlayer(lowest)
     exhaustive(player, solution)
     assert player.num_asked == 4_520
@@ -175,7 +175,7 @@ def test_lines_are_counted_where_a_player_moves_again(rows, columns, pick):
     solution, oracle = boxes(rows, columns)
 
     def choose(moves):
-        """The same at positions that print alike, whoever drew which edge."""
+        """Choose the same move in positions with the same string, whoever drew which edge."""
         legal, (player, lead) = oracle.legal(moves), oracle.standing(moves)
         return legal[pick(len(legal), player, lead)]
 

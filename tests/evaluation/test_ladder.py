@@ -1,4 +1,4 @@
-"""The ladder's schedule, its count of games, its table and files."""
+"""The ladder's schedule, ratings, table and output files."""
 
 import csv
 from collections import Counter
@@ -25,7 +25,7 @@ def records(scores):
 
 @pytest.mark.parametrize("num_checkpoints", [0, 1, 2, 3, 8, 30])
 @pytest.mark.parametrize("fixed", [(), ("random",), ("random", "perfect", "rollout:10")])
-def test_a_schedule_is_sparse_and_links_all(num_checkpoints, fixed):
+def test_schedule_is_sparse_and_connected(num_checkpoints, fixed):
     players = entrants(num_checkpoints, *fixed)
     pairs = make_schedule(players)
     assert all(first != second for first, second in pairs)
@@ -35,10 +35,10 @@ def test_a_schedule_is_sparse_and_links_all(num_checkpoints, fixed):
         points = np.zeros((len(players), len(players)))
         for first, second in pairs:
             points[first, second] = points[second, first] = 1.0
-        fit([p.name for p in players], points, anchor=players[0].name)  # raises if it is not linked
+        fit([p.name for p in players], points, anchor=players[0].name)  # raises if not connected
 
 
-def test_whom_they_meet():
+def test_schedule_pairs_neighbours_and_fixed_opponents():
     met = Counter(frozenset(pair) for pair in make_schedule(entrants(5, "random", "perfect")))
     expected = [(0, 1), (1, 2), (2, 3), (3, 4), (0, 2), (1, 3), (2, 4)]
     expected += [(0, 5), (2, 5), (4, 5), (0, 6), (2, 6), (4, 6), (5, 6)]
@@ -54,7 +54,7 @@ def ladder():
     return made
 
 
-def test_games_become_points(ladder):
+def test_standings_match_elo_fit_of_game_points(ladder):
     points = np.array([[0, 3, 3], [7, 0, 5], [1, 0, 0]])
     expected, _ = fit(["step 0", "step 1", "random"], points, anchor="random")
     assert [standing.elo for standing in ladder.standings()] == expected.tolist()
@@ -86,15 +86,15 @@ def test_the_csv_has_a_row_for_everyone(ladder, tmp_path):
     assert rows[2]["elo"] == "0.0"
 
 
-def test_the_picture_is_one(ladder, tmp_path):
+def test_write_png_creates_image(ladder, tmp_path):
     pytest.importorskip("matplotlib", reason="needs the extra `plots`")
     write_png(tmp_path / "elo.png", ladder.standings(), "a title")
     content = (tmp_path / "elo.png").read_bytes()
     assert content.startswith(b"\x89PNG") and len(content) > 5_000
 
 
-def test_slips_are_told():
-    with pytest.raises(ValueError, match="one comes twice"):
+def test_invalid_ladders_are_reported():
+    with pytest.raises(ValueError, match="names must be unique"):
         Ladder(entrants(1, "random", "random"), "random")
     with pytest.raises(ValueError, match="anchor='rndom' is none of the players step 0, random"):
         Ladder(entrants(1, "random"), "rndom")

@@ -1,4 +1,4 @@
-"""`evaluation.noise`: an agent that does not always play the search's best move, and can be made to repeat itself."""
+"""`evaluation.noise` varies the agent's moves, reproducibly for a given seed."""
 
 import numpy as np
 import pytest
@@ -8,7 +8,7 @@ from muzero.runtime.build import Builder
 
 
 def actions(kind, noise, *, seeds=(0,), count=40):
-    """What an untrained agent plays at 32 equal positions, in `count` calls for each seed."""
+    """Return an untrained agent's actions at 32 identical positions, `count` times per seed."""
     config = compose(
         ["env=gym", "env.id=CartPole-v1", f"search={kind}", f"evaluation.noise={noise}"]
     )
@@ -22,7 +22,7 @@ def actions(kind, noise, *, seeds=(0,), count=40):
 
 
 @pytest.mark.parametrize("kind", ["gumbel", "puct"])
-def test_moves_of_equal_worth_alternate_with_noise_alone(kind):
+def test_equally_good_moves_vary_only_with_noise(kind):
     (plain,) = actions(kind, 0)
     assert len({action for call in plain for action in call}) == 1
     first, again, other = actions(kind, 0.5, seeds=(1, 1, 2))
@@ -35,7 +35,7 @@ HANDS = ("env.id=tests.selfplay.hands:Hands-v0", "env.num_players=2", "env.retur
 
 
 @pytest.mark.parametrize(("env", "is_noisy"), [(("env.id=CartPole-v1",), True), (HANDS, False)])
-def test_there_is_noise_by_itself_where_nobody_opposes(env, is_noisy):
+def test_noise_is_on_by_default_only_for_single_player(env, is_noisy):
     builder = Builder.of(compose(["env=gym", *env]))
     agent = builder.agent(32)
     observation = np.zeros((32, *builder.spec.observation_shape), np.float32)

@@ -1,4 +1,4 @@
-"""Pictures of boards and policies: pixel by pixel, and read back from TensorBoard's file."""
+"""Images of boards and policies, checked pixel by pixel and read back from TensorBoard."""
 
 import io
 
@@ -36,19 +36,19 @@ SMALL = (
 
 
 def decode(png: bytes) -> np.ndarray:
-    """What our own encoder wrote."""
+    """Decode a PNG from our encoder with Pillow."""
     picture = pytest.importorskip("PIL.Image").open(io.BytesIO(png))
     assert (picture.format, picture.mode) == ("PNG", "RGB")
     return np.asarray(picture)
 
 
 def centre(image: np.ndarray, row: int, column: int, offset: int = 0) -> tuple[int, ...]:
-    """Colour at the middle of a cell of a panel, or `offset` pixels beside it."""
+    """Return the colour at the centre of a cell, or `offset` pixels to its right."""
     y, x = row * CELL + CELL // 2, column * CELL + CELL // 2 + offset
     return tuple(image[y, x].tolist())
 
 
-def test_a_png_holds_the_pixels():
+def test_png_round_trip_preserves_pixels():
     image = np.random.default_rng(0).integers(0, 256, (17, 5, 3), dtype=np.uint8)
     np.testing.assert_array_equal(decode(encode_png(image)), image)
     for wrong in (image[0], image.astype(np.float32), image[:, :, :2], image[:0]):
@@ -56,7 +56,7 @@ def test_a_png_holds_the_pixels():
             encode_png(wrong)
 
 
-def test_pieces_stand_on_their_cells_in_the_colours_of_their_players():
+def test_pieces_are_drawn_in_their_cells_and_player_colours():
     state = state_of("tic_tac_toe", 4, 2)  # x in the middle, o in the upper right corner
     image = draw_board(BoardReader(state.get_game()).read(state))
     assert image.shape == (3 * CELL + STRIP, 3 * CELL, 3) and image.dtype == np.uint8
@@ -66,19 +66,21 @@ def test_pieces_stand_on_their_cells_in_the_colours_of_their_players():
     assert others.count(empty) == 7
 
 
-def test_a_policys_shades_are_its_probabilities():
+def test_policy_shading_reflects_probabilities():
     state = state_of("tic_tac_toe", 4)
     board = BoardReader(state.get_game()).read(state)
     cells = np.array([0.64, 0.16, 0.0, 0.04, 0.0, 0.0, 0.0, 0.0, 0.16])
     image = draw_policy(board, cells, 0.0)
-    # Blue takes the place of the paper by the square root: 0.8, 0.4, 0, 0.2 of the way from 255 to 20.
+    # The red channel moves from 255 toward 20 by the square root of the probability: 0.8, 0.4, 0,
+    # 0.2 and 0.4.
     red = [centre(image, *divmod(cell, 3))[0] for cell in (0, 1, 2, 3, 8)]
     assert red == [round(255 - way * 235) for way in (0.8, 0.4, 0.0, 0.2, 0.4)]
     assert centre(image, 1, 1) == centre(draw_board(board), 1, 1)  # the piece, small
     assert centre(image, 1, 1, offset=CELL // 3) == (255, 255, 255)
     frame = tuple(image[0, CELL // 2].tolist())
     assert frame == tuple(image[2, CELL // 2].tolist()) != tuple(image[3, CELL // 2].tolist())
-    assert frame != tuple(image[0, CELL + CELL // 2].tolist())  # the likeliest cell alone has it
+    # only the most likely cell is outlined
+    assert frame != tuple(image[0, CELL + CELL // 2].tolist())
     assert (image[-STRIP:] == 255).all()
 
 
@@ -98,7 +100,7 @@ def test_moves_without_a_cell_fill_the_strip():
     assert (found[7], rest) == (pytest.approx(0.7), pytest.approx(0.3))
 
 
-def test_rows_of_hexagons_lean_and_text_cannot_be_drawn():
+def test_hex_rows_are_shifted_and_text_boards_are_rejected():
     state = state_of("hex(board_size=4)", 5)
     image = draw_board(BoardReader(state.get_game()).read(state))
     assert image.shape == (4 * CELL + STRIP, 4 * CELL + 3 * CELL // 2, 3)
@@ -111,7 +113,7 @@ def test_rows_of_hexagons_lean_and_text_cannot_be_drawn():
         assert can_draw(pyspiel.load_game(name)), name
 
 
-def test_panels_make_a_table():
+def test_arrange_places_panels_in_grid():
     panels = [[np.full((6, 4, 3), 10 * i + j, np.uint8) for j in range(3)] for i in range(2)]
     table = arrange(panels)
     assert table.shape == (3 * MARGIN + 12, 4 * MARGIN + 12, 3)
@@ -123,7 +125,7 @@ def test_panels_make_a_table():
 
 
 @pytest.mark.parametrize("name", ["tic_tac_toe", "connect_four", "breakthrough", "2048"])
-def test_positions_are_of_all_quarters_of_a_game_and_hang_on_the_seed_alone(name):
+def test_sampled_positions_span_the_game_and_depend_only_on_seed(name):
     game = pyspiel.load_game(name)
     first, again, other = (draw_positions(game, np.random.default_rng(s)) for s in (1, 1, 2))
     assert [s.history() for s in first] == [s.history() for s in again]
@@ -134,7 +136,7 @@ def test_positions_are_of_all_quarters_of_a_game_and_hang_on_the_seed_alone(name
     assert numbers[0] <= 2 and numbers[0] < numbers[1] < numbers[-1]
 
 
-def test_a_move_is_shown_where_its_piece_comes_to_stand():
+def test_move_targets_are_destination_cells():
     reader = BoardReader(pyspiel.load_game("connect_four"))
     cells = move_targets(reader, state_of("connect_four", 3, 3, 0))
     assert [divmod(cell, 7) for cell in cells] == [
@@ -158,7 +160,7 @@ def test_a_move_is_shown_where_its_piece_comes_to_stand():
     assert divmod(moves[king_pawn], 8) == (4, 4)  # the fourth rank from below, the e file
 
 
-def test_the_table_shows_the_networks_policy_beside_the_searchs():
+def test_grid_shows_network_and_search_policies():
     builder = Builder.of(compose([*SMALL, "search.num_simulations=16"]))
     pictures = make_pictures(builder)
     assert pictures is not None
@@ -208,20 +210,20 @@ def test_training_writes_one_picture_per_evaluation(tmp_path):
     assert pictures is not None
     last = pictures.draw(runs["on"].learner.acting_weights(), 20)
     np.testing.assert_array_equal(images[1], last)
-    # To be looked at changes nothing.
+    # Logging images does not affect training.
     left, right = (open_checkpoint(tmp_path / name) for name in ("on", "off"))
     for name, value in left.tensors("learner").items():
         assert torch.equal(value, right.tensors("learner")[name]), name
 
 
-def test_games_without_a_drawn_board_have_no_pictures():
+def test_games_without_cell_board_have_no_images():
     assert make_pictures(Builder.of(compose(["experiment=cartpole", "debug=smoke"]))) is None
     text = compose(["env=open_spiel", "env.game=nim", "debug=smoke"])
     assert make_pictures(Builder.of(text)) is None
 
 
 @pytest.mark.parametrize("option", ["search.dynamics=rules", "evaluation.stop_early=true"])
-def test_every_kind_of_search_can_be_shown(option):
+def test_policy_images_support_rule_dynamics_and_early_stop(option):
     builder = Builder.of(compose([*SMALL, option, "evaluation.num_simulations=0"]))
     pictures = make_pictures(builder)
     assert pictures is not None

@@ -1,4 +1,4 @@
-"""Positions with exact scores: files, labels, and what counts as a mistake."""
+"""Test positions with exact scores: file parsing, labelling and grading."""
 
 import numpy as np
 import pytest
@@ -21,7 +21,7 @@ def write(folder, text):
     return path
 
 
-def test_lines_become_positions(tmp_path):
+def test_lines_are_parsed_into_positions(tmp_path):
     positions = read_positions(write(tmp_path, "44444 -1\n\n1  5\n"))
     assert [p.columns for p in positions] == [(3, 3, 3, 3, 3), (0,)]
     assert [p.score for p in positions] == [-1, 5]
@@ -38,7 +38,7 @@ def test_lines_become_positions(tmp_path):
         "44444,\N{MINUS SIGN}1\n1,5".encode(),
     ],
 )
-def test_files_of_editors_and_spreadsheets_read_like_plain_ones(tmp_path, content):
+def test_editor_and_spreadsheet_formats_are_accepted(tmp_path, content):
     path = tmp_path / "some.csv"
     path.write_bytes(content)
     found = [(position.columns, position.score) for position in read_positions(path)]
@@ -48,28 +48,28 @@ def test_files_of_editors_and_spreadsheets_read_like_plain_ones(tmp_path, conten
 @pytest.mark.parametrize(
     ("line", "words"),
     [
-        ("4.4444E+04 1", "'4.4444E.04' must be columns .* without a point or an exponent"),
+        ("4.4444E+04 1", "'4.4444E.04' must be columns .* without a decimal point or an exponent"),
         ("44,444,1", "'444 1' must be the score"),
         ("4448 1", "'4448' must be columns from 1 to 7"),
         ("44a 1", "'44a' must be columns"),
         ("444", "'' must be the score"),
         ("444 1 2", "'1 2' must be the score"),
         ("444 1.5", "'1.5' must be the score"),
-        ("444 22", "score 22 must lie between -21 and 21"),
+        ("444 22", "score 22 must be between -21 and 21"),
     ],
 )
-def test_bad_lines_are_named(tmp_path, line, words):
+def test_malformed_lines_are_reported(tmp_path, line, words):
     path = write(tmp_path, f"1 5\n{line}\n")
     with pytest.raises(ValueError, match=rf"some\.txt, line 2: {words}"):
         read_positions(path)
 
 
-def test_files_without_positions_are_refused(tmp_path):
-    with pytest.raises(ValueError, match=r"some\.txt holds no positions"):
+def test_empty_or_unreadable_files_are_rejected(tmp_path):
+    with pytest.raises(ValueError, match=r"some\.txt contains no positions"):
         read_positions(write(tmp_path, "\n"))
     with pytest.raises(ValueError, match=r"none\.txt cannot be read"):
         read_positions(tmp_path / "none.txt")
-    (tmp_path / "some.txt").write_bytes(b"1 \xff\n")  # no encoding that editors write
+    (tmp_path / "some.txt").write_bytes(b"1 \xff\n")  # invalid UTF-8
     with pytest.raises(ValueError, match=r"some\.txt cannot be read"):
         read_positions(tmp_path / "some.txt")
 
@@ -89,7 +89,7 @@ def test_labels_score_every_open_column(tmp_path, solver):
         ("12121213 1", "the game is over after 7 stones of 8"),
     ],
 )
-def test_labels_hold_lines_against_the_solver(tmp_path, solver, line, words):
+def test_label_checks_lines_against_solver(tmp_path, solver, line, words):
     positions = read_positions(write(tmp_path, f"1 -1\n{line}\n"))
     with pytest.raises(ValueError, match=rf"some\.txt, line 2: {words}"):
         label(positions[1:], solver)
@@ -105,7 +105,7 @@ def test_grades_by_hand():
         ],
         np.int8,
     )
-    # The best; a slower win; a draw thrown away; a sooner loss, which loses anyhow.
+    # The best move, a slower win, a draw thrown away, and a faster loss in a lost position.
     answers = Answers(
         np.array([0, 1, 1, 1], np.int32), np.array([1.0, 0.5, -0.5, -1.0], np.float32)
     )
@@ -119,19 +119,19 @@ def test_grades_by_hand():
 
 
 @pytest.mark.parametrize("stage", STAGES)
-def test_the_packages_positions_are_sound(stage, solver):
+def test_bundled_positions_have_valid_scores(stage, solver):
     positions = read_positions(BUILTIN / f"{stage}.txt")
     fewest, most = STAGES[stage]
     assert len(positions) == 100
     assert all(fewest <= len(position.columns) <= most for position in positions)
     some = positions[::25] if stage == "begin" else positions[::10]  # early ones take longer
-    scores = label(some, solver)  # raises where a line's score is wrong
+    scores = label(some, solver)  # raises if a line's score is wrong
     best, worst = scores.max(axis=1), np.where(scores == FULL, 99, scores).min(axis=1)
     assert (best > worst).all()
     assert (np.sign(best) > np.sign(worst))[best >= 0].all()
 
 
-def test_the_packages_positions_differ():
+def test_bundled_positions_are_distinct_and_varied():
     columns = [p.columns for stage in STAGES for p in read_positions(BUILTIN / f"{stage}.txt")]
     assert len(set(columns)) == 300
     scores = [p.score for stage in STAGES for p in read_positions(BUILTIN / f"{stage}.txt")]

@@ -1,4 +1,4 @@
-"""Games of Go as SGF: the moves are those of OpenSpiel, read back by its names of the points."""
+"""SGF export of Go games, checked against OpenSpiel's names for the points."""
 
 import re
 
@@ -14,7 +14,7 @@ from muzero.evaluation.players import RandomPlayer
 from muzero.evaluation.sgf import to_sgf
 from muzero.inspect_run import InspectArguments, inspect
 
-_COLUMNS = "abcdefghjklmnopqrst"  # Go names no column i
+_COLUMNS = "abcdefghjklmnopqrst"  # Go coordinates skip the letter i
 
 
 def record(actions=(), score=1.0, first_seat=0, cut=False):
@@ -85,11 +85,11 @@ def test_handicap_stones_are_set_and_names_escaped():
 
 
 def test_other_games_have_no_sgf():
-    with pytest.raises(ValueError, match=r"format=sgf is for games of Go, .*tic_tac_toe"):
+    with pytest.raises(ValueError, match=r"format=sgf only supports Go, .*tic_tac_toe"):
         to_sgf(record(), pyspiel.load_game("tic_tac_toe"), names=("we", "they"))
 
 
-def test_the_inspect_command_prints_them(tmp_path, capsys):
+def test_inspect_command_prints_sgf(tmp_path, capsys):
     config = compose(
         ["env=open_spiel", "env.game=go", "env.parameters.board_size=5"], run_dir=str(tmp_path)
     )

@@ -14,12 +14,12 @@ def test_wilson_interval_equals_scipy(successes, trials):
     np.testing.assert_allclose(interval, (expected.low, expected.high), atol=1e-12)
 
 
-def test_wilson_interval_without_trials_says_nothing():
+def test_wilson_interval_without_trials_is_zero_to_one():
     assert wilson_interval(0, 0) == (0.0, 1.0)
 
 
 @pytest.mark.parametrize(("successes", "trials"), [(-1, 3), (4, 3)])
-def test_wilson_interval_refuses_impossible_counts(successes, trials):
+def test_wilson_interval_rejects_impossible_counts(successes, trials):
     with pytest.raises(ValueError, match="successes"):
         wilson_interval(successes, trials)
 

@@ -20,8 +20,8 @@ BOARD = ("experiment=tictactoe", "evaluation.opponents=[random]", "evaluation.ga
 EPISODES = ("experiment=cartpole", "evaluation.games=6", "evaluation.max_episode_steps=40")
 
 
-def test_with_the_true_rules_every_game_is_the_same_with_fewer_simulations():
-    """Exact answers, so that not even rounding may differ."""
+def test_early_stop_with_exact_rules_plays_same_games_with_fewer_simulations():
+    """The model is exact, so the games must be identical, with no allowance for rounding."""
     game = pyspiel.load_game("tic_tac_toe")
     config = OpenSpielConfig(name="tic_tac_toe", game="tic_tac_toe")
     frames, states = OpenSpielFrames(game, config), list(solve(game).positions)
@@ -52,7 +52,7 @@ def evaluated(*overrides: str) -> list[dict]:
 
 
 @pytest.mark.parametrize("recipe", [BOARD, EPISODES], ids=["board", "episodes"])
-def test_an_evaluation_reports_the_same_and_tells_its_simulations_per_move(recipe):
+def test_early_stop_changes_only_reported_simulations_per_move(recipe):
     [plain] = evaluated(*recipe, "debug=smoke")
     [early] = evaluated(*recipe, "debug=smoke", "evaluation.stop_early=true")
     numbers = [report.pop("simulations_per_move") for report in (plain, early)]
@@ -90,7 +90,7 @@ def test_only_evaluation_stops_early():
     assert not Builder.of(compose(["experiment=tictactoe"])).agent(2).settings.stop_early
 
 
-def test_a_search_whose_visits_are_drawn_from_makes_them_all():
+def test_sampling_from_visit_counts_disables_early_stop():
     for search, noise, stops in (("puct", 0.5, False), ("puct", 0, True), ("gumbel", 0.5, True)):
         settings = [f"search={search}", f"evaluation.noise={noise}", "evaluation.stop_early=true"]
         agent = Builder.of(compose(["experiment=tictactoe", *settings])).agent(2)

@@ -1,4 +1,4 @@
-"""Episodes as animated pictures: what is in the file is what was played."""
+"""Episode videos match the episodes that were played."""
 
 import json
 from pathlib import Path
@@ -18,7 +18,7 @@ register()
 
 
 class Alternating:
-    """Plays 0 and 1 in turn and says how many positions it has seen."""
+    """Alternates between actions 1 and 0, and returns its call count as the value."""
 
     def __init__(self) -> None:
         self.seen = 0
@@ -30,11 +30,12 @@ class Alternating:
 
 
 @pytest.mark.parametrize("suffix", [".gif", ".webp"])
-def test_an_episode_of_gymnasium(tmp_path: Path, suffix: str) -> None:
+def test_gymnasium_video_matches_episode(tmp_path: Path, suffix: str) -> None:
     path, agent = tmp_path / f"new/film{suffix}", Alternating()
     cartpole = config("CartPole-v1", settings={"num_stacked_frames": 2})
     film = write_video(path, cartpole, agent, seed=3)
-    assert film.score == agent.seen == len(film.actions) > 8  # CartPole pays 1 a step
+    # CartPole gives a reward of 1 per step
+    assert film.score == agent.seen == len(film.actions) > 8
     assert film.values[:2] == [1.0, 2.0] and film.actions[:2] == ["action 1", "action 0"]
     with Image.open(path) as picture:
         assert picture.n_frames == agent.seen
@@ -45,7 +46,7 @@ def test_an_episode_of_gymnasium(tmp_path: Path, suffix: str) -> None:
 
 
 @pytest.mark.atari
-def test_an_episode_of_atari_is_filmed_in_colour(tmp_path: Path) -> None:
+def test_atari_video_is_in_colour(tmp_path: Path) -> None:
     breakout = AtariConfig(game="breakout", name="breakout", max_episode_steps=40, screen_size=64)
     path = tmp_path / "film.gif"
     film = write_video(path, breakout, Alternating(), seed=1)
@@ -57,7 +58,7 @@ def test_an_episode_of_atari_is_filmed_in_colour(tmp_path: Path) -> None:
         assert np.ptp(game, axis=2).max() > 50
 
 
-def test_where_nothing_is_drawn_the_observation_is_seen(tmp_path: Path) -> None:
+def test_video_shows_observation_if_environment_cannot_render(tmp_path: Path) -> None:
     plain = config(length=3, reward=0.5)
     film = write_video(tmp_path / "film.gif", plain, Alternating(), seed=0)
     assert (len(film.values), film.score) == (3, 1.5)
@@ -66,7 +67,7 @@ def test_where_nothing_is_drawn_the_observation_is_seen(tmp_path: Path) -> None:
         assert np.asarray(picture.convert("L"))[:40, :200].min() < 100  # its text
 
 
-def test_what_cannot_be_filmed_is_refused() -> None:
+def test_unsupported_formats_and_board_games_are_rejected() -> None:
     board = OpenSpielConfig(game="hex", name="hex")
     with pytest.raises(ValueError, match=r"video=a\.mp4 must end in \.gif or \.webp"):
         check_video(Path("a.mp4"), board)
@@ -74,16 +75,16 @@ def test_what_cannot_be_filmed_is_refused() -> None:
         check_video(Path("a.gif"), board)
 
 
-def test_a_film_is_not_forgotten_over_positions() -> None:
+def test_video_with_positions_is_rejected() -> None:
     arguments = EvaluateArguments(run="builtin:connect_four", positions="builtin", video="a.gif")
     with pytest.raises(ValueError, match="video: without a meaning with positions"):
         evaluate(arguments, [])
 
 
-def test_pictures_of_a_slow_environment_end_with_the_steps_that_were_made(
+def test_snapshots_of_slow_environment_stop_at_time_limit(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(strip, "_MOST_SECONDS", 0.0)
+    monkeypatch.setattr(strip, "_MAX_SECONDS", 0.0)
     slow = config()
     strip.keep_strip(tmp_path / "some.json", slow, make_spec(slow), 0, [0, 1, 2], step=7)
     positions = json.loads((tmp_path / "some.json").read_text())["positions"]
