@@ -12,6 +12,7 @@ import numpy as np
 from mcts.base import ROOT_INDEX, BoolArray, FloatArray, IntArray
 from mcts.tree import Tree
 from muzero.envs.actions import ActionArray
+from muzero.metrics.formatting import format_score
 
 
 @dataclass(frozen=True, slots=True)
@@ -127,7 +128,8 @@ class SavedTree:
     def outline(self, depth: int = 3, width: int = 5) -> str:
         """Format the tree down to `depth`, showing each node's `width` most visited children."""
         lines = [
-            f"root  visits {self.visits[ROOT_INDEX]}  value {self.value[ROOT_INDEX]:+.3f}",
+            f"root  visits {self.visits[ROOT_INDEX]}  "
+            f"value {_format_value(self.value[ROOT_INDEX])}",
         ]
 
         def add(node: int, level: int) -> None:
@@ -137,7 +139,7 @@ class SavedTree:
                 action = _format_action(self.names.get(child, self.move(child)))
                 lines.append(
                     f"{'  ' * level}{kind}{action}  visits {self.visits[child]}  "
-                    f"q {self.q[child]:+.3f}  prior {self.prior[child]:.3f}"
+                    f"q {_format_value(self.q[child])}  prior {self.prior[child]:.3f}"
                 )
                 add(child, level + 1)
             if len(children) > width:
@@ -147,6 +149,10 @@ class SavedTree:
         return "\n".join(lines)
 
     __str__ = outline
+
+
+def _format_value(value: float) -> str:
+    return format_score(value, decimals=3, sign="+")
 
 
 def _format_action(action: Any) -> str:

@@ -13,6 +13,7 @@ from muzero.envs.registry import make_spec
 from muzero.envs.stacking import FrameStack
 from muzero.envs.stage import Scene, make_stage
 from muzero.evaluation.agent import Agent
+from muzero.metrics.formatting import format_score
 
 if TYPE_CHECKING:
     from PIL.Image import Image
@@ -93,7 +94,7 @@ def _draw(scene: Scene, log: EpisodeLog) -> "Image":
     lines = (
         f"step {len(log.values)}",
         f"score {log.score:g}",
-        f"value {log.values[-1]:.3f}",
+        f"value {format_score(log.values[-1], decimals=3)}",
         log.actions[-1],
     )
     pen.multiline_text((width + 12, 10), "\n".join(lines), fill=_INK, font_size=16, spacing=6)

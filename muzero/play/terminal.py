@@ -3,6 +3,7 @@
 import json
 from collections.abc import Callable
 
+from muzero.metrics.formatting import format_score
 from muzero.play.errors import RequestError
 from muzero.play.insight import root_moves
 from muzero.play.session import Session
@@ -114,7 +115,7 @@ class Terminal:
         analysis = session.play_agent(session.version)
         cut = "" if analysis.made == analysis.planned else f" of {analysis.planned}"
         self._show(
-            f"The agent plays {session.moves[-1].name}: value {analysis.value:+.3f}, "
+            f"The agent plays {session.moves[-1].name}: value {_value(analysis.value)}, "
             f"{analysis.made}{cut} simulations"
         )
         self._draw()
@@ -123,10 +124,10 @@ class Terminal:
         session = self.session
         analysis = session.analyse(session.version)
         lines = [
-            f"value {analysis.value:+.3f} (network value {analysis.network_value:+.3f}) "
+            f"value {_value(analysis.value)} (network value {_value(analysis.network_value)}) "
             "for the player to move; "
             f"{analysis.made} simulations with the weights of step {analysis.step}",
-            f"{'move':>12} {'number':>6} {'prior':>6} {'visits':>6} {'q':>7} {'policy':>6}  "
+            f"{'move':>12} {'number':>6} {'prior':>6} {'visits':>6} {'q':>9} {'policy':>6}  "
             "predicted line",
         ]
         for move in root_moves(session, session.position)[:16]:
@@ -134,11 +135,11 @@ class Terminal:
                 step["name"] if step["status"] == "legal" else f"({step['name']})"
                 for step in move.get("line", [])
             )
-            q = f"{move['q']:+.3f}" if move["visits"] else "-"
+            q = _value(move["q"]) if move["visits"] else "-"
             star = "*" if move["best"] else " "
             lines.append(
                 f"{star}{move['name']:>11} {move['action']:6d} {move['prior']:6.3f} "
-                f"{move['visits']:6d} {q:>7} {move['policy']:6.3f}  {line}"
+                f"{move['visits']:6d} {q:>9} {move['policy']:6.3f}  {line}"
             )
         self._show("\n".join(lines))
 
@@ -147,3 +148,7 @@ class Terminal:
         self._show("\n" + session.position.board.as_text() + "\n")
         if session.position.is_over:
             self._show(headline(session))
+
+
+def _value(value: float) -> str:
+    return format_score(value, decimals=3, sign="+")

@@ -2,6 +2,7 @@
 
 import threading
 from contextlib import contextmanager
+from dataclasses import replace
 
 import pytest
 
@@ -312,3 +313,18 @@ def test_an_episode_is_watched(browser):
         browser.page.goto("about:blank")
     episode.close()
     browser.page.set_viewport_size({"width": 1280, "height": 800})
+
+
+def test_small_episode_scores_are_not_shown_as_zero(browser):
+    episode = make_episode("PlayCorridor-v0", Corridor)
+    episode.advance(episode.version)
+    episode.scores, episode.values = [0.0008], [0.0004]
+    episode.analysis = replace(episode.analysis, value=-0.0004)
+    with serving(episode) as server:
+        browser.page.goto(server.url + "#analysis")
+        browser.wait("episode && !isBusy")
+        assert browser.text("#score") == "0.0008"
+        assert browser.text("#search-text").startswith("Value −0.0004,")
+        assert browser.texts("#values text") == ["0", "0.0002", "0.0004"]
+        browser.page.goto("about:blank")
+    episode.close()

@@ -1,6 +1,7 @@
 """Input and output of the terminal interface."""
 
 import json
+from dataclasses import replace
 
 import pytest
 
@@ -68,7 +69,15 @@ def test_hint_prints_search_table(session):
     _, number, _, visits, *_ = best[1:].split()
     assert int(number) == analysis.best_action
     assert int(visits) == analysis.visits[analysis.best_action]
-    assert f"value {analysis.value:+.3f}" in shown
+    assert float(shown.partition("\nvalue ")[2].split()[0]) == pytest.approx(
+        analysis.value, abs=5e-4
+    )
+
+
+def test_hint_keeps_significant_digits_of_small_values(session):
+    analysis = session.analyse(session.version)
+    session.position.analysis = replace(analysis, value=0.0002, network_value=-0.5)
+    assert "value +0.0002 (network value -0.500)" in run_terminal(session, "h")
 
 
 def test_a_game_is_watched_to_its_end(session):

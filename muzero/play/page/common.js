@@ -87,7 +87,7 @@ function makeChart(place, low, high, last, label) {
   const x = (k) => 46 + (w - 60) * k / last, y = (v) => 12 + (h - 24) * (high - v) / (high - low || 1);
   for (const v of [...new Set([low, (low + high) / 2, high])]) {
     draw(svg, "line", {x1: 40, x2: w - 8, y1: y(v), y2: y(v), class: "zero"});
-    draw(svg, "text", {x: 2, y: y(v) + 4}, v.toFixed(high - low < 1 ? 2 : high - low < 20 ? 1 : 0));
+    draw(svg, "text", {x: 2, y: y(v) + 4}, high - low < 0.1 ? String(Number(v.toPrecision(2))) : v.toFixed(high - low < 1 ? 2 : high - low < 20 ? 1 : 0));
   }
   return {svg, x, y};
 }

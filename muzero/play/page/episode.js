@@ -1,6 +1,10 @@
 /* The episode page: the rendered environment with play, pause, step and speed controls. */
 "use strict";
 let episode = null, isBusy = false, values = [];
+/* The reward scale depends on the environment, so small numbers keep three significant digits. */
+const isSmall = (x) => x !== 0 && Math.abs(x) < 0.1;
+const rounded = (x) => Number(isSmall(x) ? x.toPrecision(3) : x.toFixed(2));
+const signedValue = (x) => isSmall(x) ? (x < 0 ? "−" : "+") + rounded(Math.abs(x)) : signed(x);
 
 async function busily(name, body = {}) {
   if (isBusy) return;
@@ -37,7 +41,7 @@ function show(view) {
   player.seconds = 1 / view.episode.steps_per_second;
   $("title").textContent = name.replaceAll("_", " ");
   document.title = name + " – muzero-play";
-  const score = scores.map((x) => Number(x.toFixed(2))).join(" : ");
+  const score = scores.map(rounded).join(" : ");
   // Update only when the status changes; announcing every move would flood a screen reader.
   const headline = isOver ? `Episode over: ${score} points` : count ? "The agent is playing" : "Ready";
   if ($("headline").textContent !== headline) { $("headline").textContent = headline; say(isOver ? `After ${count} moves.` : count ? "" : "Press Play to start."); }
@@ -62,15 +66,15 @@ function setButtons() {
   $("new").classList.toggle("main", isOver);
 }
 function drawValues() {
-  const known = values.filter((v) => v !== undefined), low = Math.min(0, ...known), high = Math.max(0.1, ...known);
+  const known = values.filter((v) => v !== undefined), low = Math.min(0, ...known), high = known.some(Boolean) ? Math.max(0, ...known) : 0.1;
   const chart = makeChart($("values"), low, high, Math.max(values.length - 1, 1), "Value over the episode");
   draw(chart.svg, "polyline", {points: values.map((v, k) => v === undefined ? "" : `${chart.x(k)},${chart.y(v)}`).join(" "), class: "curve"});
 }
 function drawSearch(analysis) {
-  $("search-text").textContent = analysis ? `Value ${signed(analysis.value)}, network value ${signed(analysis.network_value)}; ${analysis.made} simulations with the weights of step ${analysis.step}. Predicted line: ${analysis.line.join(", ")}.` : "No move yet.";
+  $("search-text").textContent = analysis ? `Value ${signedValue(analysis.value)}, network value ${signedValue(analysis.network_value)}; ${analysis.made} simulations with the weights of step ${analysis.step}. Predicted line: ${analysis.line.join(", ")}.` : "No move yet.";
   $("roots").tBodies[0].replaceChildren(...(analysis ? analysis.moves : []).map((move) => make("tr", {},
     make("td", {}, (move.best ? "★ " : "") + move.name), make("td", {}, share(move.prior)), make("td", {}, String(move.visits)),
-    make("td", {}, move.visits ? signed(move.q) : "–"), make("td", {}, share(move.policy)))));
+    make("td", {}, move.visits ? signedValue(move.q) : "–"), make("td", {}, share(move.policy)))));
 }
 
 $("play").addEventListener("click", () => { player.set(!player.isPlaying); setButtons(); goOn(); });
