@@ -1,6 +1,6 @@
-"""What users of the first released format (commit ef90e79) call, type and read goes on working.
+"""The functions, commands, settings and metrics of the released versions (ef90e79, 18f48a9) keep working.
 
-The files beside this one hold what there was then, and are never shortened.
+The text files in this directory list them. Lines are added for each release and never removed.
 """
 
 import inspect
