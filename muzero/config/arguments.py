@@ -1,6 +1,7 @@
 """The command line of the smaller commands: `key=value` as hydra has it, typed by a dataclass, without hydra's run folder."""
 
 import dataclasses
+import shlex
 import typing
 from collections.abc import Sequence
 from typing import Any, TypeVar
@@ -33,7 +34,11 @@ def parse_arguments(
     hints = typing.get_type_hints(schema)
     for argument in arguments:
         if argument.startswith("-") or "=" not in argument:
-            instead = f"run={argument}" if "run" in hints and run_exists(argument) else "key=value"
+            instead = (
+                shlex.quote(f"run={argument}")
+                if "run" in hints and run_exists(argument)
+                else "key=value"
+            )
             raise ValueError(
                 f"{argument!r} is not understood; write {instead}, or --help for a list"
             )

@@ -37,7 +37,7 @@ from muzero.config.suggest import explain_unknown, free_form_parent
 from muzero.config.sweep import Sweep
 from muzero.config.validate import check
 from muzero.host.durable import DISK_FULL
-from muzero.host.log_file import write_traceback
+from muzero.host.log_file import LogFile, write_traceback
 
 logger = logging.getLogger(__name__)
 
@@ -186,7 +186,11 @@ def _run(
         if start is not None:
             start.take_back()
         if not has_log:  # what libraries have to say at the exit has no file any more
-            logging.getLogger().handlers.clear()
+            root = logging.getLogger()
+            for handler in root.handlers:
+                if isinstance(handler, LogFile):
+                    handler.close()
+            root.handlers.clear()
         if isinstance(error, KeyboardInterrupt):
             fail(str(error) or "stopped", INTERRUPTED)
         if isinstance(error, OSError) and error.errno in DISK_FULL:

@@ -1,6 +1,7 @@
 """Hydra's view of the schema, and the config file of a run: written once, loaded for resume and evaluation."""
 
 import re
+import shlex
 from collections.abc import Iterator, Sequence
 from dataclasses import asdict
 from functools import cache
@@ -113,7 +114,7 @@ def save_config(config: Config, run_dir: str | Path, header: str = "") -> Path:
     target = Path(run_dir) / CONFIG_FILE
     if target.exists():
         raise ValueError(
-            f"{target.parent} already holds a run: continue it with resume={target.parent}, or choose another folder "
+            f"{target.parent} already holds a run: continue it with {shlex.quote(f'resume={target.parent}')}, or choose another folder "
             "with run_dir=..."
         )
     target.parent.mkdir(parents=True, exist_ok=True)

@@ -51,6 +51,7 @@ RUNS = [
 ELSEWHERE = {
     "LearnerConfig.sync",  # with several learners: tests/runtime/replicas
     "LearnerConfig.max_gradient_lag",
+    "RuntimeConfig.replica_timeout_seconds",
     "LearnerConfig.max_nonfinite_steps",  # behind a step that is not finite: test_learner
     "LoggerConfig.wandb_project",  # where wandb is on: test_metrics
     "SearchSettings.chance_value",  # in games with chance: test_chance_games

@@ -12,6 +12,7 @@ from ray.cluster_utils import Cluster
 
 from muzero.metrics import read_rows
 from muzero.runtime.fleet import cluster as fleet_cluster
+from muzero.runtime.fleet.authentication import configure_authentication
 from muzero.runtime.fleet.supervisor import FleetRuntime
 from tests.runtime.fleet.chaos import ENDLESS, FLEET, end_in, make, train_with
 
@@ -23,6 +24,7 @@ class Nodes(Cluster):
     """A cluster that others than its own thread can let nodes join."""
 
     def __init__(self) -> None:
+        configure_authentication(is_local=True)
         super().__init__(
             initialize_head=True, head_node_args={"num_cpus": 1, "include_dashboard": False}
         )
