@@ -36,12 +36,7 @@ SETTINGS = (
 SIDES = {
     "alone": ("league=off",),
     # Copies as often as a run this short needs them.
-    "league": (
-        "league=past",
-        "league.min_copy_steps=200",
-        "league.max_copy_steps=400",
-        "league.matchmaking=squared",
-    ),
+    "league": ("league=past", "league.min_copy_steps=200", "league.max_copy_steps=400"),
 }
 
 

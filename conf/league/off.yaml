@@ -1,2 +1,1 @@
 folder: null # self-play against itself alone
-matchmaking: alphastar

@@ -1,2 +1,1 @@
 folder: run # also against copies of its past, kept in the run's folder
-matchmaking: alphastar

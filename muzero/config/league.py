@@ -19,7 +19,7 @@ class LeagueConfig:
     player: str | None = None
     """The player's name in the folder; null takes role and seed, such as `main_0`."""
     matchmaking: str = one_of("alphastar", "squared", default="squared")
-    """`alphastar` follows the published pseudocode: league exploiters weight opponents by min(0.5, 1 - win rate), and recent snapshots that are merely stronger than earlier ones do not count as forgotten. `squared`, the rule of older runs, weights by (1 - win rate)^2 and counts all snapshots."""
+    """`alphastar` follows the published pseudocode: league exploiters weight opponents by min(0.5, 1 - win rate), and recent snapshots that are merely stronger than earlier ones do not count as forgotten. `squared`, the rule of `league=past` and of older runs, weights by (1 - win rate)^2 and counts all snapshots."""
     num_opponents: int = limited(4, AT_LEAST_1)
     """Other players that are met at the same time; each is another network in memory, and their moves are searched apart."""
     exchange_interval: int = limited(100, AT_LEAST_1)
