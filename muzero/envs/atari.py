@@ -5,6 +5,7 @@ Letters: `B` rows (games), `A` actions, `*F` shape of one frame.
 
 import difflib
 import logging
+import weakref
 from typing import Any
 
 import numpy as np
@@ -31,7 +32,11 @@ _logger = logging.getLogger(__name__)
 
 def make_spec(config: AtariConfig) -> EnvSpec:
     """The spec of `config`'s game; raises ValueError if there is no such game."""
-    return _spec(config, _make(config, 1))
+    env = _make(config, 1)
+    try:
+        return _spec(config, env)
+    finally:
+        _release(env)
 
 
 class AtariEnv:
@@ -44,6 +49,7 @@ class AtariEnv:
     def __init__(self, config: AtariConfig, batch_size: int):
         """Raises ValueError if there is no such game."""
         self._env = _make(config, batch_size)
+        self._release = weakref.finalize(self, _release, self._env)  # also runs at exit
         self.spec = _spec(config, self._env)
         self.action_names = [action.name.lower() for action in self._env.ale.get_action_set()]
         self.batch_size = batch_size
@@ -143,8 +149,8 @@ class AtariEnv:
         return TimeStep.standing(self._frame, self._legal, self._to_play)
 
     def close(self) -> None:
-        """Ends the threads."""
-        self._env.close()
+        """Frees the emulators and ends their threads."""
+        self._release()
 
     def _replay(self) -> None:
         lengths = np.array([len(actions) for actions in self._actions])
@@ -247,6 +253,15 @@ def _make(config: AtariConfig, batch_size: int) -> AtariVectorEnv:
         reward_clipping=False,
         use_fire_reset=False,
     )
+
+
+def _release(env: AtariVectorEnv) -> None:
+    """Frees the native emulators, which ale-py's `close` leaves to the garbage collector.
+
+    The trainer skips the last collection at exit, and nanobind reports what is still alive as leaked.
+    """
+    env.close()
+    del env.ale
 
 
 def _max_game_steps(config: AtariConfig) -> int:
