@@ -6,6 +6,10 @@ Letters: `B` rows, `A` actions, `*F` shape of one frame.
 import functools
 import multiprocessing
 import os
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+from types import ModuleType
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -91,11 +95,12 @@ class AsyncRows:
         # Not fork: this process has threads (torch, numba), whose locks a forked child would inherit held.
         methods = multiprocessing.get_all_start_methods()
         make = functools.partial(_make_alone, os.getpid(), registration(config), config)
-        self._envs = AsyncVectorEnv(
-            [functools.partial(make, row) for row in range(batch_size)],
-            context="forkserver" if "forkserver" in methods else "spawn",
-            autoreset_mode=AutoresetMode.DISABLED,
-        )
+        with _without_main_script():
+            self._envs = AsyncVectorEnv(
+                [functools.partial(make, row) for row in range(batch_size)],
+                context="forkserver" if "forkserver" in methods else "spawn",
+                autoreset_mode=AutoresetMode.DISABLED,
+            )
         self._num_actions = num_actions
 
     def reset(
@@ -127,6 +132,21 @@ class AsyncRows:
             legal[infos["_action_mask"]] = infos["action_mask"][infos["_action_mask"]]
         to_play = infos.get("to_play", np.zeros(num_rows)).astype(np.int32)
         return Positions(frame, legal, to_play)
+
+
+@contextmanager
+def _without_main_script() -> Iterator[None]:
+    """Keeps multiprocessing from running the user's script again in each process that it starts.
+
+    A script without a main guard would train once per process. Environments that the script
+    defines reach the processes through `registration` instead.
+    """
+    main = sys.modules["__main__"]
+    sys.modules["__main__"] = ModuleType("__main__")
+    try:
+        yield
+    finally:
+        sys.modules["__main__"] = main
 
 
 def _make_alone(parent: int, known: bytes | None, config: GymConfig, index: int) -> Row:

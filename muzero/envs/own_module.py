@@ -3,7 +3,9 @@
 import importlib
 import importlib.util
 import os
+import re
 import sys
+from pathlib import Path
 
 
 def import_own(module: str, setting: str) -> None:
@@ -33,6 +35,15 @@ def import_own(module: str, setting: str) -> None:
             f"{setting}: cannot import {module}: No module named {missing!r}, neither installed nor in the present folder, {here}; "
             f"go to the folder that has {missing.partition('.')[0]}.py, or name that folder in PYTHONPATH"
         ) from error
+
+
+def is_unguarded_script(module: str) -> bool:
+    """Whether `module` is the running script and has no main guard, so that importing it would train again."""
+    main = sys.modules["__main__"]
+    if sys.modules.get(module) is not main and not _is_running_script(module):
+        return False
+    source = Path(str(main.__file__)).read_bytes()
+    return re.search(rb"^\s*if\b.*__name__", source, re.MULTILINE) is None
 
 
 def _is_running_script(module: str) -> bool:
