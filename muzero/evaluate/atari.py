@@ -161,12 +161,11 @@ def published_figures(games: list[str]) -> dict[str, dict[str, object]]:
 def _scores(arguments: AtariArguments, overrides: list[str], file: Path) -> list[RunScore]:
     """Of all runs; those that `file` does not know yet are played, and written there one by one."""
     from muzero.config.environments import AtariConfig
-    from muzero.config.store import load_config
     from muzero.config.validate import check_for_playing
     from muzero.host.durable import replace_file
     from muzero.runtime.build import Builder
     from muzero.runtime.evaluating.evaluator import RunEvaluator
-    from muzero.runtime.players import acting_weights, open_checkpoint
+    from muzero.runtime.players import acting_weights, load_config_for_inference, open_checkpoint
 
     known = []
     if file.is_file():
@@ -181,7 +180,7 @@ def _scores(arguments: AtariArguments, overrides: list[str], file: Path) -> list
     if len(set(folders.values())) < len(folders):
         told = ", ".join(f"{run} is {folder}" for run, folder in folders.items())
         raise ValueError(f"runs names a run twice: {told}")
-    configs = {run: load_config(folder, overrides) for run, folder in folders.items()}
+    configs = {run: load_config_for_inference(folder, overrides) for run, folder in folders.items()}
     for run, config in configs.items():
         if not isinstance(config.env, AtariConfig):
             raise ValueError(

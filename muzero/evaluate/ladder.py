@@ -31,19 +31,21 @@ def ladder(arguments: LadderArguments, overrides: list[str]) -> None:
     """Play, rate, print and write; the last line is one JSON object."""
     from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn
 
-    from muzero.config.store import load_config  # torch takes seconds, and `--help` should not
     from muzero.config.validate import check_for_playing
     from muzero.evaluation.ladder import as_table, can_draw, write_csv, write_png
     from muzero.metrics.progress import shared_console
     from muzero.runtime.building.devices import configure_torch
     from muzero.runtime.evaluating.ladder import play_ladder
 
+    # Imported here: torch takes seconds, and `--help` should not.
+    from muzero.runtime.players import load_config_for_inference
+
     for name in ("checkpoints", "games"):
         if getattr(arguments, name) < 1:
             raise ValueError(f"{name}={getattr(arguments, name)} must be at least 1")
     configure_torch(arguments.threads)
     run_dir = run_folder(arguments.run)
-    config = load_config(run_dir, overrides)
+    config = load_config_for_inference(run_dir, overrides)
     if arguments.simulations is not None:
         config.evaluation.num_simulations = arguments.simulations
     check_for_playing(config)
