@@ -15,6 +15,8 @@ def make_env(env: "str | gymnasium.Env[Any, Any]", *settings: str) -> "gymnasium
 
     In games of two one loop makes the moves of both players; `info["to_play"]` says whose it is, and a reward is the mover's own.
 
+    For the environment of a trained agent, with the settings of its run, use `agent.make_env()`.
+
     Example:
         >>> env = muzero.make_env("connect_four")
         >>> env = muzero.make_env("hex", "env.parameters.board_size=5")
@@ -30,6 +32,7 @@ def make_env(env: "str | gymnasium.Env[Any, Any]", *settings: str) -> "gymnasium
     """
     from muzero.config.compose import compose
     from muzero.config.store import config_groups
+    from muzero.envs.pettingzoo import adapted
     from muzero.envs.single import make_single
     from muzero.envs.wrappers import with_masks
 
@@ -38,7 +41,7 @@ def make_env(env: "str | gymnasium.Env[Any, Any]", *settings: str) -> "gymnasium
             raise ValueError(
                 f"{env!r}: give the name of an environment, with settings if need be, or an environment of Gymnasium's alone"
             )
-        return with_masks(env)
+        return with_masks(adapted(env))
     is_ours = env in config_groups()["env"]
     chosen = [f"env={env}"] if is_ours else ["env=gym", f"env.id={env}"]
     return make_single(compose([*chosen, *settings]).env)

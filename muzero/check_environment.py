@@ -24,19 +24,22 @@ def main(arguments: Sequence[str] | None = None) -> None:
 def _check(settings: Sequence[str]) -> None:
     """Print what is wrong with the environment that the settings make, and fail if there is something."""
     from muzero.config.compose import compose
-    from muzero.envs.check import check_env
-    from muzero.envs.registry import make_spec
+    from muzero.envs.check import check_env, observation_warnings
+    from muzero.envs.registry import describe_env, make_spec
 
-    config = compose(settings)
-    spec = make_spec(config.env)
+    env = describe_env(compose(settings).env)
+    spec = make_spec(env)
     for note in spec.notes:
         print(f"{spec.name}: {note}")
-    problems = check_env(config.env)
+    problems = check_env(env)
     for problem in problems:
         print(f"- {problem}")
     if problems:
-        fail(f"{config.env.kind}: {len(problems)} problem(s) found")
-    print("no problem found")
+        fail(f"{env.kind}: {len(problems)} problem(s) found")
+    warnings = observation_warnings(env)
+    for warning in warnings:
+        print(f"- WARNING: {warning}")
+    print(f"{len(warnings)} warning(s); training is possible" if warnings else "no problem found")
 
 
 if __name__ == "__main__":

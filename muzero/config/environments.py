@@ -22,6 +22,8 @@ class EnvConfig:
     """Cut episodes after so many steps (a truncation, not an end); null leaves it to the environment."""
     staggered: bool = False
     """Cut the first episodes of training's games at different steps, so that games of one length do not all end together: a replay that holds less than whole episodes then has all parts of them."""
+    interface: str | None = None
+    """Written by a new run, not by you: the spaces, bounds, key order, channel layout and normalization statistics that the network was built for, as JSON. A loaded agent uses them and reports how the environment has changed. Null in older runs, which derive them from the environment."""
 
 
 @dataclass(kw_only=True, slots=True)
@@ -51,7 +53,7 @@ class GymConfig(EnvConfig):
     name: str = "${env.id}"
     """Names the run folder."""
     id: str = MISSING
-    """Gymnasium id, such as CartPole-v1, or `module:Id` for an environment of your own."""
+    """Gymnasium id, such as CartPole-v1, `module:Id` for a custom environment, or a two-player PettingZoo game such as `pettingzoo.classic:tictactoe_v3`."""
     kwargs: dict[str, Any] = field(default_factory=dict)
     """Keyword arguments of the environment."""
     vectorization: str = one_of("sync", "async", default="sync")
@@ -68,6 +70,10 @@ class GymConfig(EnvConfig):
     """Channel axis of three-dimensional observations: `first`, `last`, or `detect` (last if it is the shortest axis or the other two form a square; logged at the start). `auto` is the rule that older runs were trained with: last only if it is the shortest axis and at most 4."""
     preprocessing: str = one_of("space", "dtype", default="space")
     """What scales observations: the bounds of their `space`, or their `dtype` alone (uint8 by 1/255, others not), as runs have it that were begun before there was a choice."""
+    normalize_observations: bool = False
+    """Standardize observations with the mean and standard deviation of random play. The statistics are fixed before training, shared by all actors and saved with the agent. Discrete, bool and uint8 parts are left as they are."""
+    mask_layout: str | None = field(default=None, metadata={"choices": ("per_choice", "joint")})
+    """Flat action masks of an action with several choices: `per_choice` has one entry per value of each choice (sb3-contrib), `joint` one per combination. Null decides by the length, and warns where both fit."""
     action_bins: int | None = limited(None, Range(2))
     """Cut each number of an action that is continuous into so many evenly spaced values; null keeps them continuous, and takes 11 where they stand beside choices."""
     action_repeat: int | None = limited(1, AT_LEAST_1)

@@ -59,6 +59,8 @@ class EnvSpec:
     """Turns of the board under which the game is the same; None where none is known."""
     notes: tuple[str, ...] = field(default=(), compare=False)
     """How the environment was read where that is not plain, for its user to check."""
+    warnings: tuple[str, ...] = field(default=(), compare=False)
+    """What may make a saved agent play worse than it did, such as changes to the environment."""
 
     def __post_init__(self) -> None:
         """Raises ValueError if actions are too many, factors or rows do not make them, or chance's channels are not a frame's."""

@@ -7,17 +7,24 @@ import dataclasses
 import json
 import logging
 from collections.abc import Sequence
+from contextlib import closing
 from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 
-from muzero.config.environments import EnvConfig, GymConfig
+from muzero.config.environments import AtariConfig, EnvConfig, GymConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.base import IS_ALLOWED, BatchedEnv, EnvSpec, TimeStep
-from muzero.envs.registry import make_env
+from muzero.envs.registry import describe_env, make_env
+from muzero.envs.trial import omitted_state, play_randomly
 
 _NUM_REPLAYED_STEPS = 20
+_PROBE_MOVES = 4_096
+_NOT_REPEATABLE = (
+    "the same seed and actions gave different games. Training works, but no run of it can be repeated: "
+    "draw all chance from self.np_random, and let reset() leave nothing of the game before"
+)
 _FAINT = 0.1
 """Share of their space's bounds that observations in bytes should reach."""
 
@@ -27,6 +34,8 @@ def check_env(
 ) -> list[str]:
     """Problems found in `num_steps` steps of `batch_size` random games; empty if there are none."""
     try:
+        if isinstance(config, GymConfig) and config.interface is None:
+            config = describe_env(config)  # as a new run reads it
         env = make_env(config, batch_size)
     except ValueError as error:
         return [str(error)]
@@ -37,15 +46,55 @@ def check_env(
         _check_games(env, num_steps, seed, problems)
         if isinstance(config, GymConfig):
             _check_bounds(env, config, min(num_steps, 100), seed, problems)
-        if _check_repeats(env, min(num_steps, 100), seed, problems):
-            _check_rows(env, config, min(num_steps, 100), seed, problems)
-        _check_restore(env, min(num_steps, 50), seed, problems)
+        short, carried = min(num_steps, 100), None
+        if _repeats(env, short, seed):
+            _check_rows(env, config, short, seed, problems)
+        else:
+            if isinstance(config, GymConfig):
+                carried = state_across_resets(config, short)
+            problems.append(carried or f"{env.spec.name}: {_NOT_REPEATABLE}")
+        if carried is None:  # otherwise it fails for the same reason
+            _check_restore(env, min(num_steps, 50), seed, problems)
     except (ValueError, AssertionError) as error:  # what the adapters refuse, told by them
         problems.append(str(error))
     finally:
         adapters.removeHandler(warned)
         env.close()
     return list(dict.fromkeys(problems))
+
+
+def observation_warnings(config: EnvConfig) -> list[str]:
+    """Returns what limits the strength of an agent without preventing training."""
+    if isinstance(config, AtariConfig):  # all actions are always legal
+        return []
+    warning = omitted_state(config, play_randomly(config, 1.0, num_moves=_PROBE_MOVES, num_rows=4))
+    return [] if warning is None else [warning]
+
+
+def state_across_resets(config: GymConfig, num_steps: int) -> str | None:
+    """Returns a warning if episodes depend on earlier ones, as they do with running statistics.
+
+    Unlike unseeded randomness, this lets two new environments agree while a used one differs.
+    """
+    from muzero.envs.running_statistics import FIX_OBSERVATIONS, FIX_REWARDS  # needs gymnasium
+
+    config = dataclasses.replace(config, vectorization="sync")
+    with closing(make_env(config, 1)) as env:
+        first, again = (_trajectory(env, env.reset(0), num_steps, 0) for _ in range(2))
+    if _same(first, again):
+        return None
+    with closing(make_env(config, 1)) as env:
+        if not _same(first, _trajectory(env, env.reset(0), num_steps, 0)):
+            return None
+    what, fix = "observations", FIX_OBSERVATIONS
+    if _same(first, again, names=("frame",)):
+        what, fix = "rewards or episode ends", FIX_REWARDS
+    return (
+        f"{config.id}: the same seed and actions gave different games ({what} differ) in an environment that had been "
+        "used before, but not in a new one: it keeps state across reset(). That state is not saved, so evaluation and an "
+        "exported agent meet a different environment than training did. Let reset() clear it; if it is the running "
+        f"statistics of a normalizing wrapper, remove the wrapper and {fix}"
+    )
 
 
 class _Warned(logging.Handler):
@@ -181,16 +230,10 @@ def _same(
     )
 
 
-def _check_repeats(env: BatchedEnv, num_steps: int, seed: int, problems: list[str]) -> bool:
-    """Whether a seed and actions tell a game."""
+def _repeats(env: BatchedEnv, num_steps: int, seed: int) -> bool:
+    """Whether the seed and the actions determine a game."""
     first, second = (_trajectory(env, env.reset(seed), num_steps, seed) for _ in range(2))
-    repeats = _same(first, second)
-    if not repeats:
-        problems.append(
-            f"{env.spec.name}: the same seed and actions gave different games. Training works, but no run of it can be repeated: "
-            "draw all chance from self.np_random, and let reset() leave nothing of the game before"
-        )
-    return repeats
+    return _same(first, second)
 
 
 def _check_bounds(

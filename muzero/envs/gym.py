@@ -4,6 +4,8 @@ Letters: `B` rows (games), `A` actions, `*F` shape of one frame.
 """
 
 from collections.abc import Iterable
+from contextlib import closing
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -11,8 +13,11 @@ import numpy as np
 from muzero.config.environments import GymConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.base import BoolArray, EnvSpec, TimeStep
+from muzero.envs.gym_frames import GymFrames
 from muzero.envs.gym_row import Row, make_row, not_deterministic
 from muzero.envs.gym_rows import AsyncRows, LoopRows, Positions
+from muzero.envs.interface import with_interface
+from muzero.envs.pettingzoo import AECAdapter
 from muzero.envs.rules import (
     MAX_PROBE_STEPS,
     NUM_PROBE_GAMES,
@@ -23,8 +28,9 @@ from muzero.envs.rules import (
     resolve_turn_order,
     steps_at_start,
 )
+from muzero.envs.running_statistics import running_statistics
 
-__all__ = ["GymEnv", "make_spec"]
+__all__ = ["GymEnv", "describe_env", "make_spec"]
 
 _LONGEST_REPLAY = 100_000
 """Moves of an episode that are kept, to be played again. Where nothing ever ends an episode they would fill the memory, and resuming a run
@@ -32,8 +38,26 @@ would take as long as the run."""
 _ROWS: dict[str, type[LoopRows | AsyncRows]] = {"sync": LoopRows, "async": AsyncRows}
 
 
+def describe_env(config: GymConfig) -> GymConfig:
+    """Returns `config` with the environment's spaces in `env.interface`, and two players for PettingZoo.
+
+    Raises:
+        ValueError: The environment is not supported, or a wrapper keeps running statistics.
+    """
+    with closing(make_row(config)) as env:
+        if problems := running_statistics(env):
+            raise ValueError("\n".join(f"{config.id}: {problem}" for problem in problems))
+        if isinstance(env.unwrapped, AECAdapter):
+            config = replace(config, num_players=2)
+        return with_interface(config, **env.describe())
+
+
 def make_spec(config: GymConfig) -> EnvSpec:
     """The spec of `config`'s environment; raises ValueError for one that is not supported."""
+    return _inspect(config)[0]
+
+
+def _inspect(config: GymConfig) -> tuple[EnvSpec, GymFrames]:
     _check_settings(config)
     env = make_row(config)
     limits = [
@@ -46,7 +70,7 @@ def make_spec(config: GymConfig) -> EnvSpec:
         )
     finally:
         env.close()
-    return EnvSpec(
+    spec = EnvSpec(
         name=config.name,
         frame_shape=env.frames.frame_shape,
         frame_dtype=env.frames.frame_dtype,
@@ -60,7 +84,9 @@ def make_spec(config: GymConfig) -> EnvSpec:
         return_bounds=None if bounds is None else (bounds[0] * scale, bounds[1] * scale),
         max_episode_steps=min(limits, default=None),
         notes=tuple(env.frames.notes),
+        warnings=tuple(env.warnings),
     )
+    return spec, env.frames
 
 
 class GymEnv:
@@ -72,9 +98,10 @@ class GymEnv:
 
     def __init__(self, config: GymConfig, batch_size: int):
         """Raises ValueError for an environment that is not supported, or settings that do not fit it."""
-        self.spec = make_spec(config)
+        self.spec, self._frames = _inspect(config)
         self.batch_size = batch_size
         self._reward_scale = _reward_scale(config)
+        self._repeat = config.action_repeat or 1
         self._max_steps = config.max_episode_steps
         if config.staggered:  # also where the environment itself has the limit
             self._max_steps = self.spec.max_episode_steps
@@ -103,20 +130,23 @@ class GymEnv:
         before, actions = self._now, np.asarray(actions)
         check_actions(self.spec, before.legal, actions)
         after, (reward, terminated, truncated) = self._rows.step(actions)
-        self._checked(after)
         for played, action in zip(self._actions, actions.tolist(), strict=True):
             if len(played) <= _LONGEST_REPLAY:
                 played.append(action)
         self._num_steps += 1
+        self._checked(after)
+        score = reward.astype(np.float32)
+        if not np.isfinite(score).all():
+            row = int(np.argmin(np.isfinite(score)))
+            raise ValueError(
+                f"{self.spec.name}: a reward is not finite: it is {score[row]} {self._where(row)}"
+            )
         if self._max_steps is not None:
             truncated = truncated | (self._num_steps >= self._max_steps)
         truncated = truncated & ~terminated
         ended = terminated | truncated
         check_turns(self.spec, before.to_play, after.to_play, ended)
         self._now = self._restart(after, ended) if ended.any() else after
-        score = reward.astype(np.float32)
-        if not np.isfinite(score).all():
-            raise ValueError(f"{self.spec.name}: a reward is not finite")
         return TimeStep(
             frame=self._now.frame.copy(),
             legal=self._now.legal.copy(),
@@ -186,8 +216,20 @@ class GymEnv:
 
     def _checked(self, positions: Positions) -> Positions:
         if not np.isfinite(positions.frame).all():
-            raise ValueError(f"{self.spec.name}: an observation holds a value that is not finite")
+            row = int(np.argwhere(~np.isfinite(positions.frame))[0, 0])
+            raise ValueError(
+                f"{self.spec.name}: an observation holds a value that is not finite: "
+                f"{self._frames.non_finite(positions.frame[row])} {self._where(row)}"
+            )
         return positions
+
+    def _where(self, row: int) -> str:
+        """The step and seed of a row's episode, to reproduce an error with."""
+        is_first = self._episodes[row] == 0
+        step = self._num_steps[row] - (self._steps_at_start[row] if is_first else 0)
+        repeat = f" (with env.action_repeat={self._repeat})" if self._repeat > 1 else ""
+        when = f"at step {step}{repeat}" if step else "at the reset"
+        return f"{when} of the episode with seed {self._seeds([row])[row]}"
 
 
 def episode_seed(seed: int, row: int, episode: int) -> int:

@@ -12,6 +12,7 @@ import numpy.typing as npt
 from gymnasium import spaces
 
 from muzero.envs.actions import PLAIN, ActionSpec
+from muzero.envs.gym_masks import MaskReader
 
 MOST_COUNTED = 2_000
 """Combinations of choices up to which each is an action of its own."""
@@ -53,6 +54,7 @@ class GymActions:
             self.factors = self._sizes
         if self.form.is_row:
             self.num_actions = self.form.num_parameters
+        self.masks = MaskReader(name, space, self._sizes, self.form)
 
     @property
     def own_space(self) -> Space:
@@ -75,22 +77,8 @@ class GymActions:
         return _built(self.space, iter(places))
 
     def legal(self, mask: Any, source: str) -> npt.NDArray[np.bool_]:
-        """`[A]` legal actions of a mask as the environment gives it: `[A]`, or one for each choice.
-
-        Raises:
-            ValueError: It has another shape; `source` tells where it was found.
-        """
-        if isinstance(mask, tuple | list) and len(mask) == len(self._sizes) > 1:
-            parts = [np.asarray(part, np.bool_).ravel() for part in mask]
-            if tuple(map(len, parts)) == self._sizes:
-                return np.concatenate(parts) if self.form.is_row else _joined(parts)
-        array = np.asarray(mask)
-        if array.shape != (self.num_actions,) or self.form.num_coordinates:
-            there = f"there are {self.num_actions} actions"
-            if self.form.is_row:
-                there = f"actions are of {self.space}"
-            raise ValueError(f"{self.name}: {source} has the shape {array.shape}, {there}")
-        return array.astype(np.bool_)
+        """Returns the `[A]` legal actions of an environment's mask; raises ValueError as `MaskReader` does."""
+        return self.masks.legal(mask, source)
 
 
 def _place(number: int, size: int) -> float:
@@ -155,11 +143,3 @@ def _built(space: Space, places: Iterator[float]) -> Any:
     if np.issubdtype(dtype, np.integer):
         action = np.rint(action)
     return np.asarray(np.clip(action, low, high), dtype)  # an array also where it has no axes
-
-
-def _joined(parts: list[npt.NDArray[np.bool_]]) -> npt.NDArray[np.bool_]:
-    """Which combinations are legal whose choices all are, the first choice most significant."""
-    legal = parts[0]
-    for part in parts[1:]:
-        legal = np.logical_and.outer(legal, part).ravel()
-    return legal

@@ -11,6 +11,8 @@ import numpy.typing as npt
 from gymnasium import Space, spaces
 
 from muzero.config.environments import GymConfig
+from muzero.envs.interface import reading_interface, saved_interface
+from muzero.envs.normalization import Normalizer
 
 MASK = "action_mask"
 _NO_BOUND = 2.0**31 - 1  # int32's largest number, which spaces give where they mean none
@@ -57,7 +59,10 @@ class GymFrames:
             self.notes.append(
                 f"observations of {space} become {len(low)} features, as gymnasium.wrappers.FlattenObservation makes them"
             )
-        are_bytes = all(_is_byte(part) for _, part in self._parts)
+        saved = saved_interface(config)
+        # Runs without a description have stored Boxes of bool as floats.
+        byte_types = (np.uint8, np.bool_) if saved else (np.uint8,)
+        are_bytes = all(_is_discrete(part, byte_types) for _, part in self._parts)
         offset, divisor = _scaling(low, high)
         if config.preprocessing == "dtype" and self.box_shape is not None:
             offset, divisor = np.zeros_like(low), np.full_like(low, 255.0 if are_bytes else 1.0)
@@ -71,20 +76,48 @@ class GymFrames:
         if not stay and (offset.any() or (divisor != 1.0).any()):
             self._scaling = offset.reshape(shape), divisor.reshape(shape)
         self._bounds = low.reshape(shape), high.reshape(shape)
-        self._channels_last = len(shape) == 3 and self._has_channels_last(
+        self.channels_last = len(shape) == 3 and self._has_channels_last(
             shape, config, are_bytes=are_bytes, is_known=channels_last
         )
-        if self._channels_last:
+        self.channels_last = bool(saved.get("channels_last", self.channels_last))
+        if self.channels_last:
             shape = (shape[2], shape[0], shape[1])
         elif len(shape) == 2:
             shape = (1, *shape)
         self._shape = shape
         self.frame_shape: tuple[int, ...] = (shape[0] + self._two_players, *shape[1:])
+        self._normalizer: Normalizer | None = None
+        if "normalization" in saved:
+            with reading_interface():
+                self._normalizer = Normalizer(saved["normalization"], shape)
 
     @property
     def is_plain(self) -> bool:
         """Whether an observation of the frame's shape is the frame."""
-        return self._scaling is None and not self._channels_last
+        return self._scaling is None and self._normalizer is None and not self.channels_last
+
+    @property
+    def normalizable(self) -> npt.NDArray[np.bool_]:
+        """`[*F]` elements that `env.normalize_observations` applies to, without the player to move."""
+        flags = [not _is_discrete(part, (np.uint8, np.bool_)) for _, part in self._parts]
+        sizes = [spaces.flatdim(part) for _, part in self._parts]
+        return np.repeat(flags, sizes).reshape(self._shape)
+
+    def non_finite(self, frame: npt.NDArray[Any]) -> str:
+        """Names the first NaN or infinite entry of `frame` as the environment indexes it."""
+        values = frame[: self._shape[0]]
+        values = (values.transpose(1, 2, 0) if self.channels_last else values).ravel()
+        indices = np.flatnonzero(~np.isfinite(values))
+        offset, value = int(indices[0]), values[indices[0]]
+        parts = iter(self._parts)
+        path, part = next(parts)
+        while offset >= spaces.flatdim(part):
+            offset -= spaces.flatdim(part)
+            path, part = next(parts)
+        index = ", ".join(map(str, np.unravel_index(offset, part.shape or ())))
+        entry = f"observation{_place(path) if path else ''}{index and f'[{index}]'}"
+        more = f" (and {len(indices) - 1} more)" if len(indices) > 1 else ""
+        return f"{entry} is {'NaN' if np.isnan(value) else f'{value} as a float32'}{more}"
 
     @property
     def bounds(self) -> tuple[_Numbers, _Numbers]:
@@ -99,11 +132,13 @@ class GymFrames:
         if type(array) is not np.ndarray or (array.shape, array.dtype) != self._plain_form:
             values = [self._values(observation, path, part) for path, part in self._parts]
             array = np.concatenate(values) if self.box_shape is None else values[0]
-        array = self._scaled(array)
+        array = self._scaled(array).reshape(self._shape)
+        if self._normalizer is not None:
+            array = self._normalizer(array)
         if not self._two_players:
-            return array.reshape(self._shape)
+            return array
         frame = np.empty(self.frame_shape, self.frame_dtype)
-        frame[:-1] = array.reshape(self._shape)
+        frame[:-1] = array
         frame[-1] = to_play * self._player_value
         return frame
 
@@ -112,7 +147,7 @@ class GymFrames:
         if self._scaling is not None:
             offset, divisor = self._scaling
             array = (array - offset) / divisor
-        return array.transpose(2, 0, 1) if self._channels_last else array
+        return array.transpose(2, 0, 1) if self.channels_last else array
 
     def _values(self, observation: Any, path: _Path, part: Space[Any]) -> npt.NDArray[Any]:
         """What an observation holds of `part`: an array of a box as it is, all else flat."""
@@ -195,8 +230,9 @@ def _place(path: _Path) -> str:
     return "".join(f"[{key!r}]" for key in path) or "values"
 
 
-def _is_byte(space: Space[Any]) -> bool:
-    return not isinstance(space, spaces.Box) or space.dtype == np.uint8
+def _is_discrete(space: Space[Any], dtypes: tuple[type, ...]) -> bool:
+    """Whether `space` is one-hot, binary or a Box of one of `dtypes`."""
+    return not isinstance(space, spaces.Box) or space.dtype in dtypes
 
 
 def _scaling(low: _Numbers, high: _Numbers) -> tuple[_Numbers, _Numbers]:

@@ -11,6 +11,7 @@ import sys
 import traceback
 import warnings
 from collections.abc import Callable
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -23,9 +24,14 @@ from muzero.config.shorthand import atari_setting
 from muzero.envs.base import IS_ALLOWED
 from muzero.envs.gym_actions import GymActions
 from muzero.envs.gym_frames import MASK, GymFrames
+from muzero.envs.gym_masks import METHOD
+from muzero.envs.gym_spaces import SpaceChanges, describe_space
+from muzero.envs.interface import changed_error, changed_warning, reading_interface, saved_interface
 from muzero.envs.minatar import MinAtarAdapter, is_minatar
 from muzero.envs.own_module import import_own
+from muzero.envs.pettingzoo import pettingzoo_spec
 from muzero.envs.plugins import register_plugin
+from muzero.envs.running_statistics import running_statistics
 from muzero.envs.wrappers import repeated
 
 Observation = npt.NDArray[Any]
@@ -39,6 +45,8 @@ _OLD_GYM_ERRORS = (
     "unexpected keyword argument 'options'",
     "not enough values to unpack (expected 5, got 4)",
 )
+_EXTRAS = {"shimmy": "dmcontrol", "minatar": "minatar", "pettingzoo": "pettingzoo"}
+"""Package -> the extra that installs it."""
 _logger = logging.getLogger(__name__)
 
 
@@ -55,9 +63,10 @@ def make_row(config: GymConfig, index: int = 0) -> "Row":
 def make_gym(config: GymConfig) -> gymnasium.Env[Any, Any]:
     """Creates the environment with its action repeat; raises ValueError if that fails."""
     module, _, _ = config.id.rpartition(":")
-    if module == "shimmy" and importlib.util.find_spec(module) is None:
+    package = module.partition(".")[0]
+    if package in _EXTRAS and importlib.util.find_spec(package) is None:
         raise ValueError(
-            f"env.id={config.id} needs a package that is missing: pip install 'muzero-trainer[dmcontrol]'"
+            f"env.id={config.id} needs a package that is missing: pip install 'muzero-trainer[{_EXTRAS[package]}]'"
         )
     if module:
         import_own(module, f"env.id={config.id}")
@@ -72,7 +81,7 @@ def make_gym(config: GymConfig) -> gymnasium.Env[Any, Any]:
         warnings.filterwarnings("ignore", r"\(\d+\) b'(X11: The DISPLAY|The GLFW library)")
     try:
         env: gymnasium.Env[Any, Any] = gymnasium.make(
-            config.id, disable_env_checker=True, **config.kwargs
+            pettingzoo_spec(config.id) or config.id, disable_env_checker=True, **config.kwargs
         )
         if is_minatar(env):
             env = MinAtarAdapter(env)
@@ -95,6 +104,8 @@ def make_gym(config: GymConfig) -> gymnasium.Env[Any, Any]:
 def _registration(environment_id: str) -> str:
     """How Gymnasium comes to know an environment of the user's own."""
     module, _, name = environment_id.rpartition(":")
+    if module.partition(".")[0] == "pettingzoo":
+        return " PettingZoo's games are named like env.id=pettingzoo.classic:tictactoe_v3"
     if module:
         return f" {module} has to register it: gymnasium.register({name!r}, its class)"
     return f" One of your own has its module in front: env.id=my_games:{name}"
@@ -117,9 +128,16 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
                     f"env.id={config.id} has no {name}: set self.{name} in its __init__ to one of gymnasium.spaces"
                 )
         self.name = config.id
-        self.actions = GymActions(config.id, env.action_space, config.action_bins)
+        self.warnings: list[str] = []
+        """See `EnvSpec.warnings`."""
+        observation_space, action_space = self._trained_spaces(config)
+        self.actions = GymActions(config.id, action_space, config.action_bins)
         self.num_actions = self.actions.num_actions
-        self.frames = GymFrames(env.observation_space, config, channels_last=is_minatar(env))
+        masks = self.actions.masks
+        masks.layout, masks.prefers_joint = config.mask_layout, config.interface is None
+        masks.warns = index == 0  # one environment speaks for its batch
+        masks.is_reordered = _key_order(action_space) != _key_order(env.action_space)
+        self.frames = GymFrames(observation_space, config, channels_last=is_minatar(env))
         is_bytes = self.frames.frame_dtype == np.uint8
         self.observation_space = gymnasium.spaces.Box(
             0 if is_bytes else -np.inf,
@@ -138,10 +156,60 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         self._now: tuple[Observation, Info]
         self._find_masks()
 
+    def describe(self) -> dict[str, Any]:
+        """Returns the entries of `env.interface` that describe this environment."""
+        return {
+            "observation_space": describe_space(self.env.observation_space),
+            "action_space": describe_space(self.env.action_space),
+            "action_meanings": self._action_meanings(),
+            "channels_last": self.frames.channels_last,
+            "time_limit": self._time_limit,
+        }
+
+    def _trained_spaces(self, config: GymConfig) -> tuple[Any, Any]:
+        """The saved observation and action spaces, or the current ones if none were saved."""
+        env, saved = self.env, saved_interface(config)
+        if not saved:
+            self.warnings += running_statistics(env)
+            return env.observation_space, env.action_space
+        changes = SpaceChanges(errors=running_statistics(env))
+        meanings = self._action_meanings()
+        with reading_interface():
+            observations = changes.restore(
+                saved["observation_space"], env.observation_space, "observation"
+            )
+            actions = changes.restore(saved["action_space"], env.action_space, "action")
+            if meanings and saved["action_meanings"] not in (None, meanings):
+                changes.errors.append(
+                    f"the actions meant {saved['action_meanings']} and now mean {meanings}"
+                )
+            if saved["time_limit"] != self._time_limit:
+                changes.warnings.append(
+                    f"the time limit was {saved['time_limit']} and is now {self._time_limit}"
+                )
+        if changes.errors:
+            frames = GymFrames(env.observation_space, replace(config, interface=None))
+            channels, *board = frames.frame_shape
+            num_actions = GymActions(config.id, env.action_space, config.action_bins).num_actions
+            shape = (channels * config.num_stacked_frames, *board)
+            raise changed_error(config, changes.errors, shape, num_actions)
+        self.warnings += map(changed_warning, changes.warnings)
+        return observations, actions
+
+    def _action_meanings(self) -> list[str] | None:
+        meanings = getattr(self.env.unwrapped, "get_action_meanings", None)
+        return None if meanings is None else list(map(str, meanings()))
+
+    @property
+    def _time_limit(self) -> int | None:
+        """The registered limit, in the environment's own steps."""
+        limit = None if self.env.spec is None else self.env.spec.max_episode_steps
+        return None if limit is None else int(limit)
+
     @property
     def max_episode_steps(self) -> int | None:
         """Steps after which the environment itself cuts an episode, repeated actions being one; None if it never does."""
-        limit = None if self.spec is None else self.spec.max_episode_steps
+        limit = self._time_limit
         return None if limit is None else -(-limit // (self._config.action_repeat or 1))
 
     def reset(
@@ -256,7 +324,7 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         if self._masks is None or ended:
             return "", None
         try:
-            return "action_masks()", self._masks()
+            return METHOD, self._masks()
         except Exception as error:
             raise ValueError(self._told(error, "action_masks")) from error
 
@@ -273,6 +341,13 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         if array.size != 1 or array.dtype.kind not in "fiub":
             raise ValueError(f"{self.name}: a reward is {reward!r}, it must be one number")
         return float(array.item())
+
+
+def _key_order(space: gymnasium.Space[Any]) -> list[Any]:
+    """The keys of all Dicts in `space`, in the order in which its parts are numbered."""
+    if isinstance(space, gymnasium.spaces.Dict):
+        return [(key, _key_order(part)) for key, part in space.spaces.items()]
+    return list(map(_key_order, space.spaces)) if isinstance(space, gymnasium.spaces.Tuple) else []
 
 
 def not_deterministic(name: str, what: str) -> str:

@@ -1,11 +1,13 @@
 """From an environment's settings to the environment. Only the adapter that is asked for is imported."""
 
 import importlib
+from dataclasses import replace
 from typing import Any
 
 from muzero.config.checks.single import field_problems
-from muzero.config.environments import EnvConfig, OpenSpielConfig
+from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.base import BatchedEnv, EnvSpec
+from muzero.envs.interface import AnyConfig, as_trained, describe_spec, with_interface
 from muzero.envs.states import GameRules
 
 # kind -> module, class, package it needs, how to install that
@@ -32,8 +34,20 @@ def make_env(config: EnvConfig, batch_size: int) -> BatchedEnv:
 def make_spec(config: EnvConfig) -> EnvSpec:
     """The spec of `config`'s environment; keeps no environment. Raises ValueError as `make_env` does."""
     module, _ = _adapter(config)
-    spec: EnvSpec = module.make_spec(config)
-    return spec
+    return as_trained(config, module.make_spec(config))
+
+
+def describe_env(config: AnyConfig) -> AnyConfig:
+    """Returns `config` for a new run, with `env.interface` describing the environment as it is now.
+
+    Raises:
+        ValueError: As `make_env` does, and for an environment that a new run must not train on.
+    """
+    config = replace(config, interface=None)
+    module, _ = _adapter(config)
+    if isinstance(config, GymConfig):
+        config = module.describe_env(config)
+    return with_interface(config, spec=describe_spec(config, module.make_spec(config)))
 
 
 def make_rules(config: EnvConfig) -> GameRules:

@@ -1,5 +1,7 @@
 """One environment at a time, with Gymnasium's interface: for use in Python, not for training."""
 
+import logging
+from dataclasses import replace
 from typing import Any
 
 import gymnasium
@@ -14,14 +16,22 @@ from muzero.envs.registry import make_spec
 from muzero.envs.stage import AtariStage, Scene
 from muzero.envs.wrappers import AnyEnv, with_masks
 
+logger = logging.getLogger(__name__)
 
-def make_single(config: EnvConfig) -> AnyEnv:
+
+def make_single(config: EnvConfig, render_mode: str | None = None) -> AnyEnv:
     """The environment of `config`: Gymnasium's own as they are, the others as their adapters see them.
+
+    Args:
+        render_mode: Passed to a Gymnasium environment; the others have one mode only.
 
     Raises:
         ValueError: It cannot be had.
     """
     spec = make_spec(config)  # names what is wrong or missing
+    if config.interface is None:  # loading an agent has logged those of a saved run
+        for warning in spec.warnings:
+            logger.warning("%s: %s", spec.name, warning)
     if isinstance(config, OpenSpielConfig):
         from muzero.envs.open_spiel_single import GameEnv  # other games need no OpenSpiel
 
@@ -29,6 +39,8 @@ def make_single(config: EnvConfig) -> AnyEnv:
     if isinstance(config, AtariConfig):
         return AtariGame(spec, AtariStage(config, spec))
     assert isinstance(config, GymConfig), f"an adapter of its own has {config.kind}"
+    if render_mode is not None:
+        config = replace(config, kwargs={**config.kwargs, "render_mode": render_mode})
     env = with_masks(make_gym(config))
     if config.max_episode_steps is None:
         return env

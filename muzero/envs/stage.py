@@ -103,7 +103,7 @@ class GymStage:
 
     def reset(self, seed: int) -> Scene:
         """See `Stage`."""
-        self._num_steps = 0
+        self._num_steps, self._seed = 0, seed
         frame, info = self._env.reset(seed=seed)
         return self._scene(frame, info)
 
@@ -123,6 +123,11 @@ class GymStage:
         self._env.close()
 
     def _scene(self, frame: npt.NDArray[Any], info: dict[str, Any], *, draws: bool = True) -> Scene:
+        if not np.isfinite(frame).all():
+            raise ValueError(
+                f"{self._id}: {self._env.frames.non_finite(frame)} at step {self._num_steps} of the episode with seed "
+                f"{self._seed}; observations must be finite"
+            )
         return Scene(
             frame=frame,
             legal=info.get("action_mask", np.ones(self._env.num_actions, np.bool_)),

@@ -1,94 +1,164 @@
-"""Random games before a run: what an environment does not declare, such as the size of its rewards.
+"""Random-policy probe: measures what an environment does not declare, such as the size of its rewards.
 
-Letters: `B` rows (games), `T` steps.
+Letters: `B` games played at once, `T` steps.
 """
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, field, replace
 
 import numpy as np
+import numpy.typing as npt
 
-from muzero.config.environments import EnvConfig
+from muzero.config.environments import EnvConfig, GymConfig
+from muzero.envs.normalization import Moments
 from muzero.envs.registry import make_env
+from muzero.envs.stacking import FrameStack
 
 NUM_ROWS = 16
 NUM_MOVES = 2_048
 RARE_CHANCE = 0.02
-"""What chance does in a smaller share of moves is not worth learning: it may be a time limit that observations do not tell."""
+"""Chance in a smaller fraction of moves is not worth learning: it may be a time limit that observations do not show."""
 
 
 @dataclass(frozen=True, slots=True)
 class Trial:
-    """What random moves brought, in the environment's own units."""
+    """The results of random play, in the environment's own units."""
 
-    num_steps: int
-    """Moves of all games."""
+    rewards: npt.NDArray[np.float64] = field(repr=False)
+    """`[T, B]` reward of each move, for its mover."""
+    onward: npt.NDArray[np.float64] = field(repr=False)
+    """`[T, B]` sign of the following return: 0 at the end of an episode, -1 if the other player moves next."""
+    discount: float
     longest: int
-    """Most moves without an end."""
-    largest_reward: float
-    """Largest size of a reward."""
-    mean_reward: float
-    """Mean size of a move's reward."""
-    largest_return: float
-    """Largest size of a discounted return, of any position until its game or the trial ended."""
+    """Most moves in one episode."""
     num_ends: int
-    """Games that came to an end of their own; those that were cut do not count."""
-    found_nothing: bool
-    """Whether all moves brought the same, nothing or a cost, and no game came to an end."""
+    """Episodes that terminated; truncated ones do not count."""
     stochastic: bool
-    """Whether numbered actions that were played again at the same observation ended differently; stacked frames are not compared."""
+    """Whether a discrete action had different outcomes at the same observation; stacked frames are not compared."""
+    num_aliased: int
+    """Positions whose observation had been seen before with different legal actions."""
+    moments: Moments | None
+    """Of the frames, if `env.normalize_observations` asks for them."""
+
+    @property
+    def num_steps(self) -> int:
+        """Moves of all games."""
+        return self.rewards.size
+
+    @property
+    def finished(self) -> float:
+        """Fraction of the games that played at least one whole episode."""
+        return float(np.mean(np.any(self.onward == 0.0, axis=0)))
+
+    @property
+    def largest_reward(self) -> float:
+        """Largest absolute reward."""
+        return float(np.abs(self.rewards).max())
+
+    @property
+    def mean_reward(self) -> float:
+        """Mean absolute reward of a move."""
+        return float(np.abs(self.rewards).mean())
+
+    @property
+    def largest_return(self) -> float:
+        """Largest absolute discounted return from any position to the end of its episode or of the probe."""
+        following, largest = np.zeros(self.rewards.shape[1]), 0.0
+        for reward, sign in zip(self.rewards[::-1], self.onward[::-1], strict=True):
+            following = reward + self.discount * sign * following
+            largest = max(largest, float(np.abs(following).max()))
+        return largest
+
+    @property
+    def found_nothing(self) -> bool:
+        """Whether all moves had the same reward, zero or a cost, and no episode terminated."""
+        return self.num_ends == 0 and bool((self.rewards == min(0.0, self.rewards.flat[0])).all())
 
 
 def play_randomly(
-    config: EnvConfig, discount: float, *, num_moves: int = NUM_MOVES, num_rows: int = NUM_ROWS
+    config: EnvConfig,
+    discount: float,
+    *,
+    num_moves: int = NUM_MOVES,
+    num_rows: int = NUM_ROWS,
+    max_moves: int = 0,
 ) -> Trial:
-    """Play about `num_moves` random moves in `num_rows` games at once, always the same ones."""
-    env = make_env(config, num_rows)
+    """Plays about `num_moves` random moves in `num_rows` games at once, with a fixed seed.
+
+    Args:
+        max_moves: Play continues up to this many moves until every game has finished an episode.
+    """
+    env = make_env(replace(config, staggered=False), num_rows)
     rng = np.random.default_rng(0)
-    num_steps = math.ceil(num_moves / num_rows)
-    rewards, onward = np.zeros((2, num_steps, num_rows))
+    rewards: list[npt.NDArray[np.float32]] = []
+    onward: list[npt.NDArray[np.float64]] = []
     lasted, longest, num_ends = np.zeros(num_rows, np.int64), 0, 0
-    known: dict[int, int] = {}  # hashes: pictures take much room
+    finished = np.zeros(num_rows, np.bool_)
+    # Hashes, because images take much memory.
+    outcomes: dict[int, int] = {}
+    masks: dict[int, int] = {}
     compares = config.num_stacked_frames == 1 and not env.spec.actions.is_row
-    num_again = num_different = 0
+    num_again = num_different = num_aliased = 0
+    stack = FrameStack(env.spec, num_rows)
+    normalizes = isinstance(config, GymConfig) and config.normalize_observations
+    moments = Moments(env.spec.frame_shape) if normalizes else None
     try:
         now = env.reset(seed=0)
-        for step in range(num_steps):
+        ended = np.ones(num_rows, np.bool_)
+        while len(rewards) < math.ceil(num_moves / num_rows) or (
+            len(rewards) < max_moves // num_rows and not finished.all()
+        ):
             mover, frame = now.to_play, now.frame
+            stack.push(frame)
+            stack.reset_rows(ended, frame)
+            seen = [hash(observation.tobytes()) for observation in stack.observation]
+            for key, legal in zip(seen, now.legal, strict=True):
+                mask = hash(legal.tobytes())
+                num_aliased += masks.setdefault(key, mask) != mask
+            if moments is not None:
+                moments.add(frame)
             actions = env.spec.actions.random_moves(now.legal, rng)
             now = env.step(actions)
             ended = now.terminated | now.truncated
+            finished |= ended
             num_ends += int(now.terminated.sum())
             lasted += 1
             longest = max(longest, int(lasted.max()))
             lasted[ended] = 0
-            rewards[step] = now.score
-            onward[step] = np.where(ended, 0.0, np.where(now.to_play == mover, 1.0, -1.0))
+            rewards.append(now.score)
+            onward.append(np.where(ended, 0.0, np.where(now.to_play == mover, 1.0, -1.0)))
             for row in np.flatnonzero(~now.truncated) if compares else ():
-                move = hash((frame[row].tobytes(), int(mover[row]), int(actions[row])))
-                # Behind an end stands the next game's beginning.
-                behind = b"" if ended[row] else now.frame[row].tobytes()
-                outcome = hash((float(now.score[row]), behind))
-                if move in known:
-                    num_again += 1
-                    num_different += known[move] != outcome
-                else:
-                    known[move] = outcome
+                move = hash((seen[row], int(actions[row])))
+                # The frame after an end belongs to the next episode.
+                following = b"" if ended[row] else now.frame[row].tobytes()
+                outcome = hash((float(now.score[row]), following))
+                num_again += move in outcomes
+                num_different += outcomes.setdefault(move, outcome) != outcome
     finally:
         env.close()
-    following = np.zeros(num_rows)
-    largest = 0.0
-    for reward, sign in zip(rewards[::-1], onward[::-1], strict=True):
-        following = reward + discount * sign * following
-        largest = max(largest, float(np.abs(following).max()))
-    sizes = np.abs(rewards)
     return Trial(
-        num_steps=rewards.size,
+        rewards=np.array(rewards, np.float64),
+        onward=np.array(onward),
+        discount=discount,
         longest=longest,
-        largest_reward=float(sizes.max()),
-        mean_reward=float(sizes.mean()),
-        largest_return=largest,
         num_ends=num_ends,
-        found_nothing=num_ends == 0 and bool((rewards == min(0.0, rewards.flat[0])).all()),
         stochastic=num_different > RARE_CHANCE * num_again,
+        num_aliased=num_aliased,
+        moments=moments,
+    )
+
+
+def omitted_state(config: EnvConfig, trial: Trial) -> str | None:
+    """Returns a warning if equal observations had different legal actions, otherwise None."""
+    if not trial.num_aliased:
+        return None
+    own = isinstance(config, GymConfig)
+    fix = (
+        "Add the missing state to the observation" if own else "Use a game whose tensor is complete"
+    )
+    return (
+        f"{config.name}: observations omit part of the state. In {trial.num_aliased:,} of {trial.num_steps:,} random "
+        "positions, an observation that had been seen before had different legal actions. The network cannot tell such "
+        f"positions apart, which limits how well it can play. {fix}, or raise env.num_stacked_frames if recent frames "
+        "reveal that state"
     )

@@ -1,5 +1,6 @@
 """What the trainer puts around Gymnasium's environments, in training as in Python."""
 
+from collections.abc import Mapping
 from typing import Any
 
 import gymnasium
@@ -45,7 +46,8 @@ class MaskInInfo(gymnasium.Wrapper[Any, Any, Any, Any]):
             return info
         mask = self.env.get_wrapper_attr("action_masks")()
         # One for each choice stays as it is: they may be of different lengths.
-        if not (isinstance(mask, tuple | list) and any(np.ndim(part) > 0 for part in mask)):
+        is_nested = isinstance(mask, tuple | list) and not all(map(np.isscalar, mask))
+        if not (is_nested or isinstance(mask, Mapping)):
             mask = np.asarray(mask)
         return {**info, MASK: mask}
 

@@ -5,13 +5,14 @@ Letters: `B` positions, `A` actions, `*O` the shape of an observation.
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 import numpy as np
 import numpy.typing as npt
 
 from mcts import Model, Search, SearchSettings, run
 from mcts.base import BoolArray, FloatArray, RootOutput, SearchOutput
+from muzero.config.environments import EnvConfig
 from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
 from muzero.envs.states import State
 from muzero.evaluation.choice import Choice, Frames
@@ -19,6 +20,9 @@ from muzero.evaluation.noise import ChoiceNoise
 from muzero.evaluation.saved_tree import SavedTree
 from muzero.inference.rules import SearchModel, plant_roots
 from muzero.inference.slots import EveryAction, Slots
+
+if TYPE_CHECKING:
+    import gymnasium
 
 
 class BatchedAgent(Protocol):
@@ -115,6 +119,10 @@ class Agent:
         self.effort = Effort()
         self.translator: Translator | None = None
         """Lets the agent speak the language of an environment; None keeps to the trainer's."""
+        self.env_config: EnvConfig | None = None
+        """The environment that the agent was trained in; set by `load_agent`."""
+        self.read_masks: Callable[[Any], BoolArray] | None = None
+        """Converts a batch of the environment's own action masks to `[B, A]`, where the two differ."""
         self.frames = Frames()
         """What `choose` has seen of this episode, as far as the next observation needs it."""
         self._search = (
@@ -128,6 +136,23 @@ class Agent:
             )
         )
         self._actions, self._slots = actions, make_slots(model)
+
+    def make_env(self, *, render_mode: str | None = None) -> "gymnasium.Env[Any, Any]":
+        """Creates the environment as the agent was trained in it: arguments, action repeat, time limit.
+
+        Its observations and `info` go to `choose` as they are; the agent scales and normalizes them.
+
+        Args:
+            render_mode: Passed to a Gymnasium environment; the others have one mode only.
+
+        Raises:
+            ValueError: The environment cannot be created, or no longer fits the agent.
+        """
+        from muzero.envs.single import make_single  # needs gymnasium
+
+        if self.env_config is None:
+            raise ValueError("this agent knows no environment: take one from muzero.load_agent")
+        return make_single(self.env_config, render_mode)
 
     def reseed(self, seed: int) -> None:
         """Begin the noise anew, so that the same games come out the same."""
@@ -271,6 +296,8 @@ class Agent:
             told = self.translator.positions(given, to_play)
         if legal is None:
             legal = told.legal
+        elif self.read_masks is not None:
+            legal = self.read_masks(legal)
         if legal is None:
             legal = np.ones((len(told.observation), self.num_actions), np.bool_)
         # Environments give masks of numbers, and a batch of them is a list.

@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 import numpy as np
+import numpy.typing as npt
 from gymnasium import spaces
 from gymnasium.vector.utils import batch_space, iterate
 
@@ -60,6 +61,8 @@ class GymTranslator:
             given = np.asarray(given)
             shape = given.shape[1:]
             if shape == self._shape and (shape != self._own_shape or self._frames.is_plain):
+                for frame in given.reshape(-1, *self._frames.frame_shape):
+                    self._check_finite(frame)
                 return Positions(given)
             if self._own_shape is not None and shape != self._own_shape:
                 hint = (
@@ -93,7 +96,7 @@ class GymTranslator:
         rows = [
             np.concatenate(
                 [
-                    self._frames.frame(frame, player)
+                    self._frame(frame, player)
                     for frame, player in zip(frames, movers.tolist(), strict=True)
                 ]
             )
@@ -101,6 +104,22 @@ class GymTranslator:
         ]
         observation = np.stack(rows).astype(self._frames.frame_dtype)
         return Positions(observation, self._legal([frames[-1] for frames in newest]))
+
+    def masks(self, given: Any) -> BoolArray:
+        """Returns the `[B, A]` legal actions of `B` masks as the environment gives them."""
+        if self._actions.form.num_coordinates:
+            return np.asarray(given, np.bool_)
+        legal = [self._actions.legal(mask, "legal") for mask in given]
+        return np.array(legal, np.bool_).reshape(len(legal), self._actions.num_actions)
+
+    def _frame(self, observation: Any, player: int) -> npt.NDArray[Any]:
+        frame = self._frames.frame(observation, player)
+        self._check_finite(frame)
+        return frame
+
+    def _check_finite(self, frame: npt.NDArray[Any]) -> None:
+        if frame.dtype.kind == "f" and not np.isfinite(frame).all():
+            raise ValueError(f"{self._name}: {self._frames.non_finite(frame)}; it must be finite")
 
     def _newest(self, given: Any) -> Sequence[Any]:
         """The environment's observations that one of a batch is made of, oldest first."""
@@ -129,7 +148,7 @@ class GymTranslator:
         player = info.get("to_play", 0)
         if self._two_players and player not in (0, 1):
             raise ValueError(f'{self._name}: info["to_play"]={player} must be 0 or 1')
-        frame = self._frames.frame(observation, int(player))
+        frame = self._frame(observation, int(player))
         mask = info.get(MASK)
         if mask is None and isinstance(observation, Mapping):
             mask = observation.get(MASK)

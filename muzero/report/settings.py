@@ -66,6 +66,7 @@ def flat_settings(config: Config) -> dict[str, str]:
     for section, values in sections.items():
         if isinstance(values, dict):
             flat |= {f"{section!s}.{name!s}": _typed(value) for name, value in values.items()}
+    del flat["env.interface"]  # recorded by the run, not chosen by its user
     return flat
 
 

@@ -1,5 +1,6 @@
 """Whether a saved run can go on: in its environment, whose author may have changed it since, and with the data that it has."""
 
+import logging
 from typing import Any
 
 from muzero.checkpoint import Checkpoint
@@ -7,13 +8,20 @@ from muzero.config.checks.facts import Facts
 from muzero.config.checks.learning import steps_to_fill
 from muzero.runtime.build import Builder
 
+logger = logging.getLogger(__name__)
+
 
 def check_fit(checkpoint: Checkpoint, builder: Builder) -> None:
     """Refuse a checkpoint whose networks see other observations, or choose among other actions, than the environment has.
 
+    Changes that the saved `env.interface` makes up for are logged. Those that it cannot make up for
+    have already failed in `Builder.of`, so the shapes of the weights matter for older runs only.
+
     Raises:
         ValueError: Tells what both have.
     """
+    for warning in builder.spec.warnings:
+        logger.warning("%s: %s", builder.spec.name, warning)
     saved = checkpoint.tensors("acting")
     now = {name: tensor.shape for name, tensor in builder.network().state_dict().items()}
     changed = [name for name, shape in now.items() if name in saved and saved[name].shape != shape]

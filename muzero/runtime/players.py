@@ -113,7 +113,7 @@ def load_agent(
 
     Example:
         >>> agent = load_agent("runs/tictactoe/2026-01-31_12-00-00")
-        >>> move = agent.choose(*env.reset())
+        >>> move = agent.choose(*agent.make_env().reset())
         >>> actions = agent.act([state])
         >>> actions = agent.act(observation, legal)  # [B, *O], [B, A] -> [B]
 
@@ -130,10 +130,12 @@ def load_agent(
     weights, version = acting_weights(open_checkpoint(folder, step), builder)
     agent = builder.agent(batch_size, num_simulations)
     agent.model.load(weights, version)
+    agent.env_config = config.env
     if isinstance(config.env, GymConfig):
         from muzero.evaluation.gym_translator import GymTranslator  # other games need no Gymnasium
 
-        agent.translator = GymTranslator(config.env)
+        agent.translator = translator = GymTranslator(config.env)
+        agent.read_masks = translator.masks
     elif isinstance(config.env, OpenSpielConfig):
         agent.translator = StatesTranslator(agent, config.env)
         return agent  # a state knows what was before it

@@ -2,6 +2,7 @@
 
 import logging
 import time
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -18,18 +19,25 @@ logger = logging.getLogger(__name__)
 
 def complete(config: Config) -> Config:
     """The config of a new run, with what it leaves open chosen from what the environment shows."""
-    from muzero.envs.registry import make_spec
-    from muzero.runtime.building.scales import fit_action_repeat, fit_discount, fit_scales
+    from muzero.envs.registry import describe_env, make_spec
+    from muzero.runtime.building import scales
+    from muzero.runtime.building.probe import Probe
 
-    config, reason = fit_action_repeat(config)
-    if reason is not None:
-        logger.info("%s: %s", config.env.name, reason)
+    config = replace(config, env=describe_env(config.env))
+    probe = Probe(config)
+
+    def fitted(config: Config, reason: str | None) -> Config:
+        if reason is not None:
+            logger.info("%s: %s", config.env.name, reason)
+        return config
+
+    config = fitted(*scales.fit_action_repeat(config, probe))
     if config.targets.discount is None:
-        config = fit_discount(config, make_spec(config.env).max_episode_steps)
+        config = scales.fit_discount(config, make_spec(config.env).max_episode_steps)
         logger.info("%s: targets.discount=%g", config.env.name, config.targets.gamma)
-    config, reason = fit_scales(config)
-    if reason is not None:
-        logger.info("%s: %s", config.env.name, reason)
+    config = fitted(*scales.fit_scales(config, probe))
+    config = fitted(*scales.fit_normalization(config, probe))
+    probe.report(config.env)
     return config
 
 
@@ -48,6 +56,10 @@ def prepare(config: Config) -> "Runtime":
     from muzero.runtime.memory import GIGABYTE, check_memory
 
     run_dir = Path(config.run_dir)
+    if getattr(config.env, "normalize_observations", False) and config.env.interface is None:
+        raise ValueError(
+            "env.normalize_observations=true has no statistics yet; start the run with muzero-train or muzero.train(...)"
+        )
     builder = Builder.of(config)
     spec = builder.spec
     if unfit := unfit_settings(builder):

@@ -136,22 +136,24 @@ def test_actions_are_repeated_where_single_ones_lead_nowhere():
     assert fit_action_repeat(set_config)[0].env.action_repeat == 3
 
 
-def test_a_long_trial_is_told_before_it_begins(caplog, monkeypatch):
+def test_repeat_search_is_announced_and_has_a_control_of_equal_length(caplog, monkeypatch):
     """Simulators may be slow: silence would look like a run that hangs."""
     caplog.set_level("INFO")
-    steps = []
+    played = []
 
     def play(env, discount, **options):
-        steps.append((env.action_repeat, len(caplog.messages)))
-        return play_randomly(env, discount, **options)
+        trial = play_randomly(env, discount, **options)
+        if caplog.messages:
+            played.append((env.action_repeat, trial.num_steps * env.action_repeat))
+        return trial
 
-    monkeypatch.setattr("muzero.runtime.building.scales.play_randomly", play)
+    monkeypatch.setattr("muzero.runtime.building.probe.play_randomly", play)
     composed = compose(["env=gym", "env.id=Scripted-v0", "replay.min_size=32"])
     composed.env.kwargs = {"reward": 0.0, "length": 1_000_000}
     run, _ = fit_action_repeat(composed)
     assert run.env.action_repeat == 1
-    assert steps == [(1, 0), (2, 1), (4, 1), (8, 1), (16, 1), (32, 1)]
-    assert "5,120 steps (env.action_repeat=1 leaves that out)" in caplog.messages[0]
+    assert played == [(repeat, 1_024) for repeat in (1, 2, 4, 8, 16, 32)]
+    assert "6,144 steps (env.action_repeat=1 skips this)" in caplog.messages[0]
 
 
 @pytest.mark.parametrize(

@@ -11,6 +11,7 @@ import numpy as np
 from muzero.config.league import league_folder
 from muzero.config.schema import Config
 from muzero.config.store import FIXED_SECTIONS, NEVER_FIXED
+from muzero.envs.interface import saved_interface
 from muzero.selfplay.league import League, Player
 from muzero.selfplay.league_folder import Card, LeagueFolder
 from muzero.selfplay.opponents import NoOpponents, Opponents
@@ -57,5 +58,8 @@ def _game(config: Config) -> dict[str, Any]:
     for setting in NEVER_FIXED:
         section, _, name = setting.partition(".")
         sections[section].pop(name, None)
+    # Players exchange networks, so they need the same statistics. The rest of the description
+    # follows from the other settings, and older players have none.
+    sections["env"]["interface"] = saved_interface(config.env).get("normalization")
     game: dict[str, Any] = json.loads(json.dumps(sections))
     return game

@@ -11,15 +11,16 @@ from muzero.config.environments import GymConfig
 from muzero.config.schema import Config
 from muzero.config.supports import LARGEST_PLAIN, transform
 from muzero.config.validate import problems
+from muzero.envs.interface import with_interface
+from muzero.envs.normalization import statistics
 from muzero.envs.registry import make_spec
-from muzero.envs.trial import NUM_MOVES, NUM_ROWS, Trial, play_randomly
+from muzero.envs.trial import Trial
 from muzero.network.factory import network_problems
 from muzero.runtime.building.networks import network_spec
+from muzero.runtime.building.probe import Probe
 
 logger = logging.getLogger(__name__)
 
-TRIAL_SHARE = 4
-"""Random moves of the trial, at most, for each move that the run makes before it learns."""
 SHORTEST_VIEW, LONGEST_VIEW = 10.0, 100.0
 """Steps."""
 LEAST_REACH = 10.0
@@ -30,10 +31,8 @@ UNSEEN_REACH = 100.0
 """How far they reach where random play earns nothing."""
 FINEST_PLAIN = 4.0
 """Values of up to so much are not transformed; with chance codes, of up to `LARGEST_PLAIN`."""
-REPEATS = (2, 4, 8, 16, 32)
-"""How often actions may be played in a row, where single ones lead nowhere."""
-REPEAT_TRIAL = 8
-"""Each of these is tried for so many times the steps of a trial."""
+REPEATS = (1, 2, 4, 8, 16, 32)
+"""Action repeats to compare where single actions lead nowhere; 1 is the control."""
 ENOUGH_ENDS = 0.5
 """Of the ends that the best number finds: with so many a smaller one is taken, which steers more finely."""
 FINEST_RANGE, WIDEST_RANGE = 0.02, 0.2
@@ -45,35 +44,51 @@ NUM_CODES = 32
 """For chance (Stochastic MuZero, appendix)."""
 
 
-def fit_action_repeat(config: Config) -> tuple[Config, str | None]:
-    """`config` with a number of times that each action is played, and a sentence on why if it is more than one.
+def fit_action_repeat(config: Config, probe: Probe | None = None) -> tuple[Config, str | None]:
+    """Returns `config` with an action repeat, and the reason if it is above 1.
 
-    Physics in small steps hide their aims from random moves, which cancel out. So where each of them costs the same and no
-    episode ends, longer pushes are tried, and the shortest is taken that comes to an end about as often as any.
+    In a simulation with small time steps, random actions cancel out. So if all of them have the
+    same cost and no episode terminates, repeats are compared over equally many simulator steps.
+    The smallest one that terminates about as often as any other is chosen, which may be 1.
     """
     env = config.env
     if not isinstance(env, GymConfig) or env.action_repeat is not None:
         return config, None
+    probe = probe or Probe(config)
     times, reason = 1, None
-    trial = _try(config, replace(env, action_repeat=1)) if env.num_players == 1 else None
-    if trial is not None and trial.found_nothing:
-        logger.info(  # a slow simulator takes minutes
-            "%s: random moves found nothing; trying longer ones for about %s steps (env.action_repeat=1 leaves that out)",
-            env.name,
-            f"{len(REPEATS) * REPEAT_TRIAL * trial.num_steps:,}",
-        )
-        ends = {
-            number: _try(config, replace(env, action_repeat=number), REPEAT_TRIAL / number).num_ends
-            for number in REPEATS
-        }
-        most = max(ends.values())
+    if env.num_players == 1 and probe.trial(replace(env, action_repeat=1)).found_nothing:
+        ends = probe.count_ends(env, REPEATS)
+        most = max(ends.values(), default=0)
         if most > 1:
             times = next(number for number in REPEATS if ends[number] >= ENOUGH_ENDS * most)
+        if times > 1:
             reason = (
-                f"random moves came to no end, but to {ends[times]} when each was played {times} times in a row: "
-                f"env.action_repeat={times}"
+                f"random moves ended {ends[1]} episodes, and {ends[times]} in as many steps when each was played {times} "
+                f"times in a row: env.action_repeat={times}"
             )
     return replace(config, env=replace(env, action_repeat=times)), reason
+
+
+def fit_normalization(config: Config, probe: Probe | None = None) -> tuple[Config, str | None]:
+    """Returns `config` with the statistics for `env.normalize_observations`, and a message about them."""
+    env = config.env
+    if not isinstance(env, GymConfig) or not env.normalize_observations:
+        return config, None
+    from muzero.envs.gym_row import make_row  # other games need no Gymnasium
+
+    with make_row(env) as row:
+        selected = row.frames.normalizable
+    if not selected.any():
+        return (
+            config,
+            "env.normalize_observations has no effect: all observations are discrete, bool or uint8",
+        )
+    moments = (probe or Probe(config)).trial(env).moments
+    assert moments is not None
+    env = with_interface(env, normalization=statistics(moments, selected))
+    return replace(config, env=env), (
+        f"observations are normalized with fixed statistics from {moments.count:,} random moves"
+    )
 
 
 def fit_discount(config: Config, max_episode_steps: int | None) -> Config:
@@ -88,7 +103,7 @@ def fit_discount(config: Config, max_episode_steps: int | None) -> Config:
     return replace(config, targets=replace(config.targets, discount=round(discount, 3)))
 
 
-def fit_scales(config: Config) -> tuple[Config, str | None]:
+def fit_scales(config: Config, probe: Probe | None = None) -> tuple[Config, str | None]:
     """`config` with what it leaves open of chance codes, reward scale, supports and `search.min_value_range`, and a sentence on why, or None."""
     env = config.env
     if not isinstance(env, GymConfig):
@@ -98,7 +113,7 @@ def fit_scales(config: Config) -> tuple[Config, str | None]:
     if None not in (env.reward_scale, env.stochastic, config.search.min_value_range):
         return config, None
     scale = env.reward_scale
-    trial = _try(config, env)
+    trial = (probe or Probe(config)).trial(env, config.targets.discount or 1.0)
     chosen = []
     if env.stochastic is None:
         learned = _with_codes(config)
@@ -111,6 +126,13 @@ def fit_scales(config: Config) -> tuple[Config, str | None]:
         number = config.network.num_chance_codes
         chosen.append(f"what chance does is learned as network.num_chance_codes={number}")
     if scale is None:
+        if trial.finished == 0.0:
+            logger.warning(
+                "%s: no episode ended within %s random moves, so the reward scale and the supports do not account for "
+                "rewards that come later. If there are any, set env.return_bounds=[lowest,highest] or env.reward_scale",
+                env.name,
+                f"{trial.longest:,}",
+            )
         config, scale, reach = _scaled(config, env, trial)
         chosen.append(f"rewards are multiplied by env.reward_scale={scale:g}")
         chosen.append(f"values may reach {reach:.3g}")
@@ -170,19 +192,6 @@ def _scaled(config: Config, env: GymConfig, trial: Trial) -> tuple[Config, float
             reward_support_size=network.reward_support_size or size,
         )
     return config, scale, reach * unit
-
-
-def _try(config: Config, env: GymConfig, longer: float = 1.0) -> Trial:
-    """Random moves in `env`, so many times more than usual.
-
-    Simulators may be slow, and few: no more of them are asked for than the run has.
-    """
-    return play_randomly(
-        env,
-        config.targets.discount or 1.0,
-        num_moves=round(longer * min(NUM_MOVES, TRIAL_SHARE * config.replay.min_size)),
-        num_rows=min(NUM_ROWS, config.selfplay.num_games),
-    )
 
 
 def _reach(trial: Trial, discount: float) -> float:

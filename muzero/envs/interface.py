@@ -1,0 +1,115 @@
+"""The saved description of a network's inputs and outputs, `env.interface`.
+
+A new run records it in its config, so it reaches every process, checkpoint and exported agent.
+It is one JSON object. The entry `spec` is the same for all adapters; the Gymnasium adapter adds
+its spaces (`gym_spaces`), the channel layout and the normalization statistics.
+"""
+
+import json
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import replace
+from functools import lru_cache
+from typing import Any, TypeVar
+
+from muzero.config.environments import EnvConfig, GymConfig
+from muzero.envs.base import EnvSpec
+
+AnyConfig = TypeVar("AnyConfig", bound=EnvConfig)
+
+
+def saved_interface(config: EnvConfig) -> dict[str, Any]:
+    """Returns the description, which must not be modified. Empty for runs saved without one."""
+    with reading_interface():
+        return {} if config.interface is None else _parse(config.interface)
+
+
+def with_interface(config: AnyConfig, **entries: Any) -> AnyConfig:
+    """Returns `config` with `entries` added to its description."""
+    text = json.dumps(saved_interface(config) | entries)
+    # Key names are user text, and OmegaConf would resolve `${...}` in them.
+    return replace(config, interface=text.replace("$", "\\u0024"))
+
+
+@contextmanager
+def reading_interface() -> Iterator[None]:
+    """Turns the errors that a damaged description causes into a ValueError that names it."""
+    try:
+        yield
+    except (LookupError, TypeError, AttributeError, ValueError) as error:
+        raise ValueError(
+            f"env.interface in the run's config.yaml is damaged ({type(error).__name__}: {error}). "
+            "Restore the file, or delete that entry to derive everything from the environment again"
+        ) from error
+
+
+def describe_spec(config: EnvConfig, spec: EnvSpec) -> dict[str, Any]:
+    """Returns the parts of `spec` that a network is built from, as plain data."""
+    described = {
+        "observation_shape": list(spec.observation_shape),
+        "observation_dtype": spec.frame_dtype.name,
+        "observation_scale": spec.observation_scale,
+        "num_actions": spec.num_actions,
+        "action_choices": list(spec.actions.choices),
+        "action_coordinates": spec.actions.num_coordinates,
+        "action_factors": list(spec.action_factors),
+        "chance_channels": list(spec.chance_channels),
+        "num_players": spec.num_players,
+        "turn_order": spec.turn_order,
+    }
+    if not isinstance(config, GymConfig):  # there they are a setting
+        described["return_bounds"] = spec.return_bounds and list(spec.return_bounds)
+    return described
+
+
+def as_trained(config: EnvConfig, spec: EnvSpec) -> EnvSpec:
+    """Returns the spec that the run's network was built for, given the environment's current one.
+
+    Raises:
+        ValueError: The network does not fit the environment any more.
+    """
+    saved = saved_interface(config).get("spec")
+    if saved is None:
+        return spec
+    with reading_interface():
+        if saved["turn_order"] == "repeated" and spec.turn_order == "alternating":
+            spec = replace(spec, turn_order="repeated")  # a special case of it
+        before, now = saved.get("return_bounds"), describe_spec(config, spec).get("return_bounds")
+        if before and before != now:  # the supports are derived from them
+            change = f"the return bounds were {before} and are now {now}; the saved ones are used"
+            warnings = (*spec.warnings, changed_warning(change))
+            spec = replace(spec, return_bounds=(before[0], before[1]), warnings=warnings)
+        changes = [
+            f"{name} was {saved[name]} and is now {value}"
+            for name, value in describe_spec(config, spec).items()
+            if saved[name] != value
+        ]
+    if changes:
+        raise changed_error(config, changes, spec.observation_shape, spec.num_actions)
+    return spec
+
+
+def changed_warning(change: str) -> str:
+    """Returns the message for a change that the agent can still be used with."""
+    return f"the environment has changed since the agent was trained: {change}"
+
+
+def changed_error(
+    config: EnvConfig, changes: Sequence[str], observation_shape: Sequence[int], num_actions: int
+) -> ValueError:
+    """Returns the error for an environment that no longer fits, given its current sizes."""
+    saved = saved_interface(config).get("spec", {})
+    before = saved.get("observation_shape"), saved.get("num_actions")
+    lines = [f"{config.name}: the environment has changed since the agent was trained:"]
+    lines += [f"- {change}" for change in changes]
+    if before != (list(observation_shape), num_actions):
+        lines.append(
+            f"The network takes observations of the shape {before[0]} and {before[1]} actions; the "
+            f"environment now has observations of the shape {list(observation_shape)} and {num_actions} actions."
+        )
+    return ValueError("\n".join([*lines, "Restore the environment as it was, or start a new run."]))
+
+
+@lru_cache(maxsize=8)
+def _parse(text: str) -> dict[str, Any]:
+    return dict(json.loads(text).items())

@@ -1,0 +1,81 @@
+"""Observation normalization with fixed statistics (`env.normalize_observations`).
+
+The statistics come from the random-policy probe and never change, so all actors, the replay
+buffer, evaluation and an exported agent agree on what a frame means.
+
+Letters: `B` batch, `*F` shape of one frame.
+"""
+
+from typing import Any
+
+import numpy as np
+import numpy.typing as npt
+
+_Numbers = npt.NDArray[np.float64]
+
+LINEAR_RANGE = 5.0
+"""Standard deviations beyond which values grow logarithmically. A trained agent reaches states that
+random play does not, and clipping would make them indistinguishable."""
+MOST_ELEMENTS = 4_096
+"""Larger images have one mean and standard deviation per channel instead of one per element."""
+_CONSTANT = 1e-6
+"""Standard deviation, relative to the mean, below which a feature is constant up to float32 rounding."""
+
+
+class Moments:
+    """Running mean and variance of each element of a frame."""
+
+    def __init__(self, shape: tuple[int, ...]) -> None:
+        self.count = 0
+        self.mean: _Numbers = np.zeros(shape)
+        self.variance: _Numbers = np.zeros(shape)
+
+    def add(self, frames: npt.NDArray[Any]) -> None:
+        """Includes `frames` `[B, *F]`."""
+        batch = frames.astype(np.float64)
+        self.count += len(batch)
+        weight, shift = len(batch) / self.count, batch.mean(axis=0) - self.mean
+        self.mean += weight * shift
+        self.variance *= 1.0 - weight
+        self.variance += weight * (batch.var(axis=0) + (1.0 - weight) * shift**2)
+
+
+def statistics(moments: Moments, selected: npt.NDArray[np.bool_]) -> dict[str, Any]:
+    """Returns the mean and standard deviation to normalize with, as nested lists.
+
+    Args:
+        selected: The elements to normalize; shaped like a frame without the player to move.
+    """
+    mean, variance = moments.mean[: len(selected)], moments.variance[: len(selected)]
+    if selected.ndim == 3 and selected.size > MOST_ELEMENTS:
+        squares = variance + (mean - mean.mean(axis=(1, 2), keepdims=True)) ** 2
+        mean, variance = (each.mean(axis=(1, 2), keepdims=True) for each in (mean, squares))
+        selected = selected[:, :1, :1]
+    std = np.sqrt(variance)
+    # A feature that random play never changed has no known scale, other than its own size.
+    std = np.where(std > _CONSTANT * np.abs(mean), std, np.maximum(np.abs(mean), 1.0))
+    return {
+        "mean": np.where(selected, mean, 0.0).tolist(),
+        "std": np.where(selected, std, 1.0).tolist(),
+    }
+
+
+class Normalizer:
+    """Standardizes frames of the given shape with saved `statistics`."""
+
+    def __init__(self, saved: dict[str, Any], shape: tuple[int, ...]) -> None:
+        """Raises ValueError if the statistics do not fit the shape or are invalid."""
+        self._mean = np.broadcast_to(np.array(saved["mean"], np.float64), shape)
+        self._std = np.broadcast_to(np.array(saved["std"], np.float64), shape)
+        if not (np.isfinite([self._mean, self._std]).all() and (self._std > 0).all()):
+            raise ValueError("the statistics must be finite, with positive standard deviations")
+
+    def __call__(self, frame: npt.NDArray[Any]) -> _Numbers:
+        """Returns the normalized frame."""
+        score: _Numbers = (frame - self._mean) / self._std
+        size = np.abs(score)
+        if size.max() <= LINEAR_RANGE:
+            return score
+        excess = np.maximum(size - LINEAR_RANGE, 0.0)
+        compressed: _Numbers = np.copysign(np.minimum(size, LINEAR_RANGE) + np.log1p(excess), score)
+        return compressed

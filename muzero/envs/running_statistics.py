@@ -1,0 +1,36 @@
+"""Detects Gymnasium's wrappers that keep running statistics.
+
+Each copy of an environment has its own statistics, and none of them is saved. An agent trained
+through such a wrapper therefore sees different inputs in every actor, in evaluation and after export.
+"""
+
+from typing import Any
+
+import gymnasium
+from gymnasium.wrappers import NormalizeObservation, NormalizeReward
+
+FIX_OBSERVATIONS = "set env.normalize_observations=true, whose statistics are shared by all actors and saved with the agent"
+FIX_REWARDS = (
+    "leave env.reward_scale at its default, null, which chooses one fixed scale for the run"
+)
+
+
+def running_statistics(env: gymnasium.Env[Any, Any]) -> list[str]:
+    """Returns one message, with the fix, for each wrapper of `env` that updates its statistics."""
+    found = []
+    while isinstance(env, gymnasium.Wrapper):
+        name = type(env).__name__
+        if isinstance(env, NormalizeObservation) and env.update_running_mean:
+            found.append(
+                f"the wrapper {name} keeps running statistics that differ between copies of the environment and are not "
+                "saved, so the agent would see different observations in training, in evaluation and after export. Remove "
+                f"the wrapper, and any clipping that follows it, and {FIX_OBSERVATIONS}"
+            )
+        elif isinstance(env, NormalizeReward) and env.update_running_mean:
+            found.append(
+                f"the wrapper {name} keeps running statistics that differ between copies of the environment and are not "
+                "saved, so stored rewards and reported scores would have no fixed unit. Remove the wrapper, and any "
+                f"clipping that follows it, and {FIX_REWARDS}"
+            )
+        env = env.env
+    return found

@@ -1,0 +1,135 @@
+"""Plans the random-policy probe of a new run: whole episodes, within a small step budget."""
+
+import logging
+from collections.abc import Sequence
+from dataclasses import replace
+
+from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
+from muzero.config.schema import Config
+from muzero.envs.check import state_across_resets
+from muzero.envs.registry import make_spec
+from muzero.envs.trial import NUM_MOVES, NUM_ROWS, Trial, omitted_state, play_randomly
+
+logger = logging.getLogger(__name__)
+
+MOVES_PER_WARMUP_MOVE = 4
+"""Limits the probe relative to `replay.min_size`."""
+LONG_PROBE = 8
+"""Factor by which the probe grows to finish long episodes, and for each action repeat that it tries."""
+LONGEST_EPISODE = 50_000
+"""Steps after which the probe gives up on an episode, whatever its time limit."""
+BUDGET_FRACTION = 0.1
+"""Of `replay.max_env_steps`, for all probing together."""
+RESET_CHECK_MOVES = 8
+
+
+class Probe:
+    """Plays random episodes for one run, reuses the results and counts the simulator steps.
+
+    It never creates more environments at once than self-play does.
+    """
+
+    def __init__(self, config: Config) -> None:
+        self.num_steps = 0
+        """Simulator steps so far; a repeated action counts each time."""
+        budget = config.replay.max_env_steps
+        self._budget = None if budget is None else int(BUDGET_FRACTION * budget)
+        self._num_moves = min(NUM_MOVES, MOVES_PER_WARMUP_MOVE * config.replay.min_size)
+        self._num_rows = min(NUM_ROWS, config.selfplay.num_games)
+        self._trials: dict[int, Trial] = {}
+
+    def trial(self, env: EnvConfig, discount: float = 1.0) -> Trial:
+        """Returns the results of random play in `env`, over whole episodes where that is affordable."""
+        repeat = _repeat(env)
+        if repeat not in self._trials:
+            self._trials[repeat] = self._whole_episodes(env)
+        return replace(self._trials[repeat], discount=discount)
+
+    def report(self, env: EnvConfig) -> None:
+        """Logs the faults that random play shows in the environment, and the steps that it took."""
+        if isinstance(env, OpenSpielConfig):  # cheap, although no setting depends on it
+            if self._budget is None:
+                trial = self._play(env, self._num_moves, self._num_rows)
+            else:
+                trial = self._play(env, max(min(self._num_moves, self._budget), 1), 1)
+        elif self._trials:
+            trial = self.trial(env)
+        else:
+            return
+        if warning := omitted_state(env, trial):
+            logger.warning("%s", warning)
+        if isinstance(env, GymConfig):
+            cost = 3 * RESET_CHECK_MOVES * _repeat(env)
+            if self._budget is None or cost <= self._left:
+                self.num_steps += cost
+                if warning := state_across_resets(env, RESET_CHECK_MOVES):
+                    logger.warning("%s", warning)
+        logger.info(
+            "%s: the random-policy probe used up to %s environment steps%s",
+            env.name,
+            f"{self.num_steps:,}",
+            "" if self._budget is None else ", in addition to replay.max_env_steps",
+        )
+
+    def count_ends(self, env: GymConfig, repeats: Sequence[int]) -> dict[int, int]:
+        """Counts terminated episodes for each action repeat, all with the same simulator steps.
+
+        Returns nothing if the budget does not cover a whole episode with each of them.
+        """
+        limit = min(
+            make_spec(replace(env, action_repeat=1)).max_episode_steps or 0, LONGEST_EPISODE
+        )
+        each, rows, unit = LONG_PROBE * self._num_moves, self._num_rows, max(repeats)
+        if self._budget is not None:
+            # One share is kept for the probe with the chosen repeat.
+            each, rows = min(each, self._left // (len(repeats) + 1)) // unit * unit, 1
+        # A multiple of every repeat: otherwise rounding lets only some of them reach a fixed horizon.
+        length = -(-max(each // rows, limit, 1) // unit) * unit
+        if self._budget is not None and length > each:
+            logger.info(
+                "%s: random moves found no reward, and replay.max_env_steps is too small to try repeated actions; "
+                "set env.action_repeat if single actions have too little effect",
+                env.name,
+            )
+            return {}
+        rows = max(1, min(rows, each // length))
+        logger.info(  # a slow simulator takes minutes
+            "%s: random moves found no reward; trying repeated actions for about %s steps (env.action_repeat=1 skips this)",
+            env.name,
+            f"{len(repeats) * rows * length:,}",
+        )
+        return {
+            repeat: self._play(
+                replace(env, action_repeat=repeat), rows * length // repeat, rows
+            ).num_ends
+            for repeat in repeats
+        }
+
+    @property
+    def _left(self) -> int:
+        assert self._budget is not None
+        return self._budget - self.num_steps
+
+    def _whole_episodes(self, env: EnvConfig) -> Trial:
+        if self._budget is not None:
+            # One game at a time leaves the fewest episodes unfinished.
+            left = max(self._left // _repeat(env), 1)
+            limit = make_spec(env).max_episode_steps or LONG_PROBE * self._num_moves
+            num_moves = min(self._num_moves, max(left // 2, 1))
+            return self._play(env, num_moves, 1, min(left, limit, LONGEST_EPISODE))
+        trial = self._play(env, self._num_moves, self._num_rows)
+        if trial.finished >= 0.5:
+            return trial
+        most = LONG_PROBE * self._num_moves
+        limit = min(make_spec(env).max_episode_steps or most, LONGEST_EPISODE)
+        rows = max(1, min(self._num_rows, most // limit))
+        return self._play(env, self._num_moves, rows, rows * limit)
+
+    def _play(self, env: EnvConfig, num_moves: int, num_rows: int, max_moves: int = 0) -> Trial:
+        trial = play_randomly(env, 1.0, num_moves=num_moves, num_rows=num_rows, max_moves=max_moves)
+        self.num_steps += trial.num_steps * _repeat(env)
+        return trial
+
+
+def _repeat(env: EnvConfig) -> int:
+    return (env.action_repeat or 1) if isinstance(env, GymConfig) else 1

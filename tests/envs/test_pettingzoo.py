@@ -1,0 +1,82 @@
+"""Two-player PettingZoo AEC games work without an adapter of the user's."""
+
+import gymnasium
+import numpy as np
+import pytest
+
+import muzero
+from muzero.config.environments import GymConfig
+from muzero.envs.check import check_env
+from muzero.envs.gym import GymEnv
+from muzero.envs.registry import describe_env
+from tests.envs.scripted_envs import made
+
+tictactoe = pytest.importorskip("pettingzoo.classic.tictactoe.tictactoe")
+TICTACTOE = "pettingzoo.classic:tictactoe_v3"
+
+
+def described(environment_id):
+    return describe_env(GymConfig(id=environment_id, name="game"))
+
+
+@pytest.mark.parametrize(
+    "name",
+    [
+        TICTACTOE,
+        "pettingzoo.classic.tictactoe.tictactoe:env",
+        "pettingzoo.classic.tictactoe.tictactoe:raw_env",
+        "pettingzoo:classic/tictactoe_v3",
+        "registered",
+    ],
+)
+@pytest.mark.parametrize(("moves", "winner"), [([0, 3, 1, 4, 2], 0), ([0, 3, 1, 4, 8, 5], 1)])
+def test_winner_gets_the_reward_and_masks_follow_the_board(name, moves, winner):
+    if "/" in name:
+        pytest.importorskip("pettingzoo.env_registry")
+    config = describe_env(made(tictactoe.raw_env)) if name == "registered" else described(name)
+    env = GymEnv(config, 1)
+    assert (env.spec.num_players, env.spec.frame_shape) == (2, (3, 3, 3))
+    now = env.reset(0)
+    for count, move in enumerate(moves):
+        assert (now.to_play[0], now.reward[0]) == (count % 2, 0.0)
+        assert np.flatnonzero(~now.legal[0]).tolist() == sorted(moves[:count])
+        mover, now = now.to_play[0], env.step(np.array([move]))
+    assert (mover, now.reward[0], now.terminated[0]) == (winner, 1.0, True)
+
+
+def test_connect_four_passes_the_checker():
+    assert check_env(described("pettingzoo.classic:connect_four_v3"), num_steps=30) == []
+
+
+@pytest.mark.parametrize("game", [TICTACTOE, tictactoe.env()])
+def test_make_env_has_the_gymnasium_interface(game):
+    env = muzero.make_env(game)
+    assert isinstance(env, gymnasium.Env) and env.reset(seed=0)[1]["to_play"] == 0
+    assert env.step(4)[4]["action_mask"].sum() == 8
+    with pytest.raises(ValueError, match="action 4 is illegal"):
+        env.step(4)
+
+
+def test_general_sum_game_is_rejected():
+    class Generous(tictactoe.raw_env):
+        def step(self, action):
+            super().step(action)
+            self.rewards = dict.fromkeys(self.agents, 1.0)
+
+    with pytest.raises(ValueError, match="not zero-sum"):
+        describe_env(made(Generous))
+
+
+def test_three_players_are_rejected():
+    def crowded():
+        game = tictactoe.raw_env()
+        game.possible_agents.append("player_3")
+        return game
+
+    with pytest.raises(ValueError, match="has 3 players"):
+        describe_env(made(crowded))
+
+
+def test_id_cannot_name_an_arbitrary_function():
+    with pytest.raises(ValueError, match=r"named like env\.id=pettingzoo\.classic:tictactoe_v3"):
+        described("pettingzoo:pprint_registry")
