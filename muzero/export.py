@@ -34,6 +34,7 @@ def main() -> None:
 def export(arguments: ExportArguments, overrides: list[str]) -> None:
     """Write the folder; the last line is one JSON object with its size and the weights' checksum."""
     from muzero.checkpoint import CheckpointError, CheckpointManager
+    from muzero.config.downloaded import MARKER, is_downloaded
     from muzero.config.store import CONFIG_FILE
     from muzero.host.durable import digest_of, replace_file
     from muzero.report.agent_card import (  # torch takes seconds, and `--help` should not
@@ -54,6 +55,8 @@ def export(arguments: ExportArguments, overrides: list[str]) -> None:
         with CheckpointManager(folder / "checkpoints") as manager:
             path = manager.save(step, {"acting": dict(weights)})
         replace_file(folder / CARD, card.encode("utf-8"))
+        if is_downloaded(run_dir):  # its config is copied, and must stay restricted
+            (folder / MARKER).touch()
         # Last: without it the folder counts as no run. Its first lines say how to make the agent again.
         replace_file(folder / CONFIG_FILE, (run_dir / CONFIG_FILE).read_bytes())
     except BaseException as error:

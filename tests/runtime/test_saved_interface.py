@@ -1,11 +1,14 @@
 """An exported agent plays as it was trained after its environment's spaces have been edited."""
 
+import shutil
+
 import gymnasium
 import numpy as np
 import pytest
 from gymnasium import spaces
 
 import muzero
+from muzero.config.downloaded import MARKER, is_downloaded
 from muzero.config.store import load_config
 from muzero.export import ExportArguments, export
 
@@ -86,3 +89,11 @@ def test_act_takes_flat_masks_and_rejects_nan(folder):
     assert agent.act([observation], [[0, 1, 0, 0, 0, 1, 0]]).tolist() == [[1, 2]]
     with pytest.raises(ValueError, match=r"observation\['flow'\]\[0\] is NaN"):
         agent.choose(observation | {"flow": np.float32([np.nan])})
+
+
+def test_downloaded_agent_keeps_its_description_and_its_restrictions(folder, tmp_path):
+    downloaded = shutil.copytree(folder / "agent", tmp_path / "downloaded")
+    (downloaded / MARKER).touch()
+    export(ExportArguments(run=str(downloaded), to=str(tmp_path / "copy")), [])
+    assert is_downloaded(tmp_path / "copy")
+    assert first_choice(tmp_path / "copy") == first_choice(folder / "agent")
