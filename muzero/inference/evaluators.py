@@ -6,13 +6,13 @@ An evaluator keeps latents in a slab `[R, *M]` that its owner allocates: one row
 """
 
 from collections.abc import Mapping
-from copy import deepcopy
+from copy import copy, deepcopy
 from typing import NamedTuple, Protocol, TypeVar
 
 import numpy as np
 import numpy.typing as npt
 import torch
-from torch import Tensor
+from torch import Tensor, nn
 
 from mcts.base import IntArray, Selection
 from mcts.jit import kernel
@@ -242,6 +242,7 @@ class StochasticEvaluator(ModuleEvaluator):
 
 
 _Network = TypeVar("_Network", bound=MuZeroNetwork)
+_Module = TypeVar("_Module", bound=nn.Module)
 
 
 def unfolded(network: _Network) -> _Network:
@@ -251,17 +252,48 @@ def unfolded(network: _Network) -> _Network:
 
 def folded(network: _Network) -> _Network:
     """A copy as searches use it: norms are part of the layers."""
-    copy = deepcopy(network)
-    copy.prepare_inference()
-    return copy
+    clone = deepcopy(network)
+    clone.prepare_inference()
+    return clone
+
+
+def load_folded(network: MuZeroNetwork, source: MuZeroNetwork, state: Mapping[str, Tensor]) -> None:
+    """Give `network`, which is `folded(source)`, the weights of `state`, in place."""
+    copy_weights(network, fold_state(source, state))
 
 
 @torch.no_grad()
-def load_folded(network: MuZeroNetwork, source: MuZeroNetwork, state: Mapping[str, Tensor]) -> None:
-    """Give `network`, which is `folded(source)`, the weights of `state`, in place."""
+def fold_state(source: _Network, state: Mapping[str, Tensor]) -> _Network:
+    """Returns a folded network with the weights of `state`, valid until the next call.
+
+    The result shares its tensors with `source`, which serves as scratch space: folding may
+    overwrite them, and each call loads them again. A deep copy would cost several times as much.
+    """
     source.load_state_dict(state)
-    for old, new in zip(_tensors(network), _tensors(folded(source)), strict=True):
+    view = _copy_modules(source)
+    view.prepare_inference()
+    return view
+
+
+@torch.no_grad()
+def copy_weights(network: MuZeroNetwork, source: MuZeroNetwork) -> None:
+    """Copies the parameters and buffers of `source` into `network`, in place."""
+    for old, new in zip(_tensors(network), _tensors(source), strict=True):
         old.copy_(new)
+
+
+def _copy_modules(module: _Module) -> _Module:
+    """Copies a tree of modules without copying its tensors."""
+    clone = copy(module)
+    vars(clone).update(
+        _parameters=dict(module._parameters),
+        _buffers=dict(module._buffers),
+        _modules={
+            name: None if child is None else _copy_modules(child)
+            for name, child in module._modules.items()
+        },
+    )
+    return clone
 
 
 def _tensors(network: MuZeroNetwork) -> list[Tensor]:

@@ -14,7 +14,16 @@ from torch import Tensor, nn
 
 from muzero.inference.compiled.panels import BFLOAT16_BITS, FLOAT32
 from muzero.inference.compiled.resnet_layers import ResNetLayers
-from muzero.inference.evaluators import Answer, Rows, RowsOfActions, folded, read_answer, unfolded
+from muzero.inference.evaluators import (
+    Answer,
+    Rows,
+    RowsOfActions,
+    copy_weights,
+    fold_state,
+    folded,
+    read_answer,
+    unfolded,
+)
 from muzero.network.resnet import MAX_TABLE_SIZE, ResNetNetwork
 from muzero.network.value_prefix import ValuePrefixResNet
 
@@ -57,20 +66,18 @@ class FusedResNet:
         self._unfolded = unfolded(network)
         self._layers = ResNetLayers(network, BFLOAT16_BITS if bfloat16 else FLOAT32, batch_size)
         self._root, self._step = self._layers.calls(network, num_threads)
-        self._pack()
-
-    def load(self, state: Mapping[str, Tensor]) -> None:
-        """See `Evaluator.load`."""
-        self._unfolded.load_state_dict(state)
-        self._pack()
-
-    def _pack(self) -> None:
         self.network = folded(self._unfolded)
         self._layers.write(self.network)
         if not self._layers.reads_planes:
             self.network.to(  # type: ignore[call-overload]
                 dtype=self.memory_dtype, memory_format=torch.channels_last
             )
+
+    def load(self, state: Mapping[str, Tensor]) -> None:
+        """Loads the state dict of a training network."""
+        network = fold_state(self._unfolded, state)
+        self._layers.write(network)
+        copy_weights(self.network, network)
 
     @torch.inference_mode()
     def initial(self, observation: Tensor, slab: Tensor, rows: Rows | None) -> Answer:
