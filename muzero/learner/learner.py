@@ -23,6 +23,7 @@ from muzero.learner.diagnostics import (
     loss_metrics,
     read_figures,
 )
+from muzero.learner.gradient_check import check_gradients
 from muzero.learner.importance import ImportanceSchedule
 from muzero.learner.inputs import Inputs, check_targets, to_inputs
 from muzero.learner.loss import compute_loss, loss_weights
@@ -95,6 +96,7 @@ class Learner:
         self.num_steps_done = 0
         self.num_steps_skipped = 0
         self._num_skipped_in_a_row = 0
+        self._has_checked_gradients = False
         self._metrics_interval = metrics_interval
         self._optimizer = make_optimizer(self.network, config)
         self._parameters = list(self.network.parameters())
@@ -275,7 +277,11 @@ class Learner:
         if self._average is not None:
             self._average.begin_step()
         with (
-            torch.autocast(self.device.type, torch.bfloat16, enabled=self._bfloat16),
+            # Up to torch 2.9, the cache keeps the cast of a weight that was first used under
+            # no_grad, and later uses of that weight then get no gradient (pytorch#65766).
+            torch.autocast(
+                self.device.type, torch.bfloat16, enabled=self._bfloat16, cache_enabled=False
+            ),
             shared_statistics(self.network, len(inputs.observation)),
         ):
             loss = self._compute_loss(self.network, inputs, self._weights)
@@ -286,6 +292,9 @@ class Learner:
                 told |= contrast_metrics
                 loss = loss._replace(total=loss.total + contrast)
         loss.total.backward()
+        if not self._has_checked_gradients:
+            check_gradients(self.network, self.config)
+            self._has_checked_gradients = True
         gradients = self._gradients()
         self.synchronization.reduce([loss.total.detach(), *gradients, *self.statistics])
         told |= {"loss": loss.total, "gradient_norm": torch.nn.utils.get_total_norm(gradients)}

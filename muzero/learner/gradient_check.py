@@ -1,0 +1,39 @@
+"""Checks that the loss reaches every parameter that it should train."""
+
+import logging
+
+import torch
+
+from muzero.config.learner import LearnerConfig
+from muzero.network.base import MuZeroNetwork
+
+logger = logging.getLogger(__name__)
+
+
+def check_gradients(network: MuZeroNetwork, config: LearnerConfig) -> None:
+    """Looks for trainable parameters without a gradient, after a backward pass.
+
+    Optimizers skip such parameters silently. A custom network only gets a warning, because it
+    may hold parameters that the loss is not meant to use.
+
+    Raises:
+        ValueError: If a parameter of a built-in network has no gradient.
+    """
+    uses_projection = config.consistency_loss_weight > 0 or config.contrastive_loss_weight > 0
+    missing = [
+        name
+        for name, parameter in network.named_parameters()
+        if parameter.requires_grad
+        and parameter.grad is None
+        and (uses_projection or not name.startswith("simsiam."))
+    ]
+    if not missing:
+        return
+    message = f"the loss gives no gradient to {', '.join(missing)}, so they would never be trained"
+    if not type(network).__module__.startswith("muzero."):
+        logger.warning("%s; call requires_grad_(False) on them if that is intended", message)
+        return
+    raise ValueError(
+        f"{message} (torch {torch.__version__}). Set learner.bfloat16=false and "
+        "learner.compile=false, and please report this as a bug"
+    )
