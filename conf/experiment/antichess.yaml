@@ -10,6 +10,7 @@ defaults:
 
 search:
   num_simulations: 16
+  max_num_considered_actions: 16
   num_sampled_actions: 16
   normalization: bounds
   value_scale: 0.2

@@ -22,6 +22,8 @@ network:
 
 search:
   num_simulations: 16
+  # Root values are value targets here, and the mean over visits would be too low.
+  root_value: policy
 
 selfplay:
   num_games: 4

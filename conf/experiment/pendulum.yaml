@@ -9,6 +9,7 @@ network:
 
 search:
   num_simulations: 20
+  max_num_considered_actions: 16
   # Actions differ by far less than positions do, so they are compared with each other alone.
   normalization: siblings
   min_value_range: 0.01

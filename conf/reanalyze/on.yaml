@@ -1,1 +1,2 @@
 fresh_fraction: 0.8
+prior_weight: 0.5

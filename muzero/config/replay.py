@@ -50,7 +50,7 @@ class TargetsConfig:
     td_lambda: float = limited(1.0, FRACTION)
     """Mix of the shorter returns: 1 is the plain n-step return."""
     bootstrap: str = one_of("search", "target_network", default="search")
-    """Value that ends the n-step return: `search` (stored root value) or `target_network` (computed by the learner)."""
+    """Value that ends the n-step return: `search` (stored root value) or `target_network` (computed by the learner). With `target_network`, reanalyze refreshes value targets only through `search_value_age`."""
     correction: str = one_of("none", "vtrace", "retrace", default="none")
     """Returns of moves that today's policy would seldom make: `none` takes them as they are, `vtrace` weighs them by how likely the newest stored policy makes them (IMPALA), `retrace` likewise and compares each with the search's value of the move itself instead of the position's; both differ from `none` only where reanalyze renews policies, or random moves are made (`selfplay.epsilon`, `exploration`)."""
 
@@ -98,6 +98,8 @@ class ReanalyzeConfig:
     """Positions searched at once."""
     num_simulations: int | None = limited(None, AT_LEAST_1)
     """Simulations per position; null takes `search.num_simulations`."""
+    prior_weight: float = limited(1.0, Range(0, 1, low_open=True))
+    """Exponent applied to the policy prior at the root of a reanalyze search. At 1, every search sharpens the policy further until its entropy collapses; below 1, the policy converges to a softmax of the Q-values. `reanalyze=on` and `reanalyze=sampled` set 0.5."""
     max_share: float = limited(0.8, Range(0, 1, high_open=True))
     """Most of the search work that reanalyze may take, self-play having the rest."""
 

@@ -62,8 +62,8 @@ class SearchConfig:
     """Share of that noise in the root prior."""
     forced_playouts: float = limited(0.0, AT_LEAST_0)
     """PUCT in self-play: a visited root action with fewer than sqrt(forced_playouts * prior * simulations so far) visits goes first, and what that cost is pruned from the policy target (KataGo, with 2); 0 is off."""
-    max_num_considered_actions: int = limited(16, AT_LEAST_1)
-    """Gumbel: actions that sequential halving starts with."""
+    max_num_considered_actions: int | None = limited(16, AT_LEAST_1)
+    """Gumbel: number of actions that sequential halving starts with. null uses half of each search's simulations (2 to 16), so that the search looks more than one step ahead."""
     gumbel_scale: float = limited(1.0, AT_LEAST_0)
     """Gumbel: scale of the root noise in self-play."""
     value_scale: float = limited(0.1, AT_LEAST_0)
@@ -72,8 +72,8 @@ class SearchConfig:
     """Gumbel: c_visit of sigma."""
     use_mixed_value: bool = True
     """Gumbel: complete unvisited q with the mixed value instead of the node's own value."""
-    root_value: str = one_of("mean", "best", default="mean")
-    """Root value that becomes a target: `mean` (of network and backups) or `best` (q of the chosen action)."""
+    root_value: str = one_of("mean", "policy", "best", default="mean")
+    """Root value used in value targets: `mean` (of the network's value and all backups; too low under Gumbel, which visits poor actions on purpose), `policy` (expected Q-value under the search policy) or `best` (Q-value of the chosen action)."""
     num_sampled_actions: int | None = limited(None, Range(2))
     """Actions that a search draws at every position and then looks at (Sampled MuZero); null looks at all, and draws 20 where they cannot be counted."""
     wide_sample_share: float = limited(0.25, FRACTION)

@@ -7,7 +7,15 @@ import numpy as np
 import numpy.typing as npt
 
 from mcts import Model
-from mcts.base import ROOT_INDEX, BoolArray, FloatArray, RootOutput, SearchOutput
+from mcts.base import (
+    ROOT_INDEX,
+    BoolArray,
+    FloatArray,
+    ModelOutput,
+    RootOutput,
+    SearchOutput,
+    Selection,
+)
 from mcts.counter_random import draw_keys
 from mcts.sampled import ActionModel, SampledModel, SampledRoots
 from mcts.sampled_box import SquashedGaussianSampler
@@ -60,6 +68,20 @@ class EveryAction(Slots):
     """A slot for each action."""
 
 
+class _RootSampledModel(SampledModel):
+    """Samples actions at the root only, for searches that never go deeper than one step.
+
+    Sampling at the leaves would take half of the time of such a search.
+    """
+
+    def recurrent(self, selection: Selection) -> ModelOutput:
+        """Steps the model by the root's sampled actions; the leaves get a uniform prior."""
+        actions = self.actions[selection.row, ROOT_INDEX, selection.action]
+        output = self.model.recurrent(selection._replace(action=actions))
+        logits = np.zeros((len(actions), self.sampler.num_samples), np.float32)
+        return ModelOutput(output.reward, output.discount, logits, output.value)
+
+
 class SampledActions(Slots):
     """A slot for each of `K` actions that are drawn at every position (Sampled MuZero).
 
@@ -79,9 +101,10 @@ class SampledActions(Slots):
         batch_size: int,
         num_simulations: int,
         num_threads: int = 1,
+        max_depth: int | None = None,
     ) -> None:
         self._spec, self._num_actions = actions, num_actions
-        self.model = SampledModel(
+        self.model = (_RootSampledModel if max_depth == 1 else SampledModel)(
             model,
             make_sampler(actions, num_actions, wide_share),
             batch_size=batch_size,

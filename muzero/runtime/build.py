@@ -32,7 +32,7 @@ from muzero.runtime.building.devices import choose_device
 from muzero.runtime.building.league import join_league
 from muzero.runtime.building.networks import network_spec
 from muzero.runtime.building.replays import make_replay
-from muzero.runtime.building.samples import num_samples, slots_maker, with_samples
+from muzero.runtime.building.samples import num_samples, slots_maker, with_known_depth, with_samples
 from muzero.runtime.building.scales import fit_discount
 from muzero.runtime.building.searches import search_settings
 from muzero.runtime.building.seeds import Role, role_number, role_seed
@@ -199,7 +199,7 @@ class Builder:
         config = self.config.reanalyze
         if config.fresh_fraction <= 0.0:
             return None
-        settings = self._search_settings(config.num_simulations)
+        settings = with_known_depth(self._search_settings(config.num_simulations), self.spec)
         model = model or self.model(config.batch_size, settings.num_simulations)
         if isinstance(model, RulesModel):
             raise ValueError(
@@ -212,6 +212,7 @@ class Builder:
             root_value=self.config.search.root_value,
             make_slots=self.slots(config.batch_size, settings, trains=True),
             with_qvalues=self.config.targets.correction == "retrace",
+            prior_weight=config.prior_weight,
         )
 
     def agent(self, batch_size: int, num_simulations: int | None = None) -> Agent:

@@ -26,6 +26,7 @@ from mcts.pipeline import SearchPair, run_pipelined, split_rows
 from muzero.config.schema import SelfPlayConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.states import State
+from muzero.inference import root_values
 from muzero.inference.pair import ModelPair
 from muzero.inference.rules import RulesModel, SearchModel, plant_roots
 from muzero.inference.slots import EveryAction, Slots
@@ -95,7 +96,7 @@ class MoveSearcher:
 
     Args:
         search: Has room for `B` rows; `settings` are its own. A pair of searches goes with a pair of models.
-        root_value: `mean` or `best`, see `SearchConfig.root_value`.
+        root_value: `mean`, `policy` or `best`; see `SearchConfig.root_value`.
         make_slots: What the search's slots stand for, given the model; a pair of searches has a slot for each action.
     """
 
@@ -175,7 +176,7 @@ class MoveSearcher:
         policy = self._slots.target(output)
         if not is_full.all():
             policy = np.where(is_full[:, None], policy, np.zeros_like(policy))
-        value = output.value if self._root_value == "mean" else output.best_value
+        value = root_values.root_value(output, self._root_value)
         return Decision(
             self._slots.actions(slot),
             policy,

@@ -45,7 +45,7 @@ class SelfPlay:
 
     Args:
         search: Has room for `B` rows; its settings carry noise and number of simulations.
-        root_value: `mean` or `best`, see `SearchConfig.root_value`.
+        root_value: `mean`, `policy` or `best`; see `SearchConfig.root_value`.
         make_slots: See `MoveSearcher`.
         head, tail: Context of a segment, see `Recorder`.
         opponents: Who else plays, in a league; by default the model plays both sides of every game.

@@ -35,6 +35,7 @@ _REANALYZE_ONLY = (
     "reanalyze.num_simulations",
     "reanalyze.positions",
     "reanalyze.max_share",
+    "reanalyze.prior_weight",
 )
 _GATE_ONLY = tuple(
     f"gatekeeping.{name}" for name in ("games", "threshold", "num_simulations", "max_opening_moves")
@@ -180,7 +181,7 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
 def _slips(config: Config, facts: Facts) -> Iterator[str]:
     """What is legal but hardly meant."""
     search, selfplay, replay = config.search, config.selfplay, config.replay
-    if search.kind == "gumbel":
+    if search.kind == "gumbel" and search.max_num_considered_actions is not None:
         for name, own in (
             ("search", search.num_simulations),
             ("selfplay", selfplay.num_simulations),
@@ -209,6 +210,7 @@ def _slips(config: Config, facts: Facts) -> Iterator[str]:
             f"targets.search_value_age={config.targets.search_value_age} makes old searches the value targets, which nothing renews "
             "with reanalyze.fresh_fraction=0; try reanalyze.positions=sampled reanalyze.fresh_fraction=1"
         )
+    yield from _biased_values(config)
     if config.learner.batch_size > replay.min_size:
         yield (
             f"learner.batch_size={config.learner.batch_size} is above replay.min_size={replay.min_size}: the first "
@@ -220,6 +222,17 @@ def _slips(config: Config, facts: Facts) -> Iterator[str]:
         yield (
             f"selfplay.segment_length={selfplay.segment_length} is below its context of {context} positions "
             "(targets.td_steps + learner.num_unroll_steps): long episodes are stored several times over; lengthen it"
+        )
+
+
+def _biased_values(config: Config) -> Iterator[str]:
+    """Warns if value targets are root values that include Gumbel's visits to poor actions."""
+    search, age = config.search, config.targets.search_value_age
+    if age is not None and search.kind == "gumbel" and search.root_value == "mean":
+        yield (
+            f"targets.search_value_age={age} makes root values the value targets, but with "
+            "search.root_value=mean they include the poor actions that Gumbel search visits on "
+            "purpose and are too low; set search.root_value=policy"
         )
 
 

@@ -28,6 +28,14 @@ def num_samples(spec: EnvSpec, *, trains: bool) -> int:
     return spec.actions.num_samples if trains or spec.actions.is_row else 0
 
 
+def with_known_depth(settings: SearchSettings, spec: EnvSpec) -> SearchSettings:
+    """Sets `max_depth=1` if the search has only one simulation per sampled continuous action."""
+    width = min(settings.max_num_considered_actions, spec.actions.num_samples)
+    is_one_step = settings.kind == "gumbel" and settings.num_simulations <= width
+    is_continuous = spec.actions.num_coordinates > 0
+    return replace(settings, max_depth=1) if is_one_step and is_continuous else settings
+
+
 def slots_maker(
     spec: EnvSpec, search: SearchConfig, settings: SearchSettings, batch_size: int, *, trains: bool
 ) -> Callable[[Model], Slots]:
@@ -44,6 +52,7 @@ def slots_maker(
             batch_size=batch_size,
             num_simulations=settings.num_simulations,
             num_threads=search.num_threads,
+            max_depth=settings.max_depth,
         )
 
     return make_slots

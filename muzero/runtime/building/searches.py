@@ -7,6 +7,8 @@ from muzero.config.schema import SearchConfig
 
 MOST_SIMULATIONS = 65_535
 """As many as a tree of float32 can number."""
+MOST_CONSIDERED = 16
+"""Upper limit of the derived number of root actions under Gumbel (Danihelka et al., 2022)."""
 
 
 def search_settings(
@@ -36,6 +38,8 @@ def search_settings(
         "num_simulations": num_simulations,
         "num_chance_outcomes": num_chance_codes,
         "min_value_range": 0.01 if search.min_value_range is None else search.min_value_range,
+        "max_num_considered_actions": search.max_num_considered_actions
+        or min(max(num_simulations // 2, 2), MOST_CONSIDERED),
         "forced_playouts": forced_playouts,
         "stop_early": stop_early,
     }
