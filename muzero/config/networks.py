@@ -58,6 +58,8 @@ class MLPConfig(NetworkConfig):
     """For pictures: channels of the strided convolutions in front of the representation; 0 has none and takes observations as they are."""
     downsample: int = limited(16, Range(4, 16))
     """Factor by which those convolutions shrink the picture: 4, 8 or 16."""
+    global_pooling: bool = False
+    """For small grids of objects: instead of strided convolutions, one 3x3 convolution with `num_channels` channels over the grid and its coordinates, followed by a global maximum."""
     residual_dynamics: bool = False
     """Add the previous hidden state to the dynamics' output before it is scaled."""
 

@@ -69,6 +69,7 @@ def _functions(config: MLPConfig | ResNetConfig, spec: NetworkSpec) -> MuZeroNet
             norm=config.norm,
             num_channels=config.num_channels,
             downsample=config.downsample,
+            global_pooling=config.global_pooling,
             **options,
         )
     resnet: Callable[..., MuZeroNetwork] = ResNetNetwork
@@ -139,6 +140,8 @@ def network_problems(config: NetworkConfig, spec: NetworkSpec) -> list[str]:
 def _check_mlp(config: MLPConfig, spec: NetworkSpec, refuse: Refuse) -> None:
     if not config.hidden_sizes:
         refuse("hidden_sizes", [], "give at least one width")
+    if config.global_pooling and config.num_channels == 0:
+        refuse("global_pooling", True, "it needs a convolution: set network.num_channels above 0")
     if config.num_channels > 0:
         if len(spec.observation_shape) != 3:
             refuse(

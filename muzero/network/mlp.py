@@ -14,6 +14,7 @@ from muzero.network.fused.fusing import fuses
 from muzero.network.fused.trunk import FusedTrunk
 from muzero.network.fused.unroll import FusedUnroll
 from muzero.network.layers import folded, norm_scale, scale_latent, zero_init
+from muzero.network.pooled_stem import PooledStem
 from muzero.network.row_actions import RowInput, read_policy
 from muzero.network.step_norm import StepNorm1d, norm_relu
 from muzero.network.support import Support
@@ -75,6 +76,7 @@ class MLPFunctions(MuZeroNetwork):
 
     Args:
         num_channels: Of convolutions in front of h, which shrink pictures by the factor `downsample`; 0 has none.
+        global_pooling: Use a `PooledStem` with `num_channels` channels instead of them.
     """
 
     def __init__(
@@ -89,17 +91,21 @@ class MLPFunctions(MuZeroNetwork):
         norm: str = "none",
         num_channels: int = 0,
         downsample: int = 16,
+        global_pooling: bool = False,
     ):
         super().__init__()
         self.spec = spec
-        self.stem: LeanStem | None = None
+        self.stem: LeanStem | PooledStem | None = None
         num_inputs = prod(spec.observation_shape)
         if num_channels > 0:
             num_planes, *shape = spec.observation_shape
-            self.stem = LeanStem(num_planes, num_channels, shape, downsample, norm)
+            if global_pooling:
+                self.stem, num_inputs = PooledStem(num_planes, num_channels, shape), num_channels
+            else:
+                self.stem = LeanStem(num_planes, num_channels, shape, downsample, norm)
+                num_inputs = num_channels * prod(-(-side // downsample) for side in shape)
             # Twice as fast on a CPU.
             self.stem.to(memory_format=torch.channels_last)  # type: ignore[call-overload]
-            num_inputs = num_channels * prod(-(-side // downsample) for side in shape)
         self.value_support = value_support
         self.reward_support = reward_support
         self.latent_shape = (latent_size,)

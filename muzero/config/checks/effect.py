@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from muzero.config.checks.facts import Facts
+from muzero.config.networks import MLPConfig
 from muzero.config.schema import Config
 
 _PUCT_ONLY = (
@@ -100,6 +101,8 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
         yield ("search.wide_sample_share",), "search.num_sampled_actions is null"
     if config.runtime.device == "cpu":
         yield ("search.cuda_graph",), "runtime.device is cpu"
+    if isinstance(config.network, MLPConfig) and config.network.global_pooling:
+        yield ("network.downsample",), "network.global_pooling is true"
     if not config.replay.prioritized:
         yield _PER_ONLY, "replay.prioritized is false"
     if learner.schedule != "step":

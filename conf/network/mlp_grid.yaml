@@ -1,0 +1,7 @@
+# For small grids of objects, such as MinAtar's: a pooled convolution, then fully connected networks.
+defaults:
+  - mlp_smooth_deep
+  - _self_
+
+num_channels: 64
+global_pooling: true

@@ -1,0 +1,41 @@
+"""The pooled grid encoder."""
+
+import numpy as np
+import pytest
+import torch
+
+from muzero.config.networks import MLPConfig
+from muzero.inference.local import LocalModel
+from muzero.network import NetworkSpec, make_network
+from muzero.network.pooled_stem import PooledStem
+
+GRID = NetworkSpec(observation_shape=(2, 5, 7), num_actions=3, return_bounds=(-1.0, 1.0))
+
+
+def test_a_channel_can_detect_an_object_anywhere_and_report_its_column():
+    stem = PooledStem(1, 2, (5, 7))
+    with torch.no_grad():
+        stem.conv.weight.zero_()
+        stem.conv.bias.zero_()
+        stem.conv.weight[:, 0, 1, 1] = 10.0
+        stem.conv.weight[1, 2, 1, 1] = 3.0
+    grids = torch.eye(35).view(35, 1, 5, 7)
+    detected, located = stem(grids).flatten(1).unbind(1)
+    assert detected.tolist() == [10.0] * 35
+    assert located.tolist() == pytest.approx([7.0 + cell % 7 for cell in range(35)])
+
+
+def test_search_computes_what_the_network_does_after_a_weight_update():
+    config = MLPConfig(num_channels=8, global_pooling=True, norm="batch")
+    model = LocalModel(make_network(config, GRID, 0), batch_size=4, num_nodes=1, discount=0.9)
+    network = make_network(config, GRID, 1).eval()
+    torch.nn.init.normal_(network.prediction_output.weight)
+    observation = np.random.default_rng(0).integers(2, size=(4, 2, 5, 7), dtype=np.uint8)
+    model.load(network.state_dict(), 1)
+    expected = network.initial_inference(torch.tensor(observation)).policy_logits.detach()
+    np.testing.assert_allclose(model.roots(observation).prior_logits, expected, atol=1e-4)
+
+
+def test_pooling_without_channels_is_rejected():
+    with pytest.raises(ValueError, match=r"set network\.num_channels above 0"):
+        make_network(MLPConfig(global_pooling=True), GRID, 0)
