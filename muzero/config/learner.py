@@ -41,6 +41,10 @@ class LearnerConfig:
     """Weight of the policy loss."""
     consistency_loss_weight: float = limited(0.0, AT_LEAST_0)
     """Weight of the SimSiam consistency loss; needs `network.projection_size`."""
+    latent_loss_weight: float = limited(0.0, AT_LEAST_0)
+    """Weight of the latent prediction loss (TD-MPC2): the squared distance between each unrolled latent state and the encoding of the real observation, relative to the variance of those encodings."""
+    action_gradient_weight: float = limited(0.0, AT_LEAST_0)
+    """Continuous actions: weight of a second policy loss, which follows the gradient of the target network's one-step Q-value with respect to the action, with `network.entropy_bonus`."""
     contrastive_loss_weight: float = limited(0.0, AT_LEAST_0)
     """Weight of CURL's loss: two changed views of a picture have to find each other in the batch; needs `max_shift`, `average_decay` and `network.projection_size`."""
     max_shift: int = limited(0, AT_LEAST_0)
@@ -71,3 +75,8 @@ class LearnerConfig:
     """With `sync=async`: gradients computed with weights that are more learner steps old are dropped."""
     max_nonfinite_steps: int = limited(5, AT_LEAST_1)
     """Steps in a row with a NaN or infinite loss or gradient (each skipped) after which the run stops."""
+
+    @property
+    def uses_next_observation(self) -> bool:
+        """Whether a loss compares unrolled latent states with the observations that followed."""
+        return self.consistency_loss_weight > 0.0 or self.latent_loss_weight > 0.0

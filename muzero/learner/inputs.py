@@ -66,7 +66,7 @@ def to_inputs(
     if with_next_observation:
         if batch.next_observation is None:
             raise ValueError(
-                "learner.consistency_loss_weight is above 0, or the network has chance codes, but the batch has no next "
+                "learner.consistency_loss_weight or latent_loss_weight is above 0, or the network has chance codes, but the batch has no next "
                 "observations: build the replay buffer with with_next_observation=True"
             )
         following = steps_first(batch.next_observation).flatten(0, 1)

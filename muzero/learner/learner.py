@@ -12,6 +12,7 @@ from torch import Tensor
 
 from muzero.config.checks.single import field_problems
 from muzero.config.learner import LearnerConfig
+from muzero.learner.action_gradient import action_gradient_loss
 from muzero.learner.augment import make_augmentation
 from muzero.learner.averaging import WeightAverage
 from muzero.learner.contrast import make_contrast
@@ -26,7 +27,7 @@ from muzero.learner.diagnostics import (
 from muzero.learner.gradient_check import check_gradients
 from muzero.learner.importance import ImportanceSchedule
 from muzero.learner.inputs import Inputs, check_targets, to_inputs
-from muzero.learner.loss import compute_loss, loss_weights
+from muzero.learner.loss import Loss, compute_loss, loss_weights
 from muzero.learner.memory import keep_freed_memory
 from muzero.learner.optimizer import (
     laid_out_as,
@@ -63,6 +64,7 @@ class Learner:
         metrics_interval: Steps between two steps with all metrics, which cost about a tenth of a small step.
         minutes: Train for so long instead of `num_steps`.
         importance: Changes the batches' importance weights over the run; None leaves them as they are.
+        discount: Discount factor of the Q-values that `action_gradient_weight` differentiates.
 
     Raises:
         ValueError: Settings are out of their range, or do not go with the network; all are named.
@@ -79,10 +81,17 @@ class Learner:
         metrics_interval: int = 10,
         minutes: float | None = None,
         importance: ImportanceSchedule | None = None,
+        discount: float = 1.0,
     ) -> None:
         if problems := list(field_problems(config, "learner.")):
             raise ValueError("\n".join(problems))
-        self.config = config
+        follows_gradient = config.action_gradient_weight > 0.0
+        if follows_gradient and not network.spec.actions.num_coordinates:
+            raise ValueError(
+                f"learner.action_gradient_weight={config.action_gradient_weight:g} needs "
+                "continuous actions; set learner.action_gradient_weight=0"
+            )
+        self.config, self._discount = config, discount
         # Null is settled by the builder, which knows the processor.
         self._bfloat16 = bool(config.bfloat16)
         self.device = torch.device(device)
@@ -116,7 +125,7 @@ class Learner:
             self._average = WeightAverage(self.network, config.average_decay)
         self.target: TargetNetwork | None = None
         """None unless one is used."""
-        if uses_target_network:
+        if uses_target_network or follows_gradient:
             average = self._average if averages_target else None
             self.target = TargetNetwork(self.network, config.target_network_interval, average)
         self._contrast = make_contrast(self.network, config, self._average, self._augment)
@@ -249,7 +258,7 @@ class Learner:
                     "set targets.bootstrap alike for replay and learner"
                 )
             value = self.target.complete(batch, self.device, bfloat16=self._bfloat16)
-        with_next_observation = self.config.consistency_loss_weight > 0.0 or isinstance(
+        with_next_observation = self.config.uses_next_observation or isinstance(
             self.network, StochasticNetwork
         )
         return to_inputs(batch, value, self.device, with_next_observation=with_next_observation)
@@ -291,6 +300,8 @@ class Learner:
                 )
                 told |= contrast_metrics
                 loss = loss._replace(total=loss.total + contrast)
+        if self.config.action_gradient_weight > 0.0:
+            loss = loss._replace(total=loss.total + self._action_gradient_loss(loss, inputs))
         loss.total.backward()
         if not self._has_checked_gradients:
             check_gradients(self.network, self.config)
@@ -311,6 +322,16 @@ class Learner:
                 buffer.copy_(before)
         report = LearnerReport(metrics, priorities, not is_finite)
         return report, lambda: divergence_report(self.network, inputs, loss, norm)
+
+    def _action_gradient_loss(self, loss: Loss, inputs: Inputs) -> Tensor:
+        assert loss.policy is not None and self.target is not None
+        return self.config.action_gradient_weight * action_gradient_loss(
+            loss.policy,
+            self.target.network,
+            inputs,
+            discount=self._discount,
+            step=self.num_steps_done,
+        )
 
     def _advance(
         self, rate: float, report: LearnerReport, explain: Callable[[], str]

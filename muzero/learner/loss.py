@@ -30,6 +30,7 @@ def loss_weights(config: LearnerConfig) -> dict[str, float]:
         "reward": config.reward_loss_weight,
         "turn": config.turn_loss_weight,
         "consistency": config.consistency_loss_weight,
+        "latent": config.latent_loss_weight,
         "afterstate_value": config.afterstate_value_loss_weight,
         "chance": config.chance_loss_weight,
         "commitment": config.commitment_loss_weight,
@@ -49,6 +50,8 @@ class Loss(NamedTuple):
     """`[B, *L]` of the root, with its gradient: for losses that stand beside this one."""
     consistency_spread: Tensor | None
     """Scalar; see `spread`."""
+    policy: Tensor | None = None
+    """`[B, A]` the policy at the root, with its gradient."""
 
 
 def step_weights(num_unroll_steps: int, device: torch.device) -> Tensor:
@@ -94,6 +97,10 @@ def compute_loss(network: MuZeroNetwork, inputs: Inputs, weights: Mapping[str, f
         mask = inputs.observation_mask
         consistency_spread = spread(target, mask.flatten())
         parts["consistency"] = Part((edge_scale * mask * cosines).sum(), cosines.detach(), mask)
+    if inputs.next_observation is not None and weights.get("latent", 0.0) > 0.0:
+        errors = _latent_errors(network, unrolled.latents, inputs.next_observation)
+        mask = inputs.observation_mask
+        parts["latent"] = Part((edge_scale * mask * errors).sum(), errors.detach(), mask)
     if unrolled.chance is not None:
         parts |= chance_parts(unrolled.chance, inputs, edge_scale, network.value_support)
     return Loss(
@@ -102,6 +109,7 @@ def compute_loss(network: MuZeroNetwork, inputs: Inputs, weights: Mapping[str, f
         _each(unrolled, lambda part: part.detach()),
         unrolled.latents[0],
         consistency_spread,
+        unrolled.policy_logits[0],
     )
 
 
@@ -129,6 +137,19 @@ def _consistency(
     prediction = network.project(latents[1:].flatten(0, 1), with_predictor=True)
     steps = (latents.shape[0] - 1, latents.shape[1])
     return negative_cosine(prediction, target).unflatten(0, steps), target
+
+
+def _latent_errors(network: MuZeroNetwork, latents: Tensor, next_observation: Tensor) -> Tensor:
+    """Returns the `[K, B]` squared errors of unrolled latent states against the real encodings.
+
+    Errors are divided by the variance of the encodings over the batch, so that 1 is the error of
+    predicting their mean, whatever the scale of the latent state.
+    """
+    with torch.no_grad():
+        target = network.represent(next_observation).float().flatten(1)
+        variance = (target - target.mean(0)).square().mean() + 1e-6
+    errors = (latents[1:].flatten(0, 1).flatten(1) - target).square().mean(1) / variance
+    return errors.unflatten(0, (latents.shape[0] - 1, latents.shape[1]))
 
 
 def spread(projections: Tensor, mask: Tensor) -> Tensor:

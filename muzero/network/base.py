@@ -160,6 +160,17 @@ class MuZeroNetwork(nn.Module, ABC):
         policy_logits, value_logits = self.predict(latent)
         return NetworkOutput(latent, reward_logits, value_logits, policy_logits, turn_logit)
 
+    def action_value(self, latent: Tensor, action: Tensor, discount: float) -> Tensor:
+        """Returns the `[B]` one-step Q-values of the model, for the player who acts."""
+        output = self.recurrent_inference(latent, action)
+        assert output.reward_logits is not None
+        value = self.value_support.decode(output.value_logits)
+        if output.turn_logit is not None:
+            value = torch.where(output.turn_logit > 0.0, value, -value)
+        elif self.spec.num_players == 2:
+            value = -value
+        return self.reward(latent, output.reward_logits) + discount * value
+
     def unroll(self, observation: Tensor, action: Tensor) -> Unrolled:
         """Observations `[B, *O]` and actions `[K, B]` or `[K, B, D]` -> the answer along the way, for training.
 

@@ -77,6 +77,11 @@ class StochasticNetwork(MuZeroNetwork):
         chance_logits, _ = self.predict_afterstate(afterstate)
         return self.outcome(afterstate, nearest_code(chance_logits))
 
+    def action_value(self, latent: Tensor, action: Tensor, discount: float) -> Tensor:
+        """Returns the `[B]` afterstate values, which average over the chance outcomes."""
+        _, value_logits = self.predict_afterstate(self.afterstate(latent, action))
+        return self.value_support.decode(value_logits)
+
     def unroll_codes(self, observation: Tensor, action: Tensor, following: Tensor) -> Unrolled:
         """`unroll` along the codes of what came: observations `[B, *O]`, actions `[K, B]`, those after them `[K, B, *O]`.
 

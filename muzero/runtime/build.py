@@ -95,6 +95,7 @@ class Builder:
             averages_target=self.config.reanalyze.searches_samples,
             minutes=self.config.runtime.minutes,
             importance=importance,
+            discount=self.config.targets.gamma,
         )
 
     def replay(self) -> ReplayBuffer:

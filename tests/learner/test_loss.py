@@ -25,6 +25,7 @@ WEIGHTS = {
     "reward": 0.7,
     "policy": 1.5,
     "consistency": 2.0,
+    "latent": 0.0,
     "turn": 0.3,
     "afterstate_value": 0.6,
     "chance": 1.3,

@@ -109,7 +109,11 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
         yield _STEP_ONLY, f"learner.schedule is {learner.schedule}"
     if learner.schedule != "cosine":
         yield ("learner.final_learning_rate_fraction",), f"learner.schedule is {learner.schedule}"
-    if config.targets.bootstrap != "target_network" and not config.reanalyze.searches_samples:
+    if not (
+        config.targets.bootstrap == "target_network"
+        or config.reanalyze.searches_samples
+        or learner.action_gradient_weight > 0
+    ):
         yield (
             ("learner.target_network_interval",),
             f"targets.bootstrap is {config.targets.bootstrap}",

@@ -20,7 +20,7 @@ def make_replay(
         config.replay,
         config.targets,
         num_unroll_steps=config.learner.num_unroll_steps,
-        with_next_observation=config.learner.consistency_loss_weight > 0.0
+        with_next_observation=config.learner.uses_next_observation
         or config.network.num_chance_codes > 0,
         batch_size=config.learner.batch_size,
         insert_quantum=insert_quantum,
