@@ -11,7 +11,7 @@ from muzero.config.runs import runs_below, saved_run
 if TYPE_CHECKING:
     from muzero.evaluation.arena import GameRecord
 
-_SHOWS = ("summary", "report", "config", "checkpoints", "games", "game", "tree")
+_SHOWS = ("summary", "report", "config", "checkpoints", "games", "game", "tree", "model")
 
 
 @dataclass(kw_only=True, slots=True)
@@ -25,7 +25,7 @@ class InspectArguments:
     to: str = "runs/comparison.html"
     """`runs`: file to write."""
     show: str = "summary"
-    """`summary`, `report` (the run's page, made anew), `config`, `checkpoints`, `games`, `game` (a stored one) or `tree` (a search at a position)."""
+    """`summary`, `report` (rewrites the run's page), `config`, `checkpoints`, `games`, `game` (a stored one), `tree` (a search at a position) or `model` (how accurate the learned model is, and whether search helps)."""
     file: str | None = None
     """`games`, `game`: file of games; null takes the newest of the run's evaluation folder."""
     index: int = 0
@@ -33,13 +33,17 @@ class InspectArguments:
     moves: list[int] = field(default_factory=list)
     """`tree`: actions from the initial position, chance's included; its next one is drawn."""
     step: int | None = None
-    """`tree`: learner step of the checkpoint; null takes the newest."""
+    """`tree`, `model`: learner step of the checkpoint; null takes the newest."""
     simulations: int | None = None
     """`tree`: simulations; null takes the run's setting."""
     format: str = "text"
     """`tree`: `text`, `json` or `dot`; `game` and `games`: `text`, or `sgf` for games of Go."""
     depth: int = 3
     """`tree`: levels that the text shows."""
+    games: int = 32
+    """`model`: games or episodes played for each number of simulations."""
+    steps: int = 200
+    """`model`: steps played in each of 16 environments to measure prediction errors."""
 
 
 def main() -> None:
@@ -68,6 +72,7 @@ def inspect(arguments: InspectArguments, overrides: list[str]) -> None:
         "games": lambda: _games(run_dir, arguments),
         "game": lambda: _game(run_dir, arguments),
         "tree": lambda: _tree(run_dir, arguments),
+        "model": lambda: _model(run_dir, arguments),
     }
     actions[arguments.show]()
 
@@ -90,6 +95,20 @@ def _report(run_dir: Path) -> None:
     from muzero.report.writer import write_report
 
     print(write_report(run_dir))
+
+
+def _model(run_dir: Path, arguments: InspectArguments) -> None:
+    from muzero.diagnosis import diagnose
+    from muzero.report.writer import write_report
+
+    diagnosis = diagnose(
+        run_dir, step=arguments.step, games=arguments.games, num_steps=arguments.steps
+    )
+    print(diagnosis.text())
+    # Built-in, exported and downloaded agents have no metrics, and so no report to add to.
+    if (run_dir / "metrics.jsonl").is_file():
+        diagnosis.save(run_dir)
+        print(f"\nAdded to {write_report(run_dir)}")
 
 
 def _summary(run_dir: Path) -> None:
@@ -216,11 +235,15 @@ def _tree(run_dir: Path, arguments: InspectArguments) -> None:
     import numpy as np
 
     from mcts import export, run
-    from muzero.config.store import load_config
     from muzero.envs.open_spiel_game import sample_chance
     from muzero.inference.rules import plant_roots
     from muzero.runtime.build import Builder
-    from muzero.runtime.players import acting_weights, agent_player, open_checkpoint
+    from muzero.runtime.players import (
+        acting_weights,
+        agent_player,
+        load_config_for_inference,
+        open_checkpoint,
+    )
 
     state = _initial_state(run_dir)
     for number, action in enumerate(arguments.moves):
@@ -233,7 +256,7 @@ def _tree(run_dir: Path, arguments: InspectArguments) -> None:
     sample_chance(state, np.random.default_rng(0))
     if state.is_terminal():
         raise ValueError("moves: the game is over there, nothing can be searched")
-    builder = Builder.of(load_config(run_dir))
+    builder = Builder.of(load_config_for_inference(run_dir))
     agent = builder.agent(1, arguments.simulations)
     if agent.settings is None:
         raise ValueError("simulations=0 makes no tree; give at least 1")

@@ -9,6 +9,7 @@ from pathlib import Path
 from muzero.host.durable import replace_file
 from muzero.report import sections
 from muzero.report.curves import LEARNER_STEP, SECONDS, curves, draw
+from muzero.report.diagnosis import diagnosis_html
 from muzero.report.document import document, learning_curves
 from muzero.report.games import games_of
 from muzero.report.history import History
@@ -87,6 +88,7 @@ def make_report(run_dir: Path, history: History, settings: Settings | None) -> s
         ),
         learning_curves({x: draw(curves(table, x), x) for x in (LEARNER_STEP, SECONDS)}),
         sections.section("To step through", _STEPPER) if games else "",
+        sections.section("The learned model", diagnosis_html(run_dir)),
         sections.section("League", sections.table(HEADER, league_of(run_dir))),
         sections.section("Where the time went", sections.times(table)),
         sections.section("Settings", sections.settings(settings)),
