@@ -15,6 +15,7 @@ defaults:
   - logger: default
   - network: mlp
   - env: tictactoe
+  - data_efficient: "off"
   - experiment: null
   - debug: null
   - override hydra/help: muzero

@@ -52,15 +52,19 @@ Nothing is asked for, so this trains tic-tac-toe: muzero-train experiment=tictac
   muzero-play run=builtin:connect_four web=true        play against an agent
   muzero-train --help                                  all choices"""
 
+Adapt = Callable[[Config, Sequence[str], Callable[[list[str]], Config]], Config]
+"""Given a new run's config, its overrides and a function that composes it with further ones, returns the config to use."""
+
 
 def hydra_main(
     task: Callable[[Config], float | None],
     arguments: Sequence[str] | None = None,
     complete: Callable[[Config], Config] = lambda config: config,
+    adapt: Adapt = lambda config, overrides, recompose: config,
 ) -> None:
     """Run `task` with the config that the command line asks for; sweeps get the number it returns.
 
-    A fresh run's config is checked, completed by `complete` and saved before `task` starts; with `resume=<run folder>` the saved one is
+    A fresh run's config is passed through `adapt`, checked, completed by `complete` and saved before `task` starts; with `resume=<run folder>` the saved one is
     taken, changed by this command's other overrides, and `config.resume` names the folder. A ValueError
     is the user's to mend: its message is printed without a traceback and the exit status is 2
     (`HYDRA_FULL_ERROR=1` shows where it was raised). In a multirun the remaining runs continue after a failure.
@@ -81,8 +85,16 @@ def hydra_main(
             _show(load_config(resumed, changes), _option(prepared, "--package", "-p"))
             return
 
+    def new_config(composed: DictConfig, overrides: list[str]) -> Config:
+        def recompose(further: list[str]) -> Config:
+            return to_config(hydra.compose("config", [*further, *overrides]))
+
+        config = adapt(to_config(composed), overrides, recompose)
+        check(config)
+        return complete(config)
+
     def run(composed: DictConfig) -> float | None:
-        job = partial(_run, task, composed, complete, changes)
+        job = partial(_run, task, composed, new_config, changes)
         return sweep.run(job) if is_sweep() else job()
 
     program, previous = sys.argv[0], sys.argv
@@ -165,7 +177,7 @@ def is_sweep() -> bool:
 def _run(
     task: Callable[[Config], float | None],
     composed: DictConfig,
-    complete: Callable[[Config], Config],
+    new_config: Callable[[DictConfig, list[str]], Config],
     changes: list[str],
 ) -> float | None:
     """Runs one Hydra job; `changes` are the overrides of a resumed run."""
@@ -176,7 +188,7 @@ def _run(
     is_at_work = False
     try:
         with plain_interrupt(), RunLock(run_dir):
-            config = _config_of(composed, run_dir, overrides, start, complete)
+            config = _config_of(composed, run_dir, overrides, start, new_config)
             for warning in warnings(config):
                 logger.warning(warning)
             is_at_work = True
@@ -210,7 +222,7 @@ def _config_of(
     run_dir: Path,
     overrides: list[str],
     start: FirstStart | None,
-    complete: Callable[[Config], Config],
+    new_config: Callable[[DictConfig, list[str]], Config],
 ) -> Config:
     """The config of a resumed run, or that of a fresh one, which is saved."""
     if start is None:
@@ -218,9 +230,7 @@ def _config_of(
         config.resume = str(run_dir)
         check(config)
         return config
-    config = to_config(composed)
-    check(config)
-    config = complete(config)
+    config = new_config(composed, overrides)
     start.clear()
     save_config(config, run_dir, header=shlex.join(["muzero-train", *overrides]))
     return config

@@ -25,6 +25,13 @@ def compose(overrides: Sequence[str] = (), run_dir: str = "runs/composed") -> Co
     Raises:
         ValueError: If a setting is unknown or cannot work.
     """
+    config = compose_unchecked(overrides, run_dir)
+    check(config)
+    return config
+
+
+def compose_unchecked(overrides: Sequence[str], run_dir: str = "runs/composed") -> Config:
+    """Like `compose`, but does not check whether the settings work together."""
     arguments = prepare_arguments(overrides)
     given = list(map(parse_override, arguments))
     values = list(filter(_is_value, given))
@@ -38,7 +45,6 @@ def compose(overrides: Sequence[str] = (), run_dir: str = "runs/composed") -> Co
         composed.run_dir = ""
     config = to_config(composed)
     config.run_dir = run_dir  # here: `${...}` in a folder's name is no reference
-    check(config)
     return config
 
 

@@ -9,6 +9,7 @@ from muzero.config.command import INTERRUPTED, fail, shows_traceback
 from muzero.config.literal import command_line
 from muzero.config.schema import Config
 from muzero.host.log_file import write_traceback
+from muzero.train.budget import fit_to_budget
 from muzero.train.preparation import complete, prepare, way_on
 
 if TYPE_CHECKING:
@@ -17,7 +18,7 @@ if TYPE_CHECKING:
 
 def main() -> None:
     """Entry point of the command."""
-    hydra_main(train, complete=complete)
+    hydra_main(train, complete=complete, adapt=fit_to_budget)
 
 
 def train(config: Config) -> float | None:

@@ -10,7 +10,7 @@ from pathlib import Path
 from omegaconf import OmegaConf
 
 from muzero.config.checks.effect import warnings
-from muzero.config.compose import compose
+from muzero.config.compose import compose_unchecked
 from muzero.config.first_start import FirstStart
 from muzero.config.literal import quote_folder
 from muzero.config.lock import RunLock
@@ -22,6 +22,7 @@ from muzero.config.validate import check
 from muzero.host.log_file import LogFile
 from muzero.metrics.progress import rich_handler
 from muzero.runs import Run
+from muzero.train.budget import fit_to_budget
 from muzero.train.preparation import complete, prepare
 
 logger = logging.getLogger(__name__)
@@ -36,12 +37,16 @@ def train(settings: Sequence[str]) -> Run:
     given = {name: _value(settings, name) for name in ("resume", "run_dir")}
     if given["resume"]:
         return _go_on(run_folder(given["resume"]), settings)
-    config = compose(settings)
+    config = compose_unchecked(settings)
     run_dir = Path(given["run_dir"] or _new_folder(config))
     start = FirstStart(run_dir, is_named=bool(given["run_dir"]))
     run_dir.mkdir(parents=True, exist_ok=True)
     try:
         with RunLock(run_dir), _log(run_dir):
+            config = fit_to_budget(
+                config, settings, lambda further: compose_unchecked([*further, *settings])
+            )
+            check(config)
             config.run_dir = str(run_dir)
             config = complete(config)
             start.clear()

@@ -1,0 +1,102 @@
+"""Chooses the data-efficient settings for a run whose command states a budget of steps."""
+
+import logging
+from collections.abc import Callable, Sequence
+
+from muzero.config.environments import GymConfig
+from muzero.config.schema import Config
+from muzero.config.validate import problems
+from muzero.envs.base import EnvSpec
+from muzero.envs.registry import make_spec
+
+logger = logging.getLogger(__name__)
+
+OPT_OUTS = ("experiment", "debug", "reanalyze")
+"""Groups that state how to train, so that the budget only ends data collection."""
+MAX_LEARNER_STEPS = 20_000
+"""The replay ratio is lowered for large budgets, down to `MIN_RATIO`, to stay within this."""
+MIN_RATIO, MAX_RATIO = 4.0, 96.0
+FINAL_PHASE = 0.15
+"""Extra learner steps after the last data arrive, as a fraction of those before."""
+NUM_EVALUATIONS = 4
+LARGEST_GRID = 16
+"""Images with a longer side are downsampled."""
+
+
+def fit_to_budget(
+    config: Config, overrides: Sequence[str], recompose: Callable[[list[str]], Config]
+) -> Config:
+    """Applies a `data_efficient` preset if the command sets `replay.max_env_steps`.
+
+    This concerns Gymnasium environments only. The command's own overrides take precedence.
+
+    Args:
+        config: Composed from `overrides`.
+        recompose: Composes the config from additional overrides followed by `overrides`.
+    """
+    given = {each.partition("=")[0].lstrip("+~"): each.partition("=")[2] for each in overrides}
+    budget = config.replay.max_env_steps
+    if (
+        "replay.max_env_steps" not in given
+        or budget is None
+        or budget < 1
+        or not isinstance(config.env, GymConfig)
+        or given.keys() & OPT_OUTS
+        or given.get("data_efficient") == "off"
+    ):
+        return config
+
+    def unless_given(settings: dict[str, object]) -> list[str]:
+        return [f"{key}={value}" for key, value in settings.items() if key not in given]
+
+    chosen = unless_given(_groups(make_spec(config.env)))
+    chosen += unless_given(_schedule(recompose(chosen), budget, given))
+    candidate = recompose(chosen)
+    conflicts = problems(candidate)
+    if conflicts and not problems(config):
+        logger.warning(
+            "Not using the data-efficient settings, which conflict with this command: %s",
+            conflicts[0],
+        )
+        return config
+    logger.info(
+        "Budget of %s steps: using %s (data_efficient=off keeps the usual settings)",
+        f"{budget:,}",
+        " ".join(chosen),
+    )
+    return candidate
+
+
+def _groups(spec: EnvSpec) -> dict[str, object]:
+    """Returns the preset for the environment's family of tasks, and a network for images."""
+    is_image = len(spec.frame_shape) == 3
+    family = "image" if is_image else "vector"
+    groups: dict[str, object] = {
+        "data_efficient": "continuous" if spec.actions.num_coordinates else family
+    }
+    if is_image:
+        is_grid = max(spec.frame_shape[1:]) <= LARGEST_GRID
+        groups["network"] = "mlp_grid" if is_grid else "mlp_pictures"
+    return groups
+
+
+def _schedule(config: Config, budget: int, given: dict[str, str]) -> dict[str, object]:
+    """Returns the replay and learner settings that depend on the size of the budget."""
+    batch_size, replay = config.learner.batch_size, config.replay
+    min_size, ratio = replay.min_size, replay.samples_per_insert
+    if "replay.min_size" not in given:
+        min_size = min(min_size, max(budget // 10, batch_size))
+    if "replay.samples_per_insert" not in given:
+        affordable = MAX_LEARNER_STEPS * batch_size / budget
+        ratio = round(min(max(affordable, MIN_RATIO), MAX_RATIO), 1)
+    num_steps = config.learner.num_steps
+    if "learner.num_steps" not in given:
+        num_steps = max(round((budget - min_size) * ratio / batch_size * (1 + FINAL_PHASE)), 1)
+    return {
+        "replay.min_size": min_size,
+        "replay.samples_per_insert": ratio,
+        # Segments repeat a few steps of context, so all data need more room than the budget.
+        "replay.capacity": min(budget + budget // 2 + 1_000, replay.capacity),
+        "learner.num_steps": num_steps,
+        "evaluation.interval": -(-num_steps // NUM_EVALUATIONS),
+    }
