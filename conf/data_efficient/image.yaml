@@ -5,6 +5,7 @@ defaults:
   - vector
   - _self_
   - override /network: mlp_grid
+  - override /replay: prioritized
 
 search:
   num_simulations: 6
@@ -15,16 +16,20 @@ selfplay:
   segment_length: 50
 
 targets:
-  td_steps: 8
+  td_steps: 5
   bootstrap: target_network
   search_value_age: null
+
+replay:
+  # Rewards and fatal steps are rare, and uniform sampling hardly learns them.
+  priority_exponent: 0.8
+  importance_exponent: 0.3
 
 reanalyze:
   fresh_fraction: 0.25
 
 learner:
   learning_rate: 3e-3
-  reward_loss_weight: 1.0
   policy_loss_weight: 0.5
   latent_loss_weight: 0.0
   target_network_interval: 20

@@ -7,10 +7,6 @@ defaults:
   - override /network: mlp_smooth_deep
   - override /reanalyze: sampled
 
-env:
-  # One step of a deterministic model already predicts expected values; chance codes need more data.
-  stochastic: false
-
 search:
   num_simulations: 8
   # The model is inaccurate beyond the depth that it is trained for.

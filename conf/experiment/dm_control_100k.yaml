@@ -11,6 +11,7 @@ env:
   max_episode_steps: 250
   # A decision pays at most 0.1, and a value is at most 3.3.
   reward_scale: 0.025
+  stochastic: false
 
 network:
   value_support_max: 3.5

@@ -6,6 +6,7 @@ defaults:
 
 env:
   action_repeat: 4
+  stochastic: false
 
 network:
   value_support_max: 3.0

@@ -7,6 +7,7 @@ defaults:
 
 env:
   reward_scale: 1.0
+  stochastic: false
 
 network:
   support_transform: true
@@ -16,7 +17,7 @@ network:
   reward_support_size: 21
 
 search:
-  min_value_range: 0.2
+  min_value_range: 0.1
 
 selfplay:
   num_games: 32

@@ -50,6 +50,9 @@ def fit_to_budget(
         return [f"{key}={value}" for key, value in settings.items() if key not in given]
 
     chosen = unless_given(_groups(make_spec(config.env)))
+    if config.env.stochastic is None:
+        # One step of a deterministic model predicts expected values; chance codes need more data.
+        chosen += unless_given({"env.stochastic": "false"})
     chosen += unless_given(_schedule(recompose(chosen), budget, given))
     candidate = recompose(chosen)
     conflicts = problems(candidate)

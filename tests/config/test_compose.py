@@ -27,9 +27,15 @@ def choose(group: str, option: str) -> list[str]:
     return [f"{group}={option}", *needed]
 
 
-PARTS = {
-    group: options for group, options in GROUPS.items() if group not in ("experiment", "debug")
-}
+PRESETS = ("experiment", "debug", "data_efficient")
+PARTS = {group: options for group, options in GROUPS.items() if group not in PRESETS}
+
+
+@pytest.mark.parametrize("preset", GROUPS["data_efficient"])
+@pytest.mark.parametrize("env", MANDATORY)
+def test_data_efficient_presets_compose_with_every_adapter(preset: str, env: str) -> None:
+    config = compose([*choose("env", env), f"data_efficient={preset}"])
+    assert config.reanalyze.searches_samples == (preset != "off")
 
 
 @pytest.mark.parametrize("number", range(max(map(len, PARTS.values()))))
