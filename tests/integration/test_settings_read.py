@@ -58,6 +58,8 @@ ELSEWHERE = {
     "RuntimeConfig.kind",  # there is one runtime
     "RuntimeConfig.memory_limit_gb",  # before the run is made: test_memory
     "GymConfig.channels",  # of pictures: test_gym_frames
+    "GymConfig.normalize_observations",  # before the run is made: test_normalization
+    "AtariConfig.interface",  # by make_spec, for every adapter: test_interface
     "GymConfig.stochastic",  # before the run is made: test_scales
     "GymConfig.max_restarts",  # where an environment fails: test_gym_row
     "MLPConfig.kind",  # the section's class says it
