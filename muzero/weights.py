@@ -1,4 +1,4 @@
-"""Weights in motion (`WeightStore`) and at rest (safetensors files; nothing here reads a pickle)."""
+"""Versioned network weights, in memory (`WeightStore`) and in safetensors files (no pickle)."""
 
 import json
 import os
@@ -20,7 +20,7 @@ Arrays = dict[str, npt.NDArray[Any]]
 
 
 def copy_state(state: Mapping[str, Tensor]) -> StateDict:
-    """Contiguous copies on the CPU that share no memory with `state`."""
+    """Return contiguous CPU copies that share no memory with `state`."""
     return {
         name: torch.empty(value.shape, dtype=value.dtype).copy_(value.detach())
         for name, value in state.items()
@@ -28,17 +28,17 @@ def copy_state(state: Mapping[str, Tensor]) -> StateDict:
 
 
 def to_arrays(state: Mapping[str, Tensor]) -> Arrays:
-    """Tensors of the CPU as arrays that share their memory."""
+    """Return CPU tensors as arrays that share their memory."""
     return {name: np.asarray(tensor.numpy()) for name, tensor in state.items()}
 
 
 def to_tensors(arrays: Mapping[str, npt.NDArray[Any]]) -> StateDict:
-    """Arrays as tensors, copied: what another process lends is memory that must not be written to, and may vanish."""
+    """Copy arrays into tensors. Memory from another process may be read-only and short-lived."""
     return {name: torch.tensor(array) for name, array in arrays.items()}
 
 
 class WeightStore:
-    """Hands the newest weights from the learner to whoever acts with them; safe between threads.
+    """Thread-safe store that passes the latest weights from the learner to the actors.
 
     Example:
         >>> store.publish(step, learner.acting_weights())
@@ -54,12 +54,12 @@ class WeightStore:
 
     @property
     def version(self) -> int | None:
-        """Version of the newest weights; None before the first."""
+        """Version of the latest weights; None before the first `publish`."""
         return self._version
 
     def publish(self, version: int, state: Mapping[str, Tensor]) -> bool:
-        """Keep copies of `state` as the newest weights; False if as new or newer ones are there already."""
-        copies = copy_state(state)  # outside the lock, so that readers never wait for it
+        """Store a copy of `state`. Return False, storing nothing, if `version` is not newer."""
+        copies = copy_state(state)  # outside the lock, so that readers never wait for the copy
         with self._lock:
             if self._version is not None and version <= self._version:
                 return False
@@ -67,9 +67,10 @@ class WeightStore:
             return True
 
     def pull_if_newer(self, version: int | None) -> tuple[int, StateDict] | None:
-        """Newest version and its tensors (shared, not to be written to) if newer than `version`, else None.
+        """Return the latest version and weights if they are newer than `version`, else None.
 
-        With `version` None, whatever there is.
+        If `version` is None, any stored weights are returned. The tensors are shared and must not
+        be modified.
         """
         with self._lock:
             if self._version is None or (version is not None and self._version <= version):
@@ -79,16 +80,16 @@ class WeightStore:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Weights:
-    """A file of weights, read back."""
+    """Contents of a weights file."""
 
     state: StateDict
     """Tensors by name, on the CPU."""
     version: int
-    """Learner step that they were taken at."""
+    """Learner step at which the weights were saved."""
     config: dict[str, Any]
-    """Settings of the network, as saved."""
+    """Saved network settings."""
     spec: dict[str, Any]
-    """Fields of the `NetworkSpec`, as saved."""
+    """Saved fields of the `NetworkSpec`."""
 
 
 def save_weights(
@@ -99,20 +100,24 @@ def save_weights(
     config: Mapping[str, Any],
     spec: Mapping[str, Any],
 ) -> None:
-    """Write weights with the settings that rebuild their network; the file appears whole or not at all."""
+    """Atomically write weights, together with the settings needed to rebuild their network."""
     path = Path(path)
     metadata = {
         "version": str(version),
         "config": json.dumps(dict(config), sort_keys=True),
         "spec": json.dumps(dict(spec), sort_keys=True),
     }
-    aside = path.with_name(path.name + ".partial")
-    save_file(copy_state(state), aside, metadata)
-    os.replace(aside, path)
+    partial_path = path.with_name(path.name + ".partial")
+    save_file(copy_state(state), partial_path, metadata)
+    os.replace(partial_path, path)
 
 
 def load_weights(path: Path | str) -> Weights:
-    """Read a file of `save_weights`. Raises ValueError that names the file if it is damaged or something else."""
+    """Read a file written by `save_weights`.
+
+    Raises:
+        ValueError: If the file is damaged or has another format. The message names the file.
+    """
     try:
         with safe_open(path, framework="pt", device="cpu") as file:
             metadata = file.metadata() or {}

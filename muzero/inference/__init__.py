@@ -1,4 +1,4 @@
-"""Models that a search can call."""
+"""Models that evaluate networks or game rules for the search."""
 
 from muzero.inference.central.batching import BatchingRule
 from muzero.inference.central.messages import (

@@ -1,6 +1,6 @@
-"""How much a network that computes in lower precision changes what its searches find.
+"""Measures how much lower-precision inference changes search results.
 
-Letters: `B` positions, `A` actions, `*O` observation shape.
+Shapes: `B` positions, `A` actions, `*O` observation shape.
 """
 
 from dataclasses import asdict, dataclass
@@ -16,30 +16,34 @@ from muzero.inference.local import LocalModel
 
 @dataclass(frozen=True, slots=True)
 class Calibration:
-    """Two searches of the same roots, compared."""
+    """Agreement between two searches of the same roots."""
 
     roots: int
-    """Positions compared: those with a choice."""
+    """Number of positions compared: those with more than one legal action."""
     same_most_visited: float
-    """Share of them whose most visited action is the same; of equally visited ones, the lower."""
+    """Fraction of roots with the same most visited action. Ties go to the lower action."""
     same_choice: float
-    """Share of them whose `best_action` is the same."""
+    """Fraction of roots with the same `best_action`."""
     visit_variation: float
-    """Mean total variation distance of the visit fractions: 0 alike, 1 nothing in common."""
+    """Mean total variation distance between visit distributions: 0 identical, 1 disjoint."""
     policy_variation: float
-    """The same of the policy targets; under Gumbel visits follow a fixed schedule and say less."""
+    """Mean total variation distance between policy targets.
+
+    With Gumbel search this is more informative than visits, which follow a fixed schedule.
+    """
     value_difference: float
-    """Mean absolute difference of the search values of the roots."""
+    """Mean absolute difference between the root values."""
 
     def as_dict(self) -> dict[str, float]:
-        """For a report."""
+        """Return the fields as a dictionary."""
         return asdict(self)
 
 
 def compare_outputs(first: SearchOutput, second: SearchOutput, legal: BoolArray) -> Calibration:
-    """Compare the searches of `B` roots with legal actions `[B, A]`.
+    """Compare two searches of `B` roots with legal action mask `[B, A]`.
 
-    Raises ValueError if no root has a choice.
+    Raises:
+        ValueError: If no root has more than one legal action.
     """
     has_choice = legal.sum(axis=1) > 1
     count = int(has_choice.sum())
@@ -62,7 +66,7 @@ def compare_outputs(first: SearchOutput, second: SearchOutput, legal: BoolArray)
 
 
 def _variation(first: npt.NDArray[np.floating], second: npt.NDArray[np.floating]) -> float:
-    """Mean over rows of half the summed absolute differences."""
+    """Return the mean total variation distance between two batches of distributions."""
     return float(0.5 * np.abs(first - second).sum(axis=1).mean())
 
 
@@ -73,7 +77,10 @@ def calibrate(
     observation: npt.NDArray[Any],
     legal: BoolArray,
 ) -> Calibration:
-    """Search the positions `[B, *O]` with either model, without noise; both have room for `B` trees."""
+    """Search positions `[B, *O]` with both models, without noise, and compare the results.
+
+    Both models need a batch size of at least `B`.
+    """
     num_rows, num_actions = legal.shape
     first, second = (
         run(

@@ -1,9 +1,10 @@
-"""A network on CUDA whose step is captured once as a graph and then replayed: one launch instead of some dozens.
+"""CUDA graph evaluator: captures the recurrent step once and replays it in a single launch.
 
-A graph repeats what it has recorded, at the same addresses. So a step reads rows and actions from buffers that never move
-and writes to others; latents stay in the slab, and only logits, value, reward and turn cross to the host.
+A graph replays its operations at fixed addresses, so a step reads its indices and actions from
+static buffers and writes to static buffers. Latents stay in the cache (slab) on the device. Only
+logits, value, reward and turn are copied to the host.
 
-Letters: `n` rows of a call, `b` rows of a captured step, `B` rows of the model.
+Shapes: `n` batch size of a call, `b` batch size of a captured step, `B` batch size of the model.
 """
 
 import logging
@@ -21,19 +22,22 @@ from muzero.network.base import MuZeroNetwork
 _logger = logging.getLogger(__name__)
 
 SMALLEST = 8
-"""Rows of the smallest step that is captured."""
+"""Batch size at or below which no smaller step is captured."""
 
 _WARM_UPS = 3
-"""Runs before a capture, in which libraries choose their algorithms and allocate their workspaces."""
+"""Warm-up runs before a capture, in which libraries pick algorithms and allocate workspaces."""
 
 _capturing = threading.Lock()
 
 Capture = Callable[[Callable[[], None]], Callable[[], None]]
-"""From what is to be done to what repeats it."""
+"""Takes a function to record, and returns a function that replays it."""
 
 
 def row_counts(batch_size: int) -> list[int]:
-    """Sizes `b` of captured steps: `B` and its halves, ascending. A call takes the smallest that it fits into."""
+    """Return the captured batch sizes in ascending order: `B` and its successive halves.
+
+    A call uses the smallest size that it fits into.
+    """
     sizes = [batch_size]
     while sizes[-1] > SMALLEST:
         sizes.append((sizes[-1] + 1) // 2)
@@ -41,52 +45,56 @@ def row_counts(batch_size: int) -> list[int]:
 
 
 class StaticStep:
-    """One size of step, with its buffers.
+    """A captured step of one batch size, with its static buffers.
 
     Args:
-        slab: Its last row is spare: rows of a call that is smaller than the step read and write that.
-        capture: Records the step and returns what replays it.
+        slab: Latent cache. Its last row is a spare that padding elements read and write.
+        capture: Records the step and returns a function that replays it.
     """
 
     def __init__(
         self, evaluator: ModuleEvaluator, num_rows: int, slab: Tensor, capture: Capture
     ) -> None:
         spare = len(slab) - 1
-        self._nobody = np.array([[spare], [spare], [0]])
+        self._padding = np.array([[spare], [spare], [0]])
         self._rows = Rows(num_rows, slab.device)
-        self._rows.table[:] = self._nobody
+        self._rows.table[:] = self._padding
         self._inputs = self._rows.on_host.to(slab.device, copy=True)
-        self._told: Tensor
+        self._output: Tensor
 
         def step() -> None:
-            # A graph computes into the memory of its capture, which is kept as long as this looks at it.
-            self._told = evaluator.step(slab, *self._inputs)
+            # A graph writes to the memory allocated during capture. This reference keeps it alive.
+            self._output = evaluator.step(slab, *self._inputs)
 
         self._replay = capture(step)
-        self._on_host = torch.empty(self._told.shape)
+        self._on_host = torch.empty(self._output.shape)
         if slab.device.type == "cuda":
             self._on_host = self._on_host.pin_memory()
 
     def run(self, rows: Rows) -> FloatArray:
-        """Do the step for `n` rows, at most `b`; what `ModuleEvaluator.read` takes is there when the stream has come so far."""
+        """Launch the step for `n <= b` rows and return the host buffer for `ModuleEvaluator.read`.
+
+        The buffer is valid only after the stream has been synchronized.
+        """
         count = len(rows.action)
         self._rows.table[:, :count] = rows.table
-        self._rows.table[:, count:] = self._nobody
+        self._rows.table[:, count:] = self._padding
         self._inputs.copy_(self._rows.on_host, non_blocking=True)
         self._replay()
-        self._on_host.copy_(self._told, non_blocking=True)
-        told: FloatArray = self._on_host.numpy()
-        return told
+        self._on_host.copy_(self._output, non_blocking=True)
+        output: FloatArray = self._on_host.numpy()
+        return output
 
 
 class GraphEvaluator(ModuleEvaluator):
-    """A `ModuleEvaluator` whose steps are replayed, on a stream of its own: two of them overlap.
+    """`ModuleEvaluator` that replays steps as CUDA graphs.
 
-    The slab needs a spare row at its end, and has to stay the same.
+    Each evaluator has its own stream, so two of them can overlap. The latent cache needs a spare
+    last row and must be the same tensor in every call.
 
     Args:
-        batch_size: `B`.
-        capture: Another way to record a step, for tests without CUDA.
+        batch_size: Maximum batch size `B`.
+        capture: Replacement for graph capture, for tests without CUDA.
     """
 
     num_spare_rows = 1
@@ -108,42 +116,42 @@ class GraphEvaluator(ModuleEvaluator):
         self._pool = torch.cuda.graph_pool_handle() if device.type == "cuda" else None
 
     def load(self, state: Mapping[str, Tensor]) -> None:
-        """See `Evaluator.load`."""
+        """Load a training network's state dict and wait for the copy to finish."""
         super().load(state)
         if self._stream is not None:
             torch.cuda.synchronize(self._device)
 
     @torch.inference_mode()
     def initial(self, observation: Tensor, slab: Tensor, rows: Rows | None) -> Answer:
-        """See `Evaluator.initial`."""
+        """Run root inference on this evaluator's stream."""
         with self._on_stream():
             return super().initial(observation, slab, rows)
 
     @torch.inference_mode()
     def recurrent(self, slab: Tensor, rows: Rows) -> Answer:
-        """See `Evaluator.recurrent`."""
+        """Replay the smallest step that fits the batch, capturing it on first use."""
         num_rows = len(rows.action)
         size = next(size for size in self._sizes if size >= num_rows)
         with self._on_stream():
             step = self._steps.get(size)
             if step is None:
                 step = self._steps[size] = StaticStep(self, size, slab, self._capture)
-            told = step.run(rows)
+            output = step.run(rows)
             if self._stream is not None:
                 self._stream.synchronize()
-        return self.read(told, size, num_rows)
+        return self.read(output, size, num_rows)
 
     def _on_stream(self) -> AbstractContextManager[object]:
         if self._stream is None:
             return nullcontext()
-        # What the caller's stream still does, such as moving latents, comes first.
+        # Wait for pending work on the caller's stream, such as moving latents.
         self._stream.wait_stream(torch.cuda.current_stream(self._device))
         return torch.cuda.stream(self._stream)
 
     def _capture_graph(self, step: Callable[[], None]) -> Callable[[], None]:
         graph = torch.cuda.CUDAGraph()
         assert self._stream is not None
-        # One at a time; what other threads do on the device meanwhile is no part of it and goes on.
+        # Capture one graph at a time. Other threads can keep using the device and are not recorded.
         with _capturing:
             try:
                 for _ in range(_WARM_UPS):
@@ -158,8 +166,8 @@ class GraphEvaluator(ModuleEvaluator):
                     step()
             except RuntimeError as error:
                 raise RuntimeError(
-                    f"search.cuda_graph=true: a step of this network cannot be captured as a CUDA graph ({error}); set "
-                    "search.cuda_graph=false"
+                    f"search.cuda_graph=true: a step of this network cannot be captured as a "
+                    f"CUDA graph ({error}); set search.cuda_graph=false"
                 ) from error
         _logger.info("A step of the network is replayed as a CUDA graph (%s)", self._device)
         return graph.replay

@@ -1,6 +1,6 @@
-"""A network on one device as the search sees it.
+"""Search model that runs a network on one device in the current process.
 
-Letters: `B` rows, `N` nodes of a tree, `A` actions, `*O` observation shape.
+Shapes: `B` batch size, `*O` observation shape.
 """
 
 import logging
@@ -36,23 +36,23 @@ _logger = logging.getLogger(__name__)
 
 
 class LocalModel(NetworkModel):
-    """An inference copy of a network, and the latents of `batch_size` trees of `num_nodes` nodes.
+    """Inference copy of a network, caching latents for `batch_size` trees of `num_nodes` nodes.
 
-    Rows never influence each other, and a call may have fewer rows than `batch_size`. The arrays of a
-    `ModelOutput` are valid until the next call.
+    Trees never affect each other, and a call may use fewer than `batch_size` of them. The arrays of
+    a `ModelOutput` are valid until the next call.
 
     Example:
         >>> model = LocalModel(network, batch_size=128, num_nodes=17, discount=0.997)
-        >>> root = model.roots(observation)            # plants node 0 of each row
+        >>> root = model.roots(observation)            # sets node 0 of each tree
         >>> output = run(search, model, root, legal)   # calls model.recurrent
 
     Args:
-        network: Is copied; its own weights serve until `load`.
-        discount: Discount per step, gamma, above 0 and at most 1.
-        bfloat16: Compute and keep latents in bfloat16; heads are read in float32.
-        cuda_graph: On CUDA, replay a captured step.
-        num_threads: On a CPU, threads that share the rows of a call; they change no result.
-        version: Version of the network's own weights.
+        network: Network to copy. Its current weights are used until `load` is called.
+        discount: Discount per step (gamma), in (0, 1].
+        bfloat16: Whether to compute and store latents in bfloat16. Heads are decoded in float32.
+        cuda_graph: Whether to replay steps as CUDA graphs on a CUDA device.
+        num_threads: Number of CPU threads that split each batch. Does not affect results.
+        version: Version of the network's current weights.
     """
 
     def __init__(
@@ -81,28 +81,32 @@ class LocalModel(NetworkModel):
             cuda_graph=cuda_graph,
             num_threads=num_threads,
         )
-        """What computes the network here."""
+        """Backend that runs the network."""
         self.slab = torch.zeros(
             batch_size * num_nodes + self.evaluator.num_spare_rows,
             *self.evaluator.memory_shape,
             dtype=self.evaluator.memory_dtype,
             device=self.device,
         )
-        """The trees' hidden states: node `n` of row `b` in row `b * num_nodes + n`, as the evaluator keeps them."""
+        """Latent cache in the evaluator's format. Tree `b` starts at index `b * num_nodes`."""
         self._first_node = np.arange(batch_size, dtype=np.int64) * num_nodes
         self._rows: dict[int, Rows] = {}
-        # Evaluators that answer in the same arrays every time give the same record.
+        # Reuse the output object when the evaluator reuses its arrays.
         self._outputs: dict[int, tuple[Answer, ModelOutput]] = {}
         sign = 1.0 if self.spec.num_players == 1 else -1.0
         self._edge_discount = np.full(batch_size, sign * discount, np.float32)
 
     def load(self, state: Mapping[str, Tensor], version: int) -> None:
-        """Take the weights of a training network's state dict, and their version."""
+        """Load a training network's state dict and record its version."""
         self.evaluator.load(state)
         self.version = version
 
     def roots(self, observation: npt.NDArray[Any], rows: NodeArray | None = None) -> RootOutput:
-        """`[B, *O]` of any dtype: set node 0 of rows 0 to `B - 1`, or of `rows` `[B]`; `B` at most `batch_size`."""
+        """Encode observations `[B, *O]` of any dtype as roots; return their logits and values.
+
+        Sets node 0 of trees 0 to `B - 1`, or of the trees `rows` `[B]`. `B` must not exceed
+        `batch_size`.
+        """
         self._check_roots(observation)
         num_rows = len(observation)
         places = self._rows_of(num_rows)
@@ -112,7 +116,7 @@ class LocalModel(NetworkModel):
         return RootOutput(answer.policy_logits.copy(), answer.value.copy())
 
     def recurrent(self, selection: Selection) -> ModelOutput:
-        """One step of the dynamics and a prediction; see `mcts.Model`."""
+        """Run one dynamics step and prediction, as `mcts.Model` specifies."""
         num_rows = len(selection.action)
         rows = self._rows_of(num_rows)
         rows.fill(selection, self.num_nodes)
@@ -130,20 +134,20 @@ class LocalModel(NetworkModel):
 
     @property
     def latent_format(self) -> str:
-        """How latents are laid out in memory: what two models must share to exchange `latents`."""
+        """Memory layout of the latents. Two models can exchange `latents` only if it matches."""
         slab = self.slab
         return f"{type(self.evaluator).__name__} {slab.dtype} {list(slab.shape[1:])}"
 
     @torch.inference_mode()
     def copy_nodes(self, rows: NodeArray, source: NodeArray, target: NodeArray) -> None:
-        """See `NetworkModel`."""
-        latents = self.slab.index_select(0, self._places(rows, source))
-        self.slab.index_copy_(0, self._places(rows, target), latents)
+        """Copy latents between nodes in the cache."""
+        latents = self.slab.index_select(0, self._cache_indices(rows, source))
+        self.slab.index_copy_(0, self._cache_indices(rows, target), latents)
 
     @torch.inference_mode()
     def read_nodes(self, rows: NodeArray, nodes: NodeArray) -> npt.NDArray[Any]:
-        """See `NetworkModel`."""
-        latents = self.slab.index_select(0, self._places(rows, nodes))
+        """Return the latents of the given nodes; bfloat16 as int16 bits."""
+        latents = self.slab.index_select(0, self._cache_indices(rows, nodes))
         if latents.dtype == torch.bfloat16:
             latents = latents.view(torch.int16)
         array: npt.NDArray[Any] = latents.cpu().numpy()
@@ -151,18 +155,18 @@ class LocalModel(NetworkModel):
 
     @torch.inference_mode()
     def write_nodes(self, rows: NodeArray, nodes: NodeArray, latents: npt.NDArray[Any]) -> None:
-        """See `NetworkModel`."""
+        """Write latents in the format returned by `read_nodes`."""
         tensor = torch.tensor(latents).to(self.device)
         if self.slab.dtype == torch.bfloat16:
             tensor = tensor.view(torch.bfloat16)
-        self.slab.index_copy_(0, self._places(rows, nodes), tensor)
+        self.slab.index_copy_(0, self._cache_indices(rows, nodes), tensor)
 
     def _predict(self, observation: npt.NDArray[Any]) -> tuple[FloatArray, FloatArray]:
         answer = self.evaluator.initial(self._to_device(observation), self.slab, None)
         return answer.policy_logits, answer.value
 
-    def _places(self, rows: NodeArray, nodes: NodeArray) -> Tensor:
-        """Slab rows of `nodes` of `rows`."""
+    def _cache_indices(self, rows: NodeArray, nodes: NodeArray) -> Tensor:
+        """Return the cache indices of `nodes` in the trees `rows`."""
         return torch.from_numpy(self._first_node[rows] + nodes).to(self.device)
 
     def _rows_of(self, num_rows: int) -> Rows:
@@ -178,7 +182,8 @@ class LocalModel(NetworkModel):
         return rows
 
     def _to_device(self, observation: npt.NDArray[Any]) -> Tensor:
-        # Copied to torch's own memory: the order of sums in a matrix product depends on the alignment of its inputs.
+        # Copy into torch-allocated memory: the summation order of a matrix multiplication depends
+        # on the alignment of its inputs.
         return torch.tensor(observation).to(self.device)
 
 
@@ -191,7 +196,7 @@ def make_evaluator(
     cuda_graph: bool,
     num_threads: int,
 ) -> Evaluator:
-    """The fastest evaluator there is for `network` on `device`."""
+    """Return the fastest available evaluator for `network` on `device`."""
     dtype = torch.bfloat16 if bfloat16 else torch.float32
     compiled: Evaluator | None = None
     if device.type == "cpu":
@@ -199,15 +204,15 @@ def make_evaluator(
         if unit is not None:
             compiled = _compiled(network, batch_size, bfloat16, num_threads)
         if bfloat16:
-            _logger.info("search.bfloat16: %s", _way_of(unit, compiled is not None))
+            _logger.info("search.bfloat16: %s", _describe_bfloat16(unit, compiled is not None))
     if isinstance(network, StochasticNetwork):
-        way = "as torch's modules" if compiled is None else "compiled"
-        _logger.info("network.num_chance_codes: the networks of searches run %s", way)
+        way = "as PyTorch modules" if compiled is None else "compiled"
+        _logger.info("network.num_chance_codes: search networks run %s", way)
     if compiled is not None:
         return compiled
     if isinstance(network, StochasticNetwork):
         return StochasticEvaluator(network, device, dtype)
-    # A captured graph looks actions up by their numbers.
+    # Captured graphs support only discrete actions.
     if device.type == "cuda" and cuda_graph and not network.spec.actions.is_row:
         return GraphEvaluator(network, device, dtype, batch_size=batch_size)
     return ModuleEvaluator(network, device, dtype)
@@ -216,7 +221,7 @@ def make_evaluator(
 def _compiled(
     network: MuZeroNetwork, batch_size: int, bfloat16: bool, num_threads: int
 ) -> Evaluator | None:
-    """The compiled evaluator of a network, if there is one."""
+    """Return a compiled evaluator for the network, or None if it is not supported."""
     options: dict[str, Any] = {
         "batch_size": batch_size,
         "bfloat16": bfloat16,
@@ -231,10 +236,10 @@ def _compiled(
     return None
 
 
-def _way_of(unit: str | None, is_compiled: bool) -> str:
-    """For the log: how a network in bfloat16 is computed on this CPU."""
+def _describe_bfloat16(unit: str | None, is_compiled: bool) -> str:
+    """Describe, for the log, how a bfloat16 network runs on this CPU."""
     if unit is None:
-        return "this processor has no AVX512_BF16; networks run as torch's modules"
+        return "this CPU has no AVX512_BF16; networks run as PyTorch modules"
     if not is_compiled:
-        return "this network cannot be compiled (see docs/inference.md); it runs as torch's modules"
+        return "this network cannot be compiled (see docs/inference.md); it runs as PyTorch modules"
     return f"networks run compiled, on {unit.upper()}"

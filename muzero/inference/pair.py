@@ -1,6 +1,6 @@
-"""Two copies of a network, one per half of a batch: models for a pipelined search.
+"""Two copies of a network, one for each half of the batch, for pipelined search.
 
-Letters: `B` rows, the first half having `ceil(B / 2)`, `N` nodes of a tree, `*O` observation shape.
+Shapes: `B` batch size. The first half has `ceil(B / 2)` trees.
 """
 
 from collections.abc import Mapping
@@ -16,10 +16,10 @@ from muzero.inference.local import LocalModel
 
 
 class ModelPair:
-    """Stands where a `LocalModel` stands in self-play whose search is pipelined; `halves` answer for their rows.
+    """Replacement for `LocalModel` in pipelined self-play. Each of `halves` serves its own trees.
 
     Args:
-        first, second: Of one network, with room for `ceil(B / 2)` and `floor(B / 2)` rows.
+        first, second: Models of one network, with batch sizes `ceil(B / 2)` and `floor(B / 2)`.
     """
 
     def __init__(self, first: LocalModel, second: LocalModel) -> None:
@@ -34,12 +34,12 @@ class ModelPair:
         return self.halves[0].version
 
     def load(self, state: Mapping[str, Tensor], version: int) -> None:
-        """See `LocalModel.load`."""
+        """Load a training network's state dict into both halves."""
         for half in self.halves:
             half.load(state, version)
 
     def roots(self, observation: npt.NDArray[Any]) -> RootOutput:
-        """See `LocalModel.roots`; both halves at once."""
+        """Set the roots of both halves concurrently; return their logits and values."""
         first = split_rows(len(observation))
         if first == len(observation):
             return self.halves[0].roots(observation)
@@ -52,35 +52,35 @@ class ModelPair:
         )
 
     def values(self, observation: npt.NDArray[Any]) -> FloatArray:
-        """See `LocalModel.values`."""
+        """Return the values of any number of observations. Trees are unchanged."""
         return self.halves[0].values(observation)
 
     def predict(self, observation: npt.NDArray[Any]) -> RootOutput:
-        """See `LocalModel.predict`."""
+        """Return the logits and values of any number of observations. Trees are unchanged."""
         return self.halves[0].predict(observation)
 
     @property
     def latent_format(self) -> str:
-        """See `LocalModel.latent_format`."""
+        """Memory layout of the latents, as in `LocalModel.latent_format`."""
         return self.halves[0].latent_format
 
     def move_nodes(self, source: IntArray, num_nodes: IntArray) -> None:
-        """See `LocalModel.move_nodes`; of all rows."""
+        """Apply `LocalModel.move_nodes` to both halves."""
         for half, rows in self._rows(num_nodes):
             half.move_nodes(source[rows], num_nodes[rows])
 
     def latents(self, num_nodes: IntArray) -> npt.NDArray[Any]:
-        """See `LocalModel.latents`; of all rows."""
+        """Return the concatenated `LocalModel.latents` of both halves."""
         return np.concatenate([half.latents(num_nodes[r]) for half, r in self._rows(num_nodes)])
 
     def restore_latents(self, num_nodes: IntArray, latents: npt.NDArray[Any]) -> None:
-        """See `LocalModel.restore_latents`; of all rows."""
+        """Restore latents returned by `latents`."""
         for half, rows in self._rows(num_nodes):
             count = int(num_nodes[rows].sum())
             half.restore_latents(num_nodes[rows], latents[:count])
             latents = latents[count:]
 
     def _rows(self, num_nodes: IntArray) -> list[tuple[LocalModel, slice]]:
-        """Both halves, each with its part of all rows."""
+        """Return each half with its slice of the batch."""
         first = split_rows(len(num_nodes))
         return list(zip(self.halves, (slice(first), slice(first, None)), strict=True))

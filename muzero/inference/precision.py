@@ -1,4 +1,4 @@
-"""Which numbers the networks of searches multiply, and by what."""
+"""Chooses the numeric precision of search inference."""
 
 import torch
 
@@ -6,14 +6,15 @@ from muzero.inference.compiled.panels import has_avx512_bf16
 
 
 def bfloat16_unit() -> str | None:
-    """The unit for bfloat16 that compiled networks may use on this processor; None if it has none."""
+    """Return the bfloat16 instruction set available to compiled networks, or None."""
     return "avx512_bf16" if has_avx512_bf16() else None
 
 
 def choose_bfloat16(setting: bool | None, device: torch.device) -> bool:
-    """What `search.bfloat16` comes to on a device; null asks what the processor is, and measures nothing.
+    """Resolve `search.bfloat16` for a device.
 
-    So a run computes the same numbers whenever it is started on a machine.
+    None is resolved from the hardware's capabilities rather than a benchmark, so every run on the
+    same machine computes the same numbers.
     """
     if setting is not None:
         return setting

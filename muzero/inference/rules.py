@@ -1,6 +1,6 @@
-"""The rules of a game as the search's model: moves inside the tree are played, not imagined (AlphaZero's way).
+"""AlphaZero-style search models that step the real game rules instead of learned dynamics.
 
-Letters: `B` rows, `b` of them in a call, `N` nodes of a tree, `A` actions, `*O` observation shape.
+Shapes: `B` batch size, `b` edges in a call, `*O` observation shape.
 """
 
 from collections.abc import Mapping, Sequence
@@ -20,11 +20,12 @@ from muzero.inference.valuation import NetworkValuation, Valuation
 
 
 class RulesModel:
-    """Steps real states by the rules and asks `valuation` for their logits and values.
+    """Search model that steps real game states and gets logits and values from `valuation`.
 
-    An edge carries the move's real reward and the discount `+gamma` (the mover is to move again), `-gamma` or 0 (the game is
-    over). Illegal actions have the logit minus infinity at every node. A finished game is absorbing: whatever follows has
-    reward 0, discount 0 and value 0. The arrays of a `ModelOutput` are valid until the next call.
+    An edge carries the move's true reward and a discount of `+gamma` (the same player moves again),
+    `-gamma` (the opponent moves) or 0 (the game is over). Illegal actions have a logit of minus
+    infinity at every node. Terminal states are absorbing, with reward, discount and value 0 from
+    then on. The arrays of a `ModelOutput` are valid until the next call.
 
     Example:
         >>> valuation = RolloutValuation(rules, num_rollouts=4, seed=0)
@@ -33,7 +34,7 @@ class RulesModel:
         >>> output = run(search, model, root, rules.legal([state]))
 
     Args:
-        discount: Discount per step, gamma, above 0 and at most 1.
+        discount: Discount per step (gamma), in (0, 1].
     """
 
     def __init__(
@@ -57,27 +58,27 @@ class RulesModel:
             shape = (batch_size, *spec.observation_shape)
             self._observation = np.zeros(shape, spec.frame_dtype)
             if spec.num_stacked_frames > 1:
-                # Nodes keep their observations: that of a child is its parent's, moved on by a frame.
+                # Store each node's frame stack: a child's is its parent's, shifted by one frame.
                 shape = (batch_size, num_nodes, *spec.observation_shape)
                 self._stacks = np.zeros(shape, spec.frame_dtype)
 
     def roots(
         self, states: Sequence[State], observation: npt.NDArray[Any] | None = None
     ) -> RootOutput:
-        """Set node 0 of rows 0 to `B - 1` to copies of `states[B]`; `B` at most `batch_size`.
+        """Set the roots of trees 0 to `B - 1` to copies of `states`; return logits and values.
 
         Args:
-            states: As the rules hold them.
-            observation: `[B, *O]` of the states, earlier frames included; None if the valuation needs none.
+            states: `B` game states in the format of the rules, at most `batch_size`.
+            observation: Stacked observations `[B, *O]`, or None if the valuation needs none.
         """
         num_rows = len(states)
         if not 1 <= num_rows <= self.batch_size:
             raise ValueError(
-                f"{num_rows} states; this model has room for batch_size {self.batch_size}"
+                f"{num_rows} states; expected from 1 to this model's batch_size {self.batch_size}"
             )
         over = [row for row, state in enumerate(states) if self.rules.is_over(state)]
         if over:
-            raise ValueError(f"row {over[0]}: the game is over there, nothing can be searched")
+            raise ValueError(f"row {over[0]}: the game is over, so it cannot be searched")
         if self.valuation.needs_observations:
             shape = (num_rows, *self.rules.spec.observation_shape)
             if observation is None or observation.shape != shape:
@@ -93,7 +94,7 @@ class RulesModel:
         return RootOutput(logits, answer.value.astype(np.float32))
 
     def recurrent(self, selection: Selection) -> ModelOutput:
-        """Play the selected moves and value what they lead to; see `mcts.Model`."""
+        """Play the selected moves and evaluate the resulting states, as `mcts.Model` specifies."""
         rows, parents, actions, nodes = (part.tolist() for part in selection)
         if max(nodes) >= self.num_nodes:
             raise too_many_nodes(self.num_nodes)
@@ -131,7 +132,10 @@ class RulesModel:
         return ModelOutput(reward, discount, logits, value)
 
     def move_nodes(self, source: IntArray, num_nodes: IntArray) -> None:
-        """Follow `Search.keep_subtrees`: node `n` of row `r` becomes what node `source[r, n]` was, for `n` below `num_nodes[r]`."""
+        """Move states to match the renumbering done by `Search.keep_subtrees`.
+
+        For `n < num_nodes[r]`, node `n` of row `r` receives the state of node `source[r, n]`.
+        """
         for row, count in enumerate(num_nodes.tolist()):
             states = self._states[row]
             kept = source[row, :count]
@@ -148,14 +152,14 @@ class RulesModel:
         parents: IntArray,
         actions: IntArray,
     ) -> None:
-        """Hold trees whose shape is known: node 0 of row `r` is `states[r]`, the others are what their actions lead to.
+        """Rebuild the states of saved trees by replaying their actions from the roots.
 
         Args:
-            states: `[B]`.
-            observation: `[B, *O]` of the states; None if the valuation needs none.
-            num_nodes: `[B]` nodes of each row.
-            parents: `[sum of num_nodes]` parent of each node, row by row; -1 at the roots.
-            actions: Like `parents`.
+            states: `B` root states.
+            observation: Root observations `[B, *O]`, or None if the valuation needs none.
+            num_nodes: `[B]` number of nodes in each tree.
+            parents: `[sum(num_nodes)]` parent of each node, tree by tree; -1 for roots.
+            actions: Action that leads to each node, laid out like `parents`.
         """
         first = 0
         for row, (root, count) in enumerate(zip(states, num_nodes.tolist(), strict=True)):
@@ -171,7 +175,7 @@ class RulesModel:
                 children = pending.get(parent, [])
                 ready.extend(children)
                 if known[parent] is None or not children:
-                    continue  # behind the end of the game there is nothing
+                    continue  # nodes after the end of the game have no state
                 moves = self.rules.play(
                     [known[parent]] * len(children),
                     [int(actions[first + child]) for child in children],
@@ -188,7 +192,7 @@ class RulesModel:
     def _observe(
         self, selection: Selection, places: list[int], states: list[State]
     ) -> npt.NDArray[Any]:
-        """`[b, *O]` observations: at `places` those of `states`, zeros elsewhere."""
+        """Return observations `[b, *O]`: those of `states` at `places`, and zeros elsewhere."""
         observation = self._observation[: len(selection.row)]
         observation[:] = 0
         frames = self.rules.frames(states)
@@ -203,11 +207,13 @@ class RulesModel:
 
 
 class NetworkRulesModel(RulesModel):
-    """A `RulesModel` valued by a network: stands where a `LocalModel` stands in self-play and agents.
+    """`RulesModel` that evaluates states with a network.
+
+    Replaces `LocalModel` in self-play and agents.
 
     Args:
-        network: Has room for as many rows; `num_nodes` 1 is enough.
-        num_nodes: Nodes of a tree.
+        network: Determines the batch size. It needs only `num_nodes=1`.
+        num_nodes: Number of nodes per tree.
     """
 
     def __init__(self, rules: GameRules, network: LocalModel, *, num_nodes: int) -> None:
@@ -226,16 +232,16 @@ class NetworkRulesModel(RulesModel):
         return self.network.version
 
     def load(self, state: Mapping[str, Tensor], version: int) -> None:
-        """See `LocalModel.load`."""
+        """Load a training network's state dict and record its version."""
         self.network.load(state, version)
 
     def values(self, observation: npt.NDArray[Any]) -> FloatArray:
-        """See `LocalModel.values`."""
+        """Return the network's values for any number of observations."""
         return self.network.values(observation)
 
 
 SearchModel = LocalModel | RemoteModel | NetworkRulesModel
-"""A network as self-play and agents search with it: with its own dynamics, here or at a server, or with the rules."""
+"""A model for self-play and agents: learned dynamics (local or remote), or the game rules."""
 
 
 def plant_roots(
@@ -243,15 +249,16 @@ def plant_roots(
     observation: npt.NDArray[Any],
     states: Sequence[State] | None,
 ) -> RootOutput:
-    """Set the roots of either kind of model; only one that plays the rules needs `states`.
+    """Initialize the roots of any kind of model. Only a `RulesModel` needs `states`.
 
-    Raises ValueError if it has none.
+    Raises:
+        ValueError: If the model is a `RulesModel` and `states` is None.
     """
     if not isinstance(model, RulesModel):
         return model.roots(observation)
     if states is None:
         raise ValueError(
-            "search.dynamics=rules plays on from the states of the positions, and there are none here: pass `states`, or "
-            "set search.dynamics=learned"
+            "search.dynamics=rules needs the game states of the positions, but none were given; "
+            "pass `states`, or set search.dynamics=learned"
         )
     return model.roots(states, observation)

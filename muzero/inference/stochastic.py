@@ -1,7 +1,4 @@
-"""A network with chance codes as the search sees it.
-
-Letters: `B` rows, `N` nodes of a tree, `b` edges of a call, `A` actions, `M` chance codes, `*O` observation shape.
-"""
+"""Search model for Stochastic MuZero networks, which have `M` chance codes."""
 
 from typing import Any
 
@@ -17,16 +14,17 @@ from muzero.network.stochastic import StochasticNetwork
 
 
 class StochasticLocalModel(LocalModel):
-    """A `LocalModel` of a network with chance codes, for searches with `num_chance_outcomes` = `M`.
+    """`LocalModel` for a network with chance codes, for searches with `num_chance_outcomes=M`.
 
-    It answers what `mcts.chance.AlternatingModel` would: an edge from a state leads to an afterstate (reward 0, discount 1, the
-    prior is sigma), one from an afterstate to a state. Which of them a node is, the model remembers by itself, so it stands
-    wherever a `LocalModel` stands. On a CPU an MLP runs compiled; other networks run as torch's modules, and there is no captured
-    graph.
+    It behaves like `mcts.chance.AlternatingModel`. An edge from a state leads to an afterstate,
+    with reward 0, discount 1 and the chance distribution sigma as prior. An edge from an afterstate
+    leads to a state. The model tracks the kind of each node itself, so it can replace a
+    `LocalModel` anywhere. MLPs run compiled on a CPU. Other networks run as PyTorch modules, and
+    CUDA graphs are not used.
 
     Args:
-        network: Is copied; its own weights serve until `load`.
-        batch_size, num_nodes, options: See `LocalModel`; two edges make one step of the environment.
+        network: Network to copy. Its current weights are used until `load` is called.
+        batch_size, num_nodes, options: As in `LocalModel`. One environment step takes two edges.
     """
 
     evaluator: ChanceEvaluator
@@ -42,7 +40,7 @@ class StochasticLocalModel(LocalModel):
         self._reward, self._discount, self._value = np.zeros((3, batch_size), np.float32)
 
     def recurrent(self, selection: Selection) -> ModelOutput:
-        """Step every edge by the network that it needs; see `mcts.Model`."""
+        """Step each edge with the afterstate or the state dynamics, depending on its parent."""
         row, parent, _, node = selection
         if node.max() >= self.num_nodes:
             raise too_many_nodes(self.num_nodes)
@@ -52,7 +50,7 @@ class StochasticLocalModel(LocalModel):
         reward, discount = self._reward[:num_edges], self._discount[:num_edges]
         value, logits = self._value[:num_edges], self._logits[:num_edges]
         if num_outcomes < num_edges:
-            # Edges of one kind, the common case, are neither gathered nor scattered.
+            # In the common case all edges are of one kind, and need no gather or scatter.
             actions = np.flatnonzero(~from_afterstate) if num_outcomes > 0 else slice(None)
             chance = self.afterstates(_part(selection, actions))
             logits[actions, : self.num_chance_codes] = chance.chance_logits
@@ -68,13 +66,13 @@ class StochasticLocalModel(LocalModel):
         return ModelOutput(reward, discount, logits, value)
 
     def afterstates(self, selection: Selection) -> AfterstateOutput:
-        """See `mcts.chance.StochasticModel`."""
+        """Step from states to afterstates, as `mcts.chance.StochasticModel` specifies."""
         rows = self._rows_of(len(selection.row))
         rows.fill(selection, self.num_nodes)
         return AfterstateOutput(*self.evaluator.afterstates(self.slab, rows))
 
     def states(self, selection: Selection) -> ModelOutput:
-        """See `mcts.chance.StochasticModel`."""
+        """Step from afterstates to states, as `mcts.chance.StochasticModel` specifies."""
         num_edges = len(selection.row)
         rows = self._rows_of(num_edges)
         rows.fill(selection, self.num_nodes)
@@ -88,7 +86,7 @@ class StochasticLocalModel(LocalModel):
         )
 
     def move_nodes(self, source: IntArray, num_nodes: IntArray) -> None:
-        """See `LocalModel.move_nodes`."""
+        """Move the latents and the afterstate flags to match `Search.keep_subtrees`."""
         super().move_nodes(source, num_nodes)
         before = self._is_afterstate.copy()
         for row, count in enumerate(num_nodes.tolist()):
@@ -96,5 +94,5 @@ class StochasticLocalModel(LocalModel):
 
 
 def _part(selection: Selection, places: npt.NDArray[np.intp] | slice) -> Selection:
-    """The edges at some places."""
+    """Return the edges of `selection` at the given indices."""
     return Selection(*(array[places] for array in selection))

@@ -1,6 +1,6 @@
-"""What a position is worth to a search that plays the rules: a network's answer, or that of random games.
+"""Leaf evaluation for searches that use the game rules: a network or random rollouts.
 
-Letters: `n` positions, `A` actions, `*O` observation shape.
+Shapes: `n` positions, `A` actions, `*O` observation shape.
 """
 
 from collections.abc import Sequence
@@ -15,26 +15,27 @@ from muzero.inference.local import LocalModel
 
 
 class Valuation(Protocol):
-    """Gives logits and a value to positions at which somebody is to move."""
+    """Computes policy logits and values for non-terminal positions."""
 
     needs_observations: bool
-    """Whether `observation` is given."""
+    """Whether `evaluate` needs the `observation` argument."""
 
     def evaluate(
         self, states: Sequence[State | None], observation: npt.NDArray[Any] | None
     ) -> RootOutput:
-        """Logits `[n, A]`, illegal actions not yet masked, and values `[n]`, seen by the player to move.
+        """Return unmasked logits `[n, A]` and values `[n]` for the player to move.
 
-        Where the state is None the game is over: the answer is not read, and the observation `[n, *O]` is all zeros. So
-        the number of rows stays the same from one simulation to the next. A row's answer must not depend on other rows.
+        A state of None marks a finished game. Its entry in `observation` `[n, *O]` is all zeros and
+        its output is ignored, which keeps the batch size constant across simulations. Each output
+        must be independent of the rest of the batch.
         """
 
 
 class NetworkValuation:
-    """The prediction of a network for the observation: AlphaZero's way. One call for all positions.
+    """Evaluates all positions with one call of a network's prediction, as in AlphaZero.
 
     Args:
-        network: Its dynamics and its trees are not used, `num_nodes` 1 is enough.
+        network: Its dynamics and trees are unused, so `num_nodes=1` is enough.
     """
 
     needs_observations = True
@@ -45,16 +46,16 @@ class NetworkValuation:
     def evaluate(
         self, states: Sequence[State | None], observation: npt.NDArray[Any] | None
     ) -> RootOutput:
-        """See `Valuation`."""
+        """Return the network's logits and values for the observations."""
         assert observation is not None
         return self.network.predict(observation)
 
 
 class RolloutValuation:
-    """The mean return of games that go on with uniformly random moves; all actions alike as prior.
+    """Evaluates a position by the mean return of uniformly random rollouts, with a uniform prior.
 
-    The draws of a position hang on `seed` and on the moves that led to it alone, so its value depends neither on the rows
-    beside it nor on what was valued before.
+    The random numbers depend only on `seed` and the position's move history, so its value is
+    independent of the rest of the batch and of earlier calls.
     """
 
     needs_observations = False
@@ -72,14 +73,14 @@ class RolloutValuation:
     def evaluate(
         self, states: Sequence[State | None], observation: npt.NDArray[Any] | None
     ) -> RootOutput:
-        """See `Valuation`."""
+        """Return uniform logits and the mean rollout return of each state."""
         value = [0.0 if state is None else self._value(state) for state in states]
         logits = np.zeros((len(states), self._rules.spec.num_actions), np.float32)
         return RootOutput(logits, np.array(value, np.float32))
 
     def _value(self, state: State) -> float:
         history = self._rules.history(state)
-        # The length goes first: a seed sequence ignores zeros at its end.
+        # Include the length, because a seed sequence ignores trailing zeros.
         rng = np.random.default_rng([self._seed, len(history), *history])
         returns = [
             self._rules.playout(state, rng, self._discount) for _ in range(self._num_rollouts)

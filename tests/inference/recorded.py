@@ -1,4 +1,4 @@
-"""A stand-in for a CUDA graph on the CPU: what was done once is done again, at the same places in memory."""
+"""CPU substitute for a CUDA graph: replays recorded operations at the same memory addresses."""
 
 from collections.abc import Callable
 from typing import Any
@@ -9,7 +9,7 @@ from torch.utils._python_dispatch import TorchDispatchMode
 
 
 class Recorder(TorchDispatchMode):
-    """Notes every operation with the very tensors that it took and gave."""
+    """Records every operation together with its input and output tensors."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -22,7 +22,7 @@ class Recorder(TorchDispatchMode):
 
 
 class Recordings:
-    """Records steps as `GraphEvaluator` asks for, and counts."""
+    """Provides `capture` for `GraphEvaluator`, and counts captures and replays."""
 
     def __init__(self) -> None:
         self.num_captures = 0
@@ -39,7 +39,7 @@ class Recordings:
             self.num_replays += 1
             for operation, arguments, options, output in recorder.operations:
                 again = operation(*arguments, **options)
-                # A graph computes into the memory of its capture; what is read later stands there.
+                # Like a real graph, write the results into the memory of the capture.
                 for old, new in zip(_tensors(output), _tensors(again), strict=True):
                     if new.data_ptr() != old.data_ptr():
                         old.copy_(new)
@@ -48,6 +48,6 @@ class Recordings:
 
 
 def _tensors(output: Any) -> list[Tensor]:
-    """What an operation gave: one tensor, several, or something else."""
+    """Return the tensors in an operation's output, which may be a sequence or a non-tensor."""
     several = output if isinstance(output, tuple | list) else [output]
     return [each for each in several if isinstance(each, Tensor)]

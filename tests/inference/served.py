@@ -1,4 +1,4 @@
-"""Servers of central inference, their clients, and the models that they are compared with."""
+"""Helpers that create inference servers, their clients and local reference models."""
 
 import contextlib
 import pickle
@@ -27,7 +27,7 @@ MLP, RESNET = MLPConfig(**test_local.MLP), ResNetConfig(**test_local.RESNET)
 MODULES = ResNetConfig(**test_local.RESNET, norm="group")
 ROWS, NODES = 6, 5
 LONG = 60.0
-"""Seconds: whoever waits so long has failed."""
+"""Timeout in seconds after which a wait counts as a failure."""
 
 
 def network_of(config=MLP, spec=FLAT, seed: int = 0) -> MuZeroNetwork:

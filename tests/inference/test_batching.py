@@ -1,4 +1,4 @@
-"""When a batch starts and who is in it, by a clock that the test turns."""
+"""Dynamic batching of the inference server, tested with a fake clock."""
 
 from dataclasses import dataclass
 
@@ -10,7 +10,7 @@ from tests.clock import Clock
 
 
 @dataclass
-class Asked:
+class FakeRequest:
     client: int
     arrived: float = 0.0
     kind: int = Kind.RECURRENT
@@ -37,9 +37,9 @@ def test_half_of_the_live_clients_start_a_batch(num_clients, least):
     assert BatchingRule().min_requests(num_clients) == least
     queue = queue_of(num_clients)
     for client in range(least - 1):
-        queue.put(Asked(client))
+        queue.put(FakeRequest(client))
         assert queue.take() is None
-    queue.put(Asked(least - 1))
+    queue.put(FakeRequest(least - 1))
     assert queue.seconds_left() == 0.0
     batch = queue.take()
     assert batch is not None and not batch.timed_out
@@ -47,23 +47,23 @@ def test_half_of_the_live_clients_start_a_batch(num_clients, least):
     assert queue.seconds_left() is None and queue.take() is None
 
 
-def test_a_death_lowers_what_is_enough():
+def test_disconnect_lowers_the_request_threshold():
     queue = queue_of(4)
-    queue.put(Asked(0))
+    queue.put(FakeRequest(0))
     assert queue.take() is None
     queue.num_clients = 2
     assert clients_of(queue) == [0]
 
 
 @pytest.mark.parametrize(("forward", "wait"), [(0.0005, 0.0005), (0.05, 0.002), (0.0, 0.0)])
-def test_the_oldest_waits_as_long_as_the_network_took_last_and_2_ms_at_most(forward, wait):
+def test_timeout_is_the_last_forward_time_capped_at_2_ms(forward, wait):
     clock = Clock(5.0)
     queue = queue_of(8, forward, clock)
-    queue.put(Asked(0, arrived=5.0))
+    queue.put(FakeRequest(0, arrived=5.0))
     assert queue.seconds_left() == pytest.approx(wait)
     if wait > 0.0:
         clock.now = 5.0 + 0.9 * wait
-        queue.put(Asked(1, arrived=clock.now))
+        queue.put(FakeRequest(1, arrived=clock.now))
         assert queue.take() is None
         assert queue.seconds_left() == pytest.approx(0.1 * wait)
     clock.now = 5.0 + 1.1 * wait
@@ -72,46 +72,46 @@ def test_the_oldest_waits_as_long_as_the_network_took_last_and_2_ms_at_most(forw
     assert batch.requests[0].client == 0
 
 
-def test_a_full_batch_starts_and_holds_no_more_than_its_rows():
+def test_full_batch_starts_and_respects_max_rows():
     queue = queue_of(100, max_rows=32)
     for client in range(4):
         assert clients_of(queue) is None
-        queue.put(Asked(client, arrived=-1e-5 * client))  # the last is the oldest
+        queue.put(FakeRequest(client, arrived=-1e-5 * client))  # the last is the oldest
     assert clients_of(queue) == [3, 2, 1]
     assert clients_of(queue) is None
 
 
-def test_a_smaller_request_may_pass_one_that_has_no_room():
+def test_small_request_overtakes_one_that_does_not_fit():
     queue = queue_of(1, max_rows=32)
     for client, rows in enumerate((20, 20, 12)):
-        queue.put(Asked(client, arrived=client, num_rows=rows))
+        queue.put(FakeRequest(client, arrived=client, num_rows=rows))
     assert clients_of(queue) == [0, 2]
     assert clients_of(queue) == [1]
 
 
 def test_kinds_are_not_mixed_and_the_oldest_comes_first():
     queue = queue_of(1)
-    queue.put(Asked(0, arrived=2.0, kind=Kind.RECURRENT))
-    queue.put(Asked(1, arrived=1.0, kind=Kind.ROOTS))
-    queue.put(Asked(2, arrived=3.0, kind=Kind.ROOTS))
+    queue.put(FakeRequest(0, arrived=2.0, kind=Kind.RECURRENT))
+    queue.put(FakeRequest(1, arrived=1.0, kind=Kind.ROOTS))
+    queue.put(FakeRequest(2, arrived=3.0, kind=Kind.ROOTS))
     assert clients_of(queue) == [1, 2]
     assert clients_of(queue) == [0]
 
 
-def test_what_cannot_be_joined_is_taken_alone():
+def test_unbatchable_requests_are_served_one_at_a_time():
     queue = queue_of(1)
     for client in range(2):
-        queue.put(Asked(client, arrived=client, kind=Kind.MOVE))
+        queue.put(FakeRequest(client, arrived=client, kind=Kind.MOVE))
     assert clients_of(queue) == [0]
     assert clients_of(queue) == [1]
 
 
-def test_a_client_has_one_request_and_takes_it_along():
+def test_queue_holds_one_request_per_client():
     queue = queue_of(3, max_rows=32)
-    first, second = Asked(0, num_rows=30), Asked(0, num_rows=1)
+    first, second = FakeRequest(0, num_rows=30), FakeRequest(0, num_rows=1)
     assert queue.put(first) is None
     assert queue.put(second) is first
-    assert queue.take() is None  # neither two requests nor 31 rows
+    assert queue.take() is None  # the dropped request counts towards neither threshold
     assert queue.drop(0) is second and queue.drop(0) is None
     assert queue.seconds_left() is None
     queue.put(first)
@@ -127,6 +127,6 @@ def test_a_client_has_one_request_and_takes_it_along():
         ({"min_client_fraction": 1.5}, "min_client_fraction is 1.5"),
     ],
 )
-def test_settings_out_of_range_are_named(settings, message):
+def test_invalid_settings_raise(settings, message):
     with pytest.raises(ValueError, match=message):
         BatchingRule(**settings)

@@ -1,4 +1,4 @@
-"""Networks in bfloat16 on a CPU: which unit multiplies, and every step against torch modules that round where it does."""
+"""bfloat16 inference on a CPU: hardware detection, and agreement with a rounding reference."""
 
 import logging
 import os
@@ -35,7 +35,7 @@ from tests.inference.test_local import (
     trained,
 )
 
-needs_unit = pytest.mark.skipif(bfloat16_unit() is None, reason="this processor has no AVX512_BF16")
+needs_unit = pytest.mark.skipif(bfloat16_unit() is None, reason="this CPU has no AVX512_BF16")
 CONNECT_FOUR = NetworkSpec(observation_shape=(3, 6, 7), num_actions=7, num_players=2)
 NETWORKS = [
     pytest.param(ResNetConfig(**RESNET), BOARD, id="8-channels"),
@@ -55,7 +55,7 @@ NETWORKS = [
     ),
 ]
 ULP = 2.0**-7
-"""Of a bfloat16 in [1, 2); a latent lies in [0, 1]."""
+"""Spacing of bfloat16 values in [1, 2). Latents lie in [0, 1]."""
 
 
 def rounded(x: Tensor) -> Tensor:
@@ -63,7 +63,7 @@ def rounded(x: Tensor) -> Tensor:
 
 
 def rounding(network: MuZeroNetwork) -> MuZeroNetwork:
-    """Rounds its weights and the inputs of every layer, and for images what blocks give; computes in float32."""
+    """Make a float32 network round its weights, layer inputs and block outputs to bfloat16."""
     network.prepare_inference()
     for module in network.modules():
         if isinstance(module, nn.Conv2d | nn.Linear):
@@ -76,7 +76,7 @@ def rounding(network: MuZeroNetwork) -> MuZeroNetwork:
 
 
 def to_tensor(latents: np.ndarray, is_image: bool) -> Tensor:
-    """What `LocalModel.latents` gives -> float32, channels first."""
+    """Convert the output of `LocalModel.latents` to channels-first float32."""
     if not is_image:
         return torch.from_numpy(latents)
     return torch.from_numpy(latents).view(torch.bfloat16).float().permute(0, 3, 1, 2)
@@ -85,10 +85,10 @@ def to_tensor(latents: np.ndarray, is_image: bool) -> Tensor:
 @needs_unit
 @pytest.mark.parametrize("num_rows", [1, 2, 3, 7, 12, 13, 33, 70])
 @pytest.mark.parametrize(("config", "spec"), NETWORKS)
-def test_a_step_rounds_where_bfloat16_is_kept_and_nowhere_else(
+def test_step_matches_the_bfloat16_rounding_reference(
     config: NetworkConfig, spec: NetworkSpec, num_rows: int
 ):
-    """Sums in another order may round the other way: seldom, and by a unit or two."""
+    """A different summation order may occasionally change the rounding by one or two ulp."""
     network = trained(config, spec)
     is_image = config.kind == "resnet"
     model = model_of(network, num_rows, bfloat16=True)
@@ -110,7 +110,7 @@ def test_a_step_rounds_where_bfloat16_is_kept_and_nowhere_else(
     kept = rounded(expected.latent) if is_image else expected.latent
     error, unrounded = (latents - kept).abs(), (latents - exact.latent).abs()
     assert error.max() <= 2 * ULP
-    # Far below what the roundings themselves do.
+    # The error is far smaller than the effect of the rounding itself.
     assert 10 * error.mean() < unrounded.mean()
     for found, logits, support in (
         (output.value, expected.value_logits, network.value_support),
@@ -121,7 +121,7 @@ def test_a_step_rounds_where_bfloat16_is_kept_and_nowhere_else(
 
 
 @pytest.mark.parametrize(("has_unit", "unit"), [(True, "avx512_bf16"), (False, None)])
-def test_the_unit_is_chosen_by_what_the_processor_is(monkeypatch, has_unit, unit):
+def test_bfloat16_is_chosen_from_cpu_features(monkeypatch, has_unit, unit):
     cpu = torch.device("cpu")
     monkeypatch.setattr(precision, "has_avx512_bf16", lambda: has_unit)
     assert bfloat16_unit() == unit
@@ -129,7 +129,7 @@ def test_the_unit_is_chosen_by_what_the_processor_is(monkeypatch, has_unit, unit
     assert choose_bfloat16(True, cpu) and not choose_bfloat16(False, cpu)
 
 
-def test_the_log_says_what_multiplies(monkeypatch, caplog):
+def test_log_names_the_bfloat16_backend(monkeypatch, caplog):
     caplog.set_level(logging.INFO)
     model_of(trained(MLPConfig(**MLP), FLAT), bfloat16=False)
     assert caplog.messages == []
@@ -154,20 +154,20 @@ from muzero.inference.compiled.functions import functions
 from muzero.inference.compiled.panels import BFLOAT16_BITS
 from muzero.inference.precision import bfloat16_unit
 assert bfloat16_unit() is None
-with pytest.raises(RuntimeError, match="search.bfloat16=true: this processor has no unit"):
+with pytest.raises(RuntimeError, match="search.bfloat16=true: .*need AVX512_BF16"):
     functions(BFLOAT16_BITS)
 """
 
 
 @pytest.mark.parametrize("name", ["NUMBA_CPU_NAME", "NUMBA_CPU_FEATURES"])
-def test_a_processor_that_numba_is_told_to_compile_for_has_no_unit(name):
+def test_bfloat16_is_unavailable_when_numba_targets_another_cpu(name):
     given = {"NUMBA_CPU_NAME": "generic", "NUMBA_CPU_FEATURES": "+sse2"}[name]
     subprocess.run([sys.executable, "-c", CHECK], env={**os.environ, name: given}, check=True)
 
 
 @needs_unit
-def test_compiled_code_is_kept_for_processors_with_the_same_features():
-    """Numba's cache finds it by the processor's name and features: another one compiles anew, or is refused."""
+def test_compile_cache_is_keyed_by_cpu_features():
+    """Numba's cache key includes the CPU's name and features, so other CPUs never load it."""
     run_layer = functions(BFLOAT16_BITS).run_layer
     function = next(each for each in compiled._COMPILED if each.address == run_layer)
     codegen = cpu_target.target_context.codegen()

@@ -1,4 +1,4 @@
-"""The comparison of two precisions: its figures by hand, and what it says of networks."""
+"""Comparison of two precisions: hand-computed metrics, and results for real networks."""
 
 import numpy as np
 import pytest
@@ -22,7 +22,7 @@ def output_of(visits, policy, value, best_action) -> SearchOutput:
     )
 
 
-def test_figures_are_means_over_the_roots_that_have_a_choice():
+def test_metrics_average_over_roots_with_several_legal_actions():
     legal = np.array([[True, True, True], [True, True, False], [False, True, False]])
     first = output_of(
         [[4, 4, 0], [2, 6, 0], [0, 8, 0]],
@@ -38,7 +38,7 @@ def test_figures_are_means_over_the_roots_that_have_a_choice():
     )
     found = compare_outputs(first, second, legal)
     assert found.roots == 2
-    assert found.same_most_visited == 0.0  # 0 against 1, and 1 against 0, the first of two equals
+    assert found.same_most_visited == 0.0  # 0 vs. 1 and 1 vs. 0: ties go to the lower action
     assert found.same_choice == 0.5
     assert found.visit_variation == pytest.approx((0.25 + 0.25) / 2)
     assert found.policy_variation == pytest.approx((0.25 + 0.0) / 2)
@@ -48,7 +48,7 @@ def test_figures_are_means_over_the_roots_that_have_a_choice():
 
 
 @pytest.mark.parametrize(("config", "spec"), [CASES[0], CASES[3]])
-def test_bfloat16_changes_little_and_another_network_much(config, spec):
+def test_bfloat16_changes_searches_less_than_different_weights(config, spec):
     num_rows, settings = 200, SearchSettings(kind="puct", num_simulations=16)
     observation = observations(spec, num_rows)
     legal = np.ones((num_rows, spec.num_actions), np.bool_)

@@ -1,4 +1,4 @@
-"""Self-play and reanalyze as clients of central inference: the same games and targets as with a model of their own."""
+"""Self-play with central inference produces the same games and targets as with a local model."""
 
 import itertools
 import multiprocessing
@@ -18,7 +18,7 @@ CASES = {
     "gumbel": ("experiment=tictactoe",),
     "puct": ("experiment=tictactoe", "search=puct"),
     "convolutions": ("experiment=tictactoe", "network=resnet_small"),
-    "cuts": ("experiment=cartpole", "env.max_episode_steps=5"),
+    "truncation": ("experiment=cartpole", "env.max_episode_steps=5"),
     "kept trees": ("experiment=tictactoe", "search=puct", "selfplay.reuse_subtree=true"),
 }
 
@@ -45,7 +45,7 @@ def assert_same(mine: list, expected: list) -> None:
 
 
 @pytest.mark.parametrize("case", CASES.values(), ids=CASES.keys())
-def test_it_plays_the_same_games_bit_for_bit(case):
+def test_remote_self_play_matches_local_bit_for_bit(case):
     config = config_of(*case)
     builder = Builder.of(config)
     own = builder.selfplay()
@@ -59,7 +59,7 @@ def test_it_plays_the_same_games_bit_for_bit(case):
                 }
                 server.load(state, 7)
                 own.model.load(state, 7)
-                # A load may come after a reply: the next request is answered with it.
+                # Loading is asynchronous, but the next request uses the new weights.
                 with client_of(server) as other:
                     assert other.version == 7
             expected = own.play(0)
@@ -81,7 +81,7 @@ def run_server(connection: Any) -> None:
     server.serve()
 
 
-def test_a_killed_server_ends_a_search_and_the_next_server_begins_it_anew():
+def test_self_play_resumes_on_a_new_server_after_a_kill():
     config = config_of("experiment=tictactoe")
     builder = Builder.of(config)
     context = multiprocessing.get_context("spawn")
@@ -107,7 +107,7 @@ def test_a_killed_server_ends_a_search_and_the_next_server_begins_it_anew():
         arrays, meta = selfplay.state()
         with pytest.raises(ServerLost):
             selfplay.play(0)
-        assert next(count) == 4  # the search ended there
+        assert next(count) == 4  # the search stopped at the failed call
         with serving(make_server(config)) as server, client_of(server) as other:
             again = builder.selfplay(model=other)
             again.restore(arrays, meta)

@@ -1,4 +1,4 @@
-"""The compiled functions against numpy: layers over rows and images, and scalars."""
+"""Compiled linear layers, convolutions and scalar decoding, compared with NumPy and PyTorch."""
 
 import ctypes
 
@@ -23,7 +23,7 @@ from muzero.inference.compiled.records import PLACES, PLAN, Records
 from muzero.network.support import Support
 
 needs_avx512_bf16 = pytest.mark.skipif(
-    not panels.has_avx512_bf16(), reason="this processor has no AVX512_BF16"
+    not panels.has_avx512_bf16(), reason="this CPU has no AVX512_BF16"
 )
 TYPES = [
     pytest.param(panels.FLOAT32, id="float32"),
@@ -46,8 +46,8 @@ def to_floats(numbers: np.ndarray) -> np.ndarray:
     return (numbers.astype(np.uint32) << 16).view(np.float32)
 
 
-def drawn(rng: np.random.Generator, shape, dtype: panels.Number) -> np.ndarray:
-    """Numbers that both types hold exactly."""
+def random_values(rng: np.random.Generator, shape, dtype: panels.Number) -> np.ndarray:
+    """Return random numbers that `dtype` represents exactly."""
     x = rng.normal(size=shape).astype(np.float32)
     return to_floats(to_numbers(x, dtype))
 
@@ -55,13 +55,13 @@ def drawn(rng: np.random.Generator, shape, dtype: panels.Number) -> np.ndarray:
 @pytest.mark.parametrize("dtype", TYPES)
 @pytest.mark.parametrize("num_rows", [*range(1, 18), 31, 32, 33, 64])
 @pytest.mark.parametrize(("num_inputs", "num_outputs"), [(5, 3), (33, 17), (40, 48), (64, 70)])
-def test_a_linear_layer_is_a_matrix_product(dtype, num_rows, num_inputs, num_outputs):
+def test_linear_layer_matches_matmul(dtype, num_rows, num_inputs, num_outputs):
     rng = np.random.default_rng(num_rows)
     depth, width = round_up(num_inputs, VECTOR), round_up(num_outputs, VECTOR)
     layer = PackedLayer(1, depth, width, relu=True, dtype=dtype)
-    matrix = drawn(rng, (1, num_inputs, num_outputs), dtype)
+    matrix = random_values(rng, (1, num_inputs, num_outputs), dtype)
     layer.write(matrix, None)
-    x = drawn(rng, (num_rows, num_inputs), dtype)
+    x = random_values(rng, (num_rows, num_inputs), dtype)
     inputs = aligned((num_rows, depth), dtype)
     inputs[:num_rows, :num_inputs] = to_numbers(x, dtype)
     out = aligned((num_rows + 1, width), np.float32)
@@ -69,7 +69,7 @@ def test_a_linear_layer_is_a_matrix_product(dtype, num_rows, num_inputs, num_out
     biases = aligned((3, width), np.float32)
     biases[:, :num_outputs] = rng.normal(size=(3, num_outputs))
     bias_rows = rng.integers(0, 3, num_rows)
-    space = Workspace(64)  # holds what the job points to
+    space = Workspace(64)  # keeps the job's arrays alive
     job = space.job(
         layer,
         address(inputs),
@@ -92,7 +92,7 @@ def test_a_linear_layer_is_a_matrix_product(dtype, num_rows, num_inputs, num_out
     ("height", "width", "channels"),
     [(6, 7, 32), (1, 1, 5), (3, 4, 40), (2, 19, 8), (13, 13, 16), (5, 5, 33)],
 )
-def test_a_convolution_is_torchs(dtype, height, width, channels):
+def test_convolution_matches_torch(dtype, height, width, channels):
     rng = np.random.default_rng(0)
     num_images = 3
     depth = round_up(channels, VECTOR)
@@ -100,18 +100,18 @@ def test_a_convolution_is_torchs(dtype, height, width, channels):
     images = Images(height, width, num_images, space, dtype)
     x, extra, out = (images.buffer(depth) for _ in range(3))
     layer = PackedLayer(9, depth, depth, relu=True, dtype=dtype)
-    weight = drawn(rng, (channels, channels, 3, 3), dtype) * np.float32(0.25)
+    weight = random_values(rng, (channels, channels, 3, 3), dtype) * np.float32(0.25)
     bias = rng.normal(size=channels).astype(np.float32)
     layer.write(weight.transpose(2, 3, 1, 0).reshape(9, channels, channels), bias)
 
     def view(at: int) -> np.ndarray:
-        """`[m, H, W, depth]` inside the borders."""
+        """Return the padded image buffer at an address as `[m, H + 1, W + 1, depth]`."""
         count = num_images * (height + 1) * (width + 1) * depth
         kind = ctypes.c_uint16 if dtype != panels.FLOAT32 else ctypes.c_float
         flat = np.ctypeslib.as_array(ctypes.cast(at, ctypes.POINTER(kind)), (count,))
         return flat.reshape(num_images, height + 1, width + 1, depth)
 
-    given = drawn(rng, (2, num_images, height, width, channels), dtype)
+    given = random_values(rng, (2, num_images, height, width, channels), dtype)
     for at, values in zip((x, extra), given, strict=True):
         view(at)[:, 1:, :-1, :channels] = to_numbers(values, dtype)
     job = images.convolution(layer, x, out, extra=extra)
@@ -129,13 +129,13 @@ def test_a_convolution_is_torchs(dtype, height, width, channels):
         {"rtol": 2**-8, "atol": 1e-4} if dtype != panels.FLOAT32 else {"rtol": 1e-4, "atol": 1e-4}
     )
     np.testing.assert_allclose(result[:, 1:, :-1, :channels], expected, **tolerance)
-    # The border stays zero: the next layer reads it.
+    # The padding must stay zero, because the next layer reads it.
     result[:, 1:, :-1, :channels] = 0.0
     assert not result.any()
 
 
 @pytest.mark.parametrize("dtype", TYPES)
-def test_a_nan_comes_through(dtype):
+def test_nan_propagates(dtype):
     layer = PackedLayer(1, 32, 16, relu=True, dtype=dtype)
     layer.write(np.ones((1, 32, 16), np.float32), None)
     inputs = aligned((40, 32), dtype)
@@ -150,7 +150,7 @@ def test_a_nan_comes_through(dtype):
 def test_rounding_is_to_the_nearest_bfloat16():
     rng = np.random.default_rng(0)
     x = rng.normal(size=5000).astype(np.float32)
-    x[:4] = (np.inf, -np.inf, 0.0, 1.00390625)  # the last lies half-way: ties go to even
+    x[:4] = (np.inf, -np.inf, 0.0, 1.00390625)  # the last is a tie, which rounds to even
     expected = torch.from_numpy(x).bfloat16().view(torch.int16).numpy().view(np.uint16)
     assert np.array_equal(to_bfloat16(x), expected)
     assert np.isnan(to_floats(to_bfloat16(np.array([np.nan], np.float32))))
@@ -166,7 +166,7 @@ def test_rounding_is_to_the_nearest_bfloat16():
         Support(22.0, 255),
     ],
 )
-def test_scalars_read_what_decode_reads(support):
+def test_read_scalar_matches_support_decode(support):
     generator = torch.Generator().manual_seed(0)
     logits = torch.randn(8, support.size + 40, generator=generator) * 3.0
     logits[3] = 4.25
@@ -185,5 +185,5 @@ def test_scalars_read_what_decode_reads(support):
     assert np.isnan(read(5))
 
 
-def test_the_places_of_a_plan_lie_in_one_piece():
+def test_per_call_plan_fields_are_contiguous():
     assert [PLAN.fields[name][1] for name in PLACES] == [8 * place for place in range(len(PLACES))]

@@ -1,4 +1,4 @@
-"""The captured step: on the CPU with a recorder that repeats operations at fixed addresses, on CUDA with the real thing."""
+"""CUDA graph evaluator, tested with a replaying recorder on the CPU and real graphs on CUDA."""
 
 import numpy as np
 import pytest
@@ -20,7 +20,7 @@ CLOSE = {"rtol": 1e-4, "atol": 1e-5}
 
 
 def models_of(network, capture=None):
-    """A model with a captured step, and one that runs the same modules."""
+    """Return a model with captured steps and a reference model that runs the modules directly."""
     models = []
     for evaluator in (
         GraphEvaluator(network, CPU, torch.float32, batch_size=BATCH_SIZE, capture=capture),
@@ -45,14 +45,14 @@ def test_sizes_halve_down_to_eight():
 
 
 @pytest.mark.parametrize(("config", "spec"), CASES)
-def test_a_replayed_step_says_what_the_modules_say(config, spec):
+def test_replayed_step_matches_modules(config, spec):
     recordings = Recordings()
     graph, plain = models_of(trained(config, spec), recordings.capture)
     observation = observations(spec, BATCH_SIZE)
     for model in (graph, plain):
         model.roots(observation)
     for selection, count in zip(selections(spec, BATCH_SIZE), (20, 13, 9, 20), strict=True):
-        # A step of 9 rows is one of 10 with a row that nobody reads.
+        # A batch of 9 runs as a step of 10 with one padding row.
         mine, expected = (model.recurrent(first_rows(selection, count)) for model in (graph, plain))
         assert mine.value.shape == (count,)
         assert_alike(mine, expected, **CLOSE)
@@ -79,7 +79,7 @@ def test_new_weights_are_used_without_another_capture(config, spec):
     assert recordings.num_captures == 1
 
 
-def test_rows_without_a_call_touch_the_spare_row_only():
+def test_padding_writes_only_the_spare_row():
     config, spec = CASES[0]
     graph, _ = models_of(trained(config, spec), Recordings().capture)
     graph.slab.fill_(7.0)
@@ -88,8 +88,8 @@ def test_rows_without_a_call_touch_the_spare_row_only():
     assert changed == [1, 6, 11, BATCH_SIZE * 5]
 
 
-def test_a_step_that_cannot_be_captured_is_an_error_and_no_slow_run():
-    """Capture runs on a stream; without CUDA there is none."""
+def test_capture_failure_raises_instead_of_falling_back():
+    """Real capture needs a CUDA stream, so the failure is injected."""
     config, spec = CASES[0]
 
     def fail(step):
@@ -103,7 +103,7 @@ def test_a_step_that_cannot_be_captured_is_an_error_and_no_slow_run():
 @pytest.mark.gpu
 @pytest.mark.parametrize("bfloat16", [False, True])
 @pytest.mark.parametrize(("config", "spec"), CASES)
-def test_on_cuda_graphs_say_what_the_modules_say(config, spec, bfloat16):
+def test_cuda_graphs_match_modules(config, spec, bfloat16):
     network = trained(config, spec)
     models = [
         LocalModel(
@@ -130,7 +130,7 @@ def test_on_cuda_graphs_say_what_the_modules_say(config, spec, bfloat16):
 
 
 @pytest.mark.gpu
-def test_on_cuda_two_halves_overlap_and_find_what_they_find_alone():
+def test_cuda_pipelined_halves_match_separate_searches():
     config, spec = CASES[3]
     assert spec is BOARD
     network = trained(config, spec)

@@ -1,4 +1,4 @@
-"""The inference copy against the training network in eval mode, row by row."""
+"""`LocalModel` compared with the training network in eval mode."""
 
 import dataclasses
 
@@ -49,7 +49,7 @@ DISCOUNT = 0.75
 
 
 def evaluator_of(config: NetworkConfig) -> type:
-    """Who serves a network on the CPU in float32."""
+    """Return the evaluator class expected for a float32 network on the CPU."""
     if isinstance(config, MLPConfig):
         return FusedMLP
     assert isinstance(config, ResNetConfig)
@@ -63,7 +63,7 @@ def model_of(network: MuZeroNetwork, batch_size: int = 6, **settings) -> LocalMo
 
 
 def selections(spec: NetworkSpec, num_rows: int, seed: int = 0) -> list[Selection]:
-    """Four steps whose parents are drawn among the nodes made before."""
+    """Return four steps whose parents are sampled from the earlier nodes."""
     rng = np.random.default_rng(seed)
     return [
         Selection(
@@ -77,7 +77,7 @@ def selections(spec: NetworkSpec, num_rows: int, seed: int = 0) -> list[Selectio
 
 
 def assert_alike(mine, expected, rows=slice(None), **tolerance) -> None:
-    """Answers of models at roots or in trees, those expected at `rows`; bit for bit unless there is a tolerance."""
+    """Assert that `mine` equals `expected` at `rows`, exactly unless a tolerance is given."""
     for name in ("reward", "discount", "prior_logits", "value"):
         if hasattr(expected, name):
             np.testing.assert_allclose(
@@ -126,9 +126,9 @@ def test_every_step_equals_the_training_network(config, spec):
 
 @pytest.mark.parametrize(("config", "spec"), CASES)
 @pytest.mark.parametrize("bfloat16", [False, True])
-def test_rows_are_independent_and_may_be_fewer(config, spec, bfloat16):
-    """Compiled evaluators: bit for bit, however many rows there are; modules up to rounding."""
-    num_rows = 70  # more than pass the layers together
+def test_outputs_do_not_depend_on_the_rest_of_the_batch(config, spec, bfloat16):
+    """Compiled evaluators are bit-identical for any batch size; modules agree up to rounding."""
+    num_rows = 70  # more than one chunk
     network = trained(config, spec)
     together = model_of(network, num_rows, bfloat16=bfloat16)
     alone = model_of(network, num_rows, bfloat16=bfloat16)
@@ -142,7 +142,7 @@ def test_rows_are_independent_and_may_be_fewer(config, spec, bfloat16):
     rows = slice(33, 52)
     root_alone = alone.roots(observation[rows])
     assert_alike(root_alone, root, rows, **(tolerance if shrinks else inside))
-    if shrinks:  # torch's own representation sums in an order that depends on the batch
+    if shrinks:  # the representation runs in torch, whose summation order depends on the batch
         latents = together.latents(np.ones(num_rows, np.int32))[rows]
         alone.restore_latents(np.ones(19, np.int32), latents)
     for selection in selections(spec, num_rows):
@@ -153,7 +153,7 @@ def test_rows_are_independent_and_may_be_fewer(config, spec, bfloat16):
 
 
 @pytest.mark.parametrize(("config", "spec"), CASES[:4])
-def test_threads_share_the_rows_and_change_nothing(config, spec):
+def test_thread_count_does_not_change_outputs(config, spec):
     num_rows = 150
     network = trained(config, spec)
     one, three = model_of(network, num_rows), model_of(network, num_rows, num_threads=3)
@@ -165,7 +165,7 @@ def test_threads_share_the_rows_and_change_nothing(config, spec):
 
 
 @pytest.mark.parametrize(("config", "spec"), CASES)
-def test_new_weights_are_taken_with_their_version(config, spec):
+def test_load_updates_weights_and_version(config, spec):
     old, new = trained(config, spec, 0), trained(config, spec, 5)
     model, fresh = model_of(old), model_of(new)
     assert model.version == 0
@@ -176,7 +176,7 @@ def test_new_weights_are_taken_with_their_version(config, spec):
     assert_alike(model.roots(observation), fresh.roots(observation))
     for selection in selections(spec, 6):
         assert_alike(model.recurrent(selection), fresh.recurrent(selection))
-    # The copy neither follows nor touches what it was made from.
+    # The model shares no memory with the state dict or with its source network.
     for value in state.values():
         value.zero_()
     assert np.array_equal(model.values(observation), fresh.values(observation))
@@ -186,7 +186,7 @@ def test_new_weights_are_taken_with_their_version(config, spec):
 
 
 @pytest.mark.parametrize(("config", "spec"), CASES)
-def test_values_take_any_number_of_positions_and_leave_the_trees_alone(config, spec):
+def test_values_accepts_any_batch_size_and_leaves_trees_unchanged(config, spec):
     model = model_of(trained(config, spec))
     observation = observations(spec, 6)
     root = model.roots(observation)
@@ -202,7 +202,7 @@ def test_values_take_any_number_of_positions_and_leave_the_trees_alone(config, s
     np.testing.assert_allclose(model.values(observation), root.value, rtol=1e-6)
 
 
-def test_a_root_answer_is_the_callers_to_keep():
+def test_root_output_is_not_overwritten_by_later_calls():
     model = model_of(trained(MLPConfig(**MLP), FLAT))
     root = model.roots(observations(FLAT, 6))
     kept = root.value.copy()
@@ -211,7 +211,7 @@ def test_a_root_answer_is_the_callers_to_keep():
 
 
 @pytest.mark.parametrize("dtype", [np.uint8, np.bool_, np.float32, np.float64])
-def test_any_type_of_observation_is_read_alike(dtype):
+def test_observation_dtype_does_not_change_values(dtype):
     for config, spec in (CASES[0], CASES[3]):
         model = model_of(trained(config, spec))
         observation = observations(spec, 4) > 1.0
@@ -237,8 +237,8 @@ def test_bfloat16_is_close(config, spec):
 
 
 @pytest.mark.parametrize(("config", "spec"), CASES[3:5])
-def test_a_search_with_more_nodes_than_the_model_is_refused(config, spec):
-    """Compiled networks would write behind the end of their memory."""
+def test_search_with_too_many_nodes_raises(config, spec):
+    """Compiled networks would otherwise write past the end of the latent cache."""
     model = model_of(trained(config, spec), num_nodes=5)
     legal = np.ones((6, spec.num_actions), bool)
     for num_simulations in (4, 5):
@@ -252,9 +252,9 @@ def test_a_search_with_more_nodes_than_the_model_is_refused(config, spec):
             run(search, model, root, legal)
 
 
-def test_wrong_sizes_are_named():
+def test_invalid_sizes_raise():
     network = trained(MLPConfig(**MLP), FLAT)
-    with pytest.raises(ValueError, match="room for batch_size 6"):
+    with pytest.raises(ValueError, match="exceed this model's batch_size 6"):
         model_of(network).roots(observations(FLAT, 7))
     with pytest.raises(ValueError, match=r"shape \[4\]; the network expects \[5\]"):
         model_of(network).roots(np.zeros((2, 4), np.float32))
@@ -265,8 +265,8 @@ def test_wrong_sizes_are_named():
 
 
 @pytest.mark.parametrize(("config", "spec"), CASES)
-def test_rows_that_still_search_may_be_any(config, spec):
-    """A search whose rows end one after the other asks for fewer and fewer of them."""
+def test_recurrent_accepts_any_subset_of_trees(config, spec):
+    """As trees finish one after another, the search evaluates fewer and fewer of them."""
     network = trained(config, spec)
     whole, ragged = model_of(network), model_of(network)
     for model in (whole, ragged):
@@ -281,7 +281,7 @@ def test_rows_that_still_search_may_be_any(config, spec):
 @pytest.mark.parametrize("kind", ["puct", "gumbel"])
 @pytest.mark.parametrize("bfloat16", [False, True])
 @pytest.mark.parametrize("config", [MLPConfig(**MLP), ResNetConfig(**RESNET)])
-def test_a_chain_of_searches_carries_every_latent_along(config, bfloat16, kind):
+def test_move_nodes_keeps_latents_across_consecutive_searches(config, bfloat16, kind):
     model = model_of(trained(config, BOARD), num_nodes=21, bfloat16=bfloat16)
     settings = SearchSettings(kind=kind, num_simulations=20)
     search = Search(settings, batch_size=6, num_actions=12)

@@ -1,4 +1,4 @@
-"""The channel between two processes: what goes through it, and how each end learns that the other is gone."""
+"""Shared-memory channel between two processes: message passing and disconnect detection."""
 
 import contextlib
 import gc
@@ -20,9 +20,9 @@ from muzero.inference.central.ring import ClientRing, Listener, ServerLost, Tick
 
 SIZE = 1000
 LONG = 60.0
-"""Seconds: whoever waits so long has failed."""
+"""Timeout in seconds after which a wait counts as a failure."""
 
-# Children load the one file: the package would bring torch along.
+# Child processes load only this file, because importing the package would import torch.
 CHILD = f"""
 import importlib.util, itertools, json, sys
 spec = importlib.util.spec_from_file_location("ring", {str(Path(ring.__file__))!r})
@@ -50,7 +50,8 @@ CLIENT = (
     CHILD
     + """
 address, token = json.loads(sys.argv[1])
-client = ring.ClientRing(ring.Ticket(address, bytes.fromhex(token), 1000, 1000), timeout_seconds=60.0)
+ticket = ring.Ticket(address, bytes.fromhex(token), 1000, 1000)
+client = ring.ClientRing(ticket, timeout_seconds=60.0)
 client.call()
 print("answered", flush=True)
 client.call()
@@ -72,7 +73,7 @@ def child(code: str, *arguments: str) -> Iterator[subprocess.Popen]:
 
 
 class Echo:
-    """A server in a thread, which does not answer requests with field 0 below zero."""
+    """Server thread that replies to every request unless header field 0 is negative."""
 
     def __init__(self) -> None:
         self.asked = threading.Semaphore(0)
@@ -105,7 +106,7 @@ class Echo:
         self.stop()
 
 
-def test_two_threads_of_one_process_wait_side_by_side():
+def test_two_threads_wait_concurrently():
     with Echo() as echo:
         silent, lively = (ClientRing(echo.listener.ticket, timeout_seconds=LONG) for _ in range(2))
         failures: list[BaseException] = []
@@ -129,18 +130,18 @@ def test_two_threads_of_one_process_wait_side_by_side():
         lively.close()
 
 
-def test_an_answer_that_does_not_come_is_a_lost_server():
+def test_timeout_raises_server_lost():
     with Echo() as echo:
         client = ClientRing(echo.listener.ticket, timeout_seconds=0.05)
         client.slots.request_header[0] = -1
         with pytest.raises(ServerLost, match=r"not answered within 0\.05 seconds"):
             client.call()
-        # A late answer to the first request must not become that of the second.
+        # A late reply to the first request must not be returned for the second.
         with pytest.raises(ServerLost, match="has ended"):
             client.call()
 
 
-def test_a_call_that_is_interrupted_closes_the_ring():
+def test_interrupted_call_closes_the_channel():
     class Interrupt(Exception):
         pass
 
@@ -161,20 +162,20 @@ def test_a_call_that_is_interrupted_closes_the_ring():
             client.call()
 
 
-def test_who_has_no_ticket_is_not_let_in():
+def test_invalid_token_is_rejected():
     with Echo() as echo:
         ticket = echo.listener.ticket
         for token in (bytes(16), b"short"):
             with pytest.raises(ServerLost):
                 ClientRing(Ticket(ticket.address, token, SIZE, SIZE), timeout_seconds=LONG)
         ClientRing(ticket, timeout_seconds=LONG).close()
-    with pytest.raises(ServerLost, match="no inference server lets this process in"):
+    with pytest.raises(ServerLost, match="cannot connect to the inference server"):
         ClientRing(ticket, timeout_seconds=LONG)
     with pytest.raises(ValueError, match="timeout_seconds is 0"):
         ClientRing(ticket, timeout_seconds=0.0)
 
 
-def test_a_killed_server_is_noticed_and_leaves_nothing():
+def test_killed_server_is_detected_and_leaks_nothing():
     with child(SERVER) as server:
         address, token = json.loads(server.stdout.readline())
         ticket = Ticket(address, bytes.fromhex(token), SIZE, SIZE)
@@ -182,21 +183,21 @@ def test_a_killed_server_is_noticed_and_leaves_nothing():
         client.slots.request[:] = 7
         client.call()
         assert (client.slots.reply == 7).all()
-        assert leftovers(ticket)  # so one would be seen
+        assert leftovers(ticket)  # confirms that a leak would be detected
         client.slots.request_header[0] = 1
         killer = threading.Thread(target=lambda: (server.stdout.readline(), server.kill()))
         killer.start()
         with pytest.raises(ServerLost, match="the inference server has ended"):
             client.call()
         killer.join(LONG)
-        assert (client.slots.reply == 7).all()  # the memory lives as long as somebody looks at it
+        assert (client.slots.reply == 7).all()  # the memory stays mapped while it is referenced
         del client
     assert leftovers(ticket) == []
     with pytest.raises(ServerLost):
         ClientRing(ticket, timeout_seconds=LONG)
 
 
-def test_a_client_killed_in_the_middle_of_a_request_is_noticed_and_leaves_nothing():
+def test_client_killed_during_a_request_is_detected_and_leaks_nothing():
     numbers = itertools.count()
     listener = Listener(request_bytes=SIZE, reply_bytes=SIZE, take_place=lambda: next(numbers))
     ticket = listener.ticket
@@ -207,7 +208,7 @@ def test_a_client_killed_in_the_middle_of_a_request_is_noticed_and_leaves_nothin
         (end,) = wait_for(listener, "asked")
         client.kill()
         client.wait()
-        end.ring()  # to nobody
+        end.ring()  # the client is gone
         assert wait_for(listener, "left") == [0]
     listener.close()
     del end
@@ -218,16 +219,16 @@ def wait_for(listener: Listener, name: str) -> list:
     for _ in range(100):
         if found := getattr(listener.poll(LONG), name):
             return found
-    raise AssertionError(f"nobody has {name}")
+    raise AssertionError(f"no poll reported a client in {name!r}")
 
 
 def leftovers(ticket: Ticket) -> list[str]:
-    """Names of this channel that the system knows, and descriptors of its memory in this process."""
+    """Return this channel's files and sockets, and this process's descriptors of its memory."""
     name = ticket.address.strip("\0")
     folders = [Path("/dev/shm"), Path(tempfile.gettempdir())]
     found = [str(path) for folder in folders for path in folder.glob(f"*{Path(name).name}*")]
     sockets = Path("/proc/net/unix")
-    gc.collect()  # failures of earlier tests hold frames, and those hold memory
+    gc.collect()  # tracebacks from earlier tests keep shared memory alive
     if sockets.exists():
         found += [line for line in sockets.read_text().splitlines() if name in line]
         for link in Path("/proc/self/fd").iterdir():

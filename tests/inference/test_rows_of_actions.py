@@ -1,4 +1,4 @@
-"""Actions that are rows of numbers in the compiled networks of searches, beside torch's modules."""
+"""Continuous and multi-discrete actions in search models, compared with PyTorch modules."""
 
 from dataclasses import replace
 
@@ -30,9 +30,7 @@ from tests.network.test_row_actions import BOX, CHOICES, SMALL_RESNET, make
     ids=["mlp", "mlp_norm", "resnet", "resnet_norm", "shrunk", "group_norm", "value_prefix"],
 )
 @pytest.mark.parametrize("actions", [BOX, CHOICES], ids=["box", "choices"])
-def test_a_step_gives_the_networks_answers(
-    actions: ActionSpec, config: NetworkConfig, kind: type
-) -> None:
+def test_step_matches_the_network(actions: ActionSpec, config: NetworkConfig, kind: type) -> None:
     network, rng = make(actions, config=config).eval(), np.random.default_rng(0)
     model = LocalModel(network, batch_size=9, num_nodes=3, discount=0.9)
     assert type(model.evaluator) is kind
@@ -42,7 +40,7 @@ def test_a_step_gives_the_networks_answers(
     with torch.no_grad():
         expected = network.initial_inference(torch.from_numpy(observation))
         np.testing.assert_allclose(root.prior_logits, expected.policy_logits, atol=1e-5)
-        # Two steps, the second with fewer rows and other actions.
+        # Two steps, the second with a smaller batch and different actions.
         for node, count in ((1, 7), (2, 4)):
             action = actions.random(0, (count,), rng)
             selection = Selection(
@@ -57,7 +55,7 @@ def test_a_step_gives_the_networks_answers(
 
 
 @pytest.mark.parametrize("config", [None, SMALL_RESNET], ids=["mlp", "resnet"])
-def test_new_weights_change_what_an_action_does(config: NetworkConfig | None) -> None:
+def test_load_updates_the_action_weights(config: NetworkConfig | None) -> None:
     network, other = make(BOX, config=config), make(BOX, config=config)
     with torch.no_grad():
         if config is None:

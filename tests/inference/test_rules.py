@@ -1,4 +1,4 @@
-"""The rules as the search's model, node by node against OpenSpiel's own states."""
+"""`RulesModel` compared node by node with OpenSpiel's own states."""
 
 import numpy as np
 import pyspiel
@@ -15,8 +15,8 @@ from muzero.inference.rules import plant_roots
 GAMMA = 0.75
 
 
-class Opinion:
-    """Logits and values that are functions of the moves that led to the position; keeps what it was asked."""
+class FakeValuation:
+    """Valuation whose outputs are a function of the move history. Records its inputs."""
 
     def __init__(self, num_actions, needs_observations=False):
         self.num_actions, self.needs_observations = num_actions, needs_observations
@@ -30,7 +30,8 @@ class Opinion:
         kept = None if observation is None else observation.copy()
         self.asked.append(([s and s.clone() for s in states], kept))
         logits = np.full((len(states), self.num_actions), 7.0, np.float32)
-        value = np.full(len(states), 7.0, np.float32)  # where the game is over nobody may read it
+        # Sentinel that must not be used for terminal states.
+        value = np.full(len(states), 7.0, np.float32)
         for place, state in enumerate(states):
             if state is not None:
                 logits[place], value[place] = self.of(state)
@@ -42,7 +43,7 @@ def config(game, **settings):
 
 
 def openings(settings, num_states, num_moves, seed=0):
-    """States behind random moves, none of them final."""
+    """Return non-terminal states reached by random moves."""
     game, rng = load_game(settings), np.random.default_rng(seed)
     states = []
     while len(states) < num_states:
@@ -56,7 +57,7 @@ def openings(settings, num_states, num_moves, seed=0):
 
 
 def shown(settings, states):
-    """`[B, *O]` what the game shows of the states, earlier frames included."""
+    """Return the stacked observations `[B, *O]` of the states."""
     frames, count = OpenSpielFrames(load_game(settings), settings), settings.num_stacked_frames
     past = [frames.frames(recent_positions(state, count)) for state in states]
     return np.stack([np.concatenate(each, axis=0) for each in past])
@@ -66,7 +67,7 @@ def model_of(settings, *, batch_size=6, num_nodes=40, valuation=None):
     rules = make_rules(settings)
     return RulesModel(
         rules,
-        valuation or Opinion(rules.spec.num_actions),
+        valuation or FakeValuation(rules.spec.num_actions),
         batch_size=batch_size,
         num_nodes=num_nodes,
         discount=GAMMA,
@@ -78,7 +79,7 @@ def select(row, parent, action, node):
 
 
 def grow(model, states, num_nodes, rng):
-    """Trees of random moves of all rows or some, each answer with the state that it has to be about (None: over)."""
+    """Grow random trees and yield each output with its states and action. None is terminal."""
     trees = [[state] for state in states]
     for _ in range(num_nodes):
         rows = np.flatnonzero(rng.random(len(states)) < 0.7)
@@ -101,7 +102,7 @@ def grow(model, states, num_nodes, rng):
 @pytest.mark.parametrize(
     "game", ["tic_tac_toe", "connect_four", "dots_and_boxes", "mancala", "cliff_walking"]
 )
-def test_every_node_is_what_the_game_says(game):
+def test_every_node_matches_the_game(game):
     settings = config(game, parameters={"horizon": 9} if game == "cliff_walking" else {})
     states = openings(settings, 6, 9 if game == "dots_and_boxes" else 3)
     model = model_of(settings)
@@ -116,7 +117,7 @@ def test_every_node_is_what_the_game_says(game):
         reward, discount = output.reward[place], output.discount[place]
         value, logits = output.value[place], output.prior_logits[place]
         if before is None:
-            kinds.add("behind the end")
+            kinds.add("after the end")
             assert reward == discount == value == 0
             assert (logits == 0).all()
             continue
@@ -126,7 +127,7 @@ def test_every_node_is_what_the_game_says(game):
         if after is None:
             kinds.add("end")
             assert discount == value == 0
-            assert np.isfinite(logits).all()  # a node must have an action
+            assert np.isfinite(logits).all()  # every node needs a selectable action
             continue
         again = after.current_player() == mover
         kinds.add("again" if again else "other")
@@ -136,24 +137,24 @@ def test_every_node_is_what_the_game_says(game):
         np.testing.assert_array_equal(logits, np.where(legal, expected, -np.inf))
         assert value == expected_value
     wanted = {
-        "tic_tac_toe": {"other", "end", "behind the end"},
+        "tic_tac_toe": {"other", "end", "after the end"},
         "connect_four": {"other"},
-        "dots_and_boxes": {"other", "again", "end", "behind the end"},
+        "dots_and_boxes": {"other", "again", "end", "after the end"},
         "mancala": {"other", "again"},
-        "cliff_walking": {"again", "end", "behind the end"},
+        "cliff_walking": {"again", "end", "after the end"},
     }[game]
     assert kinds >= wanted
     assert ("again" in kinds) == ("again" in wanted)
 
 
-def test_the_trees_keep_copies_of_the_states_that_they_were_given():
+def test_roots_copies_the_states():
     states = openings(config("tic_tac_toe"), 2, 2)
     model = model_of(config("tic_tac_toe"), batch_size=2)
     model.roots(states)
     expected = [state.child(state.legal_actions()[0]) for state in states]
     actions = [state.legal_actions()[0] for state in states]
     for state in states:
-        state.apply_action(state.legal_actions()[-1])  # the game goes on
+        state.apply_action(state.legal_actions()[-1])  # the real game continues
     model.recurrent(select([0, 1], [0, 0], actions, [1, 1]))
     asked, _ = model.valuation.asked[-1]
     assert list(map(str, asked)) == list(map(str, expected))
@@ -165,10 +166,10 @@ def vars_of(output):
 
 @pytest.mark.parametrize("num_stacked_frames", [1, 3])
 @pytest.mark.parametrize("game", ["connect_four", "mancala"])
-def test_leaves_are_seen_as_the_game_would_show_them(game, num_stacked_frames):
+def test_leaf_observations_match_the_game(game, num_stacked_frames):
     settings = config(game, num_stacked_frames=num_stacked_frames)
     rules = make_rules(settings)
-    valuation = Opinion(rules.spec.num_actions, needs_observations=True)
+    valuation = FakeValuation(rules.spec.num_actions, needs_observations=True)
     model = model_of(settings, valuation=valuation)
 
     states = openings(settings, 6, 1)
@@ -186,7 +187,7 @@ def test_leaves_are_seen_as_the_game_would_show_them(game, num_stacked_frames):
 def test_nodes_can_be_moved_to_a_new_root():
     settings = config("connect_four", num_stacked_frames=2)
     rules = make_rules(settings)
-    valuation = Opinion(7, needs_observations=True)
+    valuation = FakeValuation(7, needs_observations=True)
     model = model_of(settings, batch_size=2, num_nodes=8, valuation=valuation)
     states = openings(settings, 2, 2)
     model.roots(states, shown(settings, states))
@@ -195,7 +196,7 @@ def test_nodes_can_be_moved_to_a_new_root():
     model.recurrent(select([0], [1], [0], [2]))
     model.recurrent(select([0], [0], [4], [3]))
     model.recurrent(select([0], [1], [5], [4]))
-    # Row 0 keeps what lies behind action 3, row 1 starts afresh.
+    # Row 0 keeps the subtree of action 3, and row 1 starts a new tree.
     source = np.full((2, 8), -1, np.int32)
     source[0, :3] = [1, 2, 4]
     model.move_nodes(source, np.array([3, 0], np.int32))
@@ -208,11 +209,13 @@ def test_nodes_can_be_moved_to_a_new_root():
 
 
 @pytest.mark.parametrize("num_stacked_frames", [1, 3])
-def test_trees_that_are_built_again_from_their_moves_go_on_alike(num_stacked_frames):
+def test_replay_nodes_rebuilds_equivalent_trees(num_stacked_frames):
     settings = config("dots_and_boxes", num_stacked_frames=num_stacked_frames)
     states = openings(settings, 6, 8)
     seen_first = shown(settings, states)
-    models = [model_of(settings, valuation=Opinion(12, needs_observations=True)) for _ in range(2)]
+    models = [
+        model_of(settings, valuation=FakeValuation(12, needs_observations=True)) for _ in range(2)
+    ]
     search = Search(SearchSettings(num_simulations=30), batch_size=6, num_actions=12)
     root = models[0].roots(states, seen_first)
     run(search, models[0], root, models[0].rules.legal(states))
@@ -236,12 +239,12 @@ def test_trees_that_are_built_again_from_their_moves_go_on_alike(num_stacked_fra
 
 
 @pytest.mark.parametrize("kind", ["puct", "gumbel"])
-def test_a_search_plays_legal_moves_only_down_to_its_last_node(kind):
+def test_search_plays_only_legal_moves_at_every_depth(kind):
     settings = config("dots_and_boxes")
     states = openings(settings, 6, 6)
     model = model_of(settings, num_nodes=121)
     search = Search(SearchSettings(kind=kind, num_simulations=120), batch_size=6, num_actions=12)
-    everything = np.ones((6, 12), bool)  # the model's own logits tell what there is
+    everything = np.ones((6, 12), bool)  # the model's logits mask the illegal actions
     run(search, model, model.roots(states), everything)
     tree, deepest = search.tree, 0
     for row in range(6):
@@ -256,10 +259,10 @@ def test_a_search_plays_legal_moves_only_down_to_its_last_node(kind):
             child = before.child(action)
             at[node] = None if child.is_terminal() else child
             deepest = max(deepest, len(child.history()))
-    assert deepest == 12  # some lines went to the end of the game
+    assert deepest == 12  # some lines reached the end of the game
 
 
-def test_what_cannot_be_searched_is_named():
+def test_invalid_inputs_raise():
     settings = config("tic_tac_toe")
     model = model_of(settings, batch_size=2)
     won = pyspiel.load_game("tic_tac_toe").new_initial_state()
@@ -268,14 +271,14 @@ def test_what_cannot_be_searched_is_named():
     fresh = openings(settings, 3, 0)
     with pytest.raises(ValueError, match="row 1: the game is over"):
         model.roots([fresh[0], won])
-    with pytest.raises(ValueError, match="3 states; this model has room for batch_size 2"):
+    with pytest.raises(ValueError, match="3 states; expected from 1 to this model's batch_size 2"):
         model.roots(fresh)
     model.roots(fresh[:1])
-    with pytest.raises(ValueError, match="room for 40 nodes of a tree"):
+    with pytest.raises(ValueError, match="room for 40 nodes per tree"):
         model.recurrent(select([0], [0], [0], [40]))
     with pytest.raises(ValueError, match=r"dynamics=rules.*pass `states`.*dynamics=learned"):
         plant_roots(model, np.zeros((1, 4, 3, 3)), None)
-    seeing = model_of(settings, valuation=Opinion(9, needs_observations=True))
+    seeing = model_of(settings, valuation=FakeValuation(9, needs_observations=True))
     with pytest.raises(ValueError, match=r"observations are missing; \[3, 4, 3, 3\] is expected"):
         seeing.roots(fresh)
     with pytest.raises(ValueError, match=r"are of shape \[3, 4\]; \[3, 4, 3, 3\] is expected"):

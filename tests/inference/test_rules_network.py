@@ -1,4 +1,4 @@
-"""The rules valued by a network: one call for all leaves of a simulation, on what the game would show."""
+"""`NetworkRulesModel`: one network call per simulation, on the game's real observations."""
 
 import numpy as np
 import torch
@@ -21,13 +21,13 @@ def network_model(settings, batch_size, num_nodes, seed=0):
     small = MLPConfig(latent_size=12, hidden_sizes=[16], value_support_size=5)
     network = make_network(small, spec, seed)
     generator = torch.Generator().manual_seed(seed)
-    for parameter in network.parameters():  # heads begin at 0
+    for parameter in network.parameters():  # the heads are initialized to 0
         parameter.data.add_(torch.randn(parameter.shape, generator=generator) * 0.3)
     local = LocalModel(network, batch_size=batch_size, num_nodes=1, discount=GAMMA)
     return NetworkRulesModel(rules, local, num_nodes=num_nodes), network
 
 
-def test_a_network_values_all_leaves_of_a_simulation_in_one_call():
+def test_all_leaves_of_a_simulation_are_evaluated_in_one_call():
     settings = config("tic_tac_toe", num_stacked_frames=2)
     model, network = network_model(settings, 8, 41)
     calls, seen = [], []
@@ -40,15 +40,16 @@ def test_a_network_values_all_leaves_of_a_simulation_in_one_call():
 
     model.network.predict = counted
     search = Search(SearchSettings(num_simulations=40), batch_size=8, num_actions=9)
-    states = [*openings(settings, 4, 1), *openings(settings, 4, 5)]  # ends in some rows only
+    # Only some games end within the search.
+    states = [*openings(settings, 4, 1), *openings(settings, 4, 5)]
     root = model.roots(states, shown(settings, states))
     output = run(search, model, root, model.rules.legal(states))
     assert calls == [8] * 41
     assert (output.visits.sum(axis=1) == 40).all()
-    # The tree holds what the network says of the observations that it was shown, step by step.
-    twin, ended = LocalModel(network, batch_size=8, num_nodes=1, discount=GAMMA), 0
+    # Each node holds the network's value of the observation from its simulation.
+    reference, ended = LocalModel(network, batch_size=8, num_nodes=1, discount=GAMMA), 0
     for node in range(41):
-        values = twin.roots(seen[node]).value
+        values = reference.roots(seen[node]).value
         is_open = seen[node].any(axis=tuple(range(1, seen[node].ndim)))
         np.testing.assert_array_equal(search.tree.raw_values[is_open, node], values[is_open])
         assert (search.tree.raw_values[~is_open, node] == 0).all()
@@ -56,7 +57,7 @@ def test_a_network_values_all_leaves_of_a_simulation_in_one_call():
     assert ended > 0
 
 
-def test_weights_and_their_version_go_to_the_network():
+def test_load_updates_weights_and_version():
     model, network = network_model(config("tic_tac_toe"), 4, 5)
     other, _ = network_model(config("tic_tac_toe"), 4, 5, seed=1)
     observation = (np.random.default_rng(0).random((9, 4, 3, 3)) < 0.5).astype(np.float32)

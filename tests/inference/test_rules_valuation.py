@@ -1,4 +1,4 @@
-"""Rollouts and networks as the value of a position."""
+"""Position evaluation by random rollouts."""
 
 import numpy as np
 import pyspiel
@@ -13,7 +13,7 @@ def rules_of(game="tic_tac_toe"):
     return make_rules(OpenSpielConfig(game=game, name=game))
 
 
-def states_behind(*lines, game="tic_tac_toe"):
+def states_after(*lines, game="tic_tac_toe"):
     states = []
     for line in lines:
         state = pyspiel.load_game(game).new_initial_state()
@@ -26,9 +26,9 @@ def states_behind(*lines, game="tic_tac_toe"):
 LINES = ([], [4], [4, 0], [0, 4], [4, 0, 8], [0, 1, 2, 3], [8, 7, 6, 5])
 
 
-def test_a_value_hangs_on_the_position_and_the_seed_alone():
+def test_value_depends_only_on_position_and_seed():
     valuation = RolloutValuation(rules_of(), num_rollouts=3, seed=5)
-    states = states_behind(*LINES)
+    states = states_after(*LINES)
     together = valuation.evaluate(states, None).value
     alone = [valuation.evaluate([state], None).value[0] for state in reversed(states)]
     assert together.tolist() == alone[::-1]
@@ -38,24 +38,24 @@ def test_a_value_hangs_on_the_position_and_the_seed_alone():
     assert other.tolist() != together.tolist()
 
 
-def test_positions_that_differ_in_zeros_draw_differently():
-    """Action 0 is a zero in the seed: histories [8] and [8, 0] must not share their draws."""
+def test_trailing_zero_actions_change_the_random_stream():
+    """Action 0 adds a zero to the seed, but histories [8] and [8, 0] must get different streams."""
     rules, drawn = rules_of(), []
     valuation = RolloutValuation(rules, num_rollouts=1, seed=0)
     rules.playout = lambda state, rng, discount: drawn.append(rng.random()) or 0.0
-    valuation.evaluate(states_behind([8], [8, 0], [0], []), None)
+    valuation.evaluate(states_after([8], [8, 0], [0], []), None)
     assert len(set(drawn)) == 4
 
 
-def test_all_actions_are_alike_and_the_last_move_is_known():
-    # One cell is left to x, and wins: the one line there is.
-    (state,) = states_behind([0, 1, 4, 2, 3, 6, 7, 5])
+def test_prior_is_uniform_and_endgame_values_are_exact():
+    # One cell is left, and x wins by playing it.
+    (state,) = states_after([0, 1, 4, 2, 3, 6, 7, 5])
     valuation = RolloutValuation(rules_of(), num_rollouts=2, seed=0, discount=0.5)
     answer = valuation.evaluate([state], None)
     assert answer.value.tolist() == [1.0]
     assert (answer.prior_logits == 0).all() and answer.prior_logits.shape == (1, 9)
-    # One move earlier there are two lines of two moves, as many as o has cells to choose from.
-    (before,) = states_behind([0, 1, 4, 2, 3, 6, 7])
+    # One move earlier, o can choose between two cells, which gives two lines of two moves.
+    (before,) = states_after([0, 1, 4, 2, 3, 6, 7])
     outcomes = []
     for action in before.legal_actions():
         child = before.child(action)
@@ -65,7 +65,7 @@ def test_all_actions_are_alike_and_the_last_move_is_known():
     assert many.evaluate([before], None).value[0] == pytest.approx(np.mean(outcomes), abs=0.02)
 
 
-def test_numbers_that_cannot_be_are_named():
+def test_invalid_settings_raise():
     with pytest.raises(ValueError, match="num_rollouts=0"):
         RolloutValuation(rules_of(), num_rollouts=0, seed=0)
     with pytest.raises(ValueError, match="discount=0"):

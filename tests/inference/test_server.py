@@ -1,4 +1,4 @@
-"""Central inference against a model of one's own: the same answers, whoever else asks."""
+"""Central inference gives the same outputs as a local model, regardless of other clients."""
 
 import threading
 
@@ -33,7 +33,7 @@ from tests.inference.test_local import DISCOUNT, FLAT, assert_alike, observation
 
 @pytest.mark.parametrize("way", ["ring", "call", "pickled call"])
 @pytest.mark.parametrize(("config", "spec"), [(MLP, FLAT), (RESNET, BOARD), (MODULES, BOARD)])
-def test_it_answers_like_a_local_model_bit_for_bit(config, spec, way):
+def test_remote_model_matches_local_model_bit_for_bit(config, spec, way):
     network = network_of(config, spec)
     local = local_of(network, version=3)
     with serving(server_of(network, version=3)) as server:
@@ -68,7 +68,7 @@ def test_it_answers_like_a_local_model_bit_for_bit(config, spec, way):
         remote.close()
 
 
-def test_many_latents_take_several_requests(monkeypatch):
+def test_large_latent_transfers_are_chunked(monkeypatch):
     monkeypatch.setattr("muzero.inference.central.messages._LATENT_BYTES", 3 * 20 * 4)
     with serving(server_of(network_of())) as server:
         remote = client_of(server)
@@ -80,28 +80,28 @@ def test_many_latents_take_several_requests(monkeypatch):
 
 
 def test_clients_never_influence_each_other():
-    """Any order of requests of three clients, two ways in: each gets what it would get alone."""
+    """Three clients on both transports send interleaved requests and each matches a local model."""
     network, rng = network_of(RESNET, BOARD), np.random.default_rng(0)
     with serving(server_of(network)) as server:
         remotes = [client_of(server), client_of(server), calling(server, "c")]
         locals_ = [local_of(network) for _ in remotes]
-        planted = [0, 0, 0]
+        num_roots = [0, 0, 0]
         for step in range(300):
             i = int(rng.integers(3))
             remote, local = remotes[i], locals_[i]
             what = rng.random()
-            if planted[i] == 0 or what < 0.1:
-                planted[i] = int(rng.integers(1, ROWS + 1))
-                observation = observations(BOARD, planted[i], seed=step)
+            if num_roots[i] == 0 or what < 0.1:
+                num_roots[i] = int(rng.integers(1, ROWS + 1))
+                observation = observations(BOARD, num_roots[i], seed=step)
                 assert_alike(remote.roots(observation), local.roots(observation))
             elif what < 0.2:
-                kept = rng.integers(0, NODES + 1, planted[i]).astype(np.int32)
-                source = np.sort(rng.integers(0, NODES, (planted[i], NODES)), axis=1)
+                kept = rng.integers(0, NODES + 1, num_roots[i]).astype(np.int32)
+                source = np.sort(rng.integers(0, NODES, (num_roots[i], NODES)), axis=1)
                 for model in (remote, local):
                     model.move_nodes(source.astype(np.int32), kept)
             else:
-                count = rng.integers(1, planted[i] + 1)
-                rows = np.sort(rng.permutation(planted[i])[:count])
+                count = rng.integers(1, num_roots[i] + 1)
+                rows = np.sort(rng.permutation(num_roots[i])[:count])
                 asked = selection(rng, 12, rows, int(rng.integers(1, NODES)))
                 assert_alike(remote.recurrent(asked), local.recurrent(asked))
         for remote in remotes:
@@ -132,11 +132,11 @@ def test_two_clients_in_two_threads_of_one_process():
         for thread in threads:
             thread.join(LONG)
         assert not failures
-        # A root and four steps in each turn.
+        # Each turn has one root call and four steps.
         wait_until(lambda: server._statistics._rows == 2 * 30 * NODES * ROWS)
 
 
-def test_requests_that_wait_together_are_answered_in_one_batch(monkeypatch):
+def test_pending_requests_are_served_in_one_batch(monkeypatch):
     network = network_of()
     server = server_of(network, rule=BatchingRule(max_rows=40))
     sizes: list[int] = []
@@ -170,25 +170,25 @@ def test_requests_that_wait_together_are_answered_in_one_batch(monkeypatch):
     assert server.report().keys() == {"inference/rows_per_second", "inference/clients"}
 
 
-def test_weights_are_taken_between_batches_with_their_version():
+def test_weights_and_version_are_loaded_between_batches():
     old, new = network_of(), network_of(seed=5)
     with serving(server_of(old, version=1)) as server:
         remote = client_of(server)
         observation = observations(FLAT, ROWS)
         assert_alike(remote.roots(observation), local_of(old).roots(observation))
         server.load(new.state_dict(), 8)
-        assert remote.version == 1  # that of the last roots
+        assert remote.version == 1  # still the version of the last roots call
         assert_alike(remote.roots(observation), local_of(new).roots(observation))
         assert (remote.version, server.version) == (8, 8)
-        with pytest.raises(ValueError, match="version 9 are of another network"):
+        with pytest.raises(ValueError, match="version 9 do not match the network"):
             server.load(network_of(RESNET, BOARD).state_dict(), 9)
-        with pytest.raises(ValueError, match="the server loads them"):
+        with pytest.raises(ValueError, match="only the server loads weights"):
             remote.load(new.state_dict(), 9)
         assert_alike(remote.roots(observation), local_of(new).roots(observation))
         remote.close()
 
 
-def test_a_refused_request_is_told_and_harms_nobody():
+def test_invalid_request_raises_without_affecting_other_clients():
     network = network_of()
     with serving(server_of(network)) as server:
         good, bad, local = client_of(server), client_of(server), local_of(network)
@@ -201,14 +201,15 @@ def test_a_refused_request_is_told_and_harms_nobody():
                 bad.recurrent(wrong)
         with pytest.raises(ValueError, match="nodes out of range"):
             bad.move_nodes(np.full((ROWS, 1), NODES, np.int32), np.ones(ROWS, np.int32))
-        with pytest.raises(ValueError, match=f"{ROWS + 1} observations; this model has room"):
+        with pytest.raises(ValueError, match=f"{ROWS + 1} observations exceed"):
             bad.roots(observations(FLAT, ROWS + 1))
-        with pytest.raises(ValueError, match=f"for {ROWS + 1} rows.*larger rows_per_client"):
+        with pytest.raises(ValueError, match=f"for {ROWS + 1} rows.*increase.*rows_per_client"):
             bad.recurrent(selection(np.random.default_rng(0), 3, np.arange(ROWS + 1), 1))
         with pytest.raises(ValueError, match=r"shape \[4\]; the network expects \[5\]"):
             bad.roots(np.zeros((2, 4), np.float32))
         assert_alike(good.recurrent(right), local.recurrent(right))
-        assert_alike(bad.recurrent(right), local.recurrent(right))  # it may go on
+        # The rejected client can continue.
+        assert_alike(bad.recurrent(right), local.recurrent(right))
         for model in (good, bad):
             model.close()
 
@@ -218,7 +219,7 @@ def test_a_message_larger_than_its_slot_is_an_error():
         arrays_in(np.zeros(400, np.uint8), [((100,), np.float32), ((1,), np.int8)])
 
 
-def test_small_observations_are_sent_as_they_are():
+def test_uint8_observations_are_sent_without_conversion():
     network = network_of(RESNET, BOARD)
     local = local_of(network)
     with serving(server_of(network, observation_dtype=np.uint8)) as server:

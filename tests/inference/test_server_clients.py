@@ -1,4 +1,4 @@
-"""Clients of central inference that come, go, err or die, and servers that end."""
+"""Inference server lifecycle: clients that connect, leave or fail, and servers that stop."""
 
 import threading
 
@@ -30,7 +30,7 @@ from tests.inference.test_local import FLAT, assert_alike, observations
 from tests.network.test_row_actions import BOX, make
 
 
-def test_a_place_begins_anew_with_its_next_client():
+def test_reused_client_index_starts_without_trees():
     with serving(server_of(network_of(), max_clients=1)) as server:
         step = selection(np.random.default_rng(0), 3, np.arange(2), 1)
         for _ in range(2):
@@ -45,19 +45,19 @@ def test_a_place_begins_anew_with_its_next_client():
                 server.attach("x")
             remote.close()
             wait_until(lambda: server.report()["inference/clients"] == 0.0 and server._free == [0])
-        for _ in range(2):  # a worker that was started anew
+        for _ in range(2):  # a restarted worker
             remote = calling(server, "x")
             with pytest.raises(ValueError, match="call roots first"):
                 remote.recurrent(step)
             remote.roots(observations(FLAT, 2))
         server.detach("x")
         server.detach("x")
-        with pytest.raises(ServerLost, match="knows no client x"):
+        with pytest.raises(ServerLost, match="has no client x"):
             remote.recurrent(step)
         wait_until(lambda: server._free == [0])
 
 
-def test_calls_of_the_wrong_form_are_refused():
+def test_malformed_calls_are_rejected():
     with serving(server_of(network_of())) as server:
         server.attach("a")
         for kind, arrays in (
@@ -72,7 +72,7 @@ def test_calls_of_the_wrong_form_are_refused():
         assert server.answer("a", CallRequest(Kind.HELLO, []), timeout_seconds=LONG).version == 0
 
 
-def test_a_server_that_stops_in_the_middle_of_requests_loses_its_clients():
+def test_stopping_during_requests_raises_server_lost():
     server = server_of(network_of())
     models: list[RemoteModel] = []
     failures: list[Exception] = []
@@ -99,13 +99,13 @@ def test_a_server_that_stops_in_the_middle_of_requests_loses_its_clients():
         client_of(server)
     with pytest.raises(ServerLost):
         server.attach("d")
-    with pytest.raises(RuntimeError, match="make another"):
+    with pytest.raises(RuntimeError, match="create a new one"):
         server.serve()
 
 
-def test_a_server_that_never_serves_keeps_nobody_waiting():
+def test_clients_time_out_if_the_server_never_serves():
     server = server_of(network_of())
-    with pytest.raises(ServerLost, match="lets this process in"):
+    with pytest.raises(ServerLost, match="cannot connect to the inference server"):
         RingTransport(server.ticket(), timeout_seconds=0.05)
     server.attach("a")
     with pytest.raises(ServerLost, match=r"not answered within 0\.05"):
@@ -113,7 +113,7 @@ def test_a_server_that_never_serves_keeps_nobody_waiting():
     server.close()
 
 
-def test_a_network_that_fails_ends_the_server_and_tells_everybody(monkeypatch):
+def test_network_failure_stops_the_server_and_notifies_clients(monkeypatch):
     server = server_of(network_of())
 
     def fail(*_: object) -> None:
@@ -140,7 +140,7 @@ def test_a_network_that_fails_ends_the_server_and_tells_everybody(monkeypatch):
     assert len(raised) == 1
 
 
-def test_a_client_that_leaves_with_a_request_under_way_is_forgotten():
+def test_request_of_a_disconnected_client_is_dropped():
     network = network_of()
     with serving(server_of(network)) as server:
         leaver, stayer = client_of(server), client_of(server)
@@ -160,14 +160,14 @@ def test_a_client_that_leaves_with_a_request_under_way_is_forgotten():
     [
         ({"max_clients": 0}, "max_clients is 0"),
         ({"rows_per_client": 0}, "rows_per_client is 0"),
-        ({"rule": BatchingRule(max_rows=5)}, "rows_per_client is 6, and a batch has at most 5"),
+        ({"rule": BatchingRule(max_rows=5)}, "rows_per_client is 6, but a batch has at most 5"),
     ],
 )
-def test_settings_out_of_range_are_named(settings, message):
+def test_invalid_settings_raise(settings, message):
     with pytest.raises(ValueError, match=message):
         server_of(network_of(), **settings)
 
 
-def test_actions_that_are_rows_are_refused():
-    with pytest.raises(ValueError, match="takes actions that are numbered"):
+def test_continuous_actions_are_rejected():
+    with pytest.raises(ValueError, match="supports only discrete actions"):
         server_of(make(BOX))

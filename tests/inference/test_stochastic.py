@@ -1,4 +1,4 @@
-"""Networks with chance codes in searches, compiled or not, against torch's modules: edge by edge, and in whole searches."""
+"""Stochastic networks in search, compared with PyTorch modules per edge and per search."""
 
 import dataclasses
 
@@ -81,7 +81,7 @@ def kind_of(config: NetworkConfig) -> type:
 
 
 def edges(network: StochasticNetwork, num_rows: int) -> list[tuple[Selection, np.ndarray]]:
-    """Steps whose parents are drawn among the nodes made before, and which of these are afterstates."""
+    """Return steps from randomly chosen earlier nodes, each with its mask of afterstate parents."""
     rng = np.random.default_rng(num_rows)
     rows, is_afterstate = np.arange(num_rows), np.zeros((num_rows, NUM_NODES), bool)
     steps = []
@@ -96,7 +96,7 @@ def edges(network: StochasticNetwork, num_rows: int) -> list[tuple[Selection, np
 
 
 def follow(network: StochasticNetwork, parents: Tensor, selection: Selection, outcome: np.ndarray):
-    """What torch's modules say of edges, each row by the network that it needs: latents, and the fields of a `ModelOutput`."""
+    """Return the reference latents and `ModelOutput` fields, computed with PyTorch modules."""
     choice = torch.from_numpy(selection.action).long()
     states, num_rows = torch.from_numpy(outcome), len(choice)
     width = max(network.spec.num_actions, network.num_chance_codes)
@@ -123,7 +123,7 @@ def follow(network: StochasticNetwork, parents: Tensor, selection: Selection, ou
 
 
 def walk(model: StochasticLocalModel, network: StochasticNetwork, num_rows: int, **close) -> None:
-    """Roots and steps of `model`, each against the modules of `network` from the same parents."""
+    """Check the roots and steps of `model` against the modules of `network`."""
     observation = observations(network.spec, num_rows)
     root = model.roots(observation)
     with torch.no_grad():
@@ -138,13 +138,13 @@ def walk(model: StochasticLocalModel, network: StochasticNetwork, num_rows: int,
         latents.append(latent)
         assert_alike(output, ModelOutput(*(each.numpy() for each in expected_output)), **close)
         found = torch.from_numpy(model.read_nodes(selection.row, selection.node))
-        found = found.movedim(-1, 1)  # channels stand last in memory
+        found = found.movedim(-1, 1)  # the cache is channels-last
         np.testing.assert_allclose(found, latent, **close)
 
 
 @pytest.mark.parametrize("num_rows", [1, 2, 7, 64, 65, 200])
 @pytest.mark.parametrize(("config", "spec"), WITH_RESNET)
-def test_every_edge_is_what_torchs_modules_say(config, spec, num_rows) -> None:
+def test_every_edge_matches_torch_modules(config, spec, num_rows) -> None:
     network = stochastic(config, spec)
     model = model_of(network, num_rows)
     assert type(model.evaluator) is kind_of(config)
@@ -152,7 +152,7 @@ def test_every_edge_is_what_torchs_modules_say(config, spec, num_rows) -> None:
 
 
 @pytest.mark.parametrize(("config", "spec"), WITH_RESNET)
-def test_new_weights_replace_all_of_the_old(config, spec) -> None:
+def test_load_replaces_all_weights(config, spec) -> None:
     first, second = stochastic(config, spec), stochastic(config, spec, seed=1)
     model = model_of(first, 5)
     walk(model, first, 5, **CLOSE)
@@ -160,16 +160,16 @@ def test_new_weights_replace_all_of_the_old(config, spec) -> None:
     walk(model, second, 5, **CLOSE)
     with torch.no_grad():
         for parameter in second.parameters():
-            parameter.zero_()  # the model has a copy of its own
+            parameter.zero_()  # the model has its own copy
     with pytest.raises(AssertionError):
         walk(model, second, 5, **CLOSE)
 
 
 @pytest.mark.parametrize("bfloat16", [False, True])
 @pytest.mark.parametrize(("config", "spec"), CASES)
-def test_neither_threads_nor_rows_beside_change_a_bit(config, spec, bfloat16) -> None:
+def test_outputs_do_not_depend_on_threads_or_batch(config, spec, bfloat16) -> None:
     if bfloat16 and bfloat16_unit() is None:
-        pytest.skip("this processor has no AVX512_BF16")
+        pytest.skip("this CPU has no AVX512_BF16")
     network, num_rows = stochastic(config, spec), 200
     one, three, alone = (
         model_of(network, num_rows, num_threads=count, bfloat16=bfloat16) for count in (1, 3, 1)
@@ -208,19 +208,19 @@ def test_a_model_without_chance_nodes_follows_the_most_likely_code(config, spec)
     np.testing.assert_allclose(model.read_nodes(rows, rows * 0 + 1), expected.latent, **CLOSE)
 
 
-@pytest.mark.skipif(bfloat16_unit() is None, reason="this processor has no AVX512_BF16")
+@pytest.mark.skipif(bfloat16_unit() is None, reason="this CPU has no AVX512_BF16")
 @pytest.mark.parametrize("num_rows", [1, 7, 33, 70])
 @pytest.mark.parametrize(("config", "spec"), CASES)
-def test_bfloat16_rounds_what_is_multiplied_and_nothing_else(config, spec, num_rows) -> None:
-    """Sums in another order may round the other way: seldom, and by a unit or two."""
+def test_step_matches_the_bfloat16_rounding_reference(config, spec, num_rows) -> None:
+    """A different summation order may occasionally change the rounding by one or two ulp."""
     network = stochastic(config, spec)
     model = model_of(network, num_rows, bfloat16=True)
     assert type(model.evaluator) is FusedStochasticMLP
-    network.prepare_inference()  # folds a norm into the rows of the codes too
+    network.prepare_inference()  # also folds normalization into the code embeddings
     codes = network.code.weight.clone()
     exact, rounds = stochastic(config, spec), rounding(network)
     assert isinstance(rounds, StochasticMLP)
-    rounds.code.weight.data = codes  # rows of a table, added in float32
+    rounds.code.weight.data = codes  # the embedding table is added in float32
     model.roots(observations(spec, num_rows))
     for selection, outcome in edges(network, num_rows):
         parents = torch.from_numpy(model.read_nodes(selection.row, selection.parent))
@@ -230,7 +230,7 @@ def test_bfloat16_rounds_what_is_multiplied_and_nothing_else(config, spec, num_r
         unrounded, _ = follow(exact, parents, selection, outcome)
         error = (latents - expected).abs()
         assert error.max() <= 2 * ULP
-        # Far below what the roundings themselves do.
+        # The error is far smaller than the effect of the rounding itself.
         assert 10 * error.mean() < (latents - unrounded).abs().mean()
         near = {"atol": 0.02, "rtol": 0.02}
         np.testing.assert_allclose(output.prior_logits, logits, **near)
@@ -240,8 +240,8 @@ def test_bfloat16_rounds_what_is_multiplied_and_nothing_else(config, spec, num_r
 
 @pytest.mark.parametrize("kind", ["puct", "gumbel"])
 @pytest.mark.parametrize(("config", "spec"), WITH_RESNET)
-def test_trees_are_those_of_torchs_modules_in_the_librarys_alternation(config, spec, kind) -> None:
-    """Also where the model has searched other roots before."""
+def test_search_matches_alternating_model_with_torch_modules(config, spec, kind) -> None:
+    """This holds even if the model has searched other roots before."""
     network, legal = stochastic(config, spec), np.ones((6, spec.num_actions), bool)
     settings = SearchSettings(
         kind=kind, num_simulations=80, num_chance_outcomes=network.num_chance_codes
@@ -266,10 +266,10 @@ def test_trees_are_those_of_torchs_modules_in_the_librarys_alternation(config, s
         )
     np.testing.assert_array_equal(own.tree.links, other.tree.links)
     depths = own.tree.links[..., DEPTH - FIRST_INT]
-    assert depths.max() > 2  # behind afterstates and states
+    assert depths.max() > 2  # the search passed through afterstates and states
 
 
-def test_moved_nodes_stay_what_they_were() -> None:
+def test_move_nodes_keeps_afterstate_flags() -> None:
     model = model_of(stochastic(MLPConfig(**SIZES), FLAT))
     model.roots(observations(FLAT, 6))
     row = np.zeros(1, np.int32)
@@ -278,7 +278,7 @@ def test_moved_nodes_stay_what_they_were() -> None:
     model.move_nodes(np.array([[2, 3]], np.int32), np.array([2], np.int32))
     output = model.recurrent(Selection(row, row + 1, row, row + 2))  # from an afterstate
     assert np.isneginf(output.prior_logits[0, FLAT.num_actions :]).all()
-    with pytest.raises(ValueError, match=f"room for {NUM_NODES} nodes of a tree"):
+    with pytest.raises(ValueError, match=f"room for {NUM_NODES} nodes per tree"):
         model.recurrent(Selection(row, row, row, row + NUM_NODES))
 
 
@@ -305,5 +305,5 @@ def test_the_log_says_whether_networks_run_compiled(caplog, is_compiled) -> None
             num_threads=1,
         )
     assert type(evaluator) is kind_of(config)
-    way = "compiled" if is_compiled else "as torch's modules"
-    assert f"network.num_chance_codes: the networks of searches run {way}" in caplog.text
+    way = "compiled" if is_compiled else "as PyTorch modules"
+    assert f"network.num_chance_codes: search networks run {way}" in caplog.text

@@ -14,7 +14,7 @@ def state_of(value: float) -> dict[str, torch.Tensor]:
     return {"layer.weight": torch.full((3, 2), value), "counter": torch.tensor(7)}
 
 
-def test_only_newer_weights_are_handed_out():
+def test_pull_returns_only_newer_weights():
     store = WeightStore()
     assert store.version is None
     assert store.pull_if_newer(None) is None
@@ -26,7 +26,7 @@ def test_only_newer_weights_are_handed_out():
     assert torch.equal(state["layer.weight"], torch.full((3, 2), 1.0))
 
 
-def test_a_repeated_or_late_message_changes_nothing():
+def test_publish_ignores_equal_or_older_versions():
     store = WeightStore()
     assert store.publish(5, state_of(5.0))
     assert not store.publish(5, state_of(6.0))
@@ -36,7 +36,7 @@ def test_a_repeated_or_late_message_changes_nothing():
     assert state["layer.weight"][0, 0].item() == 5.0
 
 
-def test_published_weights_do_not_follow_the_learner():
+def test_publish_copies_the_weights():
     source = state_of(1.0)
     store = WeightStore()
     store.publish(0, source)
@@ -48,7 +48,7 @@ def test_published_weights_do_not_follow_the_learner():
     assert store.pull_if_newer(0)[1]["w"].is_contiguous()
 
 
-def test_a_reader_beside_the_writer_never_sees_a_mixture():
+def test_concurrent_reader_never_sees_mixed_versions():
     store = WeightStore()
     store.publish(0, state_of(0.0))
     mixtures = []
@@ -69,7 +69,7 @@ def test_a_reader_beside_the_writer_never_sees_a_mixture():
     assert mixtures == []
 
 
-def test_a_file_brings_back_network_and_settings(tmp_path):
+def test_weights_file_round_trip(tmp_path):
     spec = {"observation_shape": [4], "num_actions": 2}
     network = make_network(MLPConfig(), NetworkSpec(observation_shape=(4,), num_actions=2), 0)
     path = tmp_path / "weights.safetensors"
@@ -82,7 +82,7 @@ def test_a_file_brings_back_network_and_settings(tmp_path):
         assert torch.equal(weights.state[name], value)
 
 
-def test_a_damaged_or_foreign_file_is_named(tmp_path):
+def test_damaged_or_foreign_file_raises(tmp_path):
     path = tmp_path / "weights.safetensors"
     save_weights(path, state_of(1.0), version=0, config={}, spec={})
     whole = path.read_bytes()

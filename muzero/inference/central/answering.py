@@ -1,7 +1,4 @@
-"""What a server's network says to requests of one kind, of several clients at once.
-
-Letters: `n` rows of a client's request, `b` rows of a batch.
-"""
+"""Evaluates a batch of same-kind requests from several clients with the server's model."""
 
 import numpy as np
 
@@ -12,22 +9,22 @@ from muzero.inference.local import LocalModel
 
 
 class Answerer:
-    """Answers questions with `model`, in which client `c` has the rows from `c * rows_per_client` on.
+    """Serves requests with `model`, in which client `c` starts at row `c * rows_per_client`.
 
-    A question that is out of range is refused; it harms nobody else.
+    A request with out-of-range indices is rejected without affecting other clients.
 
     Args:
-        max_rows: Most rows of a batch.
+        max_rows: Maximum batch size.
     """
 
     def __init__(self, model: LocalModel, info: ServerInfo, max_rows: int) -> None:
         self.model, self.info = model, info
         self._edges = np.zeros((4, max_rows), np.int32)
         self._selections: dict[int, Selection] = {}
-        self._planted: set[int] = set()
+        self._has_roots: set[int] = set()
 
     def answer(self, questions: list[Question]) -> list[Question]:
-        """Answer questions of one kind; returns those that the network had to do with."""
+        """Serve requests of one kind and return those that ran the network."""
         match questions[0].kind:
             case Kind.ROOTS | Kind.PREDICT:
                 self._answer_observations(questions)
@@ -35,15 +32,15 @@ class Answerer:
             case Kind.RECURRENT:
                 return self._answer_edges(questions)
         for question in questions:
-            self._answer_alone(question)
+            self._answer_unbatched(question)
         return []
 
     def forget(self, client: int) -> None:
-        """The client's trees are gone: it, or who comes after it, has to plant roots."""
-        self._planted.discard(client)
+        """Discard a client's trees. The next client with this index must set roots first."""
+        self._has_roots.discard(client)
 
     def compile(self) -> None:
-        """Compile all kernels now: a client's first request shall not have to wait for it."""
+        """Compile all kernels now, so that the first request does not wait for compilation."""
         observation = np.zeros((1, *self.info.spec.observation_shape), self.info.observation_dtype)
         self.model.roots(observation, np.zeros(1, np.int64))
         edges = np.zeros((4, 1), np.int32)
@@ -57,7 +54,7 @@ class Answerer:
             size = self.info.rows_per_client
             places = [q.client * size + np.arange(q.num_rows) for q in questions]
             output = self.model.roots(observation, np.concatenate(places))
-            self._planted.update(question.client for question in questions)
+            self._has_roots.update(question.client for question in questions)
         else:
             output = self.model.predict(observation)
         start = 0
@@ -69,7 +66,7 @@ class Answerer:
             start = rows.stop
 
     def _answer_edges(self, questions: list[Question]) -> list[Question]:
-        """Answer those whose edges are in range, and return them."""
+        """Serve the recurrent requests whose edges are in range and return them."""
         info, together = self.info, self._edges
         good: list[Question] = []
         num_rows = 0
@@ -77,17 +74,17 @@ class Answerer:
             edges = question.arrays[0]
             size, num_actions = info.rows_per_client, info.spec.num_actions
             first_row = question.client * size
-            if question.client not in self._planted:
-                question.refuse("a step before its roots: call roots first")
+            if question.client not in self._has_roots:
+                question.reject("recurrent was called before any roots were set; call roots first")
             elif take_edges(
                 edges, first_row, size, info.num_nodes, num_actions, num_rows, together
             ):
                 good.append(question)
                 num_rows += question.num_rows
             else:
-                question.refuse(
-                    f"a selection is out of range: this server has {size} rows, {info.num_nodes} nodes and {num_actions} "
-                    "actions for a client"
+                question.reject(
+                    f"a selection is out of range: this server has {size} rows, "
+                    f"{info.num_nodes} nodes and {num_actions} actions per client"
                 )
         if not good:
             return good
@@ -105,14 +102,15 @@ class Answerer:
             start = rows.stop
         return good
 
-    def _answer_alone(self, question: Question) -> None:
-        """What is of one client and not of the network: its latents."""
+    def _answer_unbatched(self, question: Question) -> None:
+        """Serve a request that does not run the network: a handshake or access to latents."""
         info, model = self.info, self.model
         if question.kind != Kind.HELLO:
             places = question.arrays[0]
             if not are_nodes(places, info.rows_per_client, info.num_nodes):
-                question.refuse(
-                    f"nodes out of range: this server has {info.rows_per_client} rows and {info.num_nodes} nodes for a client"
+                question.reject(
+                    f"nodes out of range: this server has {info.rows_per_client} rows and "
+                    f"{info.num_nodes} nodes per client"
                 )
                 return
             rows = places[0].astype(np.int64) + question.client * info.rows_per_client
@@ -122,5 +120,5 @@ class Answerer:
                 question.replies[0][:] = model.read_nodes(rows, places[1])
             else:
                 model.write_nodes(rows, places[1], question.arrays[1])
-                self._planted.add(question.client)
+                self._has_roots.add(question.client)
         question.finish(model.version)

@@ -1,4 +1,4 @@
-"""When the requests of several clients are answered, and which of them together."""
+"""Dynamic batching: decides when to run a batch and which requests go into it."""
 
 import math
 import time
@@ -12,57 +12,58 @@ from muzero.inference.central.questions import Question
 
 @dataclass(frozen=True, slots=True)
 class BatchingRule:
-    """A batch starts when enough clients wait, when it is full, or when the oldest request has waited long enough.
+    """Starts a batch when enough clients wait, it is full, or the oldest request times out.
 
-    Enough is a share of the clients that live, so nobody waits for the dead. Waiting longer than the network took last could
-    not pay: in that time the batch would have been answered.
+    The client threshold is a fraction of the connected clients, so the server never waits for one
+    that has died. The timeout is capped at the duration of the last forward pass, because the
+    pending batch could have been served in that time.
     """
 
     max_rows: int = 512
-    """Most rows of a batch."""
+    """Maximum batch size."""
     max_wait_seconds: float = 0.002
-    """Longest wait for others."""
+    """Maximum time that a request waits for other requests."""
     min_client_fraction: float = 0.5
-    """Share of the live clients whose requests start a batch, 0 to 1; one request at least."""
+    """Fraction of connected clients, 0 to 1, whose requests start a batch. At least one request."""
 
     def __post_init__(self) -> None:
         if self.max_rows < 1:
-            raise ValueError(f"max_rows is {self.max_rows}; it has to be at least 1")
+            raise ValueError(f"max_rows is {self.max_rows}; it must be at least 1")
         if not 0.0 <= self.max_wait_seconds < math.inf:
             raise ValueError(
-                f"max_wait_seconds is {self.max_wait_seconds}; it has to be 0 or above, and finite"
+                f"max_wait_seconds is {self.max_wait_seconds}; it must be 0 or above, and finite"
             )
         if not 0.0 <= self.min_client_fraction <= 1.0:
             raise ValueError(
-                f"min_client_fraction is {self.min_client_fraction}; it has to be from 0 to 1"
+                f"min_client_fraction is {self.min_client_fraction}; it must be from 0 to 1"
             )
 
     def min_requests(self, num_clients: int) -> int:
-        """Requests that start a batch while so many clients live."""
+        """Return the number of requests that starts a batch with `num_clients` connected."""
         return max(1, math.ceil(self.min_client_fraction * num_clients))
 
     def longest_wait(self, forward_seconds: float) -> float:
-        """Seconds that a request waits for others, if the network took so long last."""
+        """Return the batching timeout in seconds, given the last forward pass's duration."""
         return min(self.max_wait_seconds, forward_seconds)
 
     def is_enough(self, num_requests: int, num_rows: int, num_clients: int) -> bool:
-        """Whether what is there starts a batch at once."""
+        """Return whether the pending requests start a batch immediately."""
         return num_requests >= self.min_requests(num_clients) or num_rows >= self.max_rows
 
 
 class Batch(NamedTuple):
-    """Requests of one kind, to be answered together, in the order they came."""
+    """Requests of one kind that are served together, in order of arrival."""
 
     requests: list[Question]
     timed_out: bool
-    """Whether it started because the oldest had waited long enough."""
+    """Whether the batch started because the oldest request timed out."""
 
 
 class RequestQueue:
-    """Requests that wait: at most one per client.
+    """Queue of pending requests, at most one per client.
 
     Args:
-        clock: In seconds.
+        clock: Returns the time in seconds.
     """
 
     def __init__(self, rule: BatchingRule, *, clock: Callable[[], float] = time.monotonic) -> None:
@@ -70,33 +71,36 @@ class RequestQueue:
         self._waiting: dict[int, Question] = {}
         self._num_rows = 0
         self.num_clients = 0
-        """Clients that live."""
+        """Number of connected clients."""
         self.forward_seconds = 0.0
-        """What the last batch took."""
+        """Duration of the last batch."""
 
     def put(self, request: Question) -> Question | None:
-        """Let a request wait. One of the same client that still waits is dropped, and returned: it has been given up."""
+        """Enqueue a request. Drop and return the same client's abandoned request, if any."""
         dropped = self.drop(request.client)
         self._waiting[request.client] = request
         self._num_rows += request.num_rows
         return dropped
 
     def drop(self, client: int) -> Question | None:
-        """Forget, and return, what a client has asked."""
+        """Remove and return a client's pending request, if any."""
         request = self._waiting.pop(client, None)
         if request is not None:
             self._num_rows -= request.num_rows
         return request
 
     def drain(self) -> list[Question]:
-        """All that wait; none does afterwards."""
+        """Remove and return all pending requests."""
         waiting = list(self._waiting.values())
         self._waiting.clear()
         self._num_rows = 0
         return waiting
 
     def seconds_left(self) -> float | None:
-        """Seconds until the next batch starts if no more requests come; 0 if it starts now, None if nothing waits."""
+        """Return the seconds until the next batch starts if no more requests arrive.
+
+        Returns 0 if a batch is due now, and None if the queue is empty.
+        """
         if not self._waiting:
             return None
         if self.rule.is_enough(len(self._waiting), self._num_rows, self.num_clients):
@@ -105,7 +109,10 @@ class RequestQueue:
         return max(0.0, oldest + self.rule.longest_wait(self.forward_seconds) - self._clock())
 
     def take(self) -> Batch | None:
-        """The batch that starts now, if one does: the oldest request and those of its kind, as many as have room."""
+        """Remove and return the next batch, or return None if none is due.
+
+        A batch is the oldest request plus as many requests of the same kind as fit.
+        """
         enough = self.rule.is_enough(len(self._waiting), self._num_rows, self.num_clients)
         if not self._waiting or not (enough or self.seconds_left() == 0.0):
             return None

@@ -1,6 +1,9 @@
-"""What clients and the inference server say to each other: arrays only, the same through shared memory and through calls.
+"""Messages between clients and the inference server.
 
-Letters: `n` rows of a request, `k` nodes, `A` actions, `*O` observation shape, `*M` a latent as the server keeps it.
+Messages contain only arrays, and have the same layout over shared memory and over remote calls.
+
+Shapes: `n` request batch size, `k` nodes, `A` actions, `*O` observation shape, `*M` latent shape on
+the server.
 """
 
 from collections.abc import Callable, Sequence
@@ -19,18 +22,18 @@ Array = npt.NDArray[Any]
 
 
 class Kind(IntEnum):
-    """What is asked for."""
+    """Type of a request."""
 
     HELLO = 0
-    """Nothing but the version."""
+    """Handshake that returns only the weights version."""
     ROOTS = 1
-    """Observations `[n, *O]` for the roots of the client's first `n` rows -> logits `[n, A]`, value `[n]`."""
+    """Roots `[n, *O]` of the first `n` trees -> logits `[n, A]`, value `[n]`."""
     PREDICT = 2
-    """Observations `[n, *O]` -> logits `[n, A]`, value `[n]`; touches no tree."""
+    """Observations `[n, *O]` -> logits `[n, A]`, value `[n]`. Trees are unchanged."""
     RECURRENT = 3
     """Row, parent, action, node `[4, n]` -> logits `[n, A]`; value, reward and discount `[3, n]`."""
     MOVE = 4
-    """Row, source and target node `[3, k]`: latents move within their rows."""
+    """Row, source node and target node `[3, k]`. Copies latents within each tree."""
     READ = 5
     """Row and node `[2, k]` -> latents `[k, *M]`."""
     WRITE = 6
@@ -38,11 +41,11 @@ class Kind(IntEnum):
 
 
 JOINABLE = (Kind.ROOTS, Kind.PREDICT, Kind.RECURRENT)
-"""What the server answers for several clients at once."""
+"""Request kinds that the server batches across clients."""
 
 
 class Layout(NamedTuple):
-    """Shape and type of one array of a message."""
+    """Shape and dtype of one array in a message."""
 
     shape: tuple[int, ...]
     dtype: npt.DTypeLike
@@ -50,25 +53,25 @@ class Layout(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ServerInfo:
-    """What a client has to know of the server; the same for all clients of a run."""
+    """Server properties that a client needs. They are the same for all clients of a run."""
 
     spec: NetworkSpec
     rows_per_client: int
-    """Trees of a client."""
+    """Number of trees per client."""
     num_nodes: int
-    """Nodes of a tree."""
+    """Number of nodes per tree."""
     discount: float
     """Discount per step, gamma."""
     observation_dtype: str
-    """What observations are sent as."""
+    """Dtype in which observations are sent."""
     latent_format: str
-    """See `LocalModel.latent_format`."""
+    """Memory layout of the latents, as in `LocalModel.latent_format`."""
     latent_shape: tuple[int, ...]
-    """`*M`."""
+    """Shape `*M` of one stored latent."""
     latent_dtype: str
 
     def request_layout(self, kind: int, count: int) -> list[Layout]:
-        """Arrays of a request for `count` rows or nodes."""
+        """Return the array layouts of a request for `count` rows or nodes."""
         match kind:
             case Kind.ROOTS | Kind.PREDICT:
                 return [Layout((count, *self.spec.observation_shape), self.observation_dtype)]
@@ -84,7 +87,7 @@ class ServerInfo:
         return []
 
     def reply_layout(self, kind: int, count: int) -> list[Layout]:
-        """Arrays of its reply."""
+        """Return the array layouts of the reply to a request for `count` rows or nodes."""
         logits = Layout((count, self.spec.num_actions), np.float32)
         match kind:
             case Kind.ROOTS | Kind.PREDICT:
@@ -96,7 +99,7 @@ class ServerInfo:
         return []
 
     def most(self, kind: int) -> int:
-        """Most rows or nodes of a request: what has room where all rows have."""
+        """Return the maximum number of rows or nodes in a request of this kind."""
         if kind in JOINABLE:
             return self.rows_per_client
         if kind == Kind.MOVE:
@@ -106,35 +109,35 @@ class ServerInfo:
 
     @property
     def request_bytes(self) -> int:
-        """Size of a slot that holds any request."""
+        """Buffer size that fits any request."""
         return max(size_of(self.request_layout(kind, self.most(kind))) for kind in Kind)
 
     @property
     def reply_bytes(self) -> int:
-        """Size of a slot that holds any reply; `MESSAGE_BYTES` at least, for what is told of an error."""
+        """Buffer size that fits any reply; at least `MESSAGE_BYTES`, for error messages."""
         sizes = [size_of(self.reply_layout(kind, self.most(kind))) for kind in Kind]
         return max(MESSAGE_BYTES, *sizes)
 
 
-# Fields of a ring's headers.
+# Header fields of a shared-memory channel.
 KIND, COUNT, SENT = 0, 1, 2
 STATUS, VERSION, LENGTH = 0, 1, 2
-ANSWERED, REFUSED = 0, 1
+ANSWERED, REJECTED = 0, 1
 
 MESSAGE_BYTES = 1024
-_LATENT_BYTES = 1 << 16  # of latents that are read or written by one request
+_LATENT_BYTES = 1 << 16  # latent bytes read or written per request
 
 
 def size_of(layouts: Sequence[Layout]) -> int:
-    """Bytes of these arrays, each on cache lines of its own."""
+    """Return the total bytes of the arrays, with each aligned to a cache line."""
     return sum(align(prod(shape) * np.dtype(dtype).itemsize) for shape, dtype in layouts)
 
 
 def arrays_in(memory: Bytes, layouts: Sequence[Layout]) -> list[Array]:
-    """The arrays, one after the other in `memory`.
+    """Return consecutive array views into `memory`.
 
     Raises:
-        ValueError: If they need more than there is.
+        ValueError: If the arrays do not fit.
     """
     arrays: list[Array] = []
     start = 0
@@ -142,8 +145,9 @@ def arrays_in(memory: Bytes, layouts: Sequence[Layout]) -> list[Array]:
         size = prod(shape) * np.dtype(dtype).itemsize
         if start + size > len(memory):
             raise ValueError(
-                f"a message of {size_of(layouts)} bytes does not fit into a slot of {len(memory)} bytes: ask for fewer rows "
-                "at a time, or give the server a larger rows_per_client"
+                f"a message of {size_of(layouts)} bytes does not fit into a slot of "
+                f"{len(memory)} bytes; send fewer rows per request, or increase the server's "
+                "rows_per_client"
             )
         arrays.append(memory[start : start + size].view(dtype).reshape(shape))
         start += align(size)
@@ -151,16 +155,17 @@ def arrays_in(memory: Bytes, layouts: Sequence[Layout]) -> list[Array]:
 
 
 class SlotArrays:
-    """The arrays of a ring's messages, as either end sees them in its memory."""
+    """Array views of the messages in a shared-memory channel, used by both ends."""
 
     def __init__(self, slots: Slots, info: ServerInfo) -> None:
         self._slots, self._info = slots, info
         self._known: dict[tuple[int, int], tuple[list[Array], list[Array]]] = {}
 
     def of(self, kind: int, count: int) -> tuple[list[Array], list[Array]]:
-        """Those of a request and those of its reply.
+        """Return the request arrays and the reply arrays.
 
-        Raises ValueError if the request is unknown, or for more than a client has room for.
+        Raises:
+            ValueError: If the kind is unknown or `count` is out of range.
         """
         known = self._known.get((kind, count))
         if known is None:
@@ -170,67 +175,70 @@ class SlotArrays:
                 arrays_in(self._slots.request, info.request_layout(kind, count)),
                 arrays_in(self._slots.reply, info.reply_layout(kind, count)),
             )
-            if kind in JOINABLE:  # of few sizes
+            if kind in JOINABLE:  # these come in few sizes, so the cache stays small
                 self._known[kind, count] = known
         return known
 
 
 @dataclass(frozen=True, slots=True)
 class RingTicket:
-    """What a client of the server's host attaches with; small, and may be pickled."""
+    """Connection details for a client on the server's host. Small and picklable."""
 
     ring: Ticket
     info: ServerInfo
 
 
 class CallRequest(NamedTuple):
-    """A request as one function call carries it."""
+    """A request sent as a function call."""
 
     kind: int
     arrays: list[Array]
 
 
 class CallReply(NamedTuple):
-    """Its reply."""
+    """The reply to a `CallRequest`."""
 
     version: int
-    """Version of the weights that answered."""
+    """Version of the weights that produced the reply."""
     arrays: list[Array]
 
 
 Call = Callable[[CallRequest], CallReply]
-"""Hands a request of one client to `InferenceServer.answer`, wherever that is, and gives back what it returns.
+"""Forwards one client's request to `InferenceServer.answer` and returns the reply.
 
-Raises `ServerLost` if the server is gone or does not answer in time, and hands on the server's ValueErrors.
+Must raise `ServerLost` if the server is gone or times out, and propagate the server's ValueErrors.
 """
 
 
 class Transport(Protocol):
-    """How requests of one client get to the server. One request at a time."""
+    """Carries one client's requests to the server, one at a time."""
 
     info: ServerInfo
 
     def prepare(self, kind: Kind, count: int) -> list[Array]:
-        """Arrays to be filled with the request; ValueError if it has no room."""
+        """Return the request arrays to fill in. Raise ValueError if the request is too large."""
 
     def ask(self, kind: Kind, count: int) -> tuple[int, list[Array]]:
-        """Send what has been prepared; the version that answered, and its answer, valid until the next call.
+        """Send the prepared request and return the weights version and the reply arrays.
+
+        The arrays are valid until the next call.
 
         Raises:
-            ServerLost: If the server is gone or does not answer in time.
-            ValueError: If the server refuses the request.
+            ServerLost: If the server is gone or times out.
+            ValueError: If the server rejects the request.
         """
 
     def close(self) -> None:
-        """Leave the server."""
+        """Disconnect from the server."""
 
 
 class CallTransport:
-    """Requests as function calls, for clients on other hosts than the server.
+    """Transport over function calls, for clients on a different host than the server.
 
     Example:
         >>> info = server.attach("worker 3")  # on the server's side
-        >>> model = RemoteModel(CallTransport(lambda request: server.answer("worker 3", request), info))
+        >>> call = lambda request: server.answer("worker 3", request)
+        >>> model = RemoteModel(CallTransport(call, info))
     """
 
     def __init__(self, call: Call, info: ServerInfo) -> None:
@@ -239,33 +247,33 @@ class CallTransport:
         self._arrays: list[Array] = []
 
     def prepare(self, kind: Kind, count: int) -> list[Array]:
-        """See `Transport.prepare`; fresh arrays, because the call may only look at them later."""
+        """Allocate new request arrays, because the call may read them asynchronously."""
         check_room(self.info, kind, count)
         self._arrays = [np.empty(*layout) for layout in self.info.request_layout(kind, count)]
         return self._arrays
 
     def ask(self, kind: Kind, count: int) -> tuple[int, list[Array]]:
-        """See `Transport.ask`."""
+        """Send the prepared request and check the shapes and dtypes of the reply."""
         reply = self._call(CallRequest(int(kind), self._arrays))
         shapes = [(array.shape, array.dtype) for array in reply.arrays]
         expected = [
             (shape, np.dtype(dtype)) for shape, dtype in self.info.reply_layout(kind, count)
         ]
         if shapes != expected:
-            raise ServerLost(f"the server answers with {shapes}, not {expected}: it is another one")
+            raise ServerLost(f"expected a reply of {expected}, got {shapes}: the server changed")
         return reply.version, list(reply.arrays)
 
     def close(self) -> None:
-        """See `Transport.close`; whoever called `InferenceServer.attach` calls `detach`."""
+        """Do nothing. The caller of `InferenceServer.attach` is responsible for `detach`."""
 
 
 def check_room(info: ServerInfo, kind: int, count: int) -> None:
-    """Raise a ValueError if the request is larger than any may be, or asks for nothing."""
+    """Raise ValueError if a request is too large or empty."""
     most = info.most(kind)
     if count > most:
         raise ValueError(
-            f"a request for {count} rows or nodes; a client of this server has room for {most}: ask for fewer "
-            "at a time, or give the server a larger rows_per_client"
+            f"a request for {count} rows or nodes exceeds this server's limit of {most} per "
+            "client; send fewer per request, or increase the server's rows_per_client"
         )
     if count < 1 and kind != Kind.HELLO:
-        raise ValueError(f"a request for {count} rows; it has to be at least 1")
+        raise ValueError(f"a request for {count} rows; the count must be at least 1")

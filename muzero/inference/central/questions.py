@@ -1,6 +1,6 @@
-"""A client's request as the server holds it, whichever way it came.
+"""Server-side representation of a client's request, for both transports.
 
-Letters: `n` rows of a request, `N` nodes of a tree, `A` actions.
+Shapes: `n` request batch size, `k` nodes.
 """
 
 import threading
@@ -16,7 +16,7 @@ from muzero.inference.central.messages import (
     ANSWERED,
     LENGTH,
     MESSAGE_BYTES,
-    REFUSED,
+    REJECTED,
     STATUS,
     VERSION,
     Array,
@@ -31,69 +31,70 @@ from muzero.inference.central.ring import ServerEnd, ServerLost
 
 
 class Question(ABC):
-    """A request that waits for its answer."""
+    """A pending request."""
 
     kind: int
     num_rows: int
-    """Rows, or nodes of a request that is about nodes."""
+    """Number of rows, or number of nodes if the request accesses latents."""
     arrived: float
-    """Seconds of `time.monotonic`."""
+    """Arrival time in `time.monotonic` seconds."""
     arrays: list[Array]
-    """What was sent."""
+    """Request arrays."""
     replies: list[Array]
-    """Arrays to write the answer into."""
+    """Output arrays for the reply."""
 
     def __init__(self, client: int) -> None:
         self.client = client
 
     @abstractmethod
     def finish(self, version: int) -> None:
-        """Tell the client that the answer has been written."""
+        """Notify the client that the reply has been written."""
 
     @abstractmethod
-    def refuse(self, reason: str) -> None:
-        """Let the client raise a ValueError."""
+    def reject(self, reason: str) -> None:
+        """Reject the request, so that the client raises ValueError with `reason`."""
 
 
 class RingQuestion(Question):
-    """What the client at the other end of a ring asks now; the same object for all that it asks."""
+    """The current request on a shared-memory channel. One object is reused per client."""
 
     def __init__(self, end: ServerEnd, info: ServerInfo) -> None:
         super().__init__(end.client)
         self.end, self._arrays = end, SlotArrays(end.slots, info)
 
     def read(self) -> None:
-        """Take the request that has come.
+        """Read the request that has just arrived.
 
         Raises:
-            ValueError: If it is unknown, or for more than a client has room for.
+            ValueError: If its kind is unknown or its size is out of range.
         """
         kind, count, sent = self.end.slots.request_header[:3].tolist()
         self.arrays, self.replies = self._arrays.of(kind, count)
         self.kind, self.num_rows = kind, count
-        # The client's own clock: it has waited since then, in the socket at first. Never later than now.
+        # Use the client's send time, so that time spent in the socket counts as waiting. Clamp it
+        # to the present.
         self.arrived = min(sent * 1e-9, time.monotonic())
 
     def finish(self, version: int) -> None:
-        """See `Question.finish`."""
+        """Write the reply header and wake the client."""
         header = self.end.slots.reply_header
         header[STATUS], header[VERSION] = ANSWERED, version
         self.end.ring()
 
-    def refuse(self, reason: str) -> None:
-        """See `Question.refuse`."""
+    def reject(self, reason: str) -> None:
+        """Write the error message into the reply buffer and wake the client."""
         slots = self.end.slots
         message = reason.encode()[:MESSAGE_BYTES]
         slots.reply[: len(message)] = np.frombuffer(message, np.uint8)
-        slots.reply_header[STATUS], slots.reply_header[LENGTH] = REFUSED, len(message)
+        slots.reply_header[STATUS], slots.reply_header[LENGTH] = REJECTED, len(message)
         self.end.ring()
 
 
 class CallQuestion(Question):
-    """A request in a call of `InferenceServer.answer`, whose thread waits for it.
+    """A request made through `InferenceServer.answer`, whose thread blocks until it is served.
 
     Raises:
-        ValueError: If the arrays are not what such a request is made of, or too large.
+        ValueError: If the arrays do not match the request kind or are too large.
     """
 
     def __init__(self, client: int, request: CallRequest, info: ServerInfo) -> None:
@@ -118,19 +119,19 @@ class CallQuestion(Question):
         self._reply: CallReply | Exception | None = None
 
     def finish(self, version: int) -> None:
-        """See `Question.finish`."""
+        """Pass the reply to the waiting thread."""
         self._end_with(CallReply(version, self.replies))
 
-    def refuse(self, reason: str) -> None:
-        """See `Question.refuse`."""
+    def reject(self, reason: str) -> None:
+        """Make the waiting thread raise ValueError."""
         self._end_with(ValueError(reason))
 
     def abandon(self) -> None:
-        """Tell the client that the server ends."""
+        """Make the waiting thread raise `ServerLost`."""
         self._end_with(ServerLost("the inference server has ended"))
 
     def wait(self, timeout_seconds: float) -> CallReply:
-        """The reply, or what the server has raised instead."""
+        """Block until the request is served, then return the reply or raise its error."""
         self._done.wait(timeout_seconds)
         reply = self._reply
         if reply is None:
@@ -157,25 +158,26 @@ def take_edges(
     start: int,
     together: IntArray,
 ) -> bool:
-    """Copy edges `[4, n]` of a client behind those of others, with its rows where they are in the server's model.
+    """Copy a client's edges `[4, n]` into the batch at `start`, offsetting rows by `first_row`.
 
-    Returns whether all are in range: compiled networks look at no bounds, and a wrong row would be another client's.
+    Returns whether all indices are in range. Compiled networks do no bounds checks, and an invalid
+    row would address another client's tree.
     """
-    is_right = True
+    is_valid = True
     for i in range(edges.shape[1]):
         row, parent, action, node = edges[0, i], edges[1, i], edges[2, i], edges[3, i]
-        is_right &= 0 <= row < num_rows and 0 <= parent < num_nodes
-        is_right &= 0 <= action < num_actions and 0 <= node < num_nodes
+        is_valid &= 0 <= row < num_rows and 0 <= parent < num_nodes
+        is_valid &= 0 <= action < num_actions and 0 <= node < num_nodes
         together[0, start + i] = first_row + row
         together[1, start + i] = parent
         together[2, start + i] = action
         together[3, start + i] = node
-    return is_right
+    return is_valid
 
 
-def are_nodes(places: npt.NDArray[np.int32], num_rows: int, num_nodes: int) -> bool:
-    """Whether rows and nodes `[2 or 3, k]` are in range."""
-    rows, nodes = places[0], places[1:]
+def are_nodes(indices: npt.NDArray[np.int32], num_rows: int, num_nodes: int) -> bool:
+    """Return whether the row and node indices `[2 or 3, k]` are in range."""
+    rows, nodes = indices[0], indices[1:]
     if rows.size == 0:
         return True
     is_row = rows.min() >= 0 and rows.max() < num_rows

@@ -1,7 +1,4 @@
-"""A model whose network and latents are a server's: what a client's searches see.
-
-Letters: `B` rows, `b` of them in a call, `A` actions, `*O` observation shape, `*M` a latent in memory.
-"""
+"""Client-side model whose network and latents live on an inference server."""
 
 import time
 from collections.abc import Mapping
@@ -18,7 +15,7 @@ from muzero.inference.central.messages import (
     COUNT,
     KIND,
     LENGTH,
-    REFUSED,
+    REJECTED,
     SENT,
     STATUS,
     VERSION,
@@ -32,14 +29,15 @@ from muzero.inference.central.ring import ClientRing
 
 
 class RingTransport:
-    """Requests through shared memory, for clients on the server's host.
+    """Transport over shared memory, for clients on the server's host.
 
     Args:
-        timeout_seconds: Of every wait. A server that loads weights or compiles answers later than usual.
+        timeout_seconds: Timeout for each wait. Replies take longer than usual while the server
+            loads weights or compiles.
 
     Raises:
-        ServerLost: If no server answers the ticket in time.
-        ValueError: If the server has no room for another client.
+        ServerLost: If no server accepts the connection in time.
+        ValueError: If the server already has `max_clients` clients.
     """
 
     def __init__(self, ticket: RingTicket, *, timeout_seconds: float = 10.0) -> None:
@@ -48,38 +46,39 @@ class RingTransport:
         self._arrays = SlotArrays(self._ring.slots, ticket.info)
 
     def prepare(self, kind: Kind, count: int) -> list[Array]:
-        """See `Transport.prepare`."""
+        """Return the request arrays, as views into shared memory."""
         return self._arrays.of(kind, count)[0]
 
     def ask(self, kind: Kind, count: int) -> tuple[int, list[Array]]:
-        """See `Transport.ask`."""
+        """Send the prepared request and return the weights version and the reply arrays."""
         slots = self._ring.slots
         header = slots.request_header
         header[KIND], header[COUNT], header[SENT] = kind, count, time.monotonic_ns()
         self._ring.call()
         header = slots.reply_header
-        if header[STATUS] == REFUSED:
+        if header[STATUS] == REJECTED:
             raise ValueError(slots.reply[: header[LENGTH]].tobytes().decode(errors="replace"))
         return int(header[VERSION]), self._arrays.of(kind, count)[1]
 
     def close(self) -> None:
-        """See `Transport.close`."""
+        """Close the channel."""
         self._ring.close()
 
 
 class RemoteModel(NetworkModel):
-    """Stands where a `LocalModel` stands in self-play and reanalyze; a server's network answers.
+    """Replacement for `LocalModel` in self-play and reanalyze that calls an inference server.
 
-    The server may take new weights between two calls, so in the middle of a search. The arrays of a `ModelOutput` are valid
-    until the next call. Every call but `close` may raise `ServerLost`: the trees are lost then, and whoever searches begins
-    anew with another model. For one thread at a time; two models in two threads wait side by side.
+    The server may load new weights between any two calls, including in the middle of a search. The
+    arrays of a `ModelOutput` are valid until the next call. Every method except `close` may raise
+    `ServerLost`; the trees are then lost, and the search must restart with a new model. A model is
+    not thread-safe, but two models in two threads can wait concurrently.
 
     Example:
         >>> model = RemoteModel(RingTransport(ticket))
         >>> root = model.roots(observation)
 
     Raises:
-        ServerLost: If the server does not answer.
+        ServerLost: If the server does not respond.
     """
 
     def __init__(self, transport: Transport) -> None:
@@ -91,61 +90,63 @@ class RemoteModel(NetworkModel):
         self._outputs: dict[int, tuple[list[Array], ModelOutput]] = {}
         transport.prepare(Kind.HELLO, 0)
         self.version, _ = transport.ask(Kind.HELLO, 0)
-        """Version of the weights that answered `roots` last; of those that served at the beginning before."""
+        """Weights version of the last `roots` call, or of the handshake before the first one."""
 
     def load(self, state: Mapping[str, Tensor], version: int) -> None:
-        """Raise a ValueError: a client has no weights of its own, `InferenceServer.load` takes them for all."""
+        """Raise ValueError. Clients hold no weights; use `InferenceServer.load` instead."""
         raise ValueError(
-            f"weights of version {version} were given to a client of central inference: the server loads them"
+            f"weights of version {version} were given to a client of central inference; "
+            "only the server loads weights"
         )
 
     def roots(self, observation: npt.NDArray[Any]) -> RootOutput:
-        """See `LocalModel.roots`."""
+        """Encode observations `[B, *O]` as the roots of the client's first `B` trees."""
         self._check_roots(observation)
         self.version, logits, value = self._observe(Kind.ROOTS, observation)
         return RootOutput(logits.copy(), value.copy())
 
     def recurrent(self, selection: Selection) -> ModelOutput:
-        """See `LocalModel.recurrent`."""
+        """Run one dynamics step and prediction on the server, as `mcts.Model` specifies."""
         count = len(selection.action)
         (edges,) = self._transport.prepare(Kind.RECURRENT, count)
         edges[0], edges[1], edges[2], edges[3] = selection
         _, arrays = self._transport.ask(Kind.RECURRENT, count)
         known = self._outputs.get(count)
-        # Arrays that stay the same give the same record, which a search need not look at again.
+        # Return the same output object while the arrays are unchanged, so that the search can skip
+        # validating it again.
         if known is None or known[0] is not arrays:
             logits, (value, reward, discount) = arrays
             known = self._outputs[count] = arrays, ModelOutput(reward, discount, logits, value)
         return known[1]
 
     def copy_nodes(self, rows: NodeArray, source: NodeArray, target: NodeArray) -> None:
-        """See `NetworkModel`."""
+        """Copy latents between nodes on the server."""
         if len(rows) > 0:
             (moves,) = self._transport.prepare(Kind.MOVE, len(rows))
             moves[0], moves[1], moves[2] = rows, source, target
             self._transport.ask(Kind.MOVE, len(rows))
 
     def read_nodes(self, rows: NodeArray, nodes: NodeArray) -> npt.NDArray[Any]:
-        """See `NetworkModel`."""
+        """Download the latents of the given nodes, in chunks."""
         info = self._transport.info
         latents = np.empty((len(rows), *info.latent_shape), info.latent_dtype)
         for chunk in self._chunks(Kind.READ, len(rows)):
             count = len(rows[chunk])
-            (places,) = self._transport.prepare(Kind.READ, count)
-            places[0], places[1] = rows[chunk], nodes[chunk]
+            (indices,) = self._transport.prepare(Kind.READ, count)
+            indices[0], indices[1] = rows[chunk], nodes[chunk]
             _, (latents[chunk],) = self._transport.ask(Kind.READ, count)
         return latents
 
     def write_nodes(self, rows: NodeArray, nodes: NodeArray, latents: npt.NDArray[Any]) -> None:
-        """See `NetworkModel`."""
+        """Upload the latents of the given nodes, in chunks."""
         for chunk in self._chunks(Kind.WRITE, len(rows)):
             count = len(rows[chunk])
-            places, values = self._transport.prepare(Kind.WRITE, count)
-            places[0], places[1], values[:] = rows[chunk], nodes[chunk], latents[chunk]
+            indices, values = self._transport.prepare(Kind.WRITE, count)
+            indices[0], indices[1], values[:] = rows[chunk], nodes[chunk], latents[chunk]
             self._transport.ask(Kind.WRITE, count)
 
     def close(self) -> None:
-        """Leave the server."""
+        """Disconnect from the server."""
         self._transport.close()
 
     def __enter__(self) -> Self:
@@ -166,7 +167,7 @@ class RemoteModel(NetworkModel):
     def _observe(
         self, kind: Kind, observation: npt.NDArray[Any]
     ) -> tuple[int, FloatArray, FloatArray]:
-        """Version, logits and values, valid until the next call."""
+        """Return the weights version, logits and values. The next call overwrites the arrays."""
         count = len(observation)
         (sent,) = self._transport.prepare(kind, count)
         sent[:] = observation
@@ -181,6 +182,6 @@ class RemoteModel(NetworkModel):
         super()._check(observation)
         if not np.can_cast(observation.dtype, self._dtype, "same_kind"):
             raise ValueError(
-                f"observations are {observation.dtype}; the server takes {self._dtype}, which cannot hold them: give it "
-                f"observation_dtype={observation.dtype}"
+                f"observations are {observation.dtype}; the server takes {self._dtype}, which "
+                f"cannot hold them; create the server with observation_dtype={observation.dtype}"
             )

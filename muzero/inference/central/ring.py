@@ -1,10 +1,12 @@
-"""A channel between a client process and a server process of one host: messages in shared memory, a socket as the bell.
+"""Same-host channel between a client and the server: shared memory plus a socket for signals.
 
-A client has one request under way at a time, so a channel is one slot for requests and one for replies. Who waits sleeps in the
-socket, without the interpreter's lock; when the other end dies, however it does, the socket hangs up and the wait ends.
+A client has at most one request in flight, so a channel has one request buffer and one reply
+buffer. The waiting side blocks on the socket with the GIL released. If the other process dies for
+any reason, the socket closes and the wait ends.
 
-The memory has no name: the server makes it and hands its descriptor through the socket, so nothing is left behind by any exit. (Where
-sockets need a path, outside Linux, a killed server leaves an empty one in the temporary folder.)
+The memory is anonymous. The server creates it and passes the file descriptor over the socket, so no
+kind of exit leaks it. Outside Linux, sockets need a path, and a killed server leaves an empty
+socket file in the temporary directory.
 """
 
 import hmac
@@ -27,37 +29,40 @@ import numpy.typing as npt
 
 ALIGNMENT = 64
 NUM_FIELDS = 8
-"""int64 fields of a header, whose meaning is the callers'."""
+"""Number of int64 fields in a header. Callers define their meaning."""
 
 Bytes = npt.NDArray[np.uint8]
-_BELL = b"\0"
+_SIGNAL = b"\0"
 _TOKEN_BYTES = 16
-_WELCOME = struct.Struct("<q")  # the client's number, or _FULL
+_HANDSHAKE = struct.Struct("<q")  # the client's index, or _FULL
 _FULL = -1
 _FD_SETSIZE = 1024
 
 
 class ServerLost(ConnectionError):
-    """The inference server has ended, or has not answered in time. Its latents are gone: searches under way must begin anew."""
+    """The inference server stopped or timed out.
+
+    Its latents are lost, so searches in progress must restart.
+    """
 
 
 @dataclass(frozen=True, slots=True)
 class Ticket:
-    """What a client of this host attaches with. Any number of clients may use the same one."""
+    """Connection details for clients on this host. Any number of clients may share a ticket."""
 
     address: str
     token: bytes
-    """Shows that the client was given the ticket: addresses are open to every user of the host."""
+    """Secret that authenticates the client, since any local user can connect to the address."""
     request_bytes: int
     reply_bytes: int
 
 
 SPIN_SECONDS = 1e-4
-"""How long either side looks before it sleeps: about a small network's answer."""
+"""How long either side busy-polls before blocking: about one small forward pass."""
 
 
 class Slots:
-    """Both ends' view of a channel's memory: two headers, a request, a reply."""
+    """Views of a channel's memory: two headers, the request buffer and the reply buffer."""
 
     def __init__(self, descriptor: int, request_bytes: int, reply_bytes: int) -> None:
         header = NUM_FIELDS * 8
@@ -71,52 +76,53 @@ class Slots:
 
 
 def align(size: int) -> int:
-    """`size` rounded up to whole cache lines."""
+    """Round `size` up to a whole number of cache lines."""
     return -(-size // ALIGNMENT) * ALIGNMENT
 
 
 class ClientRing:
-    """The client's end: fill `slots.request` and its header, `call`, read `slots.reply` and its header.
+    """Client end of a channel.
 
-    For one thread at a time; a process may have several.
+    Fill `slots.request` and its header, invoke `call`, then read `slots.reply` and its header. An
+    instance is not thread-safe, but a process may have several.
 
     Args:
-        timeout_seconds: Of every wait for the server.
+        timeout_seconds: Timeout for each wait on the server.
 
     Raises:
-        ServerLost: If no server answers the ticket in time.
-        ValueError: If the server has no room for another client.
+        ServerLost: If no server accepts the connection in time.
+        ValueError: If the server already has `max_clients` clients.
     """
 
     def __init__(self, ticket: Ticket, *, timeout_seconds: float = 10.0) -> None:
         if not timeout_seconds > 0.0:
-            raise ValueError(f"timeout_seconds is {timeout_seconds}; it has to be above 0")
+            raise ValueError(f"timeout_seconds is {timeout_seconds}; it must be above 0")
         self._timeout = timeout_seconds
         self._socket = socket.socket(socket.AF_UNIX)
         try:
             self._socket.settimeout(timeout_seconds)
             self._socket.connect(ticket.address)
             self._socket.sendall(ticket.token)
-            message, descriptors, *_ = socket.recv_fds(self._socket, _WELCOME.size, 1)
+            message, descriptors, *_ = socket.recv_fds(self._socket, _HANDSHAKE.size, 1)
         except OSError as failure:
             self._socket.close()
             raise ServerLost(
-                f"no inference server lets this process in ({failure}): it has ended, or runs on another host or in "
-                "another container"
+                f"cannot connect to the inference server ({failure}): it has ended, or runs on "
+                "another host or in another container"
             ) from failure
-        if len(message) < _WELCOME.size or not descriptors:
+        if len(message) < _HANDSHAKE.size or not descriptors:
             self._socket.close()
-            if len(message) == _WELCOME.size:
+            if len(message) == _HANDSHAKE.size:
                 raise ValueError(
                     "the inference server has no room for another client; raise its max_clients"
                 )
-            raise ServerLost("the inference server hung up on a client that was attaching")
-        (self.client,) = _WELCOME.unpack(message)
+            raise ServerLost("the inference server closed the connection during the handshake")
+        (self.client,) = _HANDSHAKE.unpack(message)
         try:
             self.slots = Slots(descriptors[0], ticket.request_bytes, ticket.reply_bytes)
         finally:
             os.close(descriptors[0])
-        # The kernel keeps the time: a timeout of Python's own would cost a second system call per wait.
+        # Let the OS enforce the timeout: Python's own would cost a second system call per wait.
         seconds = int(timeout_seconds)
         microseconds = max(1, int((timeout_seconds - seconds) * 1e6))
         self._socket.settimeout(None)
@@ -125,14 +131,14 @@ class ClientRing:
         )
 
     def call(self) -> None:
-        """Ring, and wait for the reply. Whatever is raised, this ring is closed then.
+        """Signal the server and wait for the reply. Any exception closes the channel.
 
         Raises:
-            ServerLost: If the server is gone, or does not answer in time.
+            ServerLost: If the server is gone or times out.
         """
         try:
-            self._socket.send(_BELL)
-            if self._spins() or self._socket.recv(1):
+            self._socket.send(_SIGNAL)
+            if self._spin_for_reply() or self._socket.recv(1):
                 return
         except BlockingIOError as failure:
             self.close()
@@ -143,16 +149,16 @@ class ClientRing:
             self.close()
             raise ServerLost(f"the inference server has ended ({failure})") from failure
         except BaseException:
-            self.close()  # an answer that still comes must not be taken for the next one's
+            self.close()  # a late reply must not be mistaken for the next request's
             raise
         self.close()
         raise ServerLost("the inference server has ended")
 
-    def _spins(self) -> bool:
-        """Look for the reply without sleeping, for a little while: waking an idle core takes longer than most answers."""
+    def _spin_for_reply(self) -> bool:
+        """Busy-poll briefly for the reply: waking an idle core takes longer than most replies."""
         deadline = time.perf_counter() + SPIN_SECONDS
         while time.perf_counter() < deadline:
-            os.sched_yield()  # whoever else wants this core, the server above all, goes first
+            os.sched_yield()  # yield the core, in particular to the server
             try:
                 return bool(self._socket.recv(1, socket.MSG_DONTWAIT))
             except BlockingIOError:
@@ -160,39 +166,42 @@ class ClientRing:
         return False
 
     def close(self) -> None:
-        """Hang up; the server frees the place. The memory goes with the last array that shows it."""
+        """Disconnect, which frees the client's index on the server.
+
+        The memory is released with the last array that refers to it.
+        """
         self._socket.close()
 
 
 class ServerEnd:
-    """The server's end of one client's channel."""
+    """Server end of one client's channel."""
 
-    def __init__(self, client: int, line: socket.socket, slots: Slots) -> None:
+    def __init__(self, client: int, connection: socket.socket, slots: Slots) -> None:
         self.client, self.slots = client, slots
-        self._line = line
+        self._connection = connection
 
     def ring(self) -> None:
-        """Tell the client that its reply is there; to one that is gone, nothing (`Listener.poll` tells of that)."""
+        """Signal that the reply is ready. `Listener.poll` reports disconnected clients."""
         try:
-            self._line.send(_BELL)
+            self._connection.send(_SIGNAL)
         except OSError:
             return
 
 
 class Polled(NamedTuple):
-    """What has happened since the last poll."""
+    """Events since the last poll."""
 
     asked: list[ServerEnd]
-    """Clients whose requests have come."""
+    """Clients that sent a request."""
     left: list[int]
-    """Numbers of clients that have gone; their places are free to be given away."""
+    """Indices of the clients that disconnected. These can be reused."""
 
 
 class Listener:
-    """The server's side of all channels. All but `wake` is for one thread.
+    """Server side of all channels. Only `wake` may be called from another thread.
 
     Args:
-        take_place: Gives a number to a client that attaches; None if there is no room.
+        take_place: Returns an index for a new client, or None if the server is full.
     """
 
     def __init__(
@@ -201,135 +210,135 @@ class Listener:
         name = f"muzero-{secrets.token_hex(8)}"
         self._path: Path | None = None
         if sys.platform == "linux":
-            address = "\0" + name  # of no file
+            address = "\0" + name  # abstract socket, with no file
         else:
             self._path = Path(tempfile.gettempdir()) / name
             address = str(self._path)
         token = secrets.token_bytes(_TOKEN_BYTES)
         self.ticket = Ticket(address, token, request_bytes, reply_bytes)
         self._take_place = take_place
-        self._door = socket.socket(socket.AF_UNIX)
-        self._door.bind(address)
-        self._door.listen(128)
-        self._bell, self._rope = socket.socketpair()
-        self._lines: dict[int, socket.socket] = {}  # by descriptor, as are the following
+        self._listening = socket.socket(socket.AF_UNIX)
+        self._listening.bind(address)
+        self._listening.listen(128)
+        self._wake_reader, self._wake_writer = socket.socketpair()
+        self._connections: dict[int, socket.socket] = {}  # keyed by file descriptor, like `_ends`
         self._ends: dict[int, ServerEnd] = {}
         self._poll = select.poll()
-        for each in (self._door, self._bell, self._rope):
+        for each in (self._listening, self._wake_reader, self._wake_writer):
             each.setblocking(False)
-        for each in (self._door, self._bell):
+        for each in (self._listening, self._wake_reader):
             self._poll.register(each.fileno(), select.POLLIN)
 
     def poll(self, timeout_seconds: float) -> Polled:
-        """Wait until something happens, at most so long; let clients in and out."""
+        """Wait up to the timeout for events, and handle connections and disconnections."""
         asked: list[ServerEnd] = []
         left: list[int] = []
         for descriptor, _ in self._wait(timeout_seconds):
-            line = self._lines.get(descriptor)
-            if line is None:
-                self._serve_door(descriptor)
+            connection = self._connections.get(descriptor)
+            if connection is None:
+                self._accept_or_wake(descriptor)
                 continue
             end = self._ends.get(descriptor)
             try:
-                message = line.recv(_TOKEN_BYTES)
+                message = connection.recv(_TOKEN_BYTES)
             except BlockingIOError:
                 continue
             except OSError:
                 message = b""
             if end is None:
-                self._let_in(descriptor, message)
-            elif message == _BELL:
+                self._authenticate(descriptor, message)
+            elif message == _SIGNAL:
                 asked.append(end)
-            else:  # hung up, or breaks the rule of one request at a time
+            else:  # disconnected, or sent more than one request at a time
                 self._drop(descriptor)
                 left.append(end.client)
         return Polled(asked, left)
 
     def wake(self) -> None:
-        """End a `poll` that waits; from any thread."""
+        """Interrupt a blocked `poll`. Thread-safe."""
         try:
-            self._rope.send(_BELL)
+            self._wake_writer.send(_SIGNAL)
         except OSError:
-            return  # full of earlier calls, or closed
+            return  # earlier wake-ups fill the buffer, or it is closed
 
     def close(self) -> None:
-        """Hang up on everybody."""
-        for descriptor in list(self._lines):
+        """Disconnect all clients."""
+        for descriptor in list(self._connections):
             self._drop(descriptor)
-        for each in (self._door, self._bell, self._rope):
+        for each in (self._listening, self._wake_reader, self._wake_writer):
             each.close()
         if self._path is not None:
             self._path.unlink(missing_ok=True)
 
     def _wait(self, seconds: float) -> list[tuple[int, int]]:
-        if self._ends:  # as in `ClientRing._spins`
+        if self._ends:  # busy-poll first, as in `ClientRing._spin_for_reply`
             deadline = time.perf_counter() + min(SPIN_SECONDS, seconds)
             while time.perf_counter() < deadline:
-                if rung := self._poll.poll(0):
-                    return rung
+                if events := self._poll.poll(0):
+                    return events
                 os.sched_yield()
         if 0.0 < seconds < 0.005:
-            # poll() counts in milliseconds, and a forward pass may take less than one.
-            descriptors = [self._door.fileno(), self._bell.fileno(), *self._lines]
+            # poll() has millisecond resolution, and a forward pass may be shorter than that.
+            descriptors = [self._listening.fileno(), self._wake_reader.fileno(), *self._connections]
             if max(descriptors) < _FD_SETSIZE:
                 ready, _, _ = select.select(descriptors, [], [], seconds)
                 return [(descriptor, select.POLLIN) for descriptor in ready]
         return self._poll.poll(seconds * 1000.0)
 
-    def _serve_door(self, descriptor: int) -> None:
-        if descriptor == self._bell.fileno():
-            self._bell.recv(4096)
+    def _accept_or_wake(self, descriptor: int) -> None:
+        if descriptor == self._wake_reader.fileno():
+            self._wake_reader.recv(4096)
             return
         try:
-            line, _ = self._door.accept()
+            connection, _ = self._listening.accept()
         except OSError:
-            return  # gone again
-        line.setblocking(False)
-        self._lines[line.fileno()] = line
-        self._poll.register(line.fileno(), select.POLLIN)
+            return  # the client has already disconnected
+        connection.setblocking(False)
+        self._connections[connection.fileno()] = connection
+        self._poll.register(connection.fileno(), select.POLLIN)
 
-    def _let_in(self, descriptor: int, token: bytes) -> None:
-        """Give a client that shows its ticket a place and its memory."""
+    def _authenticate(self, descriptor: int, token: bytes) -> None:
+        """Check a new client's token, then send it an index and its shared memory."""
         if not hmac.compare_digest(token, self.ticket.token):
             self._drop(descriptor)
             return
-        line = self._lines[descriptor]
+        connection = self._connections[descriptor]
         client = self._take_place()
         if client is None:
-            _send_quietly(line, _WELCOME.pack(_FULL), [])
+            _send_quietly(connection, _HANDSHAKE.pack(_FULL), [])
             self._drop(descriptor)
             return
         sizes = (self.ticket.request_bytes, self.ticket.reply_bytes)
         memory = _make_memory(2 * NUM_FIELDS * 8 + align(sizes[0]) + align(sizes[1]))
         try:
-            self._ends[descriptor] = ServerEnd(client, line, Slots(memory, *sizes))
-            # If the client has gone meanwhile, its line hangs up at the next poll like any other.
-            _send_quietly(line, _WELCOME.pack(client), [memory])
+            self._ends[descriptor] = ServerEnd(client, connection, Slots(memory, *sizes))
+            # If the client has disconnected in the meantime, the next poll reports it.
+            _send_quietly(connection, _HANDSHAKE.pack(client), [memory])
         finally:
             os.close(memory)
 
     def _drop(self, descriptor: int) -> None:
         self._poll.unregister(descriptor)
-        self._lines.pop(descriptor).close()
+        self._connections.pop(descriptor).close()
         self._ends.pop(descriptor, None)
 
 
-def _send_quietly(line: socket.socket, message: bytes, descriptors: list[int]) -> None:
+def _send_quietly(connection: socket.socket, message: bytes, descriptors: list[int]) -> None:
     try:
         if descriptors:
-            socket.send_fds(line, [message], descriptors)
+            socket.send_fds(connection, [message], descriptors)
         else:
-            line.send(message)
+            connection.send(message)
     except OSError:
         return
 
 
 def _make_memory(size: int) -> int:
-    """Descriptor of `size` bytes of memory that no name leads to."""
+    """Return a file descriptor for `size` bytes of anonymous memory."""
     if hasattr(os, "memfd_create"):
         descriptor = os.memfd_create("muzero-ring")
         try:
-            os.posix_fallocate(descriptor, 0, size)  # now, rather than by a bus error later
+            os.posix_fallocate(descriptor, 0, size)  # fail now, not with a bus error later
         except BaseException:
             os.close(descriptor)
             raise

@@ -1,7 +1,4 @@
-"""One network that answers the searches of many clients (SEED's way): latents stay here, and requests of several clients share a batch.
-
-Letters: `n` rows of a client's request, `b` rows of a batch, `*O` observation shape.
-"""
+"""SEED-style inference server: keeps all clients' latents and batches their requests."""
 
 import heapq
 import threading
@@ -26,32 +23,36 @@ from muzero.inference.local import LocalModel
 from muzero.network.base import MuZeroNetwork
 
 _IDLE_SECONDS = 0.1
-"""Longest sleep: how late a `stop` event is noticed."""
+"""Maximum time to block, which bounds the delay in noticing a `stop` event."""
 
 
-class _Gone(NamedTuple):
-    """A client that has left its place, or a new one of its name that has replaced it there."""
+class _Disconnected(NamedTuple):
+    """Event for a client that disconnected, or was replaced by a new client of the same name."""
 
     client: int
     is_replaced: bool
 
 
 class InferenceServer:
-    """A `LocalModel` with trees for `max_clients` clients, of `rows_per_client` rows each.
+    """Serves a `LocalModel` to up to `max_clients` clients with `rows_per_client` trees each.
 
-    Clients of this host attach with a ticket, others by calls of `answer`; both come and go while the server serves.
-    `serve` belongs to one thread; everything else may be called from any.
+    Clients on this host connect with a ticket. Other clients use `attach` and `answer`. Both kinds
+    may connect and disconnect while the server runs. Run `serve` in one thread; all other methods
+    are thread-safe.
 
     Example:
-        >>> server = InferenceServer(network, max_clients=8, rows_per_client=64, num_nodes=51, discount=0.997)
+        >>> server = InferenceServer(
+        ...     network, max_clients=8, rows_per_client=64, num_nodes=51, discount=0.997
+        ... )
         >>> threading.Thread(target=server.serve).start()
-        >>> model = RemoteModel(RingTransport(server.ticket()))  # in any process of this host
+        >>> model = RemoteModel(RingTransport(server.ticket()))  # in any process on this host
 
     Args:
-        network: Is copied; its own weights serve until `load`.
-        rule: When a batch starts, and how large it is.
-        observation_dtype: What observations are sent as; uint8 takes a quarter of float32.
-        discount, device, bfloat16, cuda_graph, num_threads, version: See `LocalModel`.
+        network: Network to copy. Its current weights are used until `load` is called.
+        rule: Batching rule: when a batch starts, and its maximum size.
+        observation_dtype: Dtype in which observations are sent. uint8 takes a quarter of the space
+            of float32.
+        discount, device, bfloat16, cuda_graph, num_threads, version: As in `LocalModel`.
     """
 
     def __init__(
@@ -74,13 +75,13 @@ class InferenceServer:
         check_sizes(discount, max_clients=max_clients, rows_per_client=rows_per_client)
         if network.spec.actions.is_row:
             raise ValueError(
-                "an inference server takes actions that are numbered, and those of this network are rows of numbers: search "
-                "with a LocalModel"
+                "an inference server supports only discrete actions, but this network's are "
+                "continuous or multi-discrete; search with a LocalModel"
             )
         if rows_per_client > rule.max_rows:
             raise ValueError(
-                f"rows_per_client is {rows_per_client}, and a batch has at most {rule.max_rows} rows: raise max_rows, or "
-                "give a client fewer games"
+                f"rows_per_client is {rows_per_client}, but a batch has at most {rule.max_rows} "
+                "rows; raise max_rows, or give each client fewer games"
             )
         self._model = LocalModel(
             network,
@@ -104,18 +105,18 @@ class InferenceServer:
             latent_shape=latent.shape[1:],
             latent_dtype=latent.dtype.name,
         )
-        """What a client has to know."""
+        """Server properties that clients need."""
         self._shapes = {name: tensor.shape for name, tensor in network.state_dict().items()}
         self._queue: RequestQueue = RequestQueue(rule)
         self._statistics = ServerStatistics(rule.max_rows)
         self._answerer = Answerer(self._model, self.info, rule.max_rows)
         self._rings: dict[int, RingQuestion] = {}
         self._lock = threading.RLock()
-        # What other threads leave for the serving one, under the lock.
+        # State that other threads pass to the serving thread, guarded by the lock.
         self._free = list(range(max_clients))
         self._num_clients = 0
         self._names: dict[str, int] = {}
-        self._events: deque[CallQuestion | _Gone] = deque()
+        self._events: deque[CallQuestion | _Disconnected] = deque()
         self._weights: tuple[Mapping[str, Tensor], int] | None = None
         self._stopped = threading.Event()
         self._is_closed = self._is_serving = False
@@ -123,58 +124,58 @@ class InferenceServer:
         self._listener = Listener(
             request_bytes=self.info.request_bytes,
             reply_bytes=self.info.reply_bytes,
-            take_place=self._take_place,
+            take_place=self._allocate_client,
         )
 
     @property
     def version(self) -> int:
-        """Version of the weights that answer now."""
+        """Version of the weights being served."""
         return self._model.version
 
     def ticket(self) -> RingTicket:
-        """What clients on this host attach with, all with the same."""
+        """Return the ticket with which all clients on this host connect."""
         return RingTicket(self._listener.ticket, self.info)
 
     def attach(self, name: str) -> ServerInfo:
-        """Let a client in that will ask by `answer`. A name that is in already begins anew.
+        """Register a client that will call `answer`. Reusing a name resets that client.
 
         Raises:
-            ServerLost: If the server has ended.
-            ValueError: If there is no room.
+            ServerLost: If the server has stopped.
+            ValueError: If the server already has `max_clients` clients.
         """
         with self._lock:
             if self._is_closed:
                 raise ServerLost("the inference server has ended")
             client = self._names.get(name)
             if client is not None:
-                self._events.append(_Gone(client, is_replaced=True))
+                self._events.append(_Disconnected(client, is_replaced=True))
                 return self.info
-            client = self._take_place()
+            client = self._allocate_client()
             if client is None:
                 raise ValueError(f"no room for client {name}; raise the server's max_clients")
             self._names[name] = client
         return self.info
 
     def detach(self, name: str) -> None:
-        """Free the place of a client that came by `attach`; nothing if there is none of that name."""
+        """Unregister a client added with `attach`. Unknown names are ignored."""
         with self._lock:
             client = self._names.pop(name, None)
             if client is not None:
-                self._give_back(client)
+                self._release_client(client)
 
     def answer(
         self, name: str, request: CallRequest, *, timeout_seconds: float = 10.0
     ) -> CallReply:
-        """Answer a client that came by `attach`; waits for others to share the batch, like any request.
+        """Serve a request from a client added with `attach`, batched like any other request.
 
         Raises:
-            ServerLost: If the server has ended, does not serve in time, or does not know the client.
-            ValueError: If the request is not one that this server can answer.
+            ServerLost: If the server has stopped, times out or does not know the client.
+            ValueError: If the request is invalid.
         """
         with self._lock:
             client = self._names.get(name)
             if self._is_closed or client is None:
-                why = "has ended" if self._is_closed else f"knows no client {name}: attach anew"
+                why = "has ended" if self._is_closed else f"has no client {name}; attach again"
                 raise ServerLost(f"the inference server {why}")
             question = CallQuestion(client, request, self.info)
             self._events.append(question)
@@ -182,30 +183,36 @@ class InferenceServer:
         return question.wait(timeout_seconds)
 
     def load(self, state: Mapping[str, Tensor], version: int) -> None:
-        """Take a training network's state dict before the next batch; it must not change afterwards.
+        """Load a training network's state dict before the next batch.
 
-        Of several that come between two batches the last one is taken.
+        The caller must not modify `state` afterwards. If several arrive between two batches, the
+        last one is used.
 
         Raises:
-            ValueError: If it is not of this network.
+            ValueError: If the state dict does not match the network.
         """
         shapes = {name: tensor.shape for name, tensor in state.items()}
         if shapes != self._shapes:
             wrong = {*shapes.items()} ^ {*self._shapes.items()}
             names = ", ".join(sorted({name for name, _ in wrong}))
-            raise ValueError(f"weights of version {version} are of another network: {names}")
+            raise ValueError(f"weights of version {version} do not match the network: {names}")
         with self._lock:
             self._weights = state, version
         self._listener.wake()
 
     def report(self) -> dict[str, float]:
-        """Figures since the last report, under the names of the metrics reference."""
+        """Return the `inference/*` metrics since the last report."""
         return self._statistics.report() | {"inference/clients": float(self._num_clients)}
 
     def serve(self, stop: threading.Event | None = None) -> None:
-        """Answer until `stop` is set or called; then hang up on all clients. Once in a server's life."""
+        """Serve requests until stopped, then disconnect all clients. Can be called only once.
+
+        The server stops when the `stop` event is set or the `stop` method is called.
+        """
         if self._is_serving or self._is_closed:
-            raise RuntimeError("this inference server serves already, or has ended: make another")
+            raise RuntimeError(
+                "this inference server is already serving or has ended; create a new one"
+            )
         self._is_serving = True
         try:
             while not (self._stopped.is_set() or (stop is not None and stop.is_set())):
@@ -214,12 +221,12 @@ class InferenceServer:
             self.close()
 
     def stop(self) -> None:
-        """Let `serve` return after its batch."""
+        """Make `serve` return after the current batch."""
         self._stopped.set()
         self._listener.wake()
 
     def close(self) -> None:
-        """Hang up on all clients; for a server that does not serve (`serve` does it at its end)."""
+        """Disconnect all clients. Only needed if `serve` is not running; it closes on exit."""
         with self._lock:
             was_closed, self._is_closed = self._is_closed, True
         if was_closed:
@@ -229,13 +236,13 @@ class InferenceServer:
         self._listener.close()
 
     def _step(self) -> None:
-        """Wait for something to happen, and answer a batch if one is due."""
+        """Wait for events, then serve a batch if one is due."""
         self._take_events()
         left = self._queue.seconds_left()
         polled = self._listener.poll(_IDLE_SECONDS if left is None else min(left, _IDLE_SECONDS))
         for client in polled.left:
             self._rings.pop(client, None)
-            self._give_back(client)
+            self._release_client(client)
         for end in polled.asked:
             self._take_request(end)
         self._take_events()
@@ -250,7 +257,7 @@ class InferenceServer:
             raise
 
     def _take_events(self) -> None:
-        """See to what other threads have left."""
+        """Apply the weights and events queued by other threads."""
         if self._weights is not None:
             with self._lock:
                 weights, self._weights = self._weights, None
@@ -274,22 +281,22 @@ class InferenceServer:
         try:
             question.read()
         except ValueError as failure:
-            question.refuse(str(failure))
+            question.reject(str(failure))
             return
         self._queue.put(question)
 
-    def _take_place(self) -> int | None:
+    def _allocate_client(self) -> int | None:
         with self._lock:
             if not self._free:
                 return None
             self._num_clients += 1
             return heapq.heappop(self._free)
 
-    def _give_back(self, client: int) -> None:
-        """A place is free again once the serving thread has forgotten what was asked from it."""
+    def _release_client(self, client: int) -> None:
+        """Release a client's index. It is reused once the serving thread has dropped its state."""
         with self._lock:
             self._num_clients -= 1
-            self._events.append(_Gone(client, is_replaced=False))
+            self._events.append(_Disconnected(client, is_replaced=False))
         self._listener.wake()
 
     def _answer(self, batch: Batch) -> None:
@@ -304,6 +311,6 @@ class InferenceServer:
 
 
 def _abandon(waiting: object) -> None:
-    """Let a call that waits know that no answer comes."""
+    """Notify a blocked call that no reply is coming."""
     if isinstance(waiting, CallQuestion):
         waiting.abandon()

@@ -1,4 +1,4 @@
-"""How well a server's batches are filled, and how long its clients wait."""
+"""Throughput, batch occupancy and latency of an inference server."""
 
 import threading
 import time
@@ -11,25 +11,25 @@ _NUM_LATENCIES = 8192
 
 
 class ServerStatistics:
-    """Collected by the serving thread, reported to any.
+    """Statistics that the serving thread records and any thread can report.
 
     Args:
-        max_rows: Most rows of a batch.
-        clock: In seconds.
+        max_rows: Maximum batch size.
+        clock: Returns the time in seconds.
     """
 
     def __init__(self, max_rows: int, *, clock: Callable[[], float] = time.monotonic) -> None:
         self._max_rows, self._clock = max_rows, clock
         self._lock = threading.Lock()
-        self._begin()
+        self._reset()
 
-    def _begin(self) -> None:
+    def _reset(self) -> None:
         self._since = self._clock()
         self._rows = self._batches = self._timed_out = 0
         self._latencies: deque[float] = deque(maxlen=_NUM_LATENCIES)
 
     def note_batch(self, num_rows: int, timed_out: bool, latencies: list[float]) -> None:
-        """Count a batch of the network; `latencies` in seconds, of its requests."""
+        """Record one network batch and the latency of each of its requests, in seconds."""
         with self._lock:
             self._rows += num_rows
             self._batches += 1
@@ -37,7 +37,7 @@ class ServerStatistics:
             self._latencies.extend(latencies)
 
     def report(self) -> dict[str, float]:
-        """Since the last report, under the names of the metrics reference; without batches, only the rate."""
+        """Return the metrics since the last report; only the throughput if no batch ran."""
         with self._lock:
             seconds = self._clock() - self._since
             report = {"inference/rows_per_second": self._rows / seconds if seconds > 0.0 else 0.0}
@@ -49,5 +49,5 @@ class ServerStatistics:
                     "inference/latency_p99_seconds": float(late),
                     "inference/timeout_fraction": self._timed_out / self._batches,
                 }
-            self._begin()
+            self._reset()
         return report

@@ -1,1 +1,1 @@
-"""Networks on a CPU as programs of layers, which one kernel carries out (docs/inference.md)."""
+"""Compiled CPU inference: one kernel runs a network as a list of layers (docs/inference.md)."""

@@ -1,6 +1,6 @@
-"""Calls of the executor: the rows of a call shared by threads, plans made once, answers in memory that stays.
+"""Calls the executor kernel, splitting the batch across threads and reusing plans and outputs.
 
-Letters: `n` rows of a call, `A` actions.
+Shapes: `n` batch size of a call. The slab is the latent cache.
 """
 
 from concurrent.futures import ThreadPoolExecutor
@@ -20,30 +20,30 @@ from muzero.network.base import MuZeroNetwork
 
 
 class Part(NamedTuple):
-    """What one thread does of a call."""
+    """One thread's part of a call."""
 
     plan: Records
-    """Its own, whose jobs point to buffers that no other thread uses."""
+    """The thread's plan, whose jobs point to buffers that no other thread uses."""
     address: int
-    """Of the plan."""
+    """Address of the plan."""
     places: npt.NDArray[np.int64]
-    """The plan's `PLACES`, in one piece."""
+    """Contiguous view of the plan's `PLACES` fields."""
     shift: int
-    """Bytes from the first number of an int64 array by rows to that of this part."""
+    """Byte offset of this part's first element in a per-row int64 array."""
 
 
 class CompiledCall:
-    """A call of a network, with a plan per thread.
+    """A compiled network call, with one plan per thread.
 
     Args:
-        workers: Each thread's plan, as far as it is the same in all calls.
-        min_rows: Fewer are not worth a thread.
+        workers: Each thread's plan, holding the fields that are the same in every call.
+        min_rows: Minimum number of rows per thread.
     """
 
     def __init__(self, workers: list[Records], *, min_rows: int) -> None:
         self._workers, self._min_rows = workers, min_rows
-        self._room = 0
-        self._found: dict[int, tuple[list[Part], Answer]] = {}
+        self._capacity = 0
+        self._by_batch_size: dict[int, tuple[list[Part], Answer]] = {}
         self._pool = (
             ThreadPoolExecutor(len(workers) - 1, thread_name_prefix="network")
             if len(workers) > 1
@@ -51,12 +51,13 @@ class CompiledCall:
         )
 
     def from_inputs(self, inputs: Tensor, slab: Tensor, rows: Rows | None) -> Answer:
-        """Read `inputs` `[n, ...]`, contiguous; latents go to `rows.target`, or nowhere without `rows`.
+        """Run the network on contiguous `inputs` `[n, ...]`.
 
-        The answer is always the same record.
+        Latents are written to `rows.target`, or discarded if `rows` is None. Calls with the same
+        batch size return the same `Answer` object.
         """
         num_rows, read, written = len(inputs), inputs.data_ptr(), slab.data_ptr()
-        parts, answer = self._of(num_rows)
+        parts, answer = self._prepare(num_rows)
         source, target = address(self._in_order), 0 if rows is None else rows.addresses[1]
         for part in parts:
             own_target = 0 if target == 0 else target + part.shift
@@ -65,8 +66,11 @@ class CompiledCall:
         return answer
 
     def from_latents(self, slab: Tensor, rows: Rows) -> Answer:
-        """From the latents of `rows.source` by `rows.action` to those of `rows.target`; the answer is always the same record."""
-        parts, answer = self._of(len(rows.action))
+        """Step the latents at `rows.source` with `rows.action`, writing to `rows.target`.
+
+        Calls with the same batch size return the same `Answer` object.
+        """
+        parts, answer = self._prepare(len(rows.action))
         memory, (source, target, action) = slab.data_ptr(), rows.addresses
         for part in parts:
             shift = part.shift
@@ -75,7 +79,7 @@ class CompiledCall:
         return answer
 
     def _run(self, parts: list[Part]) -> None:
-        """Do all parts; this thread takes the first."""
+        """Run all parts, the first one in the calling thread."""
         first, *others = parts
         if self._pool is None or not others:
             execute(first.address)
@@ -85,11 +89,11 @@ class CompiledCall:
         for each in pending:
             each.result()
 
-    def _of(self, num_rows: int) -> tuple[list[Part], Answer]:
-        """The parts of a call with so many rows, and what it will answer."""
-        found = self._found.get(num_rows)
+    def _prepare(self, num_rows: int) -> tuple[list[Part], Answer]:
+        """Return the cached parts and output arrays for a batch size."""
+        found = self._by_batch_size.get(num_rows)
         if found is None:
-            if num_rows > self._room:
+            if num_rows > self._capacity:
                 self._grow(num_rows)
             logits, value, reward, turn = (array[:num_rows] for array in self._memory)
             plan = self._workers[0]
@@ -99,12 +103,12 @@ class CompiledCall:
                 reward if plan["reward_first"] >= 0 else None,
                 turn if plan["turn_at"] >= 0 else None,
             )
-            found = self._found[num_rows] = self._parts(num_rows), answer
+            found = self._by_batch_size[num_rows] = self._parts(num_rows), answer
         return found
 
     def _grow(self, num_rows: int) -> None:
-        self._found.clear()
-        self._room = num_rows
+        self._by_batch_size.clear()
+        self._capacity = num_rows
         self._memory = [
             aligned((num_rows, int(self._workers[0]["num_actions"])), np.float32),
             *(aligned(num_rows, np.float32) for _ in range(3)),
@@ -128,7 +132,10 @@ class CompiledCall:
 
 
 def make_plan(program: Records, network: MuZeroNetwork, dtype: Number, **fields: int) -> Records:
-    """A plan that is the same in all calls: jobs, the functions for `dtype`, how rewards and values are read, and `fields`."""
+    """Create a plan with the fields that are the same in every call.
+
+    These are the jobs, the functions for `dtype`, the reward and value supports, and `fields`.
+    """
     plan: Records = aligned((), PLAN)
     reward, value = network.reward_support, network.value_support
     plan["program"], plan["num_jobs"] = address(program), len(program)

@@ -1,4 +1,7 @@
-"""How the kernels of inference are compiled, and bfloat16 in their vectors (`muzero.network.fused.vectors`)."""
+"""Compilation of the inference kernels, and bfloat16 support for their LLVM vectors.
+
+The vector helpers are in `muzero.network.fused.vectors`.
+"""
 
 from collections.abc import Callable
 from functools import cache
@@ -19,17 +22,17 @@ _F = TypeVar("_F", bound=Callable[..., Any])
 
 
 def kernel(function: _F) -> _F:
-    """Decorate what Python calls: see `mcts.jit.compile_kernel`."""
+    """Compile a function that Python calls, using `mcts.jit.compile_kernel`."""
     return jit.compile_kernel(function, sources_digest())
 
 
 inlined = jit.inlined
-"""Decorates what kernels call: becomes part of each of them."""
+"""Decorator for helpers that are inlined into the kernels that call them."""
 
 
 @cache
 def sources_digest() -> str:
-    """A digest of the files that kernels are made of: those of this folder with code of theirs, and three elsewhere."""
+    """Return a digest of the kernel sources in this directory and three modules that they use."""
     here = jit.files_with(
         Path(__file__).parent, b"muzero.inference.compiled.emit", b"muzero.network.fused.vectors"
     )
@@ -40,15 +43,15 @@ def sources_digest() -> str:
 
 @cache
 def compiles_for(*features: str) -> bool:
-    """Whether this processor has all of LLVM's `features` and numba, which keeps compiled code by processor, uses them."""
+    """Return whether this CPU has all the LLVM `features` and numba compiles for this CPU."""
     if any(getattr(config, name) for name in ("CPU_NAME", "CPU_FEATURES")):
-        return False  # it was told to compile for another processor
+        return False  # numba is configured to target another CPU
     host = binding.get_host_cpu_features()
     return all(host.get(feature) for feature in features)
 
 
 class _BFloat16(ir.Type):
-    """LLVM's type, which llvmlite does not have."""
+    """LLVM's bfloat type, which llvmlite lacks."""
 
     def __str__(self) -> str:
         return "bfloat"
@@ -61,18 +64,18 @@ class _BFloat16(ir.Type):
 
 
 BFLOAT16 = _BFloat16()
-"""Only for the arguments of instructions: in memory and between them a bfloat16 is an `INT16`."""
+"""Used only for instruction operands. Elsewhere a bfloat16 is represented as `INT16`."""
 
 
 def to_bfloat16(x: npt.NDArray[np.float32]) -> npt.NDArray[np.uint16]:
-    """Round to the nearest, ties to even; the same shape."""
+    """Convert to bfloat16 bits of the same shape, rounding to nearest with ties to even."""
     bits = np.ascontiguousarray(x, np.float32).view(np.uint32)
     rounded: npt.NDArray[np.uint16] = ((bits + 0x7FFF + ((bits >> 16) & 1)) >> 16).astype(np.uint16)
     return rounded
 
 
 def rounded(builder: Any, value: Value) -> Value:
-    """A float vector to bfloat16: to the nearest, ties to even."""
+    """Emit a float vector's conversion to bfloat16, rounding to nearest with ties to even."""
     wide = ir.VectorType(INT32, value.type.count)
     bits = builder.bitcast(value, wide)
     odd = builder.and_(builder.lshr(bits, splat(wide, 16)), splat(wide, 1))
@@ -81,14 +84,14 @@ def rounded(builder: Any, value: Value) -> Value:
 
 
 def widened(builder: Any, value: Value) -> Value:
-    """A bfloat16 vector to float."""
+    """Emit a bfloat16 vector's conversion to float."""
     wide = ir.VectorType(INT32, value.type.count)
     bits = builder.shl(builder.zext(value, wide), splat(wide, 16))
     return builder.bitcast(bits, ir.VectorType(FLOAT, wide.count))
 
 
 def load_numbers(builder: Any, run: Value, index: Value, lanes: int, is_float: bool) -> Value:
-    """A float vector of the numbers at `run` from `index` on, which are float32 or else bfloat16."""
+    """Emit a load of float32 or bfloat16 elements from `run[index:]` as a float vector."""
     if is_float:
         address = builder.add(run, builder.mul(index, number(4)))
         return load(builder, address, ir.VectorType(FLOAT, lanes), 4)
@@ -97,7 +100,7 @@ def load_numbers(builder: Any, run: Value, index: Value, lanes: int, is_float: b
 
 
 def store_numbers(builder: Any, value: Value, run: Value, index: Value, is_float: bool) -> None:
-    """Write a float vector as the numbers at `run` from `index` on."""
+    """Emit a store of a float vector to `run[index:]` as float32 or bfloat16."""
     if is_float:
         store(builder, value, builder.add(run, builder.mul(index, number(4))), 4)
     else:

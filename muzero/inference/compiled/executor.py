@@ -1,7 +1,8 @@
-"""The one kernel that carries out a call of a network, fully connected or residual.
+"""The kernel that runs one call of an MLP or a ResNet.
 
-Both kinds take the same way: inputs are read, jobs make latents, these are scaled and kept, and more jobs say what they are worth. They
-differ in how a latent lies in memory, which `vector_latents` and `image_latents` know.
+Both follow the same steps: read the inputs, run the jobs that produce latents, scale and store the
+latents, then run the prediction jobs. They differ only in the memory layout of a latent, which
+`vector_latents` and `image_latents` handle.
 """
 
 from typing import Any
@@ -21,9 +22,10 @@ _JOB_BYTES = JOB.itemsize
 
 @kernel
 def execute(address: int) -> None:
-    """Carry out the plan at an address, a chunk of rows at a time.
+    """Run the plan at `address`, one chunk of rows at a time.
 
-    A plan without first jobs is given latents, which are read straight to where the prediction begins.
+    If the plan has no latent-producing jobs, its inputs are latents and go straight to the
+    prediction.
     """
     plan = plan_at(address)
     num_first, are_images = plan.num_first, plan.height > 0
@@ -48,7 +50,7 @@ def execute(address: int) -> None:
 
 @kernel
 def read_scalar(logits: int, num_atoms: int, step: np.float32, is_squashed: bool) -> np.float32:
-    """`Support.decode` of the atoms that begin at this address."""
+    """Compute `Support.decode` for the atom logits at address `logits`."""
     x = mean_place(logits, num_atoms) * step
     return unsquash_one(x) if is_squashed else x
 
@@ -64,7 +66,7 @@ def _run_jobs(plan: Any, start: int, stop: int, rows: int) -> None:
         job = _job(plan, index)
         if job.row_step > 0:
             job.num_images = rows
-        else:  # a linear layer, whose pixels are the rows
+        else:  # a linear layer: each batch element is one pixel
             job.row_length = rows
             job.image_step = rows
         call_with_job(plan.run_layer, plan.program + _JOB_BYTES * index)
@@ -72,7 +74,7 @@ def _run_jobs(plan: Any, start: int, stop: int, rows: int) -> None:
 
 @inlined
 def _read_rewards(plan: Any, job: Any, first: int, rows: int) -> None:
-    """Reward and turn of rows `first` and following, where a job's outputs hold them."""
+    """Decode the rewards and turn logits, if any, for the rows starting at `first`."""
     is_squashed = plan.squashes_rewards != 0
     for i in range(rows):
         row = job.out + 4 * i * job.width
@@ -86,7 +88,10 @@ def _read_rewards(plan: Any, job: Any, first: int, rows: int) -> None:
 
 @inlined
 def _read_predictions(plan: Any, job: Any, first: int, rows: int) -> None:
-    """Policy and value of rows `first` and following, from a job's outputs: logits, then the value's atoms."""
+    """Decode the policy and value for the rows starting at `first`.
+
+    The job's output holds the policy logits followed by the value atoms.
+    """
     num_actions, is_squashed = plan.num_actions, plan.squashes_values != 0
     logits, value = floats_at(plan.logits), floats_at(plan.value)
     for i in range(rows):

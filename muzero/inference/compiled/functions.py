@@ -1,6 +1,7 @@
-"""The compiled functions that kernels call by their addresses: one set for each way to multiply.
+"""Compiled functions that kernels call through pointers, one set per dtype.
 
-A kernel is so compiled once for all of them, and the functions once for all kernels.
+The indirection lets a kernel be compiled once for all dtypes, and these functions once for all
+kernels. A run is a contiguous sequence of numbers in memory.
 """
 
 from collections.abc import Callable
@@ -19,16 +20,16 @@ from muzero.network.fused.vectors import FLOAT, INT64, intrinsic
 
 
 class Functions(NamedTuple):
-    """Addresses of compiled functions for one type of number."""
+    """Addresses of the compiled functions for one dtype."""
 
     run_layer: int
-    """`(job)`: the address of a `muzero.inference.compiled.records.JOB`."""
+    """`(job)`: runs the `muzero.inference.compiled.records.JOB` at that address."""
     round_run: int
-    """`(run, out, count, offset, factor)`: `out = (run - offset) * factor`, from float32."""
+    """`(run, out, count, offset, factor)`: `out = (run - offset) * factor`, with float32 input."""
     scale_run: int
-    """The same within the type."""
+    """Like `round_run`, with input and output both in the dtype."""
     bounds_of_run: int
-    """`(run, count, result)`: smallest and largest number, as two floats."""
+    """`(run, count, result)`: writes the minimum and maximum as two floats."""
 
 
 def _scale_floats(run: int, out: int, count: int, offset: float, factor: float) -> None:
@@ -58,20 +59,22 @@ _SCALE = types.void(*[types.int64] * 3, types.float32, types.float32)
 _BOUNDS = types.void(types.int64, types.int64, types.CPointer(types.float32))
 
 _COMPILED: list[Any] = []
-"""Keeps what the addresses point to."""
+"""Keeps the compiled functions alive while their addresses are in use."""
 
 
 @cache
 def functions(dtype: panels.Number) -> Functions:
-    """Those for a type of number: compiled, or read from numba's cache, on first use.
+    """Return the functions for a dtype, compiling them or loading them from cache on first use.
 
-    Raises RuntimeError if this processor has no unit for it.
+    Raises:
+        RuntimeError: If this CPU does not support the dtype.
     """
     if dtype == panels.FLOAT32:
         return _compile(tiles.run_layer, _scale_floats, _scale_floats, _bounds_of_floats)
     if not panels.has_avx512_bf16():
         raise RuntimeError(
-            "search.bfloat16=true: this processor has no unit for bfloat16 (AVX512_BF16) that compiled networks may use"
+            "search.bfloat16=true: compiled networks need AVX512_BF16, which is not available "
+            "on this CPU; set search.bfloat16=false"
         )
     return _compile(tiles.run_layer_bfloat16, _round_floats, _scale_bfloat16, _bounds_of_bfloat16)
 
@@ -89,7 +92,7 @@ def _compile(*sources: Callable[..., None]) -> Functions:
 
 
 def _caller(*kinds: Any) -> Any:
-    """Signature and code of an intrinsic that calls the function at an address with arguments of these kinds."""
+    """Return the signature and code generator of an intrinsic that calls a function pointer."""
     written = {types.int64: INT64, types.float32: FLOAT}
 
     def generate(context: Any, builder: Any, _: Any, arguments: Any) -> Any:
@@ -123,7 +126,7 @@ def call_for_bounds(typing: Any, function: Any, run: Any, count: Any, result: An
 
 @intrinsic
 def floats_at(typing: Any, address: Any) -> Any:
-    """A pointer to float32."""
+    """Cast an address to a float32 pointer."""
 
     def generate(context: Any, builder: Any, _: Any, arguments: Any) -> Any:
         return builder.inttoptr(arguments[0], FLOAT.as_pointer())
@@ -133,7 +136,7 @@ def floats_at(typing: Any, address: Any) -> Any:
 
 @intrinsic
 def integers_at(typing: Any, address: Any) -> Any:
-    """A pointer to int64."""
+    """Cast an address to an int64 pointer."""
 
     def generate(context: Any, builder: Any, _: Any, arguments: Any) -> Any:
         return builder.inttoptr(arguments[0], INT64.as_pointer())

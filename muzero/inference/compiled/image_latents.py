@@ -1,9 +1,12 @@
-"""How the executor reads and keeps the latents of a residual network: `[R, H, W, C]` in the slab.
+"""Reads and stores ResNet latents for the executor. The latent cache (slab) is `[R, H, W, C]`.
 
-For jobs an image lies in memory pixel by pixel, channels together, with a pixel of zeros behind every row and a row of zeros above:
-`P = (H + 1) (W + 1)` pixels. So a neighbour beyond the edge is zero, and an image's last row borders on the next image.
+Jobs see an image in channels-last order, with one zero pixel after each image row and one row of
+zeros on top, `P = (H + 1) (W + 1)` pixels in total. This provides the zero padding on all sides,
+because the next image's top row follows an image's last row.
 
-All functions work on `rows` rows of a call, from `first` on. Letters: `n` rows of a call, `R` of a slab, `C` channels, `H` and `W` of the latent.
+All functions process `rows` batch elements starting at `first`.
+
+Shapes: `n` batch size of a call, `R` cached latents, `C` channels, `H` and `W` latent size.
 """
 
 from typing import Any
@@ -23,7 +26,7 @@ from muzero.network.fused.kernels import MIN_RANGE, ONE, ZERO
 
 @inlined
 def read_images(plan: Any, entry: Any, first: int, rows: int) -> None:
-    """Observations or latents become the inputs of the job `entry`; an action names its biases."""
+    """Copy observations or latents to the input of job `entry`, and select each action's biases."""
     if plan.num_inputs > 0:
         _read_planes(plan, entry, first, rows)
     else:
@@ -34,11 +37,11 @@ def read_images(plan: Any, entry: Any, first: int, rows: int) -> None:
 
 @inlined
 def keep_images(plan: Any, onward: Any, first: int, rows: int) -> None:
-    """`scale_latent` of the inputs of the job `onward`, in place, and a copy to the slab."""
+    """Apply `scale_latent` in place to the input of job `onward`, and copy it to the cache."""
     height, width, channels = plan.height, plan.width, plan.channels
     size, step = plan.size, onward.depth
     target, bounds = integers_at(plan.target), floats_at(plan.scratch)
-    # Runs of numbers without padding in between.
+    # Process contiguous runs that contain no padding.
     is_dense = channels == step
     runs = height if is_dense else height * width
     count = width * channels if is_dense else channels
@@ -63,7 +66,7 @@ def keep_images(plan: Any, onward: Any, first: int, rows: int) -> None:
 
 @inlined
 def _read_latents(plan: Any, entry: Any, first: int, rows: int) -> None:
-    """From rows `[R, H W C]` to images."""
+    """Copy cached latents `[R, H W C]` into padded images."""
     height, width, channels = plan.height, plan.width, plan.channels
     size, step = plan.size, entry.depth
     source = integers_at(plan.source)
@@ -84,7 +87,7 @@ def _read_latents(plan: Any, entry: Any, first: int, rows: int) -> None:
 
 @inlined
 def _read_planes(plan: Any, entry: Any, first: int, rows: int) -> None:
-    """From observations `[n, planes, H, W]` to images."""
+    """Copy observations `[n, planes, H, W]` into padded images."""
     height, width, planes = plan.height, plan.width, plan.num_inputs
     squares = height * width
     source, pixel_inputs = integers_at(plan.source), floats_at(plan.scratch)
@@ -101,7 +104,7 @@ def _read_planes(plan: Any, entry: Any, first: int, rows: int) -> None:
 
 @inlined
 def _set_actions(plan: Any, entry: Any, first: int, rows: int) -> None:
-    """Name the biases that each pixel gets: those of its place and the row's action."""
+    """Select each pixel's bias row from its position and the batch element's action."""
     height, width = plan.height, plan.width
     action, bias_rows = integers_at(plan.action), integers_at(entry.bias_rows)
     for i in range(rows):
@@ -114,7 +117,7 @@ def _set_actions(plan: Any, entry: Any, first: int, rows: int) -> None:
 
 @inlined
 def _pixel_of(run: int, is_row: bool, width: int) -> int:
-    """First pixel of a run that is a row, or else a pixel."""
+    """Return the first pixel of a run, which is an image row if `is_row` and else one pixel."""
     if is_row:
         return (run + 1) * (width + 1)
     return (run // width + 1) * (width + 1) + run % width

@@ -1,6 +1,6 @@
-"""Images in memory and the layers of a residual network over them, as jobs.
+"""Padded image buffers, and the jobs that run ResNet layers on them.
 
-Letters: `m` images, `C` channels, `H` and `W` of an image, `P` pixels of one with its border.
+Shapes: `m` images, `C` channels, `H` and `W` image size, `P` pixels per image including padding.
 """
 
 import math
@@ -24,7 +24,10 @@ from muzero.network.towers import Head
 
 
 class Images:
-    """Buffers of `m` images with a border, and jobs over them; see `muzero.inference.compiled.image_latents`."""
+    """Creates buffers of `m` padded images and jobs that operate on them.
+
+    The layout is described in `muzero.inference.compiled.image_latents`.
+    """
 
     def __init__(
         self, height: int, width: int, num_images: int, space: Workspace, dtype: Number
@@ -32,7 +35,7 @@ class Images:
         self.height, self.width, self.num_images = height, width, num_images
         self.dtype, self.space = dtype, space
         self.num_pixels = (self.height + 1) * (self.width + 1)
-        self._around = self.width + 2  # neighbours of the first and of the last pixel
+        self._margin = self.width + 2  # margin for the first and last pixels' neighbours
         self._fields = {
             "height": self.height,
             "row_length": self.width,
@@ -42,13 +45,16 @@ class Images:
         }
 
     def buffer(self, channels: int) -> int:
-        """Address of pixel 0 of zeros `[m, P, C]`."""
-        pixels = self.num_images * self.num_pixels + 2 * self._around
+        """Allocate a zeroed buffer `[m, P, C]` and return the address of pixel 0."""
+        pixels = self.num_images * self.num_pixels + 2 * self._margin
         array = self.space.keep(aligned(pixels * channels, self.dtype))
-        return address(array) + self._around * channels * self.dtype.itemsize
+        return address(array) + self._margin * channels * self.dtype.itemsize
 
     def convolution(self, layer: PackedLayer, x: int, out: int, extra: int = 0) -> Records:
-        """A job of a 3x3 convolution from buffer to buffer; `extra` is another buffer, or `out` itself."""
+        """Return a job for a 3x3 convolution from buffer `x` to buffer `out`.
+
+        `extra` is a buffer that is added before the ReLU. It may be `out` itself.
+        """
         around = (-1, 0, 1)
         steps = [dy * (self.width + 1) + dx for dy in around for dx in around]
         taps = self.space.keep(np.array(steps, np.int64) * layer.depth)
@@ -65,7 +71,7 @@ class Images:
         )
 
     def pixelwise(self, layer: PackedLayer, x: int, out: int) -> Records:
-        """A job of a layer of every pixel, to an array without borders."""
+        """Return a job for a 1x1 convolution whose output has no padding."""
         return self.space.job(
             layer,
             x,
@@ -77,17 +83,17 @@ class Images:
 
 
 def convolution_matrix(weight: Tensor) -> FloatArray:
-    """`[C_out, C_in, k, k]` -> `[k k, C_in, C_out]`."""
+    """Rearrange a convolution weight from `[C_out, C_in, k, k]` to `[k k, C_in, C_out]`."""
     matrix: FloatArray = weight.permute(2, 3, 1, 0).flatten(0, 1).contiguous().numpy()
     return matrix
 
 
 class HeadLayers:
-    """The layers of some heads that read the same images, computed together; their outputs stand side by side.
+    """Merged layers of heads that share an input. Their outputs are concatenated.
 
     Args:
-        shape: `(H, W)` of the images.
-        depth: Their channels, padding included.
+        shape: `(H, W)` of the input.
+        depth: Input channels, including padding.
     """
 
     def __init__(
@@ -106,10 +112,10 @@ class HeadLayers:
         ]
 
     def jobs(self, images: Images, x: int) -> list[Records]:
-        """From the buffer of images at an address to float32 outputs, in buffers of their own."""
+        """Return the jobs that compute float32 outputs, in new buffers, from the images at `x`."""
         conv, inner, last = self._layers
         space, dtype = images.space, images.dtype
-        rows = images.num_images + 1  # a vector may look behind the last number
+        rows = images.num_images + 1  # a vector load may read past the last element
         squares = address(space.keep(aligned(rows * inner.depth, dtype)))
         units = address(space.keep(aligned(rows * last.depth, dtype)))
         result = space.keep(aligned(rows * last.width, np.float32))
@@ -120,7 +126,7 @@ class HeadLayers:
         ]
 
     def write(self, heads: Sequence[Head]) -> None:
-        """Take the weights of heads as those that this was made for, with their norms folded."""
+        """Copy the weights of `heads`, whose normalization layers must already be folded."""
         conv, inner, last = self._layers
         conv_matrix, conv_bias = np.zeros((1, conv.depth, conv.width), np.float32), []
         inner_matrix = np.zeros((1, inner.depth, inner.width), np.float32)
@@ -146,7 +152,7 @@ class HeadLayers:
 
 
 def bias_of(layer: nn.Conv2d | nn.Linear) -> FloatArray:
-    """Its bias as an array; it has one, as every layer whose norm is folded."""
+    """Return a layer's bias as an array. Layers with folded normalization always have one."""
     assert layer.bias is not None
     bias: FloatArray = layer.bias.detach().numpy()
     return bias

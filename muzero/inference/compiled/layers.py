@@ -1,6 +1,6 @@
-"""Layers packed for the compiled functions, and programs: the jobs of a network's call, made once.
+"""Packed layer weights, and programs: the prebuilt job lists of a network call.
 
-Numbers are float32, or bfloat16 kept as uint16. Letters: `K` inputs, `W` columns.
+Data is float32, or bfloat16 stored as uint16. Shapes: `K` inputs, `W` outputs.
 """
 
 from collections.abc import Sequence
@@ -17,31 +17,32 @@ from muzero.inference.compiled.records import JOB, Records
 FloatArray = npt.NDArray[np.float32]
 
 VECTOR = 16
-"""Numbers of a vector: rows of every array, and so inputs and outputs of a layer, are padded to whole vectors."""
+"""Elements per vector. Array rows, and so layer inputs and outputs, are padded to a multiple."""
 
 
 def aligned(shape: int | tuple[int, ...], dtype: npt.DTypeLike) -> npt.NDArray[Any]:
-    """Zeros that begin at a multiple of 64 bytes, as torch allocates them."""
+    """Return a zeroed array aligned to 64 bytes, using torch's allocator."""
     count = int(np.prod(shape)) * np.dtype(dtype).itemsize
     array = torch.zeros(max(count, 1), dtype=torch.uint8).numpy()[:count]
     return array.view(dtype).reshape(shape)
 
 
 def address(array: npt.NDArray[Any]) -> int:
-    """Where an array begins."""
+    """Return the address of an array's data."""
     return int(array.ctypes.data)
 
 
 def round_up(count: int, multiple: int) -> int:
-    """The next multiple."""
+    """Round `count` up to a multiple of `multiple`."""
     return -(-count // multiple) * multiple
 
 
 class PackedLayer:
-    """Weight and bias in the order of the compiled functions, padded with zeros; new ones are written in place.
+    """Zero-padded weight and bias in the layout of the compiled functions, updated in place.
 
     Args:
-        depth, width: Inputs of a tap and outputs, padding included.
+        depth: Inputs per kernel tap, including padding.
+        width: Outputs, including padding.
     """
 
     def __init__(self, num_taps: int, depth: int, width: int, *, relu: bool, dtype: Number) -> None:
@@ -51,7 +52,7 @@ class PackedLayer:
         self.bias: FloatArray = aligned(width, np.float32)
 
     def write(self, matrix: FloatArray, bias: FloatArray | None) -> None:
-        """Matrix `[taps, K, W]` and bias `[W]`, not padded."""
+        """Pack an unpadded weight `[taps, K, W]` and bias `[W]`."""
         _, depth, width = matrix.shape
         whole = np.zeros((self.num_taps, self.depth, self.width), np.float32)
         whole[:, :depth, :width] = matrix
@@ -62,10 +63,10 @@ class PackedLayer:
 
 
 class Workspace:
-    """What the jobs of one evaluator share: scratch, and every array that an address points to.
+    """Scratch memory for one evaluator's jobs. Keeps alive every array that a job points to.
 
     Args:
-        num_rows: Most rows, or pixels with their borders, of a job.
+        num_rows: Maximum number of rows, or pixels including padding, in a job.
     """
 
     def __init__(self, num_rows: int) -> None:
@@ -73,12 +74,15 @@ class Workspace:
         self.zero_rows = self.keep(aligned(num_rows, np.int64))
 
     def keep(self, array: npt.NDArray[Any]) -> npt.NDArray[Any]:
-        """Hold an array for as long as this lives."""
+        """Keep `array` alive for the lifetime of the workspace, and return it."""
         self._kept.append(array)
         return array
 
     def job(self, layer: PackedLayer, x: int, out: int, **fields: int) -> Records:
-        """A job of `layer` from address to address: a linear layer, unless `fields` say otherwise."""
+        """Return a job that applies `layer` from address `x` to address `out`.
+
+        The job is a linear layer unless `fields` overrides the defaults.
+        """
         self._kept.append(layer)
         job = np.zeros((), JOB)
         given = {
@@ -102,7 +106,7 @@ class Workspace:
         return job
 
     def program(self, jobs: Sequence[Records]) -> Records:
-        """`[jobs]`, one behind the other in memory."""
+        """Return the jobs as one contiguous array."""
         program: Records = self.keep(aligned(len(jobs), JOB))
         program[:] = np.stack(jobs)
         return program

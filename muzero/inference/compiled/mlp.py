@@ -1,9 +1,8 @@
-"""MLP networks on the CPU for the executor: one call for a whole step.
+"""Compiled CPU evaluators for MLP networks, with one kernel call per step.
 
-Small networks spend their time between the products: in modules, dispatch and allocation. Here a call leaves Python once,
-writes to arrays that are allocated once, and holds no lock meanwhile.
-
-Letters: `n` rows of a call, `M` chance codes.
+Small networks spend most of their time outside the matrix multiplications, in module calls,
+dispatch and allocation. Here a call leaves Python once, writes to preallocated arrays and releases
+the GIL.
 """
 
 from collections.abc import Callable, Mapping
@@ -31,12 +30,12 @@ _Network = TypeVar("_Network", bound=MLPFunctions)
 
 
 class _Fused(Generic[_Network]):
-    """What the evaluators of both kinds of MLP share: a copy of the network, the root, and f as what follows a state.
+    """Base of the MLP evaluators: holds a copy of the network and compiles the root inference.
 
     Args:
-        batch_size: Most rows of a step.
-        bfloat16: Needs a `bfloat16_unit()`.
-        num_threads: Threads that share the rows of a call.
+        batch_size: Maximum batch size of a step.
+        bfloat16: Whether to multiply in bfloat16. Requires `bfloat16_unit()`.
+        num_threads: Number of threads that split each batch.
     """
 
     num_spare_rows = 0
@@ -58,36 +57,38 @@ class _Fused(Generic[_Network]):
     def _pair(
         self, first: Function, second: Function, choices: Callable[[], Tensor] | None = None
     ) -> TrunkPair:
-        """Two functions as one call: from observations, in float32, or by choices."""
+        """Compile two functions into one call. Without `choices`, it reads float32 observations."""
         dtype = FLOAT32 if choices is None else self._dtype
         pair = TrunkPair(self.network, first, second, choices, dtype, self._num_threads)
         self._pairs.append(pair)
         return pair
 
     def load(self, state: Mapping[str, Tensor]) -> None:
-        """See `Evaluator.load`."""
+        """Load a training network's state dict and repack the weights."""
         load_folded(self.network, self._unfolded, state)
         for pair in self._pairs:
             pair.pack()
 
     @torch.inference_mode()
     def initial(self, observation: Tensor, slab: Tensor, rows: Rows | None) -> Answer:
-        """See `Evaluator.initial`."""
+        """Encode observations and predict their policy and value."""
         x = self.network.features(observation)
         answer = self._root.call.from_inputs(x.contiguous(), slab, rows)
         return read_answer(answer, self.network.spec.actions)
 
 
 class FusedMLP(_Fused[MLPNetwork]):
-    """An `MLPNetwork` on the CPU.
+    """Compiled CPU evaluator for an `MLPNetwork`.
 
-    A row's answer is the same bit for bit whatever rows are beside it. With bfloat16, the steps inside the tree multiply
-    in that; sums, latents and heads are float32, and so is all of the root.
+    Each output is bit-identical regardless of the rest of the batch. With bfloat16, only the matrix
+    multiplications inside the tree use it. Sums, latents, head outputs and all of the root
+    inference stay in float32.
 
-    The executor looks up what an action adds to the first layer; where actions are rows of numbers, each call has a table of its own.
+    The executor looks up an action's contribution to the first layer in a table. For continuous or
+    multi-discrete actions, that table is recomputed for each call.
 
     Args:
-        options: Of all compiled MLPs.
+        options: `batch_size`, `bfloat16` and `num_threads`.
     """
 
     def __init__(self, network: MLPNetwork, **options: Any) -> None:
@@ -101,7 +102,7 @@ class FusedMLP(_Fused[MLPNetwork]):
         )
 
     def recurrent(self, slab: Tensor, rows: Rows) -> Answer:
-        """See `Evaluator.recurrent`."""
+        """Run one dynamics step and prediction."""
         if not isinstance(rows, RowsOfActions):
             return self._step.call.from_latents(slab, rows)
         with torch.inference_mode():
@@ -110,12 +111,13 @@ class FusedMLP(_Fused[MLPNetwork]):
 
 
 class FusedStochasticMLP(_Fused[StochasticMLP]):
-    """A `StochasticMLP` on the CPU, as `FusedMLP`: phi and psi are one call, g and f another.
+    """Compiled CPU evaluator for a `StochasticMLP`, like `FusedMLP`.
 
-    States and afterstates share the slab.
+    The afterstate dynamics and prediction (phi and psi) form one call, and the state dynamics and
+    prediction (g and f) another. States and afterstates share the latent cache.
 
     Args:
-        options: Of all compiled MLPs.
+        options: `batch_size`, `bfloat16` and `num_threads`.
     """
 
     def __init__(self, network: StochasticMLP, **options: Any) -> None:
@@ -131,16 +133,16 @@ class FusedStochasticMLP(_Fused[StochasticMLP]):
         )
 
     def afterstates(self, slab: Tensor, rows: Rows) -> tuple[FloatArray, FloatArray]:
-        """See `ChanceEvaluator.afterstates`."""
+        """Step from states to afterstates and return the chance logits and values."""
         answer = self._to_afterstate.call.from_latents(slab, rows)
         return answer.policy_logits, answer.value
 
     def states(self, slab: Tensor, rows: Rows) -> Answer:
-        """See `ChanceEvaluator.states`."""
+        """Step from afterstates to states with the chance codes in `rows.action`."""
         return self._to_state.call.from_latents(slab, rows)
 
     def recurrent(self, slab: Tensor, rows: Rows) -> Answer:
-        """See `Evaluator.recurrent`; by way of sigma's most likely code, as `StochasticNetwork.step`."""
+        """Run a full step through the most likely chance code, like `StochasticNetwork.step`."""
         chance_logits, _ = self.afterstates(slab, rows)
         onward = Rows(len(rows.action), slab.device)
         onward.source[:] = onward.target[:] = rows.target

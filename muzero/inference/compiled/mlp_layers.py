@@ -1,6 +1,6 @@
-"""Two functions of an MLP, one behind the other, as one compiled call.
+"""Compiles two consecutive functions of an MLP into one call.
 
-Letters: `n` rows of a call, `C` choices (actions, or chance codes), `L` latent size, `W` columns of a layer.
+Shapes: `n` batch size of a call, `C` choices (actions or chance codes).
 """
 
 from collections.abc import Callable
@@ -23,26 +23,27 @@ from muzero.network.factored import weight_of
 from muzero.network.mlp import MLPFunctions, Trunk
 
 CHUNK = 64
-"""Rows that pass all layers together: their hidden units stay in the second-level cache."""
+"""Rows that go through all layers together, so that their activations stay in the L2 cache."""
 
 MIN_ROWS_PER_THREAD = 64
-"""Handing rows to another thread takes about as long as computing so many."""
+"""Handing work to another thread costs about as much as computing this many rows."""
 
 Function = tuple[Trunk, nn.Linear]
-"""A function of a network: hidden layers and an output layer."""
+"""One function of a network: its hidden layers and its output layer."""
 
 
 class TrunkPair:
-    """The first function makes latents, of observations or of other latents by a choice; the second says what they are worth.
+    """Fuses a function that produces latents with the function that predicts from them.
 
-    So h and f make a root and g and f a step; with chance codes phi and psi follow an action, g and f a code.
+    The pairs are h and f for a root, and g and f for a step. With chance codes, phi and psi follow
+    an action, and g and f follow a code.
 
     Args:
-        first: Outputs a latent; behind it there may be the reward's atoms, and then the turn logit.
-        second: Outputs logits, then the value's atoms.
-        choices: `[C, hidden]`, what each choice adds to the first layer, asked for whenever there are new weights; None if the
-            first function takes observations.
-        num_threads: Threads that share the rows of a call.
+        first: Outputs a latent, optionally followed by the reward atoms and then the turn logit.
+        second: Outputs logits followed by the value atoms.
+        choices: Returns `[C, hidden]`, each choice's contribution to the first layer. It is called
+            after every weight update. None if `first` takes observations.
+        num_threads: Number of threads that split each batch.
     """
 
     def __init__(
@@ -82,7 +83,7 @@ class TrunkPair:
                 network,
                 dtype,
                 chunk=CHUNK,
-                # Whatever the logits are of, the executor calls them actions.
+                # The executor treats chance logits as action logits.
                 num_actions=num_logits,
                 reward_first=size if first[1].out_features > size else -1,
                 turn_at=turn_at if first[1].out_features > turn_at else -1,
@@ -97,7 +98,7 @@ class TrunkPair:
 
     def _make_program(self, space: Workspace, dtype: Number) -> Records:
         widest = max(max(layer.depth, layer.width) for layer in self.layers)
-        # A vector may look behind the last row.
+        # A vector load may read past the last row.
         numbers = (CHUNK + 1) * widest
         pair = [space.keep(aligned(numbers, dtype)) for _ in range(2)]
         result = space.keep(aligned(numbers, np.float32))
@@ -110,19 +111,22 @@ class TrunkPair:
         return space.program(jobs)
 
     def pack(self) -> None:
-        """Take the weights of the layers that this was made from."""
+        """Repack the current weights of the source layers."""
         for source, layer in zip(self._sources, self.layers, strict=True):
             layer.write(weight_of(source).t().numpy()[None], source.bias.numpy())
         if self._choices is not None:
-            # The bias of the first layer rides with the choice.
+            # The first layer's bias is folded into the per-choice offsets.
             rows = (self._choices() + self._sources[0].bias).numpy()
             self._offsets[:, : rows.shape[1]] = rows
 
     def write_choices(self, rows: Tensor) -> None:
-        """Let choices 0 to `n - 1` add `rows` `[n, hidden]` to the first layer, until there are new weights."""
+        """Set the first-layer contributions `[n, hidden]` of choices 0 to `n - 1`.
+
+        They remain valid until the next weight update.
+        """
         self._offsets[: len(rows), : rows.shape[1]] = (rows + self._sources[0].bias).numpy()
 
 
 def linear_layers(trunk: Trunk, output: nn.Linear) -> list[nn.Linear]:
-    """The layers of a trunk and its output layer."""
+    """Return the linear layers of a trunk, followed by its output layer."""
     return [*(layer for layer in trunk.layers if isinstance(layer, nn.Linear)), output]

@@ -1,6 +1,6 @@
-"""Weights as panels of columns, in the shapes and the order that `muzero.inference.compiled.tiles` multiplies them in.
+"""Packs weights into the column panels that `muzero.inference.compiled.tiles` multiplies.
 
-Letters: `K` inputs, `W` columns.
+Shapes: `K` inputs, `W` columns.
 """
 
 from functools import cache
@@ -14,19 +14,20 @@ from muzero.network.fused.vectors import PANEL
 
 Number = np.dtype[Any]
 FLOAT32, BFLOAT16_BITS = np.dtype(np.float32), np.dtype(np.uint16)
-"""What networks multiply, as it lies in memory."""
+"""Storage dtypes of the matrix multiplication operands."""
 
 
 @cache
 def has_avx512_bf16() -> bool:
-    """Whether this processor multiplies pairs of bfloat16 in vectors of 16 sums, and numba may use it."""
+    """Return whether this CPU has the AVX512_BF16 dot product and numba can use it."""
     return compiles_for("avx512f", "avx512bf16")
 
 
 def pack(weight: npt.NDArray[np.float32], dtype: Number) -> npt.NDArray[Any]:
-    """Weight `[K, W]`, `W` a multiple of the lanes -> flat panels of columns, each `[K, columns]`.
+    """Pack a weight `[K, W]` into flattened column panels, each `[K, columns]`.
 
-    Those of bfloat16 are `[K / 2, columns, 2]`, `K` even: a column's two inputs side by side.
+    `W` must be a multiple of the vector width. For bfloat16, `K` must be even, and the panels are
+    `[K / 2, columns, 2]`, with two consecutive inputs of a column adjacent.
     """
     numbers = weight if dtype == FLOAT32 else to_bfloat16(weight)
     panels = []

@@ -1,9 +1,11 @@
-"""What compiled code is told, as records in memory: a job for each layer, and a plan for a whole call.
+"""In-memory descriptors for the compiled code: a job per layer and a plan per network call.
 
-A kernel is given the address of a plan, and most fields are addresses too: one number is handed over, not the forty arrays that a call
-works on. `job_at` and `plan_at` make records of addresses; their fields then read as attributes.
+A kernel receives the address of a plan, most of whose fields are addresses too. Python therefore
+passes one integer instead of the forty or so arrays that a call uses. `job_at` and `plan_at` cast
+an address to a record whose fields can be read as attributes.
 
-Letters: `n` rows of a call, `m` of a chunk, `A` actions, `R` rows of a slab, `H` and `W` of an image.
+Shapes: `n` batch size of a call, `m` rows per chunk, `A` actions, `R` latents in the cache (slab),
+`H` and `W` image size.
 """
 
 from typing import Any
@@ -16,7 +18,7 @@ from numba import types
 from muzero.network.fused.vectors import intrinsic
 
 Records = npt.NDArray[np.void]
-"""Records of one kind; `records["field"]` reads or writes one of their fields."""
+"""Structured array of one record type. `records["field"]` reads or writes a field."""
 
 
 def _fields(*names: str) -> list[tuple[str, type[np.generic]]]:
@@ -27,74 +29,79 @@ JOB: np.dtype[np.void] = np.dtype(
     _fields(
         "x",  # address of pixel 0
         "out",
-        "extra",  # what is added before the ReLU, laid out as `out`; 0 for nothing
+        "extra",  # added before the ReLU, laid out like `out`; 0 for none
         "weights",
         "bias",
-        "bias_rows",  # for every pixel, which row of biases it gets
-        "taps",  # for every tap, how many numbers it lies behind the pixel
+        "bias_rows",  # index of each pixel's bias row
+        "taps",  # offset of each tap from the pixel, in elements
         "num_taps",
-        "depth",  # also the step from one pixel to the next
-        "width",  # outputs of a pixel
+        "depth",  # inputs per tap, and the stride between pixels
+        "width",  # outputs per pixel
         "relu",
-        "to_float",  # write float32, also where numbers are bfloat16
+        "to_float",  # write float32 even if the dtype is bfloat16
         "num_images",
         "height",
-        "row_length",  # pixels
+        "row_length",  # in pixels
         "first",  # first pixel of the first image
-        "image_step",  # pixels from image to image
+        "image_step",  # stride between images, in pixels
         "row_step",
         "out_first",
         "out_image_step",
         "out_row_step",
-        "zeros",  # as many zeros as a pixel has outputs
+        "zeros",  # address of `width` zeros
     )
 )
-"""One linear layer or convolution over a batch of images whose rows of pixels lie in memory with a border in between.
+"""One linear layer or convolution over a batch of padded images.
 
-A linear layer is a job too: one image of one row, whose pixels are the samples. A pixel's inputs are `num_taps` runs of `depth`
-numbers; those of a 3x3 convolution are the pixel itself and its neighbours.
+A linear layer is described as a single image with one row, whose pixels are the batch elements. A
+pixel's input is `num_taps` runs of `depth` elements. For a 3x3 convolution, the taps are the pixel
+and its eight neighbours.
 """
 
 PLACES = ("inputs", "slab", "source", "target", "action")
-"""Fields of a plan that are new at every call; they come first."""
+"""Plan fields that change on every call. They come first in the record."""
 
 PLAN: np.dtype[np.void] = np.dtype(
     [
         *_fields(
-            *PLACES,  # addresses: of rows that are read, of `[R, ...]` latents, of int64 [n] rows there and here, and of actions; 0 for none
+            # Addresses of the inputs, the `[R, ...]` latent cache, and the int64 `[n]` source
+            # indices, target indices and actions; 0 if absent.
+            *PLACES,
             "program",  # address of the jobs
             "num_jobs",
             "num_rows",  # n
-            "logits",  # addresses of the answer, float32 [n, A] and [n]
+            "logits",  # addresses of the outputs, float32 [n, A] and [n]
             "value",
             "reward",
             "turn",
             "num_actions",  # A
-            "reward_first",  # column of the reward's first atom; below 0 if there is none
+            "reward_first",  # column of the first reward atom; negative if there is none
             "reward_atoms",
-            "turn_at",  # column of the turn logit; below 0 if there is none
+            "turn_at",  # column of the turn logit; negative if there is none
             "value_atoms",
             "squashes_rewards",
             "squashes_values",
-            "size",  # bytes of a number
+            "size",  # bytes per element
             "run_layer",  # addresses of `muzero.inference.compiled.functions`
             "round_run",
             "scale_run",
             "bounds_of_run",
             "chunk",  # m
-            "num_first",  # jobs that lead to a latent and a reward; the others are the prediction
-            "num_inputs",  # numbers of a vector that is read; planes of observations [n, planes, H, W]; 0 for images that are latents
-            "channels",  # of a latent; all numbers of one that is a vector
-            "height",  # H; 0 where latents are vectors
+            "num_first",  # jobs that produce the latent and reward; the rest predict
+            # Length of an input vector, or planes of observations `[n, planes, H, W]`; 0 if the
+            # inputs are image latents.
+            "num_inputs",
+            "channels",  # latent channels, or the length of a vector latent
+            "height",  # H; 0 for vector latents
             "width",
-            "is_residual",  # of vectors: whether the first jobs give what is added to the latent that was read
-            "scratch",  # of images: address of float32, one for each plane and two at least
+            "is_residual",  # vector latents: whether the output is added to the input latent
+            "scratch",  # image latents: address of max(planes, 2) float32 values
         ),
-        ("reward_step", np.float32),  # from atom to atom
+        ("reward_step", np.float32),  # spacing of the atoms
         ("value_step", np.float32),
     ]
 )
-"""One call of a network: from latents by actions to latents and what is read off them, or from observations."""
+"""One network call: from observations, or latents and actions, to latents and predictions."""
 
 
 def _reader(kind: np.dtype[np.void]) -> Any:
@@ -102,7 +109,7 @@ def _reader(kind: np.dtype[np.void]) -> Any:
 
     @intrinsic
     def record_at(typing: Any, address: Any) -> Any:
-        """The record at an address."""
+        """Cast an address to a record."""
 
         def generate(context: Any, builder: Any, _: Any, arguments: Any) -> Any:
             return builder.inttoptr(arguments[0], context.get_value_type(record))

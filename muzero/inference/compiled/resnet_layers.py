@@ -1,6 +1,6 @@
-"""The layers of a residual network, packed once, and its calls: a program per thread over buffers of its own.
+"""Packed ResNet layers and their compiled calls, with a program and buffers per thread.
 
-Letters: `C` channels, `H` and `W` of the latent, `A` actions.
+Shapes: `C` channels, `H` and `W` latent size.
 """
 
 import numpy as np
@@ -22,17 +22,17 @@ from muzero.network.layers import ConvNorm, ResidualBlock
 from muzero.network.resnet import ResNetNetwork
 
 MIN_ROWS_PER_THREAD = 8
-"""Handing rows to another thread takes about as long as computing so many."""
+"""Handing work to another thread costs about as much as computing this many rows."""
 
 CHUNK_BYTES = 2**18
-"""Of a buffer of images, of which there are three."""
+"""Target size of each of the three image buffers."""
 
 MAX_CHUNK = 32
-"""Rows of a chunk."""
+"""Maximum number of rows per chunk."""
 
 
 class Tower:
-    """The layers of residual blocks."""
+    """Packed layers of a stack of residual blocks."""
 
     def __init__(self, num_blocks: int, depth: int, dtype: Number) -> None:
         self._layers = [
@@ -40,7 +40,7 @@ class Tower:
         ]
 
     def jobs(self, images: Images, state: int, branch: int) -> list[Records]:
-        """Over a buffer of images, in place; `branch` is another, for what lies between."""
+        """Return jobs that update buffer `state` in place, with `branch` as scratch space."""
         made = []
         for first, second in zip(self._layers[::2], self._layers[1::2], strict=True):
             made.append(images.convolution(first, state, branch))
@@ -48,16 +48,18 @@ class Tower:
         return made
 
     def write(self, blocks: list[ResidualBlock]) -> None:
-        """Take the weights of blocks whose norms are folded."""
+        """Copy the weights of blocks whose normalization layers are already folded."""
         convolutions = [part.conv for block in blocks for part in (block.first, block.second)]
         for layer, conv in zip(self._layers, convolutions, strict=True):
             layer.write(convolution_matrix(conv.weight), bias_of(conv))
 
 
 class ResNetLayers:
-    """All layers of a network. A step goes by way of one convolution and the tower to the heads, whose input is scaled.
+    """Packed layers of a whole ResNet.
 
-    Where actions are rows of numbers, `write_choices` tells what those of a call, `batch_size` at most, add to the convolution.
+    A step runs one convolution, the residual tower and the heads; the prediction heads read the
+    scaled latent. For continuous or multi-discrete actions, `write_choices` sets each action's
+    contribution to the first convolution before every call, for at most `batch_size` actions.
     """
 
     def __init__(self, network: ResNetNetwork, dtype: Number, batch_size: int) -> None:
@@ -68,7 +70,8 @@ class ResNetLayers:
         self._depth = depth = round_up(channels, VECTOR)
         planes = network.spec.observation_shape[0]
         self._plane_depth = round_up(planes, VECTOR)
-        # Boards keep their size; torch computes the representations that shrink images.
+        # Only representations that keep the board size are compiled. Downsampling ones run in
+        # torch.
         self.reads_planes = first_convolution(network).stride == (1, 1)
         num_blocks = len(residual_blocks(network.representation)) if self.reads_planes else 0
 
@@ -86,7 +89,7 @@ class ResNetLayers:
         self._prediction = HeadLayers(predictions, size, depth, dtype)
 
     def write(self, network: ResNetNetwork) -> None:
-        """Take the weights of a network that `prepare_inference` has folded."""
+        """Copy the weights of a network that `prepare_inference` has folded."""
         if not network.spec.actions.is_row:
             assert network.action_table is not None
             self.write_choices(network.action_table)
@@ -100,19 +103,19 @@ class ResNetLayers:
             self._representation.write(residual_blocks(network.representation))
 
     def write_choices(self, table: Tensor) -> None:
-        """Let actions 0 to `n - 1` add `table` `[n, H W, C]` to the first convolution of a step."""
+        """Set the contributions `[n, H W, C]` of actions 0 to `n - 1` to the first convolution."""
         rows = table.flatten(0, 1)
         self._table[: len(rows), : rows.shape[1]] = rows.float().numpy()
 
     def calls(self, network: ResNetNetwork, num_threads: int) -> tuple[CompiledCall, CompiledCall]:
-        """Root and step."""
+        """Return the compiled calls for root inference and for a step."""
         workers = [self._worker(network) for _ in range(num_threads)]
         roots, steps = zip(*workers, strict=True)
         root = CompiledCall(list(roots), min_rows=MIN_ROWS_PER_THREAD)
         return root, CompiledCall(list(steps), min_rows=MIN_ROWS_PER_THREAD)
 
     def _worker(self, network: ResNetNetwork) -> tuple[Records, Records]:
-        """Plans of root and step, over buffers that no other worker uses."""
+        """Return one thread's root and step plans, which use that thread's own buffers."""
         dtype, spec = self._dtype, network.spec
         num_pixels = (self._height + 1) * (self._width + 1)
         chunk = CHUNK_BYTES // (num_pixels * self._depth * dtype.itemsize)
@@ -156,10 +159,10 @@ class ResNetLayers:
 
 
 def residual_blocks(module: nn.Module) -> list[ResidualBlock]:
-    """All in a module, in their order."""
+    """Return all residual blocks of a module, in order."""
     return [block for block in module.modules() if isinstance(block, ResidualBlock)]
 
 
 def first_convolution(network: ResNetNetwork) -> nn.Conv2d:
-    """What reads the observation."""
+    """Return the convolution that reads the observation."""
     return next(m for m in network.representation.modules() if isinstance(m, ConvNorm)).conv

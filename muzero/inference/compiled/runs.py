@@ -1,7 +1,7 @@
-"""Work on runs of numbers in memory, in vectors: copies with another scale, bounds, the mean of a distribution.
+"""Vectorized operations on contiguous runs of numbers: rescaling, min/max and softmax mean.
 
-Addresses are int64, counts are in numbers, which are float32 or bfloat16. What only reads may look at up to 15 numbers
-behind a run, which it ignores.
+Addresses are int64. Counts are in elements, which are float32 or bfloat16. Read-only operations may
+load up to 15 elements past the end of a run, and ignore them.
 """
 
 import math
@@ -27,13 +27,14 @@ from muzero.network.fused.vectors import (
 LANES = 16
 _FLOATS = ir.VectorType(FLOAT, LANES)
 _INTEGERS = ir.VectorType(INT32, LANES)
-_PLACES = ir.Constant(_INTEGERS, list(range(LANES)))
+_LANE_INDICES = ir.Constant(_INTEGERS, list(range(LANES)))
 
-# exp(x) = 2**n exp(r) with n = round(x / ln 2), so that |r| is at most ln(2) / 2; ln 2 in two parts keeps r exact.
+# exp(x) = 2**n exp(r) with n = round(x / ln 2), so |r| <= ln(2) / 2. Splitting ln 2 into two parts
+# keeps r exact.
 _LOG2_E = 1.4426950408889634
 _LN2_HIGH, _LN2_LOW = 0.693359375, -2.12194440e-4
 _LOWEST = -87.0
-# Added and taken away again, it rounds to an integer, which stands in the last bits in between.
+# Adding and subtracting this rounds to an integer. The sum holds that integer in its low bits.
 _MAGIC = 12582912.0
 # exp(r) = 1 + r + r**2 p(r); coefficients of Cephes' expf, highest power first.
 _P = (1.9875691500e-4, 1.3981999507e-3, 8.3334519073e-3, 4.1665795894e-2, 1.6666665459e-1, 0.5)
@@ -42,7 +43,7 @@ _P = (1.9875691500e-4, 1.3981999507e-3, 8.3334519073e-3, 4.1665795894e-2, 1.6666
 def _scale_run(from_float: bool, to_float: bool) -> Any:
     @intrinsic
     def scale_run(typing: Any, run: Any, out: Any, count: Any, offset: Any, factor: Any) -> Any:
-        """`out = (run - offset) * factor`."""
+        """Compute `out = (run - offset) * factor`."""
 
         def generate(context: Any, builder: Any, _: Any, arguments: Any) -> Any:
             run, out, count, offset, factor = arguments
@@ -72,7 +73,7 @@ scale_bfloat16_to_bfloat16 = _scale_run(from_float=False, to_float=False)
 
 @intrinsic
 def fill_zeros(typing: Any, run: Any, num_bytes: Any) -> Any:
-    """Zero so many bytes."""
+    """Set `num_bytes` bytes to zero."""
 
     def generate(context: Any, builder: Any, _: Any, arguments: Any) -> Any:
         run, num_bytes = arguments
@@ -84,7 +85,7 @@ def fill_zeros(typing: Any, run: Any, num_bytes: Any) -> Any:
 
 @intrinsic
 def copy_bytes(typing: Any, to: Any, run: Any, num_bytes: Any) -> Any:
-    """Copy so many bytes."""
+    """Copy `num_bytes` bytes from `run` to `to`."""
 
     def generate(context: Any, builder: Any, _: Any, arguments: Any) -> Any:
         to, run, num_bytes = arguments
@@ -103,12 +104,15 @@ def _over_vectors(
     states: list[Any],
     body: Callable[[Any, Any, Any, list[Any]], list[Any]],
 ) -> list[Any]:
-    """Emit `states = body(index, values, is_inside, states)` over vectors of 16 numbers; the last may reach beyond."""
+    """Emit a loop of `states = body(index, values, is_inside, states)` over 16-lane vectors.
+
+    The last vector may extend past the run. `is_inside` masks the valid lanes.
+    """
     places = [cgutils.alloca_once_value(builder, state) for state in states]
     with cgutils.for_range_slice(builder, number(0), count, number(LANES), INT64) as (index, _):
         values = load_numbers(builder, run, index, LANES, is_float)
         left = builder.trunc(builder.sub(count, index), INT32)
-        is_inside = builder.icmp_signed("<", _PLACES, broadcast(builder, left, LANES))
+        is_inside = builder.icmp_signed("<", _LANE_INDICES, broadcast(builder, left, LANES))
         new = body(index, values, is_inside, [builder.load(place) for place in places])
         for value, place in zip(new, places, strict=True):
             builder.store(value, place)
@@ -116,11 +120,11 @@ def _over_vectors(
 
 
 def _reduce(builder: Any, vector: Any, combine: Callable[[Any, Any], Any]) -> Any:
-    """All lanes into one, in a fixed order."""
+    """Emit a reduction of all lanes to a scalar, in a fixed order."""
     width = LANES
     while width > 1:
         width //= 2
-        # Lane i takes what stands `width` lanes further.
+        # Combine lane i with lane i + width.
         order = [(lane + width) % LANES for lane in range(LANES)]
         vector = combine(
             vector, builder.shuffle_vector(vector, vector, ir.Constant(_INTEGERS, order))
@@ -139,7 +143,7 @@ def _larger(builder: Any, a: Any, b: Any) -> Any:
 def _bounds_of_run(is_float: bool) -> Any:
     @intrinsic
     def bounds_of_run(typing: Any, run: Any, count: Any) -> Any:
-        """Smallest and largest number; NaN is passed over."""
+        """Return the minimum and maximum, ignoring NaN."""
         result = types.UniTuple(types.float32, 2)
 
         def generate(context: Any, builder: Any, _: Any, arguments: Any) -> Any:
@@ -167,13 +171,13 @@ bounds_of_bfloat16 = _bounds_of_run(is_float=False)
 
 
 def _emit_exp(builder: Any, x: Any) -> Any:
-    """Exponentials of a vector of numbers up to 0, to two units in the last place; below -87 as at -87."""
+    """Emit exp of a non-positive vector, accurate to 2 ulp. Inputs are clamped at -87."""
     floats, integers = x.type, ir.VectorType(INT32, x.type.count)
 
     def constant(value: float) -> Any:
         return splat(floats, value)
 
-    # An unordered comparison is true for NaN, which so comes through.
+    # An unordered comparison is true for NaN, so NaN propagates.
     x = builder.select(builder.fcmp_unordered(">", x, constant(_LOWEST)), x, constant(_LOWEST))
     shifted = builder.fadd(builder.fmul(x, constant(_LOG2_E)), constant(_MAGIC))
     n = builder.fsub(shifted, constant(_MAGIC))
@@ -191,7 +195,10 @@ def _emit_exp(builder: Any, x: Any) -> Any:
 
 @intrinsic
 def mean_place(typing: Any, logits: Any, count: Any) -> Any:
-    """Mean place of `softmax(logits)`, float32, counted from the middle of an odd number; exactly 0 for equal logits."""
+    """Return the float32 mean index of `softmax(logits)`, relative to the middle index.
+
+    `count` must be odd. The result is exactly 0 for equal logits.
+    """
 
     def generate(context: Any, builder: Any, _: Any, arguments: Any) -> Any:
         logits, count = arguments
@@ -212,7 +219,9 @@ def mean_place(typing: Any, logits: Any, count: Any) -> Any:
             weight = _emit_exp(builder, builder.fsub(values, high))
             weight = builder.select(is_inside, weight, splat(_FLOATS, 0.0))
             first = builder.trunc(builder.sub(index, middle), INT32)
-            place = builder.sitofp(builder.add(_PLACES, broadcast(builder, first, LANES)), _FLOATS)
+            place = builder.sitofp(
+                builder.add(_LANE_INDICES, broadcast(builder, first, LANES)), _FLOATS
+            )
             return [
                 builder.fadd(weighted, builder.fmul(weight, place)),
                 builder.fadd(total, weight),

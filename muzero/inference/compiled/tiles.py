@@ -1,17 +1,15 @@
-"""Matrix products by register tiles: some rows times a panel of columns, summed in float32 in vector registers.
+"""Register-tiled matrix multiplication: a few rows times a column panel, summed in float32.
 
-Numbers are float32, or bfloat16 where the processor multiplies pairs of those (AVX512_BF16): one instruction then adds two
-products to every sum, in the time of one in float32. A *word* is what is multiplied at once, four bytes: one float32, or two
-bfloat16 that follow each other among a row's inputs.
+Operands are float32, or bfloat16 on CPUs with AVX512_BF16. There, one instruction adds two products
+to each sum in the time that float32 needs for one. A *word* is the four bytes multiplied at once:
+one float32, or two consecutive bfloat16 inputs of a row.
 
-A product of a few rows with a small weight is over before a library has looked at it. Here a tile is compiled for every
-number of rows; each entry of the result is summed in one fixed order, so that it depends neither on the rows beside it nor
-on where arrays begin in memory.
+For a few rows and a small weight, a BLAS call costs more than the multiplication itself. A tile is
+therefore compiled for each number of rows. Every output is summed in a fixed order, so it depends
+neither on the rest of the batch nor on memory alignment.
 
-The inputs of a row are `taps` runs of `depth` numbers each: one run for a linear layer, nine for a 3x3 convolution over an
-image that lies in memory as rows of channels.
-
-Letters: `K` inputs (taps times depth), `W` columns.
+The input of a row is `taps` runs of `depth` elements: one run for a linear layer, and nine for a
+3x3 convolution over a channels-last image.
 """
 
 from collections.abc import Sequence
@@ -43,23 +41,25 @@ from muzero.network.fused.vectors import (
 )
 
 _FLOAT32, _BFLOAT16 = np.float32(0.0), np.uint16(0)
-"""Any number of a type: numba compiles what takes one for the type that it is."""
+"""Example scalars whose type selects the specialization that numba compiles."""
 
 
 @intrinsic
 def _tile(
     typing: Any, shape: Any, x: Any, weight: Any, bias: Any, extra: Any, out: Any, example: Any
 ) -> Any:
-    """One tile: `out[r] = bias[bias_rows[r]] + extra[r] + x[r] @ weight`. Steps between rows are in numbers.
+    """Compute one tile: `out[r] = bias[bias_rows[r]] + extra[r] + x[r] @ weight`.
+
+    Row strides are in elements.
 
     Args:
-        shape: Rows, and vectors of the panel.
-        x: Address, address of the taps' offsets, number of taps, and `depth`, which is its step too.
+        shape: Number of rows, and number of vectors in the panel.
+        x: Address, address of the tap offsets, number of taps, and `depth` (also the stride).
         weight: Address of the panel.
-        bias: Address (float32), address of `bias_rows`, step.
-        extra: Address, step.
-        out: Address, step, whether it gets a ReLU, whether it is float32.
-        example: A number of the type of all others.
+        bias: Address (float32), address of `bias_rows`, stride.
+        extra: Address, stride.
+        out: Address, stride, whether to apply ReLU, whether to write float32.
+        example: A scalar of the operands' dtype.
     """
     pair, triple, four = (types.UniTuple(types.int64, count) for count in (2, 3, 4))
     result = types.Tuple((*pair, types.boolean, types.boolean))
@@ -84,7 +84,7 @@ def _tile(
 def _emit_tile(
     builder: Any, rows: int, vectors: int, weight: Any, matrices: Sequence[Any], is_float: bool
 ) -> None:
-    """`matrices` are `x`, `bias`, `extra` and `out` of `_tile`."""
+    """Emit the code for one tile shape. `matrices` holds `x`, `bias`, `extra` and `out`."""
     x, taps, num_taps, depth = matrices[0]
     bias, bias_rows, bias_step = matrices[1]
     extra, extra_step = matrices[2]
@@ -135,7 +135,7 @@ def _emit_tile(
 
     sums = loop(builder, num_taps, sums, over_taps)
     zero = splat(vector, 0.0)
-    # A NaN passes: it compares as unordered.
+    # The unordered comparison lets NaN propagate.
     positive = [
         builder.select(builder.fcmp_unordered(">", total, zero), total, zero) for total in sums
     ]
@@ -157,7 +157,7 @@ def _emit_tile(
 
 
 def _multiply_add(builder: Any, words: Any, others: Any, total: Any) -> Any:
-    """`total` plus the products of two vectors of words."""
+    """Emit `total` plus the products of two vectors of words."""
     if words.type.element == FLOAT:
         name = f"llvm.fmuladd.v{LANES}f32"
         return call(builder, name, total.type, words, others, total)
@@ -169,7 +169,7 @@ def _multiply_add(builder: Any, words: Any, others: Any, total: Any) -> Any:
 
 @inlined
 def _multiply_panel(job: Any, first: int, place: int, to: int, size: int, example: Any) -> None:
-    """A row of pixels from `place` on, times the panel of columns from `first` on, to the pixels from `to` on."""
+    """Multiply the pixel row at `place` by the panel at column `first`, writing at pixel `to`."""
     depth, width, num_rows = job.depth, job.width, job.row_length
     num_vectors, column = min(PANEL, width - first) // LANES, to * width + first
     out_size = 4 if job.to_float != 0 else size
@@ -195,7 +195,7 @@ def _multiply_panel(job: Any, first: int, place: int, to: int, size: int, exampl
 
 @inlined
 def _multiply(job: Any, size: int, example: Any) -> None:
-    """Do a job whose numbers have the type of `example`, so many bytes each."""
+    """Run a job whose elements have the type of `example` and take `size` bytes each."""
     for first in range(0, job.width, PANEL):
         for image in range(job.num_images):
             for row in range(job.height):
@@ -205,10 +205,10 @@ def _multiply(job: Any, size: int, example: Any) -> None:
 
 
 def run_layer(address: int) -> None:
-    """Do the job at an address in float32."""
+    """Run the job at `address` in float32."""
     _multiply(job_at(address), 4, _FLOAT32)
 
 
 def run_layer_bfloat16(address: int) -> None:
-    """The same in bfloat16; needs `has_avx512_bf16()`."""
+    """Run the job at `address` in bfloat16. Requires `has_avx512_bf16()`."""
     _multiply(job_at(address), 2, _BFLOAT16)

@@ -1,6 +1,8 @@
-"""How the executor reads and keeps the latents of a fully connected network: float32 `[R, L]` in the slab.
+"""Reads and stores MLP latents for the executor. The latent cache (slab) is float32 `[R, L]`.
 
-Both functions work on `rows` rows of a call, from `first` on. Letters: `R` rows of a slab, `L` latent size.
+Both public functions process `rows` batch elements starting at `first`.
+
+Shapes: `R` cached latents, `L` latent size.
 """
 
 from typing import Any
@@ -15,7 +17,7 @@ from muzero.network.fused.kernels import MIN_RANGE, ONE, ZERO
 
 @inlined
 def read_vectors(plan: Any, entry: Any, first: int, rows: int) -> None:
-    """Observations or latents become the inputs of the job `entry`; an action names its biases."""
+    """Copy observations or latents to the input of job `entry`, and select each action's biases."""
     for i in range(rows):
         _put_row(plan, entry, _input_of(plan, first + i), i, plan.num_inputs, ZERO, ONE)
     if plan.action != 0:
@@ -24,7 +26,7 @@ def read_vectors(plan: Any, entry: Any, first: int, rows: int) -> None:
 
 @inlined
 def keep_vectors(plan: Any, last: Any, onward: Any, first: int, rows: int) -> None:
-    """`scale_latent` of the outputs of the job `last`, to the inputs of `onward` and to the slab."""
+    """Apply `scale_latent` to the output of job `last`; write it to `onward` and the cache."""
     channels, target = plan.channels, integers_at(plan.target)
     for i in range(rows):
         row = last.out + 4 * i * last.width
@@ -50,7 +52,7 @@ def _input_of(plan: Any, row: int) -> int:
 def _put_row(
     plan: Any, job: Any, run: int, i: int, count: int, low: np.float32, factor: np.float32
 ) -> None:
-    """`(run - low) * factor` becomes row `i` of the inputs of a job, zeros behind it."""
+    """Write `(run - low) * factor`, zero-padded, to row `i` of a job's input."""
     size, depth = plan.size, job.depth
     to = job.x + size * i * depth
     call_on_run(plan.round_run, run, to, count, low, factor)
