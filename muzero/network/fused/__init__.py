@@ -1,1 +1,1 @@
-"""Training on a CPU with forward and backward passes of its own, and the loops they are made of (docs/learner.md)."""
+"""Fused forward and backward kernels for training on a CPU (docs/learner.md)."""

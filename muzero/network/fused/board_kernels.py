@@ -1,9 +1,10 @@
-"""The loops of `muzero.network.fused.convolution`.
+"""Kernels for the Toom-Cook convolution in `muzero.network.fused.convolution`.
 
-Boards pass in groups, whose values at the points never leave the cache: written to memory, they would cost all that is saved.
-All arrays are float32 and contiguous.
+Boards are processed in groups small enough that their transformed values stay in the CPU cache.
+Writing those values to main memory would cancel the saving. All arrays are contiguous float32.
 
-Letters: `n` boards, `H, W` their sides, `P, Q` points along these, `C` and `D` channels before and after, at least `PANEL`.
+Shapes: `n` boards, `H, W` board size, `P, Q` evaluation points per axis, `C` input channels and `D`
+output channels (both at least `PANEL`).
 """
 
 from typing import NamedTuple
@@ -15,33 +16,33 @@ from muzero.network.fused.small_products import address_of, multiply
 from muzero.network.fused.vectors import prefetch
 
 GROUP = 24
-"""Boards that pass together: a multiple of the rows of any processor's tile."""
+"""Boards per group. A multiple of the tile height on every supported CPU."""
 
 
 class Basis(NamedTuple):
-    """What leads from the squares of a board, or of a kernel, to points; the transposes lead back."""
+    """Matrices that evaluate a board or a kernel at the points. Their transposes map back."""
 
     down: Array
-    """`[P, H]`."""
+    """`[P, H]` transform along the height."""
     along: Array
-    """`[Q, W]`."""
+    """`[Q, W]` transform along the width."""
 
 
 class Room(NamedTuple):
-    """Where kernels work; see `room_for`."""
+    """Scratch buffers for the kernels, allocated by `room_for`."""
 
     inputs: Array
-    """`[P Q, >= GROUP C]`: a matrix for each point."""
+    """`[P Q, >= GROUP C]` transformed inputs, one matrix per point."""
     outputs: Array
-    """`[P Q, >= GROUP D]`."""
+    """`[P Q, >= GROUP D]` transformed outputs."""
     kernel: Array
-    """`[P Q, >= C D]`."""
+    """`[P Q, >= C D]` transformed convolution kernel."""
     half: Array
-    """`[P, >= W max(C, D)]`: a board that is transformed in one direction."""
+    """`[P, >= W max(C, D)]` one board, transformed along one axis."""
 
 
 def room_for(height: int, width: int, num_channels: int) -> Room:
-    """For boards of these sides, with at most so many channels before and after."""
+    """Allocate scratch buffers for this board size and up to `num_channels` channels."""
     num_points = (height + 2) * (width + 2)
     sizes = (
         (num_points, GROUP),
@@ -49,13 +50,13 @@ def room_for(height: int, width: int, num_channels: int) -> Room:
         (num_points, num_channels),
         (height + 2, width),
     )
-    # An odd number of cache lines from row to row, or all rows would want the same places in the cache.
+    # Make the row stride an odd number of cache lines, so that rows map to different cache sets.
     return Room(*(empty(rows, 16 * (-(-count * num_channels // 16) | 1)) for rows, count in sizes))
 
 
 @inlined
-def _ask_for(x: Array, board: int, part: int, num_parts: int) -> None:
-    """Prefetch a part of a board: asked for bit by bit, memory arrives while the one before is worked on."""
+def _prefetch_part(x: Array, board: int, part: int, num_parts: int) -> None:
+    """Prefetch one part of a board, so that loading it overlaps with work on the previous one."""
     size = x.strides[0] // num_parts
     for offset in range(part * size, (part + 1) * size, 64):
         prefetch(address_of(x, board) + offset)
@@ -63,7 +64,7 @@ def _ask_for(x: Array, board: int, part: int, num_parts: int) -> None:
 
 @compiled()
 def _to_points(basis: Basis, x: Array, points: Array, half: Array) -> None:
-    """`[n, H, W, C]` -> a matrix `[n, C]` in each row of `points`."""
+    """Transform boards `[n, H, W, C]` into one `[n, C]` matrix per row of `points`."""
     down, along = basis
     num_boards, height, width, num_channels = x.shape
     for board in range(num_boards):
@@ -75,7 +76,7 @@ def _to_points(basis: Basis, x: Array, points: Array, half: Array) -> None:
             False,
         )
         for row in range(len(down)):
-            _ask_for(x, board + 1, row, len(down))
+            _prefetch_part(x, board + 1, row, len(down))
             multiply(
                 (len(along), width, num_channels),
                 (address_of(along, 0), 4 * width, 4),
@@ -90,12 +91,12 @@ def _to_points(basis: Basis, x: Array, points: Array, half: Array) -> None:
 
 @compiled()
 def _to_squares(basis: Basis, points: Array, x: Array, half: Array) -> None:
-    """The transpose of `_to_points`."""
+    """Apply the transpose of `_to_points`."""
     down, along = basis
     num_boards, height, width, num_channels = x.shape
     for board in range(num_boards):
         for row in range(len(down)):
-            _ask_for(x, board + 1, row, len(down))
+            _prefetch_part(x, board + 1, row, len(down))
             multiply(
                 (width, len(along), num_channels),
                 (address_of(along, 0), 4, 4 * width),
@@ -119,7 +120,10 @@ def _to_squares(basis: Basis, points: Array, x: Array, half: Array) -> None:
 def convolve_boards(
     bases: tuple[Basis, Basis, Basis], x: Array, kernel: Array, y: Array, room: Room
 ) -> None:
-    """`x` `[n, H, W, C]` and `kernel` `[C, 3, 3, D]` -> `y` `[n, H, W, D]`; `bases` are of these three."""
+    """Convolve `x` `[n, H, W, C]` with `kernel` `[C, 3, 3, D]` into `y` `[n, H, W, D]`.
+
+    `bases` holds the transforms of `x`, `kernel` and `y`, in that order.
+    """
     before, after = x.shape[3], y.shape[3]
     _to_points(bases[1], kernel, room.kernel, room.half)
     for first in range(0, len(x), GROUP):
@@ -140,7 +144,10 @@ def convolve_boards(
 def kernel_gradient(
     bases: tuple[Basis, Basis, Basis], x: Array, to_kernel: Array, to_y: Array, room: Room
 ) -> None:
-    """`x` of `convolve_boards` and the gradient of its `y` -> that of its kernel; `D` is a multiple of `PANEL`."""
+    """Compute the kernel gradient of `convolve_boards` from `x` and the output gradient `to_y`.
+
+    `D` must be a multiple of `PANEL`.
+    """
     before, after = x.shape[3], to_y.shape[3]
     for first in range(0, len(x), GROUP):
         group = x[first : first + GROUP]

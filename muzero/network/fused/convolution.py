@@ -1,13 +1,16 @@
-"""3x3 convolutions of small boards in training, with a fifth of the multiplications (Toom-Cook, or Winograd's, over a whole board).
+"""Whole-board Toom-Cook (Winograd) 3x3 convolution for training on small boards.
 
-To convolve a line of `H` squares with 3 weights is to multiply two polynomials, and their product is known by its values at `H + 2`
-points. So board and kernel are evaluated at `(H + 2) (W + 2)` points, channels are mixed there by one matrix product each, and the board is
-interpolated back: 72 products for connect four instead of 378. All three steps are linear, so the way back is their transposes.
+Convolving a line of `H` squares with 3 weights is a polynomial multiplication, whose result is
+determined by its values at `H + 2` points. The board and the kernel are therefore evaluated at `(H
++ 2) (W + 2)` points, the channels are mixed by one matrix multiplication per point, and the result
+is interpolated back. That takes about a fifth of the multiplications: 72 instead of 378 for Connect
+Four. All three steps are linear, so the backward pass applies their transposes.
 
-Interpolation magnifies rounding, the more the longer a line is: to 6e-6 of a result's size at 6 x 7 and 1e-4 at 9 x 9, which is still
-below that of TF32, in which torch convolves on CUDA.
+Interpolation amplifies rounding errors, more so on larger boards: the relative error is 6e-6 at 6 x
+7 and 1e-4 at 9 x 9. That is still below the error of TF32, which torch uses for convolutions on
+CUDA.
 
-Letters: `B` positions, `C` and `D` channels before and after, `H, W` sides of the board.
+Shapes: `B` batch size, `C` input channels, `D` output channels, `H, W` board size.
 """
 
 from functools import cache
@@ -27,19 +30,19 @@ MIN_SIDE, MAX_SIDE = 3, 9
 
 
 def convolve(conv: nn.Conv2d, x: Tensor) -> Tensor:
-    """`conv(x)` of `[B, C, H, W]`, by the fastest way that there is for its sizes."""
+    """Compute `conv(x)` for `x` `[B, C, H, W]` with the fastest implementation for its shape."""
     if not fuses_layer(x):
         return conv(x)
     if (conv.kernel_size, conv.stride, conv.padding) == ((1, 1), (1, 1), (0, 0)):
-        # One matrix product, in two thirds of a convolution's time.
+        # As one matrix multiplication, this takes two thirds of the convolution's time.
         return F.linear(x.movedim(1, -1), conv.weight.flatten(1), conv.bias).movedim(-1, 1)
-    if not _pays(conv, x):
+    if not _benefits_from_transform(conv, x):
         return conv(x)
     y = FusedConvolution.apply(x, conv.weight)
     return y if conv.bias is None else y + conv.bias[:, None, None]
 
 
-def _pays(conv: nn.Conv2d, x: Tensor) -> bool:
+def _benefits_from_transform(conv: nn.Conv2d, x: Tensor) -> bool:
     num_positions, _, *sides = x.shape
     after, before = conv.weight.shape[:2]
     return (
@@ -47,17 +50,21 @@ def _pays(conv: nn.Conv2d, x: Tensor) -> bool:
         and all(MIN_SIDE <= side <= MAX_SIDE for side in sides)
         and x.shape[1] == before >= PANEL
         and after % PANEL == 0
-        # To transform the kernel costs as much as so many positions.
+        # Transforming the kernel costs about as much as transforming this many positions.
         and num_positions >= after
     )
 
 
 class FusedConvolution(torch.autograd.Function):
-    """`conv2d(x, weight, padding=1)` of `[B, C, H, W]` and `[D, C, 3, 3]`, channels last; `convolve` knows the sizes that it takes."""
+    """`conv2d(x, weight, padding=1)` for `x` `[B, C, H, W]` and `weight` `[D, C, 3, 3]`.
+
+    The output is channels-last. Call it through `convolve`, which checks that the shape is
+    supported.
+    """
 
     @staticmethod
     def forward(ctx: Any, x: Tensor, weight: Tensor) -> Tensor:
-        """See the class."""
+        """Compute the convolution."""
         ctx.save_for_backward(x, weight)
         num_positions, _, height, width = x.shape
         y = empty_channels_last(num_positions, len(weight), height, width)
@@ -68,7 +75,7 @@ class FusedConvolution(torch.autograd.Function):
 
     @staticmethod
     def backward(ctx: Any, gradient: Tensor) -> tuple[Tensor, Tensor]:
-        """See the class."""
+        """Return the gradients of the input and the weight."""
         x, weight = ctx.saved_tensors
         _, num_channels, height, width = x.shape
         to_x, to_y = empty_channels_last(*x.shape), _boards(gradient)
@@ -80,26 +87,27 @@ class FusedConvolution(torch.autograd.Function):
 
 
 def _boards(x: Tensor) -> Array:
-    """`[B, C, H, W]` -> `[B, H, W, C]`."""
+    """Convert a tensor `[B, C, H, W]` to an array `[B, H, W, C]`."""
     _, num_channels, height, width = x.shape
     return as_rows(x, height, width, num_channels)
 
 
 @cache
 def _bases(height: int, width: int) -> tuple[Basis, Basis, Basis]:
-    """Of input, kernel and output."""
+    """Return the transforms of the input, the kernel and the output."""
     of_input, of_kernel, of_output = map(Basis, _line(height), _line(width))
     return of_input, of_kernel, of_output
 
 
 def _line(length: int) -> list[Array]:
-    """What evaluates a line, what evaluates a kernel, and what interpolates their product: `[points, squares]` each."""
-    # Points (cos : sin) evenly around the projective line keep rounding small.
+    """Return the 1D input, kernel and interpolation matrices, each `[points, squares]`."""
+    # Points (cos : sin) spaced evenly on the projective line keep rounding errors small.
     angles = np.pi * np.arange(length + 2)[:, None] / (length + 2)
     line, kernel, product = (
         np.sin(angles) ** degree * np.cos(angles) ** degree[::-1]
         for degree in map(np.arange, (length, 3, length + 2))
     )
-    # Torch correlates, so the kernel is turned; a product's first and last term lie beside the board.
+    # Torch computes cross-correlation, so the kernel is flipped. The first and last coefficients of
+    # the product fall outside the board.
     matrices = line, kernel[:, ::-1], np.linalg.inv(product)[1:-1].T
     return [np.ascontiguousarray(matrix, np.float32) for matrix in matrices]

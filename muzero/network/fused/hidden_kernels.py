@@ -1,6 +1,6 @@
-"""What follows the matrix product of a hidden layer, compiled: offset, batch norm, ReLU, and their way back.
+"""Forward and backward kernels for a hidden layer's offset, BatchNorm and ReLU.
 
-Letters: `n` rows, `H` hidden units, `R` rows of a table of offsets.
+Shapes: `n` batch size, `H` hidden units, `R` rows in the offset table.
 """
 
 import numpy as np
@@ -17,23 +17,23 @@ Norm = tuple[Array, Array, np.float32]
 Running = tuple[Array, Array, np.float32]
 """Running mean and variance `[H]`, and their momentum."""
 Statistics = tuple[Array, Array]
-"""Mean, and one over the deviation, `[H]`."""
+"""Mean and inverse standard deviation, each `[H]`."""
 
 
 @compiled(error_model="numpy")
 def activate(x: Array, offsets: Array, index: Indices) -> None:
-    """`relu(x + offsets[index])` in place of `x` `[n, H]`; `index` `[n]` names rows of `offsets` `[R, H]`."""
+    """Compute `relu(x + offsets[index])` in place for `x` `[n, H]` and `offsets` `[R, H]`."""
     for i in range(len(x)):
         row = x[i]
         offset = offsets[index[i]]
         for j in range(len(row)):
             total = row[j] + offset[j]
-            row[j] = ZERO if total <= ZERO else total  # a NaN passes
+            row[j] = ZERO if total <= ZERO else total  # NaN propagates
 
 
 @compiled(error_model="numpy")
 def activate_backward(outputs: Array, gradient: Array) -> None:
-    """Gradient of `outputs` `[n, H]` of `activate` -> that of its sum, in place."""
+    """Backpropagate `gradient` `[n, H]` through the ReLU of `activate`, in place."""
     for i in range(len(outputs)):
         row = outputs[i]
         to = gradient[i]
@@ -52,10 +52,11 @@ def normalise(
     statistics: Statistics,
     outputs: Array,
 ) -> None:
-    """`outputs = relu(batch_norm(x + offsets[index]))`, all `[n, H]`, in training mode.
+    """Compute `outputs = relu(batch_norm(x + offsets[index]))`, all `[n, H]`, in training mode.
 
-    `statistics` are written, from the first `num_counted` rows, at least 2, and `running` takes them in, as in `torch.nn.BatchNorm1d`.
-    With `num_counted` 0 they are given. `x` becomes the normalised sum.
+    `statistics` is computed from the first `num_counted` rows (at least 2), and `running` is
+    updated as in `torch.nn.BatchNorm1d`. If `num_counted` is 0, `statistics` is an input instead.
+    `x` is overwritten with the normalized sum.
     """
     weight, bias, epsilon = norm
     running_mean, running_variance, momentum = running
@@ -106,9 +107,10 @@ def normalise_backward(
     weight_gradient: Array,
     bias_gradient: Array,
 ) -> None:
-    """Gradient of `outputs` `[n, H]` of `normalise` -> that of its sum, in place; those of weight and bias `[H]` are added.
+    """Backpropagate `gradient` `[n, H]` through `normalise`, in place.
 
-    The call that made the statistics comes last: by then the gradients of weight and bias hold what all that used them have to say.
+    The weight and bias gradients `[H]` are accumulated. The call that computed the statistics must
+    come last, because it needs the accumulated gradients of all calls that used them.
     """
     num_rows, size = gradient.shape
     total = np.zeros(size, np.float32)

@@ -1,6 +1,6 @@
-"""What lies between the matrix products of a small network on a CPU, compiled: scaling, heads, cross-entropies.
+"""CPU kernels for small networks: latent scaling, value transforms and cross-entropy.
 
-Letters: `n` rows, `L` latent size, `S` atoms or actions, `W` columns of an output layer.
+Shapes: `n` batch size, `L` latent size, `S` atoms or actions, `W` width of an output layer.
 """
 
 import math
@@ -14,20 +14,21 @@ Array = npt.NDArray[np.float32]
 Indices = npt.NDArray[np.int64]
 
 MIN_LATENT_RANGE = 1e-5
-"""Smallest range of a latent that scaling divides by."""
+"""Lower bound on the range by which latent scaling divides."""
 
 EPSILON = 0.001
-"""The linear part of `h`, which makes it invertible."""
+"""Coefficient of the linear term of the value transform `h`, which makes it invertible."""
 
 ZERO, ONE, TWO, FOUR = np.float32(0.0), np.float32(1.0), np.float32(2.0), np.float32(4.0)
 MIN_RANGE = np.float32(MIN_LATENT_RANGE)
 LINEAR = np.float32(EPSILON)
 
 
-# Minima in vectors need nnan. A NaN still comes out: the scaling below divides it without fast-math.
+# Vectorized min and max need nnan. NaN still propagates, because the scaling below divides without
+# fast-math.
 @compiled(error_model="numpy", fastmath={"nnan", "nsz"})
 def bounds(row: Array) -> tuple[np.float32, np.float32]:
-    """Smallest and largest entry."""
+    """Return the minimum and maximum of a row."""
     low = row[0]
     high = row[0]
     for j in range(len(row)):
@@ -39,7 +40,10 @@ def bounds(row: Array) -> tuple[np.float32, np.float32]:
 
 @compiled(error_model="numpy")
 def scale_rows(outputs: Array, latent: Array, spread: Array) -> None:
-    """`scale_latent` of the first `L` columns of `outputs` `[n, W]`, into `latent` `[n, L]`; `spread` `[n]` becomes what was divided by."""
+    """Apply `scale_latent` to the first `L` columns of `outputs` `[n, W]`.
+
+    Writes the result to `latent` `[n, L]` and the divisors to `spread` `[n]`.
+    """
     size = latent.shape[1]
     for i in range(len(latent)):
         row = outputs[i, :size]
@@ -51,10 +55,10 @@ def scale_rows(outputs: Array, latent: Array, spread: Array) -> None:
             scaled[j] = (row[j] - low) / divisor
 
 
-# Sums in vectors need another order of the terms.
+# Vectorized sums need reassociation.
 @compiled(error_model="numpy", fastmath={"reassoc", "contract"})
 def moments(gradient: Array, y: Array) -> tuple[np.float32, np.float32, np.float32, np.float32]:
-    """Sum of the gradient, sum of gradient times y, and how many entries of y are 0 and 1."""
+    """Return `sum(gradient)`, `sum(gradient * y)` and the counts of 0s and 1s in `y`."""
     total, weighted, num_low, num_high = ZERO, ZERO, ZERO, ZERO
     for j in range(len(y)):
         total += gradient[j]
@@ -66,16 +70,16 @@ def moments(gradient: Array, y: Array) -> tuple[np.float32, np.float32, np.float
 
 @compiled(error_model="numpy")
 def scale_rows_backward(gradient: Array, latent: Array, spread: Array, result: Array) -> None:
-    """Gradient `[n, L]` of what `scale_rows` made -> gradient of its input, the first `L` columns of `result` `[n, W]`.
+    """Backpropagate `gradient` `[n, L]` through `scale_rows` into `result[:, :L]`.
 
-    Minimum and maximum carry gradient too, shared by the entries that tie.
+    The minimum and maximum also receive gradient, split evenly among ties.
     """
     size = latent.shape[1]
     for i in range(len(latent)):
         y = latent[i]
         g = gradient[i]
         total, weighted, num_low, num_high = moments(g, y)
-        if spread[i] == MIN_RANGE:  # the divisor was the guard, a constant
+        if spread[i] == MIN_RANGE:  # the divisor was the constant lower bound
             at_low = -total / num_low
             at_high = ZERO
         else:
@@ -89,7 +93,7 @@ def scale_rows_backward(gradient: Array, latent: Array, spread: Array, result: A
 
 @compiled(error_model="numpy")
 def unsquash_one(y: np.float32) -> np.float32:
-    """`muzero.network.support.unsquash` of one number."""
+    """Scalar version of `muzero.network.support.unsquash`."""
     size = abs(y)
     root = math.sqrt(ONE + FOUR * LINEAR * (size + (ONE + LINEAR)))
     d = TWO * size / (root + (ONE + TWO * LINEAR))
@@ -99,7 +103,7 @@ def unsquash_one(y: np.float32) -> np.float32:
 
 @compiled(error_model="numpy")
 def squash_one(x: np.float32) -> np.float32:
-    """`muzero.network.support.squash` of one number."""
+    """Scalar version of `muzero.network.support.squash`."""
     size = abs(x)
     y = size / (math.sqrt(size + ONE) + ONE) + LINEAR * size
     return y if x >= ZERO else -y
@@ -109,9 +113,10 @@ def squash_one(x: np.float32) -> np.float32:
 def cross_entropy_rows(
     logits: Array, target: Array, scale: Array, loss: Array, gradient: Array
 ) -> float:
-    """Cross-entropies `[n]` of softmax(logits) `[n, S]` with targets `[n, S]`; returns their sum, scaled by `[n]`.
+    """Compute the softmax cross-entropy of `logits` `[n, S]` with `target` `[n, S]`.
 
-    `gradient` `[n, S]` becomes that of the sum.
+    Writes the per-row losses to `loss` `[n]` and returns their sum weighted by `scale` `[n]`. The
+    gradient of that sum is written to `gradient` `[n, S]`.
     """
     size = logits.shape[1]
     sum_of_losses = 0.0
@@ -147,9 +152,9 @@ def two_hot_cross_entropy_rows(
     loss: Array,
     gradient: Array,
 ) -> float:
-    """`cross_entropy_rows` with the two-hot distributions of scalars `[n]`, as `Support.locate` makes them.
+    """Like `cross_entropy_rows`, with two-hot targets of `scalar` `[n]` as in `Support.locate`.
 
-    A scalar that is NaN gives a NaN.
+    A NaN scalar gives a NaN loss.
     """
     size = logits.shape[1]
     half = size // 2
@@ -167,16 +172,16 @@ def two_hot_cross_entropy_rows(
         x = squash_one(scalar[i]) if transform else scalar[i]
         position = min(max(x / np.float32(atom_width), -last), last)
         lower = min(np.float32(math.floor(position)), last - ONE)
-        share = position - lower
-        k = half if math.isnan(share) else half + np.int64(lower)
-        rest = ONE - share
+        upper_weight = position - lower
+        k = half if math.isnan(upper_weight) else half + np.int64(lower)
+        rest = ONE - upper_weight
         loss[i] = math.log(total) - (
-            rest * (logits[i, k] - largest) + share * (logits[i, k + 1] - largest)
+            rest * (logits[i, k] - largest) + upper_weight * (logits[i, k + 1] - largest)
         )
         sum_of_losses += scale[i] * loss[i]
         factor = scale[i] / total
         for j in range(size):
             gradient[i, j] *= factor
         gradient[i, k] -= rest * scale[i]
-        gradient[i, k + 1] -= share * scale[i]
+        gradient[i, k + 1] -= upper_weight * scale[i]
     return sum_of_losses

@@ -1,11 +1,12 @@
-"""Batch norm, residual and ReLU as one pass over memory, and the way back as one or two.
+"""Fused BatchNorm, residual addition and ReLU: one memory pass forward, one or two backward.
 
-In torch they are a dozen, which take half as long as the convolution in front of them.
+PyTorch needs about a dozen passes, which take half as long as the preceding convolution.
 
-Kernels see several pixels as one row, with what belongs to a channel repeated along it: a row of 8 or 32 channels alone is too short for
-vectors, and a float32 sum over all pixels too long to be exact.
+The kernels treat several pixels as one row and repeat the per-channel values along it. A row of
+only 8 or 32 channels is too short to vectorize, and a float32 sum over all pixels is too long to be
+accurate.
 
-Letters: `n` positions, `C` channels, `r` rows of a kernel, `W` their width, a multiple of `C`.
+Shapes: `n` batch size, `C` channels, `r` kernel rows, `W` row width (a multiple of `C`).
 """
 
 import math
@@ -20,15 +21,16 @@ from muzero.network.fused.fusing import as_rows, empty_channels_last
 from muzero.network.fused.kernels import ZERO, Array
 
 MAX_WIDTH = 512
-"""Of a row of several pixels: some of them stay in the first-level cache."""
+"""Maximum width of a multi-pixel row, so that several rows fit in the L1 cache."""
 
 
 class FusedNorm(torch.autograd.Function):
-    """`relu((x - mean) * inverse * weight + bias + skip)`, `inverse` being one over the deviation.
+    """Computes `relu((x - mean) * inverse * weight + bias + skip)`, with `inverse = 1 / std`.
 
-    Arguments: `x` `[n, C, ...]`, `skip` of that shape or None, weight and bias `[C]`, epsilon, `num_counted`, mean and inverse `[C]`.
-    If the last two are None, they are those of the first `num_counted` positions. Returns the result, channels last, and the
-    statistics if they were made here: what later calls send back to them goes on to those positions.
+    The arguments are `x` `[n, C, ...]`, `skip` (same shape, or None), `weight` and `bias` `[C]`,
+    `epsilon`, `num_counted`, and `mean` and `inverse` `[C]`. If the last two are None, they are
+    computed from the first `num_counted` batch elements and returned after the channels-last
+    result. Gradients that later calls send to these statistics flow on to those batch elements.
     """
 
     @staticmethod
@@ -43,7 +45,7 @@ class FusedNorm(torch.autograd.Function):
         mean: Tensor | None,
         inverse: Tensor | None,
     ) -> tuple[Tensor, ...]:
-        """See the class."""
+        """Return the output, followed by the statistics if this call computed them."""
         num_positions, num_channels, *sides = x.shape
         num_counted = min(num_counted, num_positions)
         together = math.gcd(num_positions, num_counted) * math.prod(sides)
@@ -64,7 +66,7 @@ class FusedNorm(torch.autograd.Function):
 
     @staticmethod
     def backward(ctx: Any, *gradients: Tensor) -> tuple[Tensor | None, ...]:
-        """See the class."""
+        """Return the gradients of `x`, `skip`, `weight`, `bias` and any given statistics."""
         x, y, *of_channels = ctx.saved_tensors
         gradient, *of_later_calls = gradients
         weight, mean, inverse, *later = (t.numpy(force=True) for t in of_channels + of_later_calls)
@@ -72,7 +74,7 @@ class FusedNorm(torch.autograd.Function):
         to_skip = empty_channels_last(*x.shape) if ctx.has_skip else None
         rows, outputs, given, to_rows = (as_rows(t, ctx.width) for t in (x, y, gradient, to_x))
         passed = rows[:0] if to_skip is None else as_rows(to_skip, ctx.width)
-        with np.errstate(all="ignore"):  # a step that is not finite is the learner's to tell
+        with np.errstate(all="ignore"):  # the learner reports non-finite steps
             scale = weight * inverse
             to_bias, to_scale = _activate_backward(
                 rows, outputs, given, mean, scale, to_rows, passed
@@ -96,7 +98,7 @@ class FusedNorm(torch.autograd.Function):
 
 @compiled(error_model="numpy")
 def _repeated(of_channels: Array, width: int) -> Array:
-    """`[C]` -> `[W]`."""
+    """Tile per-channel values `[C]` to a row `[W]`."""
     row = np.empty(width, np.float32)
     for j in range(width):
         row[j] = of_channels[j % len(of_channels)]
@@ -105,7 +107,7 @@ def _repeated(of_channels: Array, width: int) -> Array:
 
 @compiled(error_model="numpy")
 def _by_channel(row: Array, num_channels: int, factor: float) -> Array:
-    """`[W]` -> `factor` times the sums `[C]`."""
+    """Sum a row `[W]` by channel and multiply by `factor`, giving `[C]`."""
     sums = np.empty(num_channels, np.float32)
     for channel in range(num_channels):
         total = 0.0
@@ -117,7 +119,7 @@ def _by_channel(row: Array, num_channels: int, factor: float) -> Array:
 
 @compiled(error_model="numpy", fastmath={"contract"})
 def _measure(x: Array, num_channels: int, epsilon: float) -> tuple[Array, Array]:
-    """`[r, W]` -> mean and one over the deviation `[C]`."""
+    """Return the per-channel mean and inverse standard deviation `[C]` of `x` `[r, W]`."""
     num_rows, width = x.shape
     total, squares = np.zeros(width, np.float32), np.zeros(width, np.float32)
     for i in range(num_rows):
@@ -137,7 +139,7 @@ def _measure(x: Array, num_channels: int, epsilon: float) -> tuple[Array, Array]
 
 @compiled(error_model="numpy", fastmath={"contract"})
 def _measure_backward(x: Array, mean: Array, slope: Array, offset: Array, to_x: Array) -> None:
-    """Add `(x - mean) * slope + offset`, of `[r, W]` and three `[C]`, to the first `r` rows of `to_x`."""
+    """Add `(x - mean) * slope + offset` to `to_x[:r]`. `x` is `[r, W]` and the others `[C]`."""
     num_rows, width = x.shape
     mean, slope, offset = _repeated(mean, width), _repeated(slope, width), _repeated(offset, width)
     for i in range(num_rows):
@@ -147,7 +149,10 @@ def _measure_backward(x: Array, mean: Array, slope: Array, offset: Array, to_x: 
 
 @compiled(error_model="numpy", fastmath={"contract"})
 def _activate(x: Array, skip: Array, mean: Array, scale: Array, bias: Array, y: Array) -> None:
-    """`y = relu((x - mean) * scale + bias + skip)`, of `[r, W]` and three `[C]`; `skip` may be empty."""
+    """Compute `y = relu((x - mean) * scale + bias + skip)`.
+
+    `x`, `y` and `skip` are `[r, W]`, and the others are `[C]`. `skip` may be empty.
+    """
     num_rows, width = x.shape
     mean, scale, bias = _repeated(mean, width), _repeated(scale, width), _repeated(bias, width)
     nothing = np.zeros(width, np.float32)
@@ -155,14 +160,17 @@ def _activate(x: Array, skip: Array, mean: Array, scale: Array, bias: Array, y: 
         added = skip[i] if len(skip) else nothing
         for j in range(width):
             total = (x[i, j] - mean[j]) * scale[j] + bias[j] + added[j]
-            y[i, j] = ZERO if total <= ZERO else total  # a NaN passes
+            y[i, j] = ZERO if total <= ZERO else total  # NaN propagates
 
 
 @compiled(error_model="numpy", fastmath={"contract"})
 def _activate_backward(
     x: Array, y: Array, gradient: Array, mean: Array, scale: Array, to_x: Array, to_skip: Array
 ) -> tuple[Array, Array]:
-    """Gradient of `y` of `_activate` -> `to_x`, and `to_skip` unless it is empty; returns those of bias and scale `[C]`."""
+    """Backpropagate through `_activate` into `to_x` and, unless it is empty, `to_skip`.
+
+    Returns the gradients of `bias` and `scale`, each `[C]`.
+    """
     (num_rows, width), num_channels = x.shape, len(mean)
     mean, scale = _repeated(mean, width), _repeated(scale, width)
     total, weighted = np.zeros(width, np.float32), np.zeros(width, np.float32)

@@ -1,8 +1,9 @@
-"""Matrix products of any shape on one core, by the tiles of `small_products.py`.
+"""Single-core matrix multiplication of any shape, using the tiles in `small_products.py`.
 
-The right factor is taken a panel at a time, which stays in the nearest cache while all rows of the left one pass it.
+The right operand is processed one panel at a time. The panel stays in the L1 cache while all rows
+of the left operand are multiplied with it.
 
-Letters: `M` rows, `K` terms of a sum, `N` columns.
+Shapes: `M` rows, `K` inner dimension, `N` columns.
 """
 
 import numpy as np
@@ -14,39 +15,40 @@ from muzero.network.fused.small_products import address_of, multiply
 from muzero.network.fused.vectors import PANEL
 
 _DEPTH = 128
-"""Rows of a panel: half of a first cache of 32 kB."""
+"""Rows per panel, chosen to fill half of a 32 kB L1 cache."""
 
 
 def multiply_with_tiles(a: Array, b: Array, out: Array) -> None:
-    """`out[M, N] = a[M, K] @ b[K, N]` in float32, for `K` above 0; `out` is contiguous."""
-    a_is_turned, b_is_turned = not a.flags.c_contiguous, not b.flags.c_contiguous
+    """Compute `out[M, N] = a[M, K] @ b[K, N]` in float32, for `K > 0` and contiguous `out`."""
+    transpose_a, transpose_b = not a.flags.c_contiguous, not b.flags.c_contiguous
     _multiply(
-        np.ascontiguousarray(a.T) if a_is_turned else a,
-        np.ascontiguousarray(b.T) if b_is_turned else b,
+        np.ascontiguousarray(a.T) if transpose_a else a,
+        np.ascontiguousarray(b.T) if transpose_b else b,
         out,
         empty(_DEPTH + len(a), PANEL),
-        a_is_turned,
-        b_is_turned,
+        transpose_a,
+        transpose_b,
     )
 
 
 @compiled()
 def _multiply(
-    a: Array, b: Array, out: Array, room: Array, a_is_turned: bool, b_is_turned: bool
+    a: Array, b: Array, out: Array, scratch: Array, transpose_a: bool, transpose_b: bool
 ) -> None:
-    """A factor that is turned is given as its transpose, so that one compiled form serves all."""
-    left, right = (a.T if a_is_turned else a), (b.T if b_is_turned else b)
+    """Multiply, taking column-major operands as transposes so that one signature covers all."""
+    left, right = (a.T if transpose_a else a), (b.T if transpose_b else b)
     (num_rows, depth), width = left.shape, right.shape[1]
     if len(right) != depth or out.shape != (num_rows, width):
-        raise ValueError("the shapes of a matrix product do not fit")
+        raise ValueError("the shapes of a matrix multiplication do not fit")
     row_step, term_step = left.strides
-    # Tiles write whole panels: the columns behind the last whole one are summed beside `out`.
-    panel, rest = room[:_DEPTH], room[_DEPTH:]
+    # Tiles write whole panels, so the columns after the last whole panel accumulate in scratch
+    # memory.
+    panel, rest = scratch[:_DEPTH], scratch[_DEPTH:]
     whole = width - width % PANEL
     for term in range(0, depth, _DEPTH):
         num_terms = min(_DEPTH, depth - term)
         for column in range(0, width, PANEL):
-            _pack(b, b_is_turned, (term, column), (num_terms, min(PANEL, width - column)), panel)
+            _pack(b, transpose_b, (term, column), (num_terms, min(PANEL, width - column)), panel)
             multiply(
                 (num_rows, num_terms, PANEL),
                 (address_of(a, 0) + term * term_step, row_step, term_step),
@@ -63,14 +65,14 @@ def _multiply(
 
 @inlined
 def _pack(
-    b: Array, is_turned: bool, first: tuple[int, int], shape: tuple[int, int], panel: Array
+    b: Array, transposed: bool, first: tuple[int, int], shape: tuple[int, int], panel: Array
 ) -> None:
-    """Copy a block of the right factor, with zeros behind it: leftovers might be denormal, which is slow."""
+    """Copy a block of the right operand, zero-padded: stale values might be slow denormals."""
     (term, column), (num_terms, num_columns) = first, shape
-    # Unsigned places: numba would look for negative ones, number by number.
+    # Unsigned indices stop numba from checking every access for a negative index.
     for k in range(num_terms):
         row = np.uint64(term + k)
-        if is_turned:
+        if transposed:
             for n in range(num_columns):
                 panel[k, n] = b[np.uint64(column + n), row]
         else:

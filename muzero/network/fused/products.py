@@ -1,8 +1,11 @@
-"""Matrix products of float32 arrays in the fastest way at hand.
+"""Selects the fastest available float32 matrix multiplication.
 
-PyTorch's x86 builds multiply with MKL, which uses AVX-512 on Intel's processors only; where another has it, our own tiles are twice
-as fast on one thread, and the OpenBLAS that NumPy brings is faster on several. With AVX2 alone MKL is as good as any.
-The libraries are asked and not timed, so a machine always computes the same numbers.
+PyTorch's x86 builds use MKL, which enables AVX-512 only on Intel CPUs. On other CPUs with AVX-512,
+this package's tiles are twice as fast on one thread, and NumPy's OpenBLAS is faster on several.
+With only AVX2, MKL is as fast as the alternatives.
+
+The choice comes from querying the libraries rather than timing them, so a given machine always
+computes the same numbers.
 """
 
 import ctypes
@@ -21,21 +24,21 @@ Array = npt.NDArray[np.float32]
 Multiply = Callable[[Array, Array, Array], None]
 
 AVX512_CORES = (b"SkylakeX", b"Cooperlake", b"SapphireRapids")
-"""OpenBLAS's names of its code for AVX-512, whoever made the processor."""
+"""OpenBLAS's names for its AVX-512 kernels, which it uses for CPUs of any vendor."""
 
 
 def multiply_with_torch(a: Array, b: Array, out: Array) -> None:
-    """`out = a @ b` of matrices; `out` is contiguous."""
+    """Compute `out = a @ b` with PyTorch. `out` must be contiguous."""
     torch.mm(torch.from_numpy(a), torch.from_numpy(b), out=torch.from_numpy(out))
 
 
 def multiply_with_numpy(a: Array, b: Array, out: Array) -> None:
-    """`out = a @ b` of matrices; `out` is contiguous."""
+    """Compute `out = a @ b` with NumPy. `out` must be contiguous."""
     np.matmul(a, b, out=out)
 
 
 def choose_product() -> Multiply:
-    """The fastest one, told to use as many threads as PyTorch does."""
+    """Return the fastest implementation, set to use as many threads as PyTorch."""
     if not _mkl_lacks_avx512():
         return multiply_with_torch
     num_threads = torch.get_num_threads()
@@ -52,7 +55,7 @@ def choose_product() -> Multiply:
 
 @cache
 def _mkl_lacks_avx512() -> bool:
-    """Whether the processor has AVX-512 and MKL says that it is none of Intel's."""
+    """Return whether the CPU has AVX-512 but MKL does not identify it as an Intel CPU."""
     if not torch.backends.mkl.is_available() or not torch.cpu._is_avx512_supported():
         return False
     is_intel = _function(torch._C.__file__, "mkl_serv_intel_cpu_true")
@@ -61,7 +64,10 @@ def _mkl_lacks_avx512() -> bool:
 
 @cache
 def _openblas_threads() -> tuple[Any, Any] | None:
-    """What reads and sets the threads of NumPy's OpenBLAS; None if NumPy has another library, or one that was told to do without AVX-512."""
+    """Return the functions that get and set the thread count of NumPy's OpenBLAS.
+
+    Returns None if NumPy uses another BLAS, or if OpenBLAS is not using its AVX-512 kernels.
+    """
     file = str(import_module("numpy._core._multiarray_umath").__file__)
     names = ("get_num_threads", "set_num_threads", "get_corename")
     get_threads, set_threads, get_name = (
@@ -74,7 +80,7 @@ def _openblas_threads() -> tuple[Any, Any] | None:
 
 
 def _function(file: str, name: str) -> Any:
-    """A function of a library or of what it is linked with; None if there is no such."""
+    """Look up a function in a shared library or its dependencies. Return None if not found."""
     try:
         return getattr(ctypes.CDLL(file), name, None)
     except OSError:

@@ -1,4 +1,4 @@
-"""`scale_latent` as one pass forward and one back. Letters: `B` positions, `*L` latent shape."""
+"""Fused `scale_latent`, with one pass forward and one backward."""
 
 from typing import Any
 
@@ -11,11 +11,11 @@ from muzero.network.fused.kernels import scale_rows, scale_rows_backward
 
 
 class FusedScaling(torch.autograd.Function):
-    """`[B, *L]` -> each position from 0 to 1, channels last."""
+    """Min-max scales each latent of a batch to [0, 1]. The output is channels-last."""
 
     @staticmethod
     def forward(ctx: Any, x: Tensor) -> Tensor:
-        """See the class."""
+        """Return the scaled latents."""
         y, size = empty_channels_last(*x.shape), x.shape[1:].numel()
         ctx.spread = np.empty(len(x), np.float32)
         scale_rows(as_rows(x, size), as_rows(y, size), ctx.spread)
@@ -24,7 +24,7 @@ class FusedScaling(torch.autograd.Function):
 
     @staticmethod
     def backward(ctx: Any, gradient: Tensor) -> Tensor:
-        """See the class."""
+        """Return the gradient of the unscaled latents."""
         (y,) = ctx.saved_tensors
         to_x, size = empty_channels_last(*y.shape), y.shape[1:].numel()
         scale_rows_backward(

@@ -1,6 +1,6 @@
-"""Products of matrices of a few rows, inside of kernels: a library takes longer to look at them than they take.
+"""Small matrix multiplications inside kernels, where BLAS call overhead would dominate.
 
-Unlike the tiles of inference, which want weights packed for them, these read both factors where and as they lie.
+Unlike the inference tiles, which need packed weights, these read both operands in place.
 """
 
 from typing import Any
@@ -33,7 +33,7 @@ from muzero.network.fused.vectors import (
 
 @inlined
 def address_of(array: Array, index: int) -> int:
-    """Address of `array[index]`."""
+    """Return the address of `array[index]`."""
     return int(np.int64(array.ctypes.data) + index * array.strides[0])
 
 
@@ -45,17 +45,18 @@ def multiply(
     out: tuple[int, int],
     adds: bool,
 ) -> None:
-    """`out = a @ b` in float32, or `out += a @ b`.
+    """Compute `out = a @ b` in float32, or `out += a @ b` if `adds`.
 
     Args:
-        shape: Rows of `a`, rows of `b`, columns of `b`. The last are at least `PANEL`, and a multiple of it if `adds`.
-        a: Address, bytes from row to row, and from column to column.
-        b: Address, and bytes from row to row.
-        out: Likewise.
+        shape: Rows of `a`, rows of `b` and columns of `b`. The column count must be at least
+            `PANEL`, and a multiple of it if `adds`.
+        a: Address, row stride and column stride, in bytes.
+        b: Address and row stride.
+        out: Address and row stride.
     """
     num_rows, depth, width = shape
     for column in range(0, width, PANEL):
-        # A last panel overlaps the one before it, instead of reaching past the end.
+        # The last panel overlaps the previous one instead of reading past the end.
         first = 4 * min(column, width - PANEL)
         for row in range(0, num_rows, MAX_TILE_ROWS):
             _tile(
@@ -69,7 +70,7 @@ def multiply(
 
 @intrinsic
 def _tile(typing: Any, shape: Any, a: Any, b: Any, out: Any, adds: Any) -> Any:
-    """`multiply` for one panel and as many rows as have their sums in registers."""
+    """Multiply one panel with as many rows as have their accumulators in registers."""
     pair, triple = (types.UniTuple(types.int64, count) for count in (2, 3))
 
     def generate(context: Any, builder: Any, _: Any, arguments: Any) -> Any:

@@ -1,6 +1,6 @@
-"""A trunk and its output layer on the CPU in training, with the backward pass written out.
+"""Fused forward and backward passes of an MLP trunk and its output layer, for CPU training.
 
-Letters: `n` rows of a call, `N` rows of all calls, `H` hidden units, `W` outputs.
+Shapes: `n` rows of one call, `N` rows of all calls, `H` hidden units, `W` outputs.
 """
 
 from collections.abc import Iterable
@@ -26,18 +26,20 @@ Indices = npt.NDArray[np.int64]
 
 
 def numbers(parameter: Tensor | None) -> Array:
-    """A parameter or a buffer as an array."""
+    """Return a parameter or buffer as an array that shares its memory."""
     assert parameter is not None
     array: Array = parameter.detach().numpy()
     return array
 
 
 class Hidden:
-    """A hidden layer: product, offset or bias, norm if there is one, ReLU. Keeps what its backward pass needs.
+    """Hidden layer: matrix multiplication, offset or bias, optional BatchNorm, ReLU.
+
+    It stores the activations that the backward pass needs.
 
     Args:
-        num_rows: `N`.
-        num_counted: Of the first rows, which the norm's statistics are taken from, see `StepNorm`.
+        num_rows: Total rows `N`.
+        num_counted: Number of leading rows that provide the batch statistics, as in `StepNorm`.
     """
 
     def __init__(self, layer: nn.Module, norm: nn.Module, num_rows: int, num_counted: int) -> None:
@@ -50,7 +52,7 @@ class Hidden:
         )
         self.outputs = empty(num_rows, size)
         self.gradient = empty(num_rows, size)
-        """Of the sum in front of norm and ReLU, `[N, H]`; written by `backward`."""
+        """`[N, H]` gradient of the sum before normalization and ReLU. Set by `backward`."""
         if self._norm is not None:
             self._normalised = empty(num_rows, size)
             self._num_counted = num_counted
@@ -58,7 +60,7 @@ class Hidden:
             self._norm_gradients = np.zeros((2, size), np.float32)
 
     def forward(self, x: Array, rows: slice, offsets: Array, index: Indices) -> Array:
-        """`[n, in]` -> `[n, H]` for these rows of all; row `i` takes row `index[i]` of `offsets`."""
+        """Map `[n, in]` to `[n, H]`, stored at `rows`. Row `i` adds `offsets[index[i]]`."""
         outputs, norm = self.outputs[rows], self._norm
         if norm is None:
             choose_product()(x, self.weight.T, outputs)
@@ -83,7 +85,7 @@ class Hidden:
         return outputs
 
     def backward(self, rows: slice) -> Array:
-        """Turn `gradient` of these rows from that of the outputs into that of the sum."""
+        """Backpropagate `self.gradient[rows]` through ReLU and normalization, in place."""
         gradient, outputs = self.gradient[rows], self.outputs[rows]
         if self._norm is None:
             activate_backward(outputs, gradient)
@@ -100,12 +102,12 @@ class Hidden:
         return gradient
 
     def layer_gradients(self, x: Array) -> list[Tensor]:
-        """Those of the linear layer, given its inputs `[N, in]`."""
+        """Return the linear layer's parameter gradients, given its inputs `[N, in]`."""
         weight = product(self.gradient.T, x)
         return [weight] if self._norm is not None else [weight, column_sums(self.gradient)]
 
     def norm_gradients(self) -> list[Tensor]:
-        """Those of the norm, which begin anew."""
+        """Return the normalization layer's parameter gradients and reset their accumulators."""
         if self._norm is None:
             return []
         gradients, self._norm_gradients = self._norm_gradients, np.zeros_like(self._norm_gradients)
@@ -113,12 +115,12 @@ class Hidden:
 
 
 class FusedTrunk:
-    """One of the functions h, g and f; every call takes some of its rows.
+    """One of the functions h, g and f. Each call processes a slice of its `N` rows.
 
     Args:
-        norms: One for each layer: batch norm, or an identity.
-        num_rows: `N`.
-        num_counted: See `Hidden`.
+        norms: One BatchNorm or identity module per layer.
+        num_rows: Total rows `N`.
+        num_counted: Number of leading rows that provide the batch statistics.
     """
 
     def __init__(
@@ -145,9 +147,10 @@ class FusedTrunk:
         offsets: Array | None = None,
         index: Indices | None = None,
     ) -> None:
-        """`[n, in]` -> `outputs` `[n, W]`, as rows `first` to `first + n - 1` of all.
+        """Map `x` `[n, in]` to `outputs` `[n, W]`, as rows `first` to `first + n - 1`.
 
-        Row `i` has row `index[i]` of `offsets` added to its first product, instead of a bias.
+        If `offsets` is given, the first layer adds `offsets[index[i]]` to row `i` instead of its
+        bias.
         """
         rows = slice(first, first + len(x))
         for hidden in self.hidden:
@@ -159,7 +162,10 @@ class FusedTrunk:
         outputs += self._bias
 
     def backward(self, gradient: Array, first: int = 0) -> Array:
-        """Gradient of the outputs `[n, W]` -> that in front of the first norm and ReLU `[n, H]`; the call that came first is last."""
+        """Backpropagate an output gradient `[n, W]` to the first layer's pre-activation `[n, H]`.
+
+        The first forward call must be backpropagated last.
+        """
         rows, weight = slice(first, first + len(gradient)), self._weight
         for hidden in reversed(self.hidden):
             choose_product()(gradient, weight, hidden.gradient[rows])
@@ -167,12 +173,15 @@ class FusedTrunk:
         return gradient
 
     def to_inputs(self, gradient: Array) -> Array:
-        """What `backward` gave -> gradient of the inputs `[n, in]`."""
+        """Return the input gradient `[n, in]`, given the result of `backward`."""
         inputs: Array = product(gradient, self.hidden[0].weight).numpy()
         return inputs
 
     def parameter_gradients(self, x: Array, gradient: Array) -> list[Tensor]:
-        """Those of layers, norms and output layer, in this order, from the inputs `[N, in]` and the gradient `[N, W]` of the outputs."""
+        """Return the gradients of the hidden, normalization and output layers, in that order.
+
+        `x` `[N, in]` holds the inputs, and `gradient` `[N, W]` the output gradients.
+        """
         layers, norms = [], []
         for hidden in self.hidden:
             layers += hidden.layer_gradients(x)
@@ -182,12 +191,12 @@ class FusedTrunk:
 
 
 def product(a: Array, b: Array) -> Tensor:
-    """`a @ b`."""
+    """Return `a @ b` as a tensor."""
     out = torch.empty(len(a), b.shape[1])
     choose_product()(a, b, out.numpy())
     return out
 
 
 def column_sums(x: Array) -> Tensor:
-    """`[N, W]` -> `[W]`."""
+    """Sum `[N, W]` over its rows, giving `[W]`."""
     return torch.from_numpy(x).sum(0)

@@ -1,9 +1,12 @@
-"""`MuZeroNetwork.unroll` of an MLP on the CPU, with its backward pass written out.
+"""Fused forward and backward passes of `MuZeroNetwork.unroll` for MLPs on a CPU.
 
-At these sizes autograd spends as long on nodes, copies and broadcasts as on matrix products. Here both passes are
-products and compiled loops. g goes step by step; f sees all steps at once, and so do the weight gradients of both.
+At these sizes, autograd spends as much time on graph nodes, copies and broadcasts as on matrix
+multiplications. Here both passes consist only of matrix multiplications and compiled loops. The
+dynamics g runs step by step. The prediction f, and the weight gradients of both, process all steps
+at once.
 
-Letters: `B` samples, `K` unrolled steps, `L` latent size, `H` hidden units, `W` outputs of a function, `O` inputs.
+Shapes: `B` batch size, `K` unroll steps, `L` latent size, `H` hidden units, `A` actions, `W`
+outputs of a function, `O` observation size.
 """
 
 from typing import Any
@@ -17,11 +20,12 @@ from muzero.network.fused.trunk import FusedTrunk
 
 
 class FusedUnroll(torch.autograd.Function):
-    """Observations, actions and parameters -> latents, outputs of f, outputs of g.
+    """Unrolls an MLP network and returns the latents and the outputs of f and g.
 
-    Arguments: flat observation `[B, O]`, action `[K, B]`, whether g is residual, the functions h, g and f with room for
-    `B`, `K B` and `(K+1) B` rows, action rows `[A, H]`, then the functions' parameters in the order of
-    `FusedTrunk.parameter_gradients`. Returns `[K+1, B, L]`, `[K+1, B, W_f]`, `[K, B, W_g]`.
+    The arguments are the flat observations `[B, O]`, the actions `[K, B]`, whether g is residual,
+    the functions h, g and f (sized for `B`, `K B` and `(K+1) B` rows), the action embeddings `[A,
+    H]`, and the functions' parameters in the order of `FusedTrunk.parameter_gradients`. The results
+    have shapes `[K+1, B, L]`, `[K+1, B, W_f]` and `[K, B, W_g]`.
     """
 
     @staticmethod
@@ -34,7 +38,7 @@ class FusedUnroll(torch.autograd.Function):
         action_rows: Tensor,
         *parameters: Tensor,
     ) -> tuple[Tensor, Tensor, Tensor]:
-        """See the class."""
+        """Run the unroll."""
         h, g, f = functions
         num_steps, batch_size = action.shape
         h_width, g_width, f_width = (function.num_outputs for function in functions)
@@ -49,7 +53,7 @@ class FusedUnroll(torch.autograd.Function):
 
         if num_steps > 0 and not 0 <= int(action.min()) <= int(action.max()) < len(action_rows):
             raise IndexError(
-                f"actions go from 0 to {len(action_rows) - 1}; some of the batch do not"
+                f"actions go from 0 to {len(action_rows) - 1}, but the batch has one out of range"
             )
         outputs = torch.empty(batch_size, h_width).numpy()
         h.forward(observation.numpy(), outputs)
@@ -69,14 +73,14 @@ class FusedUnroll(torch.autograd.Function):
 
     @staticmethod
     def backward(ctx: Any, *gradients: Tensor) -> tuple[Tensor | None, ...]:
-        """See the class."""
+        """Return the gradients of the observations, action embeddings and parameters."""
         observation, action, action_rows, latents = ctx.saved_tensors
         h, g, f = ctx.functions
         num_steps, batch_size = action.shape
         latent_size = latents.shape[2]
         to_latents, f_gradient, g_gradient = (gradient.contiguous() for gradient in gradients)
         f_gradients = f_gradient.flatten(0, 1).numpy()
-        # Both take in more on the way back.
+        # Clone both, because the backward pass accumulates into them.
         to_latent, to_outputs = to_latents.clone().numpy(), g_gradient.clone().numpy()
         h_gradient = torch.empty(batch_size, latent_size).numpy()
         x, spreads = latents.numpy(), ctx.spreads
@@ -89,12 +93,12 @@ class FusedUnroll(torch.autograd.Function):
                 before = g.to_inputs(g.backward(outputs, (k - 1) * batch_size))
                 if ctx.residual:
                     before += outputs[:, :latent_size]
-                # The halved gradient into a dynamics call (MuZero, appendix G).
+                # Halve the gradient that enters the dynamics function (MuZero, appendix G).
                 before *= np.float32(0.5)
                 to_latent[k - 1] += before
         to_features = None
         hidden = h.backward(h_gradient)
-        if ctx.needs_input_grad[0]:  # convolutions stand in front
+        if ctx.needs_input_grad[0]:  # the observations come from a convolutional encoder
             to_features = torch.from_numpy(h.to_inputs(hidden))
 
         inner = torch.from_numpy(g.hidden[0].gradient)

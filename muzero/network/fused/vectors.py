@@ -1,6 +1,6 @@
-"""Helpers for code that is emitted as LLVM vectors, because no loop in Python is compiled into it.
+"""Helpers for emitting LLVM vector code that numba would not generate from Python loops.
 
-Addresses are int64 here: numba's kernels compute them from arrays that they hold.
+Addresses are int64 values, which the numba kernels compute from arrays that they keep alive.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -12,40 +12,40 @@ from numba.core import cgutils
 from numba.extending import intrinsic as _intrinsic
 
 intrinsic: Any = _intrinsic
-"""Numba's decorator, which takes the typing context off the arguments: to mypy, anything can be called with anything."""
+"""Numba's decorator, typed as Any because mypy cannot see that it drops the first argument."""
 
 _FEATURES = binding.get_host_cpu_features()
 LANES = 16 if _FEATURES.get("avx512f") else 8 if _FEATURES.get("avx2") else 4
-"""Float32 numbers in a vector register of this processor."""
+"""Number of float32 values in one of this CPU's vector registers."""
 PANEL_VECTORS, MAX_TILE_ROWS = {
-    16: (2, 12),  # 24 sums of 32 registers
-    8: (2, 6),  # 12 sums of 16 registers
-    4: (4, 6),  # 24 sums of 32 registers (NEON)
+    16: (2, 12),  # 24 accumulators in 32 registers
+    8: (2, 6),  # 12 accumulators in 16 registers
+    4: (4, 6),  # 24 accumulators in 32 registers (NEON)
 }[LANES]
-"""Vectors of a panel and most rows of a tile that fill the registers of this processor."""
+"""Vectors per panel and maximum rows per tile, chosen to fill this CPU's registers."""
 PANEL = LANES * PANEL_VECTORS
-"""Columns of a full panel; a last one may have fewer vectors."""
+"""Columns in a full panel. The last panel may have fewer vectors."""
 
 INT64, INT32, INT16, INT8 = (ir.IntType(bits) for bits in (64, 32, 16, 8))
 FLOAT = ir.FloatType()
 POINTER = INT8.as_pointer()
 
 Value = Any
-"""An LLVM value; llvmlite has no types to check."""
+"""An LLVM value. llvmlite has no type annotations."""
 
 
 def number(value: int) -> Value:
-    """An int64 constant."""
+    """Return an int64 constant."""
     return ir.Constant(INT64, value)
 
 
 def splat(vector: Any, value: float) -> Value:
-    """A constant vector of equal entries."""
+    """Return a constant vector with `value` in every lane."""
     return ir.Constant(vector, [value] * vector.count)
 
 
 def broadcast(builder: Any, value: Value, lanes: int) -> Value:
-    """A vector of `lanes` copies of a scalar."""
+    """Emit a vector of `lanes` copies of a scalar."""
     vector = ir.VectorType(value.type, lanes)
     nothing = ir.Constant(vector, ir.Undefined)
     first = builder.insert_element(nothing, value, ir.Constant(INT32, 0))
@@ -53,27 +53,27 @@ def broadcast(builder: Any, value: Value, lanes: int) -> Value:
 
 
 def load(builder: Any, address: Value, kind: Any, align: int = 4) -> Value:
-    """What stands at an address."""
+    """Emit a load of type `kind` from an address."""
     value = builder.load(builder.inttoptr(address, kind.as_pointer()))
     value.align = align
     return value
 
 
 def store(builder: Any, value: Value, address: Value, align: int = 4) -> None:
-    """Write a value to an address."""
+    """Emit a store to an address."""
     written = builder.store(value, builder.inttoptr(address, value.type.as_pointer()))
     written.align = align
 
 
 def call(builder: Any, name: str, result: Any, *arguments: Value) -> Value:
-    """Call an LLVM intrinsic by its mangled name."""
+    """Emit a call of an LLVM intrinsic by its mangled name."""
     signature = ir.FunctionType(result, [argument.type for argument in arguments])
     function = cgutils.get_or_insert_function(builder.module, signature, name)
     return builder.call(function, arguments)
 
 
 def cases(builder: Any, chosen: Value, count: int) -> Iterator[int]:
-    """Count from 1 to `count`; what is emitted meanwhile runs if `chosen` is that number."""
+    """Emit a switch on `chosen`, yielding 1 to `count` while the caller emits each case."""
     end = builder.append_basic_block("end")
     switch = builder.switch(chosen, end)
     for case in range(1, count + 1):
@@ -91,9 +91,10 @@ def loop(
     carried: Sequence[Value],
     body: Callable[[Value, list[Value]], list[Value]],
 ) -> list[Value]:
-    """Emit `for index in range(count)`, `count` at least 1, which carries values from round to round.
+    """Emit `for index in range(count)` with loop-carried values. `count` must be at least 1.
 
-    `body(index, values)` emits a round and returns the values of the next; the last ones are returned.
+    `body(index, values)` emits one iteration and returns the values for the next. The final values
+    are returned.
     """
     before = builder.block
     inside = builder.append_basic_block("loop")
@@ -117,7 +118,7 @@ def loop(
 
 @intrinsic
 def prefetch(typing: Any, address: Any) -> Any:
-    """Have the line at an address brought into the second-level cache, without waiting for it; any address will do."""
+    """Prefetch the cache line at an address into L2. Invalid addresses are harmless."""
 
     def generate(context: Any, builder: Any, _: Any, arguments: Any) -> Any:
         reads, level, is_data = (ir.Constant(INT32, flag) for flag in (0, 2, 1))
