@@ -1,4 +1,4 @@
-"""Replay: segments of episodes in, batches with targets out."""
+"""Replay buffer: stores trajectory segments and samples training batches with targets."""
 
 from muzero.replay.batch import Batch
 from muzero.replay.buffer import ReplayBuffer

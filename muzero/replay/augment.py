@@ -1,6 +1,6 @@
-"""Batches turned by symmetries of the board.
+"""Data augmentation of batches with board symmetries.
 
-Letters: `B` samples, `K` unrolled steps, `A` actions, `G` symmetries, `P` entries of a picture.
+Shapes: `B` batch size, `G` symmetries, `P` entries in one permuted block.
 """
 
 from dataclasses import replace
@@ -15,52 +15,53 @@ from muzero.replay.batch import Batch
 
 
 class SymmetryAugmenter:
-    """Turns each sample of a batch by a symmetry drawn for it: observations, actions and policies together.
+    """Applies a random board symmetry to each sample's observations, actions and policies.
 
-    Values, rewards and masks of positions do not depend on how the board lies.
+    Values, rewards and masks are invariant under the symmetries.
     """
 
     def __init__(self, symmetries: Symmetries, generator: np.random.Generator) -> None:
         self._symmetries, self._generator = symmetries, generator
-        # Policy targets are gathered: entry a of the turned policy is entry inverse[a] of the policy.
+        # Policies are gathered: entry a of the transformed policy is entry inverse[a] of the
+        # original.
         self._inverse = np.argsort(symmetries.actions, axis=1)
-        self._places = _places(symmetries)
+        self._permutations = _permutations(symmetries)
 
     def __call__(self, batch: Batch) -> Batch:
-        """The batch, turned; the given one stays as it is."""
+        """Return an augmented batch. The input is not modified."""
         which = self._generator.integers(len(self._symmetries), size=len(batch.slot))
         return self.turn(batch, which)
 
     def turn(self, batch: Batch, which: npt.NDArray[np.integer]) -> Batch:
-        """The batch with sample `b` turned by symmetry `which[b]`."""
+        """Return the batch with symmetry `which[b]` applied to sample `b`."""
         actions = self._symmetries.actions[which]
-        places = self._places[which]
+        permutation = self._permutations[which]
 
-        def turned(observation: npt.NDArray[Any] | None) -> npt.NDArray[Any] | None:
-            return None if observation is None else _reordered(observation, places)
+        def transformed(observation: npt.NDArray[Any] | None) -> npt.NDArray[Any] | None:
+            return None if observation is None else _reordered(observation, permutation)
 
         return replace(
             batch,
-            observation=_reordered(batch.observation, places),
-            next_observation=turned(batch.next_observation),
-            bootstrap_observation=turned(batch.bootstrap_observation),
+            observation=_reordered(batch.observation, permutation),
+            next_observation=transformed(batch.next_observation),
+            bootstrap_observation=transformed(batch.bootstrap_observation),
             action=np.take_along_axis(actions, batch.action, axis=1),
             policy=_reordered(batch.policy, self._inverse[which]),
         )
 
     def state(self) -> dict[str, Any]:
-        """JSON that `restore` continues from."""
+        """Return the JSON-serializable state for `restore`."""
         return {"generator": self._generator.bit_generator.state}
 
     def restore(self, state: dict[str, Any]) -> None:
-        """Continue from `state`."""
+        """Restore the result of `state`."""
         self._generator.bit_generator.state = state["generator"]
 
 
-def _places(symmetries: Symmetries) -> npt.NDArray[np.int64]:
-    """`[G, P]` entry `i` of a turned picture is entry `places[g, i]` of the picture.
+def _permutations(symmetries: Symmetries) -> npt.NDArray[np.int64]:
+    """Return permutations `[G, P]`: symmetry `g` takes entry `i` from entry `result[g, i]`.
 
-    A picture is one channel, or a whole frame where symmetries exchange channels.
+    They permute one channel, or a whole frame if the symmetries also swap channels.
     """
     cells, channels = symmetries.cells, symmetries.channels
     if channels is None:
@@ -68,18 +69,21 @@ def _places(symmetries: Symmetries) -> npt.NDArray[np.int64]:
     return (channels[:, :, None] * cells.shape[1] + cells[:, None]).reshape(len(cells), -1)
 
 
-def _reordered(x: npt.NDArray[Any], places: npt.NDArray[np.int64]) -> npt.NDArray[Any]:
-    """`[B, ...]` with every `P` entries of sample `b` in the order `places[b]`."""
-    flat = np.ascontiguousarray(x).reshape(len(places), -1, places.shape[1])
-    return _gather(flat, places).reshape(x.shape)
+def _reordered(x: npt.NDArray[Any], permutation: npt.NDArray[np.int64]) -> npt.NDArray[Any]:
+    """Permute every block of `P` entries in sample `b` of `x` `[B, ...]` by `permutation[b]`."""
+    flat = np.ascontiguousarray(x).reshape(len(permutation), -1, permutation.shape[1])
+    return _gather(flat, permutation).reshape(x.shape)
 
 
 @compiled(boundscheck=True)
-def _gather(x: npt.NDArray[Any], places: npt.NDArray[np.int64]) -> npt.NDArray[Any]:
-    """`take_along_axis` of `[B, n, P]` and `[B, P]`, which in NumPy is a twentieth of a small learner step."""
+def _gather(x: npt.NDArray[Any], permutation: npt.NDArray[np.int64]) -> npt.NDArray[Any]:
+    """Compute `take_along_axis` of `[B, n, P]` with indices `[B, P]`.
+
+    NumPy's version takes a twentieth of a small learner step.
+    """
     taken = np.empty_like(x)
     for b in range(x.shape[0]):
         for i in range(x.shape[1]):
             for j in range(x.shape[2]):
-                taken[b, i, j] = x[b, i, places[b, j]]
+                taken[b, i, j] = x[b, i, permutation[b, j]]
     return taken

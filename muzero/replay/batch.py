@@ -1,7 +1,7 @@
-"""A batch: what one learner step eats.
+"""The training batch that one learner step consumes.
 
-Letters: `B` samples, `K` unrolled steps, `T` numbers of a policy target, `*O` shape of a stacked observation.
-Step `k` of a sample is the position `k` moves behind the sampled one.
+Shapes: `B` batch size, `K` unroll steps, `T` size of a policy target, `D` action dimensions, `*O`
+stacked observation shape. Step `k` of a sample is the position `k` moves after the sampled one.
 """
 
 from dataclasses import dataclass
@@ -17,51 +17,55 @@ FloatArray = npt.NDArray[np.float32]
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Batch:
-    """`B` sampled positions, each with `K` unrolled steps and its targets.
+    """`B` sampled positions, each with `K` unroll steps and their targets.
 
-    Masks are 1.0 or 0.0. Behind a terminal state reward and value targets are 0 with mask 1 and the policy mask is 0;
-    behind a truncation all masks are 0. The policy mask is 0 as well at positions that were searched fast (playout caps).
-    Actions behind an end are drawn at random.
+    Masks are 1.0 or 0.0. After a terminal state, the reward and value targets are 0 with mask 1,
+    and the policy mask is 0. After a truncation, all masks are 0. The policy mask is also 0 at
+    positions that had only a fast search (playout caps). Actions after the end of an episode are
+    random.
     """
 
     observation: npt.NDArray[Any]
     """`[B, *O]` observation of step 0."""
     next_observation: npt.NDArray[Any] | None
-    """`[B, K, *O]` observations of steps 1 to K, for the consistency loss; None if not asked for."""
+    """`[B, K, *O]` observations of steps 1 to K for the consistency loss; None if not requested."""
     action: ActionArray
-    """`[B, K]` action from step k to k+1; `[B, K, D]` where it is a row of numbers."""
+    """`[B, K]` action from step k to k+1; `[B, K, D]` if continuous or multi-discrete."""
     reward: FloatArray
     """`[B, K]` reward target of that action."""
     reward_mask: FloatArray
-    """`[B, K]`."""
+    """`[B, K]` mask of the reward loss."""
     value: FloatArray
-    """`[B, K+1]` value target, seen by the player to move at step k; see `bootstrap_*`."""
+    """`[B, K+1]` value target for the player to move at step k. See `bootstrap_observation`."""
     value_mask: FloatArray
-    """`[B, K+1]`."""
+    """`[B, K+1]` mask of the value loss."""
     policy: FloatArray
-    """`[B, K+1, T]` policy target, see `Segment.policy`; 0 where masked."""
+    """`[B, K+1, T]` policy target in the format of `Segment.policy`; 0 where masked."""
     policy_mask: FloatArray
-    """`[B, K+1]`."""
+    """`[B, K+1]` mask of the policy loss."""
     turn: FloatArray
-    """`[B, K]` 1.0 where the mover of the edge moves again."""
+    """`[B, K]` 1.0 where the same player moves again."""
     turn_mask: FloatArray
-    """`[B, K]` 1.0 where the edge is real and does not end the game."""
+    """`[B, K]` 1.0 where the transition is real and does not end the game."""
     observation_mask: FloatArray
     """`[B, K]` 1.0 where `next_observation` is a real position."""
     bootstrap_observation: npt.NDArray[Any] | None
-    """`[B, K+1, *O]` observation that each value target bootstraps from, if the learner values it itself: then `value` is
-    the reward part only and the learner adds `bootstrap_discount` times its value. None if `value` is complete."""
+    """`[B, K+1, *O]` observation that each value target bootstraps from, or None.
+
+    If present, `value` holds only the discounted rewards, and the learner adds `bootstrap_discount`
+    times its own value of this observation. If None, `value` is complete.
+    """
     bootstrap_discount: FloatArray | None
-    """`[B, K+1]` product of the signed discounts up to there; 0 where nothing is bootstrapped."""
+    """`[B, K+1]` product of the signed discounts up to the bootstrap; 0 if there is none."""
     weight: FloatArray
-    """`[B]` importance weight, at most 1."""
+    """`[B]` importance sampling weight, at most 1."""
     slot: npt.NDArray[np.int64]
-    """`[B]` position in the ring."""
+    """`[B]` index of the position in the replay buffer."""
     generation: npt.NDArray[np.int64]
-    """`[B]` generation of that position; write-backs with an old one are dropped."""
+    """`[B]` generation of that index. Updates with an outdated generation are dropped."""
     root_value: FloatArray
     """`[B]` stored search value of step 0."""
     behaviour_version: npt.NDArray[np.int32]
-    """`[B]` weights version that acted at step 0."""
+    """`[B]` version of the weights that acted at step 0."""
     target_version: npt.NDArray[np.int32]
-    """`[B]` weights version that searched the policy target of step 0."""
+    """`[B]` version of the weights that produced the policy target of step 0."""

@@ -1,6 +1,6 @@
-"""From rows of the ring to a batch: observations, actions and the targets, computed when a position is sampled.
+"""Builds training batches from buffer indices. Targets are computed at sampling time.
 
-Letters: `B` samples, `K` unrolled steps, `n` positions, `*O` shape of a stacked observation.
+Shapes: `B` batch size, `K` unroll steps, `n` positions, `*O` stacked observation shape.
 """
 
 from typing import Any
@@ -16,9 +16,10 @@ from muzero.replay.targets import Moves, UnrolledTargets, rows_from, unroll_targ
 
 
 class BatchMaker:
-    """Makes batches of the positions of a ring.
+    """Builds batches from the positions in a `Storage`.
 
-    Raises ValueError for settings of the targets that contradict each other.
+    Raises:
+        ValueError: If the target settings contradict each other.
     """
 
     def __init__(
@@ -31,13 +32,14 @@ class BatchMaker:
     ) -> None:
         if targets.bootstrap not in ("search", "target_network"):
             raise ValueError(
-                f"targets.bootstrap is {targets.bootstrap!r}; it must be 'search' or 'target_network'"
+                f"targets.bootstrap is {targets.bootstrap!r}; "
+                "it must be 'search' or 'target_network'"
             )
         self._stored_bootstrap = targets.bootstrap == "search"
         if not self._stored_bootstrap and targets.td_lambda != 1.0:
             raise ValueError(
-                f"targets.td_lambda is {targets.td_lambda}, but targets.bootstrap=target_network values one bootstrap per "
-                "target only; set td_lambda=1 or bootstrap=search"
+                f"targets.td_lambda is {targets.td_lambda}, but targets.bootstrap=target_network "
+                "evaluates only one bootstrap state per target; set td_lambda=1 or bootstrap=search"
             )
         self._storage, self._targets = storage, targets
         self._moves: Moves | None = None
@@ -49,7 +51,7 @@ class BatchMaker:
         self._with_next_observation = with_next_observation
 
     def errors(self, rows: IndexArray) -> npt.NDArray[np.float64]:
-        """`[n]` difference of the stored root value and the target that a sample would get, bootstrapped from stored values."""
+        """Return `|root value - value target|` `[n]`, bootstrapping from stored root values."""
         targets, positions = self._targets, self._storage.targets
         value = value_targets(
             positions, rows, targets.gamma, targets.td_steps, targets.td_lambda, self._moves
@@ -60,17 +62,18 @@ class BatchMaker:
         return error
 
     def rows_behind(self, slot: IndexArray, inserted: int) -> IndexArray:
-        """`[n]` rows whose stored policies and values the targets of `slot[B]` are made of, each once, ascending.
+        """Return the sorted, unique indices whose policies and values the samples' targets use.
 
-        The state behind a cut is not among them: it was never searched.
+        `slot` `[B]` holds the samples. The final state of a truncated episode is excluded, because
+        it was never searched.
         """
         targets, length = self._targets, self.num_unroll_steps + 1
         ahead = targets.td_steps if self._stored_bootstrap else 0
         rows = rows_from(self._storage.targets, slot, length + ahead)
         if ahead == 0 or targets.td_lambda < 1.0 or self._moves is not None:
             return np.unique(rows[rows >= 0])
-        # Of a return only the value at its end counts, not those on the way.
-        td_steps, is_searched = self._age(slot, inserted)
+        # An n-step return uses only the value at its end, not the intermediate ones.
+        td_steps, is_searched = self._age_corrections(slot, inserted)
         if td_steps is None:
             td_steps = np.full(len(slot), ahead)
         ends = np.take_along_axis(rows, td_steps[:, None] + np.arange(length), axis=1)
@@ -79,13 +82,16 @@ class BatchMaker:
         rows = np.concatenate([rows[:, :length].ravel(), ends.ravel()])
         return np.unique(rows[rows >= 0])
 
-    def _age(
+    def _age_corrections(
         self, slot: IndexArray, inserted: int
     ) -> tuple[IndexArray | None, npt.NDArray[np.bool_] | None]:
-        """EfficientZero's corrections: the older a position, the less its episode says of today's play.
+        """Apply EfficientZero's off-policy corrections, which trust old trajectories less.
 
-        `[B]` steps of each return, None if they are alike, and `[B]` whether a sample's value target is what its search said
-        instead, None if none is. Ages are counted in positions that have entered the ring since.
+        Age is the number of positions inserted since the sample.
+
+        Returns:
+            The horizon `[B]` of each return (None if it is fixed), and a mask `[B]` of the samples
+                whose value target is their search value instead (None if this is off).
         """
         targets, td_steps, is_searched = self._targets, None, None
         step_age, search_age = targets.td_step_age, targets.search_value_age
@@ -105,12 +111,17 @@ class BatchMaker:
         weight: npt.NDArray[np.float32],
         inserted: int,
     ) -> Batch:
-        """The batch of positions `slot[B]`, with actions `random_action` `[B, K]` or `[B, K, D]` behind an end and importance `weight[B]`.
+        """Return the batch for the buffer indices `slot` `[B]`.
 
-        Observations behind an end repeat the last real one. `inserted` positions have come since the start of the run.
+        Observations after the end of an episode repeat the last real one.
+
+        Args:
+            random_action: `[B, K]` or `[B, K, D]` actions to use after the end of an episode.
+            weight: `[B]` importance sampling weights.
+            inserted: Number of positions inserted since the start of the run.
         """
         storage, columns, targets = self._storage, self._storage.columns, self._targets
-        td_steps, is_searched = self._age(slot, inserted)
+        td_steps, is_searched = self._age_corrections(slot, inserted)
         unrolled = unroll_targets(
             storage.targets,
             slot,
@@ -158,7 +169,7 @@ class BatchMaker:
     def _take_searched_values(
         self, unrolled: UnrolledTargets, is_searched: npt.NDArray[np.bool_]
     ) -> None:
-        """Put the stored root values in place of the returns of the samples `is_searched[B]`, at their real positions."""
+        """Use stored root values as targets at the real steps of samples `is_searched` `[B]`."""
         is_real = np.ones(unrolled.value.shape, np.bool_)
         is_real[:, 1:] = unrolled.observation_mask > 0.0
         is_real &= is_searched[:, None]
@@ -166,6 +177,6 @@ class BatchMaker:
         unrolled.bootstrap_discount[is_real] = 0.0
 
     def _observations(self, rows: IndexArray) -> npt.NDArray[Any]:
-        """Observations `[B, k, *O]` of `rows[B, k]`."""
+        """Return the observations `[B, k, *O]` at buffer indices `[B, k]`."""
         flat = self._storage.observations(rows.reshape(-1))
         return flat.reshape(*rows.shape, *flat.shape[1:])

@@ -1,8 +1,10 @@
-"""The replay buffer: segments in, batches with targets out, priorities and refreshed targets back.
+"""Replay buffer: stores segments, samples batches, and accepts new priorities and targets.
 
-Letters: `B` samples, `K` unrolled steps, `A` actions, `n` positions.
-Positions are addressed by slot and generation; what comes back for a position that has been evicted meanwhile is
-dropped and counted. The buffer has no lock: its owner serialises the calls.
+A position is addressed by its slot (buffer index) and generation. Updates for a position that has
+since been evicted are dropped and counted. The buffer is not thread-safe; its owner must serialize
+calls.
+
+Shapes: `B` batch size, `A` actions, `n` positions.
 """
 
 import time
@@ -43,12 +45,14 @@ _COUNTERS = (
 
 
 class ReplayBuffer:
-    """Positions of the newest segments, sampled uniformly or by priority (PER, proportional variant).
+    """Holds the newest segments and samples them uniformly or by priority (proportional PER).
 
-    The error of a new position is `|root_value - target|` with the target that a sample would get (bootstrapped from
-    stored root values even where the learner values the bootstrap itself), or the highest error so far under
-    `initial_priority=max`; see `muzero.replay.priorities`.
-    `generator` draws the samples and the actions behind an end; its state is part of the buffer's.
+    The initial error of a position is `|root_value - target|`, where the target bootstraps from
+    stored root values even with `targets.bootstrap=target_network`. With `initial_priority=max` it
+    is the highest error so far. See `muzero.replay.priorities`.
+
+    `generator` is used for sampling and for the random actions after the end of an episode. Its
+    state is saved with the buffer's.
     """
 
     def __init__(
@@ -64,20 +68,25 @@ class ReplayBuffer:
         generator: np.random.Generator,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        """Allocate the ring. `batch_size` and `insert_quantum` (most positions inserted after one `limiter.can_insert`) fit the limiter.
+        """Allocate the buffer.
 
-        Raises ValueError for settings that contradict each other.
+        `batch_size` and `insert_quantum` (the most positions inserted after one
+        `limiter.can_insert`) configure the rate limiter.
+
+        Raises:
+            ValueError: If the settings contradict each other.
         """
         if config.min_size > config.capacity:
             raise ValueError(
-                f"replay.min_size is {config.min_size}, more than replay.capacity={config.capacity}; lower min_size"
+                f"replay.min_size is {config.min_size}, more than "
+                f"replay.capacity={config.capacity}; lower min_size"
             )
         self._head = head_length(spec.num_stacked_frames)
         self._tail = tail_length(num_unroll_steps, targets.td_steps)
         self._spec = spec
         self._generator = generator
         self.storage = Storage(spec, config.capacity)
-        """The positions, as they lie in memory."""
+        """The stored positions."""
         self._maker = BatchMaker(
             self.storage,
             targets,
@@ -86,7 +95,7 @@ class ReplayBuffer:
         )
         self._retirement = Retirement(config)
         self.priorities = Priorities(config, config.capacity)
-        """What they are drawn by."""
+        """Sampling weights of the positions."""
         self._in_flight = np.zeros(config.capacity, np.bool_)
         self._size = 0
         self._counts = dict.fromkeys(_COUNTERS, 0)
@@ -101,32 +110,37 @@ class ReplayBuffer:
 
     @property
     def size(self) -> int:
-        """Positions that can be sampled."""
+        """Number of positions that can be sampled."""
         return self._size
 
     @property
     def num_segments(self) -> int:
-        """Segments held."""
+        """Number of stored segments."""
         return len(self.storage.segments)
 
     @property
     def mass(self) -> float:
-        """Sum of the sampling weights: what a part of a replay is worth beside the others."""
+        """Sum of the sampling weights, used to weight this shard against the others."""
         return self.priorities.tree.total
 
     @property
     def bytes(self) -> int:
-        """Memory of the ring and the sum tree, allocated once."""
+        """Bytes used by the storage and the sum tree, all allocated up front."""
         return self.storage.bytes + self.priorities.tree.bytes + self._in_flight.nbytes
 
     def add(self, segment: Segment) -> None:
-        """Insert a segment; the oldest ones make room, whole. Raises ValueError if it does not fit this buffer."""
+        """Insert a segment, evicting the oldest whole segments to make space.
+
+        Raises:
+            ValueError: If the segment is invalid or does not fit this buffer.
+        """
         check_segment(segment, self._spec, head=self._head, tail=self._tail)
         storage = self.storage
         if len(segment) > storage.capacity:
             raise ValueError(
-                f"a segment of {len(segment)} positions does not fit replay.capacity={storage.capacity}; "
-                "raise the capacity, or lower selfplay.segment_length or targets.td_steps"
+                f"a segment of {len(segment)} positions does not fit "
+                f"replay.capacity={storage.capacity}; raise the capacity, or lower "
+                "selfplay.segment_length or targets.td_steps"
             )
         while storage.capacity - storage.num_used < len(segment):
             self._evict_oldest()
@@ -136,7 +150,7 @@ class ReplayBuffer:
         self._size += len(rows)
         self._counts["inserted"] += len(rows)
         self.limiter.record_insert(len(rows))
-        self._tell_limiter()
+        self._update_starved()
 
     def _evict_oldest(self) -> None:
         rows, num_sampleable = self.storage.evict_oldest()
@@ -153,13 +167,19 @@ class ReplayBuffer:
         self.priorities.insert(rows, error)
 
     def sample(self, batch_size: int, refresh: Callable[[IndexArray], None] | None = None) -> Batch:
-        """Draw `batch_size` positions with replacement and make their targets; counted by the limiter.
+        """Sample `batch_size` positions with replacement and compute their targets.
 
-        `refresh` is told the positions `[B]` before that, and may write back newer targets.
-        Raises ValueError if nothing is left to sample; `limiter.can_sample` says so before.
+        The samples count towards the rate limiter.
+
+        Args:
+            refresh: Called with the sampled indices `[B]` before the targets are computed. It may
+                write back newer targets.
+
+        Raises:
+            ValueError: If there is nothing to sample. Check `limiter.can_sample` first.
         """
         if self._size == 0:
-            raise ValueError(self._why_empty())
+            raise ValueError(self._empty_message())
         columns, maker = self.storage.columns, self._maker
         slot = self.priorities.tree.sample(batch_size, self._generator)
         random_action = self._spec.actions.random(
@@ -176,22 +196,27 @@ class ReplayBuffer:
         return batch
 
     def expire(self, newest_version: int) -> int:
-        """Sample no longer what `replay.max_behaviour_age` says is too old beside `newest_version`; returns how many.
+        """Stop sampling positions more than `replay.max_behaviour_age` below `newest_version`.
 
-        Called now and then, such as once per learner step; where there is no limit, or nothing can be too old, it costs
-        nothing. The positions stay in the ring, as context of others, until their segment is overwritten.
+        Call this periodically, for example once per learner step. It is free if no limit is set or
+        no position can be too old. Expired positions remain as context for others until their
+        segment is evicted.
+
+        Returns:
+            The number of positions that expired.
         """
         rows = self._retirement.outdated(self.storage.columns, newest_version)
         self._retire(rows, "expired")
         return len(rows)
 
-    def _why_empty(self) -> str:
+    def _empty_message(self) -> str:
         if self.num_segments == 0:
             return "the replay buffer is empty: nothing can be sampled before a segment is added"
         return (
-            "nothing is left to sample in the replay buffer until a segment is added: of all positions inserted, "
-            f"{self._counts['used_up']} were used as often as replay.max_times_sampled allows, {self._counts['expired']} became "
-            "older than replay.max_behaviour_age; ask limiter.can_sample before sampling, or raise the two settings"
+            "nothing is left to sample in the replay buffer until a segment is added: "
+            f"{self._counts['used_up']} positions reached replay.max_times_sampled and "
+            f"{self._counts['expired']} exceeded replay.max_behaviour_age; check "
+            "limiter.can_sample before sampling, or raise these settings"
         )
 
     def _retire(self, rows: IndexArray, cause: str) -> None:
@@ -201,17 +226,21 @@ class ReplayBuffer:
         self.priorities.clear(rows)
         self._size -= len(rows)
         self._counts[cause] += len(rows)
-        self._tell_limiter()
+        self._update_starved()
 
-    def _tell_limiter(self) -> None:
+    def _update_starved(self) -> None:
         self.limiter.starved = self._size == 0 and self.limiter.inserts > 0
 
     def update_priorities(
         self, slot: IndexArray, generation: IndexArray, priority: npt.NDArray[Any]
     ) -> int:
-        """Set the value errors of positions `[n]`; returns how many were dropped because their position is gone.
+        """Set the value errors of `n` positions; return how many were dropped as evicted.
 
-        Those of positions that are no longer sampled change nothing. Without prioritised sampling the errors are not used. Raises ValueError if an error is negative or not finite.
+        Errors of positions that are no longer sampled are ignored, as are all errors with uniform
+        sampling.
+
+        Raises:
+            ValueError: If an error is negative or not finite.
         """
         if not (np.isfinite(priority).all() and (priority >= 0).all()):
             raise ValueError("priorities must be finite and at least 0")
@@ -224,9 +253,10 @@ class ReplayBuffer:
         return dropped
 
     def stalest(self, count: int, newest_version: int) -> IndexArray:
-        """Up to `count` positions whose targets are older than `newest_version`, oldest first (ties: lowest slot first).
+        """Reserve up to `count` positions whose targets are older than `newest_version`.
 
-        They count as being refreshed, and are not given again, until `write_back` or `release`.
+        They are returned oldest first, with ties broken by lowest slot. They are not returned again
+        until `write_back` or `release`.
         """
         columns = self.storage.columns
         slots: IndexArray = oldest_targets(
@@ -236,16 +266,17 @@ class ReplayBuffer:
         return slots
 
     def outdated_rows(self, slot: IndexArray, newest_version: int) -> IndexArray:
-        """`[n]` positions that the targets of samples `slot[B]` rest on and that weights older than `newest_version` searched.
+        """Return the positions that samples `slot` `[B]` depend on and whose targets are stale.
 
-        Each once, ascending; positions that are context of a segment are among them.
+        A target is stale if its version is below `newest_version`. The indices are sorted and
+        unique, and include context positions.
         """
         rows = self._maker.rows_behind(slot, self._counts["inserted"])
         outdated: IndexArray = rows[self.storage.columns["target_version"][rows] < newest_version]
         return outdated
 
     def roots(self, slots: IndexArray) -> RootPositions:
-        """Positions `slots[n]` as roots of a new search."""
+        """Return the positions `slots` `[n]` as roots for a new search."""
         return self.storage.roots(slots)
 
     def write_back(
@@ -257,12 +288,17 @@ class ReplayBuffer:
         version: int,
         qvalues: FloatArray | None = None,
     ) -> tuple[int, int]:
-        """Replace the targets of positions `[n]` by those that weights `version` searched; returns (written, dropped).
+        """Replace the targets of `n` positions with search results from weights `version`.
 
-        A position that had no policy target has one now. Of `qvalues` `[n, A]` that of the move made is kept, for Retrace; without
-        them the root value stands for it.
-        Dropped are results of evicted positions and those not newer than the stored target. Priorities stay as they are
-        until the position is sampled. Copies of a position in the context of another segment keep their targets.
+        Positions that had no policy target gain one. For Retrace, the entry of `qvalues` `[n, A]`
+        for the played action is stored; without `qvalues`, the root value is used instead.
+
+        Results are dropped if the position was evicted or its stored target is at least as new.
+        Priorities do not change until the position is sampled. Copies of a position in another
+        segment's context keep their old targets.
+
+        Returns:
+            The numbers of written and dropped results.
         """
         columns = self.storage.columns
         self.storage.keep_behaviour(slot)
@@ -285,12 +321,15 @@ class ReplayBuffer:
         return written, dropped
 
     def release(self, slot: IndexArray, generation: IndexArray) -> None:
-        """Give up refreshing positions `[n]` without a result; `stalest` may give them again."""
+        """Cancel the reservation of `n` positions, so that `stalest` can return them again."""
         alive = self.storage.columns["generation"][slot] == generation
         self._in_flight[slot[alive]] = False
 
     def fresh_fraction(self, newest_version: int, max_age: int) -> float:
-        """Probability that a sample's policy target is at most `max_age` versions old; 0 in an empty buffer."""
+        """Return the probability of sampling a policy target at most `max_age` versions old.
+
+        Returns 0 for an empty buffer.
+        """
         if self._size == 0:
             return 0.0
         version = self.storage.columns["target_version"]
@@ -298,7 +337,7 @@ class ReplayBuffer:
         return float(fresh) / self.priorities.tree.total
 
     def statistics(self) -> dict[str, float]:
-        """Metrics of this buffer and its limiter; counts are totals of the run."""
+        """Return the buffer and rate limiter metrics. Counts are totals for the run."""
         counts, limiter = self._counts, self.limiter
         evicted = max(1, counts["evicted"])
         statistics = {
@@ -319,9 +358,10 @@ class ReplayBuffer:
         return {f"replay/{name}": float(number) for name, number in statistics.items()}
 
     def state(self) -> tuple[dict[str, npt.NDArray[Any]], dict[str, Any]]:
-        """Arrays and JSON that `restore` continues from, bit for bit.
+        """Return the arrays and JSON from which `restore` resumes bit for bit.
 
-        The arrays are views: write or copy them before the buffer changes. Positions being refreshed count as given up.
+        The arrays are views, so write or copy them before the buffer changes. Reservations for
+        reanalyze are not saved.
         """
         arrays, storage = self.storage.state()
         arrays["weight"] = self.priorities.tree.weights[: len(arrays["generation"])]
@@ -336,19 +376,23 @@ class ReplayBuffer:
         }
 
     def restore(self, arrays: dict[str, npt.NDArray[Any]] | None, meta: dict[str, Any]) -> None:
-        """Continue from `state`.
+        """Restore the result of `state`.
 
-        Without `arrays` the buffer stays empty and its limiter in the filling stage; totals and randomness continue.
-        A smaller buffer takes the newest segments. If the settings of prioritised sampling have changed, positions get the
-        priorities of new ones. Where targets reach further than they did, positions whose segment ends too early behind them are
+        If `arrays` is None, the buffer stays empty and the limiter stays in its filling stage, but
+        the totals and the random generator are restored. A smaller buffer keeps the newest
+        segments. If the prioritization settings changed, positions get initial priorities. If
+        targets now look further ahead, positions with too few successors in their segment become
         context only.
-        Raises ValueError if the saved buffer does not fit this one, which is not to be used then.
+
+        Raises:
+            ValueError: If the saved buffer is incompatible. This buffer must not be used then.
         """
         if arrays is not None:
             if self._head > meta["head"]:
                 raise ValueError(
-                    f"the saved replay holds {meta['head']} positions before the sampled ones of a segment, but these settings "
-                    f"need {self._head}; lower env.num_stacked_frames, or start a new run"
+                    f"the saved replay holds {meta['head']} positions before the sampled ones of a "
+                    f"segment, but these settings need {self._head}; "
+                    "lower env.num_stacked_frames, or start a new run"
                 )
             arrays, storage = resized(arrays, meta["storage"], self.storage.capacity)
             self.storage.restore(arrays, storage)
@@ -362,7 +406,7 @@ class ReplayBuffer:
             self._size = len(rows)
             self._retirement.forget()
             self.limiter.restore(meta["limiter"])
-            self._tell_limiter()
-        # Older checkpoints lack the counters that have come since.
+            self._update_starved()
+        # Older checkpoints lack the counters that were added later.
         self._counts = {name: int(meta["counts"].get(name, 0)) for name in _COUNTERS}
         self._generator.bit_generator.state = meta["generator"]

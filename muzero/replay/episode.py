@@ -1,6 +1,7 @@
-"""A segment: the piece of an episode that travels from self-play into the replay buffer.
+"""`Segment`: the piece of a trajectory that self-play sends to the replay buffer.
 
-Letters: `L` positions of a segment, `A` actions, `T` numbers of a policy target, `*F` shape of one frame.
+Shapes: `L` positions in a segment, `A` actions, `D` action dimensions, `T` size of a policy target,
+`*F` frame shape.
 """
 
 from dataclasses import dataclass, field, fields
@@ -13,54 +14,61 @@ from muzero.envs.actions import ActionArray
 
 TURN_TERMINAL, TURN_SAME, TURN_OTHER = 0, 1, -1
 AS_POLICY, UNKNOWN = 0.0, -1.0
-"""In place of a chance in `Segment.behaviour`: the move was drawn by the stored policy; nobody knows how likely it was."""
+"""Sentinels in `Segment.behaviour`: sampled from the stored policy; probability unknown."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Segment:
-    """Consecutive positions of one episode, self-contained: whatever a target of a sampled position needs is in it.
+    """Consecutive positions of one episode, with all the context that their targets need.
 
-    Positions `[first, first + count)` are sampled; those before give context for stacked frames, those behind give
-    the unrolled steps and the bootstrap. So cutting an episode into segments changes no target.
-    The last position may be a state without action (`has_action` False there): the state behind a truncation,
-    whose `root_value` bootstraps.
+    Positions `[first, first + count)` can be sampled. Earlier positions provide stacked frames, and
+    later ones provide the unroll steps and the bootstrap. Splitting an episode into segments
+    therefore changes no target.
+
+    The last position may have no action (`has_action` is False). It is then the final state of a
+    truncated episode, and its `root_value` is the bootstrap value.
     """
 
     frame: npt.NDArray[Any]
     """`[L, *F]` newest frame of each position, stored once."""
     action: ActionArray
-    """`[L]` action taken; `[L, D]` where it is a row of numbers."""
+    """`[L]` action taken; `[L, D]` if continuous or multi-discrete."""
     reward: npt.NDArray[np.float32]
-    """`[L]` reward of that action, seen by its mover."""
+    """`[L]` reward for that action, from the acting player's point of view."""
     turn: npt.NDArray[np.int8]
-    """`[L]` sign of the edge's discount: 0 into a terminal state, +1 if the mover moves next, -1 if the other does."""
+    """`[L]` sign of the discount: 0 if terminal, +1 if the same player moves next, else -1."""
     to_play: npt.NDArray[np.int8]
     """`[L]` player to move."""
     legal: npt.NDArray[np.bool_]
     """`[L, A]` legal actions."""
     policy: npt.NDArray[np.float32]
-    """`[L, T]` policy target, a probability for each action; `K` weights and the sampled actions `[K, D]` that they are of where
-    actions are rows. 0 where there is none."""
+    """`[L, T]` policy target; 0 where there is none.
+
+    For discrete actions, it holds one probability per action. For continuous or multi-discrete
+    actions, it holds `K` weights followed by the `K` sampled actions `[K, D]`.
+    """
     has_policy: npt.NDArray[np.bool_]
-    """`[L]` whether the policy is a target; not behind a truncation, and not where the search was a fast one."""
+    """`[L]` whether `policy` is a target. False after a truncation and for fast searches."""
     root_value: npt.NDArray[np.float32]
-    """`[L]` search value (the network's value where no search was done), seen by the player to move."""
+    """`[L]` search value for the player to move; the network's value if there was no search."""
     has_action: npt.NDArray[np.bool_]
-    """`[L]` False at the state behind a truncation only."""
+    """`[L]` False only at the final state of a truncated episode."""
     version: npt.NDArray[np.int32]
-    """`[L]` weights version that acted."""
+    """`[L]` version of the weights that acted."""
     first: int
-    """First sampled position."""
+    """Index of the first position that can be sampled."""
     count: int
-    """Number of sampled positions, at least 1."""
+    """Number of positions that can be sampled, at least 1."""
     starts_episode: bool
-    """Whether position 0 is the first of its episode; frames before the first are the first frame repeated."""
+    """Whether position 0 starts its episode. Frame stacks then repeat the first frame."""
     behaviour: npt.NDArray[np.float32] = field(default_factory=lambda: np.zeros(0, np.float32))
-    """`[L]` chance with which the action was taken where random moves mix with the policy's; else, and by default, `AS_POLICY`
-    or `UNKNOWN`."""
+    """`[L]` behaviour probability of the action when random moves are mixed into the policy.
+
+    Otherwise `AS_POLICY` (the default) or `UNKNOWN`.
+    """
 
     def __post_init__(self) -> None:
-        """Fill `behaviour` where it was left out."""
+        """Fill in `behaviour` if it was omitted."""
         if len(self.behaviour) == 0:
             object.__setattr__(self, "behaviour", np.full(len(self.action), AS_POLICY, np.float32))
 
@@ -69,13 +77,16 @@ class Segment:
 
 
 SCALARS = ("first", "count", "starts_episode")
-"""What a segment has once."""
+"""Fields with one value per segment."""
 COLUMNS = tuple(column.name for column in fields(Segment) if column.name not in SCALARS)
-"""What it has for every position."""
+"""Fields with one entry per position."""
 
 
 def with_newer_columns(arrays: dict[str, npt.NDArray[Any]]) -> dict[str, npt.NDArray[Any]]:
-    """Saved columns of positions, with those that an older run did not have: every policy was a target, and moves were taken for its."""
+    """Add the columns that older checkpoints lack.
+
+    In those runs, every non-zero policy was a target, and actions count as sampled from it.
+    """
     policy, found = arrays.get("policy"), dict(arrays)
     if policy is not None and "has_policy" not in arrays:
         found["has_policy"] = np.asarray(policy.any(axis=-1))

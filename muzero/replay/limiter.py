@@ -1,8 +1,9 @@
-"""The rate limiter: the only throttle between self-play and the learner, with Reverb's semantics.
+"""Rate limiter with Reverb's semantics, the only throttle between self-play and the learner.
 
-It keeps `inserts * samples_per_insert - samples` within `error_buffer` of its value at the end of the filling stage,
-`min_size * samples_per_insert`. Items are positions. The filling stage counts positions inserted, not positions held, so that a
-ring whose context rows leave less than `min_size` of them still starts.
+It keeps `inserts * samples_per_insert - samples` within `error_buffer` of its value at the end of
+the filling stage, `min_size * samples_per_insert`. Inserts and samples are counted in positions.
+The filling stage counts the positions inserted rather than those stored, so training starts even if
+context rows leave space for fewer than `min_size`.
 """
 
 import math
@@ -15,15 +16,17 @@ from typing import Any
 def smallest_error_buffer(
     *, samples_per_insert: float, batch_size: int, insert_quantum: int
 ) -> float:
-    """Least `error_buffer` with which inserts of a quantum and samples of a batch never refuse each other for ever.
+    """Return the smallest `error_buffer` with which inserting and sampling cannot deadlock.
 
-    After filling, both are refused only if `quantum * samples_per_insert + batch_size` exceeds the band's width,
-    `2 * error_buffer`; while filling, if the last quantum overshoots the upper bound. Reverb asks for a width of
-    `2 * max(1, samples_per_insert)` besides.
+    After the filling stage, both are blocked only if `insert_quantum * samples_per_insert +
+    batch_size` exceeds the width of the band, `2 * error_buffer`. During it, they are blocked if
+    the last insert would overshoot the upper bound. Reverb also requires a width of at least `2 *
+    max(1, samples_per_insert)`.
     """
     ahead = insert_quantum * samples_per_insert
     half_width = (ahead + batch_size) / 2
-    # Rounding is monotonic, so the limiter's comparisons never refuse both if the exact inequality holds: hence up.
+    # Round up. Rounding is monotonic, so if the exact inequality holds, the limiter's
+    # floating-point comparisons never block both sides.
     if 2 * Fraction(half_width) < Fraction(ahead) + batch_size:
         half_width = math.nextafter(half_width, math.inf)
     return max(1.0, samples_per_insert, half_width, ahead - samples_per_insert)
@@ -32,12 +35,12 @@ def smallest_error_buffer(
 def default_error_buffer(
     *, samples_per_insert: float, batch_size: int, insert_quantum: int
 ) -> float:
-    """Give an `error_buffer` that leaves room for one quantum inserted and one batch sampled in either direction."""
+    """Return an `error_buffer` that allows one insert plus one batch in either direction."""
     return insert_quantum * samples_per_insert + batch_size
 
 
-class _Waiting:
-    """How often and how long one side has been refused."""
+class _WaitTimer:
+    """Tracks how often and how long one side has been blocked."""
 
     def __init__(self, clock: Callable[[], float]) -> None:
         self._clock = clock
@@ -56,7 +59,7 @@ class _Waiting:
 
     @property
     def seconds(self) -> float:
-        """Total, a wait that is going on included."""
+        """Total time blocked, including a wait in progress."""
         running = 0.0 if self._since is None else self._clock() - self._since
         return self._total_seconds + running
 
@@ -69,10 +72,11 @@ class _Waiting:
 
 
 class RateLimiter:
-    """Says whether positions may be inserted and sampled, and counts who waits and for how long.
+    """Decides whether positions may be inserted or sampled, and measures the time spent waiting.
 
-    A side waits from the first refusal of its question until the next time it is allowed. The limiter only answers; who
-    ignores the answer is counted all the same. It has no lock: its owner serialises the calls.
+    A wait lasts from the first denied request until the next granted one. The limiter is advisory:
+    operations that ignore it are still counted. It is not thread-safe; its owner must serialize
+    calls.
     """
 
     def __init__(
@@ -85,14 +89,19 @@ class RateLimiter:
         error_buffer: float | None = None,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        """Limit samples of `batch_size` and inserts of up to `insert_quantum` positions.
+        """Create a limiter for batches of `batch_size` and inserts of up to `insert_quantum`.
 
-        `error_buffer` None takes `default_error_buffer`. `clock` measures waiting in seconds; no decision depends on it.
-        Raises ValueError for settings that are out of range or could deadlock.
+        Args:
+            error_buffer: Allowed deviation in samples. None uses `default_error_buffer`.
+            clock: Returns seconds. Used only to measure waits, never for decisions.
+
+        Raises:
+            ValueError: If a setting is out of range or could cause a deadlock.
         """
         if not (math.isfinite(samples_per_insert) and samples_per_insert > 0):
             raise ValueError(
-                f"replay.samples_per_insert is {samples_per_insert}; it must be a finite number above 0"
+                f"replay.samples_per_insert is {samples_per_insert}; "
+                "it must be a finite number above 0"
             )
         for name, number in (
             ("replay.min_size", min_size),
@@ -111,9 +120,10 @@ class RateLimiter:
         least = smallest_error_buffer(**sizes)
         if not error_buffer >= least:
             raise ValueError(
-                f"replay.error_buffer is {error_buffer}, with which self-play and learner could wait for each other for "
-                f"ever: samples of {batch_size}, inserts of up to {insert_quantum} and samples_per_insert "
-                f"{samples_per_insert} need at least {least:g}; raise it, or set it to null for a fitting width"
+                f"replay.error_buffer is {error_buffer}, which could deadlock self-play and the "
+                f"learner: batches of {batch_size}, inserts of up to {insert_quantum} and "
+                f"samples_per_insert {samples_per_insert} need at least {least:g}; raise it, or "
+                "set it to null to choose it automatically"
             )
         self.samples_per_insert = samples_per_insert
         self.min_size = min_size
@@ -123,39 +133,39 @@ class RateLimiter:
         self.samples = 0
         """Positions sampled."""
         self.starved = False
-        """Whether nothing is left to sample, as the owner of the positions says: then they may come in at once, and nothing goes out."""
+        """Set by the buffer when nothing is left to sample. Allows inserts and blocks samples."""
         self.ended = False
-        """Whether no more positions will come, as who plays them says: samples are then no longer held back."""
-        self._unowed_inserts = 0  # those made while starved, for which no samples are due
-        # What a change of settings would otherwise add to the samples due, taken off.
+        """Set by the producer when no more positions will come. Samples are then unthrottled."""
+        self._unowed_inserts = 0  # inserts made while starved, for which no samples are due
+        # Offset that keeps `due` continuous when a run resumes with different settings.
         self._credit = 0.0
-        self._insert_waiting = _Waiting(clock)
-        self._sample_waiting = _Waiting(clock)
+        self._insert_waiting = _WaitTimer(clock)
+        self._sample_waiting = _WaitTimer(clock)
 
     @property
     def error(self) -> float:
-        """Samples that the learner is behind (positive) or ahead of (negative) the exact ratio; 0 once no more positions come."""
+        """Samples by which the learner lags (+) or leads (-) the exact ratio; 0 once `ended`."""
         return 0.0 if self.ended else self.due - self.samples
 
     @property
     def due(self) -> float:
-        """Samples that the exact ratio asks for, all those made included."""
+        """Total number of samples that the exact ratio calls for so far."""
         owed = self.inserts - self._unowed_inserts - self.min_size
         return owed * self.samples_per_insert + self._credit
 
     @property
     def achieved_samples_per_insert(self) -> float:
-        """Positions sampled per position inserted after the filling stage; 0 before its end."""
+        """Positions sampled per position inserted after the filling stage; 0 until it ends."""
         return self.samples / max(1, self.inserts - self.min_size)
 
     @property
     def insert_wait_seconds(self) -> float:
-        """Time that inserting has been refused, a wait that is going on included."""
+        """Total time that inserting has been blocked, including a wait in progress."""
         return self._insert_waiting.seconds
 
     @property
     def sample_wait_seconds(self) -> float:
-        """Time that sampling has been refused, a wait that is going on included."""
+        """Total time that sampling has been blocked, including a wait in progress."""
         return self._sample_waiting.seconds
 
     @property
@@ -169,29 +179,33 @@ class RateLimiter:
         return self._sample_waiting.times
 
     def can_insert(self, count: int) -> bool:
-        """Whether `count` more positions may be inserted now."""
+        """Return whether `count` more positions may be inserted now."""
         filling = self.inserts + count <= self.min_size
         ahead = self.error + count * self.samples_per_insert
         allowed = not self.ended and (filling or self.starved or ahead <= self.error_buffer)
         return self._insert_waiting.update(allowed)
 
     def can_sample(self, count: int) -> bool:
-        """Whether `count` positions may be sampled now."""
+        """Return whether `count` positions may be sampled now."""
         ready = self.inserts >= self.min_size and self.error - count >= -self.error_buffer
         return self._sample_waiting.update(not self.starved and (ready or self.ended))
 
     def record_insert(self, count: int) -> None:
-        """Count `count` positions as inserted; those that end a starvation stand in for others whose samples are still due."""
+        """Record `count` inserted positions.
+
+        Inserts made while starved replace positions whose samples are still due, so they add no new
+        samples to `due`.
+        """
         if self.starved and self.inserts >= self.min_size:
             self._unowed_inserts += count
         self.inserts += count
 
     def record_sample(self, count: int) -> None:
-        """Count `count` positions as sampled."""
+        """Record `count` sampled positions."""
         self.samples += count
 
     def state(self) -> dict[str, Any]:
-        """JSON-serialisable counters."""
+        """Return the JSON-serializable counters for `restore`."""
         return {
             "inserts": self.inserts,
             "samples": self.samples,
@@ -204,16 +218,17 @@ class RateLimiter:
         }
 
     def restore(self, state: dict[str, Any]) -> None:
-        """Continue from `state`; the settings are those of this limiter, and hold for what is inserted from now on."""
+        """Restore the result of `state`. This limiter's settings apply to future inserts."""
         self.inserts, self.samples = int(state["inserts"]), int(state["samples"])
-        # Older checkpoints have neither these nor the settings that they were made with.
+        # Older checkpoints lack these values and the settings they were saved with.
         self._unowed_inserts = int(state.get("unowed_inserts", 0))
         self._credit = float(state.get("credit", 0.0))
         ratio = float(state.get("samples_per_insert", self.samples_per_insert))
         min_size = int(state.get("min_size", self.min_size))
         has_changed = (ratio, min_size) != (self.samples_per_insert, self.min_size)
         if has_changed and self.inserts >= min_size:
-            # With the new ratio for all that was ever inserted, one side would stand still until the other has made up for it.
+            # Applying the new ratio to all past inserts would block one side until the other caught
+            # up.
             owed = self.inserts - self._unowed_inserts - min_size
             was_due = owed * ratio + self._credit
             owed = max(self.inserts, self.min_size) - self._unowed_inserts - self.min_size

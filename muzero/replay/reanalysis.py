@@ -1,6 +1,6 @@
-"""Positions that are taken from the replay to be searched again, and written back.
+"""Reanalyze bookkeeping: leases positions from the replay buffer and writes back new targets.
 
-Letters: `n` positions, `T` numbers of a policy target, `A` actions.
+Shapes: `n` positions, `T` size of a policy target, `A` actions.
 """
 
 from dataclasses import asdict, dataclass
@@ -15,28 +15,28 @@ from muzero.replay.storage import RootPositions
 
 @dataclass(frozen=True, slots=True)
 class Refreshed:
-    """New targets of `n` positions."""
+    """New targets for `n` positions."""
 
     policy: npt.NDArray[np.floating]
-    """`[n, T]` policy target, see `Slots.target`."""
+    """`[n, T]` policy target in the format of `Slots.target`."""
     root_value: npt.NDArray[np.floating]
-    """`[n]` search value, seen by the player to move."""
+    """`[n]` search value for the player to move."""
     version: int
-    """Weights version that searched."""
+    """Version of the weights used for the search."""
     is_sampled: bool = False
-    """Whether the policy is one over actions that this search has drawn, and no other."""
+    """Whether the policy covers only the actions that this search sampled."""
     qvalues: npt.NDArray[np.floating] | None = None
-    """`[n, A]` search values of all moves; None if nobody wants them."""
+    """`[n, A]` search values of all actions; None if not needed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Lease:
-    """Positions to refresh, keyed by slot and generation."""
+    """Positions reserved for reanalyze, identified by slot and generation."""
 
     slot: npt.NDArray[np.int64]
-    """`[n]` positions in the replay's ring."""
+    """`[n]` indices in the replay buffer."""
     positions: RootPositions
-    """What a search needs of them."""
+    """Inputs for the search."""
 
 
 @dataclass(slots=True)
@@ -47,10 +47,10 @@ class _Totals:
 
 
 class ReanalyzeWorker:
-    """Takes leases and brings the results back.
+    """Takes leases from the replay buffer, writes back the results and records metrics.
 
-    Between `take` and `give_back` a `Refresher` searches the leased positions; it does not touch the replay, so it
-    may run in another process.
+    Between `take` and `give_back`, a `Refresher` searches the leased positions. It does not access
+    the buffer, so it can run in another process.
     """
 
     def __init__(self) -> None:
@@ -61,7 +61,7 @@ class ReanalyzeWorker:
     def take(
         self, replay: ReplayBuffer, count: int, *, version: int, learner_step: int
     ) -> Lease | None:
-        """The `count` stalest positions; None if no position's target is older than the searching weights' `version`."""
+        """Lease up to `count` of the stalest positions; None if none is older than `version`."""
         slots = replay.stalest(count, version)
         if len(slots) == 0:
             return None
@@ -70,16 +70,17 @@ class ReanalyzeWorker:
     def take_rows(
         self, replay: ReplayBuffer, slots: npt.NDArray[np.int64], *, learner_step: int
     ) -> Lease:
-        """Positions `slots[n]`, whatever their age."""
+        """Lease the positions `slots` `[n]`, regardless of their age."""
         positions = replay.roots(slots)
         self._age += float(np.mean(learner_step - positions.target_version))
         return Lease(slots, positions)
 
     def give_back(self, replay: ReplayBuffer, lease: Lease, result: Refreshed) -> None:
-        """Write the new targets over the old ones; positions evicted meanwhile are dropped and counted."""
+        """Write the new targets. Results for evicted positions are dropped and counted."""
         old = lease.positions
         self._value_change += float(np.abs(result.root_value - old.root_value).mean())
-        # What was searched fast has no policy that could change, and policies over other actions cannot be compared.
+        # Fast searches leave no policy to compare with, and policies over different sampled actions
+        # are not comparable.
         if old.has_policy.any() and not result.is_sampled:
             change = 0.5 * np.abs(result.policy - old.policy).sum(axis=1)[old.has_policy]
             self._policy_change += float(change.mean())
@@ -98,7 +99,7 @@ class ReanalyzeWorker:
         self._batches += 1
 
     def report(self) -> dict[str, float]:
-        """Totals, and means since the last report, under the names of the metrics reference."""
+        """Return the `reanalyze/*` metrics: run totals, and means since the last report."""
         report: dict[str, float] = {
             "reanalyze/positions": self.totals.searched,
             "reanalyze/written": self.totals.written,
@@ -114,13 +115,14 @@ class ReanalyzeWorker:
         return report
 
     def state(self) -> dict[str, Any]:
-        """JSON that `restore` continues from."""
+        """Return the JSON-serializable state for `restore`."""
         batches = [self._batches, self._policy_batches]
         sums = [self._age, self._value_change, self._policy_change, *batches]
         return {"totals": asdict(self.totals), "sums": sums}
 
     def restore(self, state: dict[str, Any]) -> None:
-        """Continue from `state`."""
+        """Restore the result of `state`."""
         self.totals = _Totals(**state["totals"])
         self._age, self._value_change, self._policy_change, *batches = state["sums"]
-        self._batches, self._policy_batches = batches[0], batches[-1]  # once there was but one
+        # Older checkpoints have one count.
+        self._batches, self._policy_batches = batches[0], batches[-1]

@@ -1,6 +1,6 @@
-"""Records `B` games in lock step and cuts them into segments for the replay buffer.
+"""Records `B` games played in lockstep and splits them into segments for the replay buffer.
 
-Letters: `B` rows (games), `A` actions, `T` numbers of a policy target, `*F` shape of one frame.
+Shapes: `B` games, `T` size of a policy target, `*F` frame shape.
 """
 
 from typing import Any
@@ -20,17 +20,19 @@ from muzero.replay.episode import (
 
 
 class Recorder:
-    """Row buffers that self-play fills, one position per row and move.
+    """Per-game buffers that self-play fills with one position per move.
 
-    Called in turn: `record` (the position and what was decided there), then `outcome` (what came of it), which hands
-    out the segments that are complete: whole remainders of ended episodes, and `segment_length` positions
-    of a running one as soon as the `tail` behind them is known.
+    Call `record` (the position and the decision) and `outcome` (the result of the move)
+    alternately. `outcome` returns the completed segments: the remainder of each finished episode,
+    and `segment_length` positions of a running episode as soon as the `tail` after them is known.
 
     Args:
-        head: Positions before the sampled ones that a segment carries (for stacked frames).
-        tail: Positions behind the sampled ones that a segment carries (unrolled steps and bootstrap).
-        max_skipped: Most positions at the start of an episode that are recorded without being sampled.
-        actions: What an action is, and how many are sampled where they are rows.
+        head: Context positions before the sampled ones in a segment, for stacked frames.
+        tail: Context positions after the sampled ones, for the unroll steps and the bootstrap.
+        max_skipped: Maximum number of positions at the start of an episode that are recorded but
+            not sampled.
+        actions: Action format, including the number of sampled actions if it is continuous or
+            multi-discrete.
     """
 
     def __init__(
@@ -47,9 +49,9 @@ class Recorder:
         actions: ActionSpec = PLAIN,
     ) -> None:
         self.policy_size = actions.target_size(num_actions)
-        """`T`."""
+        """Size `T` of a policy target."""
         self.segment_length, self.head, self.tail = segment_length, head, tail
-        self._most_before = max(head, max_skipped)  # positions in front of those not yet handed out
+        self._most_before = max(head, max_skipped)  # context before the first pending position
         shape = (batch_size, self._most_before + segment_length + tail + 1)
         self._columns: dict[str, npt.NDArray[Any]] = {
             "frame": np.zeros((*shape, *frame_shape), frame_dtype),
@@ -66,9 +68,9 @@ class Recorder:
             "version": np.zeros(shape, np.int32),
         }
         self._rows = np.arange(batch_size)
-        self._length = np.zeros(batch_size, np.int64)  # positions in the row's buffer
-        self._start = np.zeros(batch_size, np.int64)  # first of them not yet handed out
-        # The episode's first position has left the buffer.
+        self._length = np.zeros(batch_size, np.int64)  # positions in each game's buffer
+        self._start = np.zeros(batch_size, np.int64)  # first position not yet in a segment
+        # Whether the episode's first position has been dropped from the buffer.
         self._shifted = np.zeros(batch_size, np.bool_)
 
     def record(
@@ -85,10 +87,12 @@ class Recorder:
         sampled: npt.NDArray[np.bool_],
         behaviour: npt.NDArray[np.floating] | float = AS_POLICY,
     ) -> None:
-        """Note the position of every row; `sampled[B]` False keeps it as context only (random openings).
+        """Record the current position of every game.
 
-        `has_policy` `[B]` tells whether `policy` `[B, T]` is a target; it must be 0 where it is not.
-        `behaviour` `[B]` is that of `Segment`.
+        Args:
+            has_policy: `[B]` whether `policy` `[B, T]` is a target. If not, `policy` must be 0.
+            sampled: `[B]` False to keep the position as context only, as in random openings.
+            behaviour: `[B]` behaviour probabilities, as in `Segment.behaviour`.
         """
         at = (self._rows, self._length)
         columns = self._columns
@@ -115,13 +119,13 @@ class Recorder:
         final_frame: npt.NDArray[Any] | None,
         final_value: npt.NDArray[np.floating] | None,
     ) -> list[Segment]:
-        """Note what the moves brought and hand out the segments that are complete, in the order of the rows.
+        """Record the results of the moves and return the completed segments, in game order.
 
         Args:
-            reward: `[B]` seen by the mover.
-            next_to_play: `[B]` who moves in the state behind the move (behind a cut: in the state cut off).
-            final_frame: `[B, *F]`, needed where `truncated`.
-            final_value: `[B]` value of the state behind a cut, seen by its player to move.
+            reward: `[B]` reward for the player who moved.
+            next_to_play: `[B]` player to move next. If truncated, the player in the final state.
+            final_frame: `[B, *F]` frame of the final state. Required where `truncated`.
+            final_value: `[B]` value of that state for its player to move. Required likewise.
         """
         at = (self._rows, self._length - 1)
         columns = self._columns
@@ -135,47 +139,49 @@ class Recorder:
         ready = ended | (self._length - self._start >= self.segment_length + self.tail)
         for row in np.flatnonzero(ready).tolist():
             if not ended[row]:
-                segments.append(self._cut(row, self.segment_length))
+                segments.append(self._make_segment(row, self.segment_length))
                 self._shift(row)
                 continue
             count = int(self._length[row] - self._start[row])
             if truncated[row]:
                 if final_frame is None or final_value is None:
-                    raise AssertionError("a cut row needs its final frame and value")
-                self._append_cut_state(row, final_frame[row], next_to_play[row], final_value[row])
+                    raise AssertionError("a truncated episode needs its final frame and value")
+                self._append_final_state(row, final_frame[row], next_to_play[row], final_value[row])
             if count > 0:
-                segments.append(self._cut(row, count))
+                segments.append(self._make_segment(row, count))
             self._length[row] = self._start[row] = 0
             self._shifted[row] = False
         return segments
 
     def state(self) -> dict[str, npt.NDArray[Any]]:
-        """Arrays that `restore` continues from."""
+        """Return the arrays for `restore`."""
         used = int(self._length.max(initial=0))
         arrays = {name: column[:, :used].copy() for name, column in self._columns.items()}
-        is_left = np.arange(used) >= self._length[:, None]  # of episodes that are over
+        is_stale = np.arange(used) >= self._length[:, None]  # stale data of finished episodes
         for array in arrays.values():
-            array[is_left] = 0
+            array[is_stale] = 0
         counters = {"length": self._length, "start": self._start, "shifted": self._shifted}
         return arrays | {f"recorder_{name}": array.copy() for name, array in counters.items()}
 
     def restore(self, arrays: dict[str, npt.NDArray[Any]]) -> None:
-        """Continue from `state`.
+        """Restore the result of `state`.
 
         Raises:
-            ValueError: More positions of a running episode were held than this recorder has room for.
+            ValueError: If the state holds more positions of an episode than this recorder can.
         """
         arrays = with_newer_columns(arrays)
         length, start = arrays["recorder_length"], arrays["recorder_start"]
         held, most = int((length - start).max(initial=0)), self.segment_length + self.tail - 1
         if held > most:
             raise ValueError(
-                f"up to {held} positions of an episode were held back for their targets, and {most} are at most now"
+                f"the saved episodes have up to {held} positions waiting for their targets, but "
+                f"the current settings allow at most {most}"
             )
         before = int(start.max(initial=0))
         if before > self._most_before:
             raise ValueError(
-                f"up to {before} positions were held in front of those, and {self._most_before} are at most now"
+                f"the saved episodes have up to {before} preceding context positions, but the "
+                f"current settings allow at most {self._most_before}"
             )
         for name, column in self._columns.items():
             column[:, : arrays[name].shape[1]] = arrays[name]
@@ -183,7 +189,7 @@ class Recorder:
         self._start[:] = arrays["recorder_start"]
         self._shifted[:] = arrays["recorder_shifted"]
 
-    def _append_cut_state(
+    def _append_final_state(
         self, row: int, frame: npt.NDArray[Any], to_play: int, value: float
     ) -> None:
         at = (row, self._length[row])
@@ -197,7 +203,7 @@ class Recorder:
             columns[name][at] = 0
         self._length[row] += 1
 
-    def _cut(self, row: int, count: int) -> Segment:
+    def _make_segment(self, row: int, count: int) -> Segment:
         start = int(self._start[row])
         low = max(start - self.head, 0)
         high = min(start + count + self.tail, int(self._length[row]))
@@ -209,7 +215,7 @@ class Recorder:
         )
 
     def _shift(self, row: int) -> None:
-        """Drop what the next segment of a running episode does not need."""
+        """Drop the positions that the next segment of a running episode does not need."""
         start = int(self._start[row]) + self.segment_length
         low = max(start - self.head, 0)
         length = int(self._length[row])

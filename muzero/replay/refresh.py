@@ -1,6 +1,6 @@
-"""Kernels of target refreshing: which targets are oldest, how fresh a sample is, and writing new ones.
+"""Reanalyze kernels: find the stalest targets, measure freshness and write new targets.
 
-Letters: `C` rows of the ring, `n` results, `A` actions.
+Shapes: `n` results, `A` actions. A row is a buffer index.
 """
 
 import numpy as np
@@ -8,7 +8,7 @@ import numpy as np
 from mcts.jit import compiled
 
 TARGET_COLUMNS = ("policy", "has_policy", "root_value", "move_value", "target_version")
-"""What `write_targets` writes, in its order."""
+"""Columns that `write_targets` writes, in order."""
 
 _VERSION_SHIFT = 32
 _ROW_MASK = (1 << _VERSION_SHIFT) - 1
@@ -16,7 +16,7 @@ _ROW_MASK = (1 << _VERSION_SHIFT) - 1
 
 @compiled()
 def _sift_down(heap, at):  # type: ignore[no-untyped-def]
-    """Restore the heap property (largest key on top) below `at`."""
+    """Restore the max-heap property below `at`."""
     size = heap.shape[0]
     key = heap[at]
     while True:
@@ -34,9 +34,10 @@ def _sift_down(heap, at):  # type: ignore[no-untyped-def]
 
 @compiled()
 def oldest_targets(target_version, sampleable, in_flight, count, newest_version):  # type: ignore[no-untyped-def]
-    """Up to `count` sampleable rows, not in flight, with the lowest versions below `newest_version`; ties by row.
+    """Return up to `count` sampleable rows with the lowest versions below `newest_version`.
 
-    One pass over the ring; a heap keeps the best rows so far, each as one number, version before row.
+    Rows in flight are skipped, and ties go to the lower row. This takes one pass over the buffer,
+    with a heap of keys that pack the version above the row.
     """
     heap = np.empty(count, np.int64)
     size = 0
@@ -61,7 +62,7 @@ def oldest_targets(target_version, sampleable, in_flight, count, newest_version)
 
 @compiled()
 def fresh_mass(weights, target_version, oldest_fresh_version):  # type: ignore[no-untyped-def]
-    """Sum of the sampling weights of the rows whose target is at least of version `oldest_fresh_version`."""
+    """Return the total weight of rows whose target version is at least `oldest_fresh_version`."""
     mass = 0.0
     for row in range(weights.shape[0]):
         mass += weights[row] * (target_version[row] >= oldest_fresh_version)
@@ -70,11 +71,13 @@ def fresh_mass(weights, target_version, oldest_fresh_version):  # type: ignore[n
 
 @compiled()
 def write_targets(columns, generations, in_flight, rows, generation, result):  # type: ignore[no-untyped-def]
-    """Write `result` (policy `[n, A]`, root value and value of the move made `[n]`, version) to `rows[n]` of `columns`; returns how many were written.
+    """Write `result` to `rows` `[n]` of `columns` and return the number of rows written.
 
-    `columns` are `TARGET_COLUMNS`; every row written has a policy target from now on.
-    A row of another generation is left alone. A row of an equal or newer version keeps its target, but is no longer in
-    flight.
+    `result` holds the policy `[n, A]`, the root value `[n]`, the value of the played action `[n]`
+    and the version. `columns` holds the `TARGET_COLUMNS`. Every written row gains a policy target.
+
+    Rows of another generation are untouched. Rows with an equal or newer version keep their target
+    but are no longer in flight.
     """
     policy, has_policy, root_value, move_value, target_version = columns
     new_policy, new_root_value, new_move_value, version = result

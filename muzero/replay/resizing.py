@@ -1,20 +1,20 @@
-"""A saved ring in one of another size, for runs that go on with another `replay.capacity`."""
+"""Resizes a saved replay buffer, for runs that resume with a different `replay.capacity`."""
 
 from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 
-_ROW, _LENGTH = 0, 1  # columns of the table of segments, see `StoredSegment`
+_ROW, _LENGTH = 0, 1  # columns of the segment table, as in `StoredSegment`
 
 Arrays = dict[str, npt.NDArray[Any]]
 
 
 def resized(arrays: Arrays, meta: dict[str, Any], capacity: int) -> tuple[Arrays, dict[str, Any]]:
-    """What `Storage.state` gives of a ring of `capacity` rows that holds the newest segments of the saved one, from row 0 on.
+    """Convert a `Storage.state` to `capacity` rows, keeping the newest segments from row 0 on.
 
     Args:
-        arrays: Of the saved ring, and others with an entry for each of its rows.
+        arrays: The saved storage arrays, and any others with one entry per row.
     """
     saved, segments = meta["capacity"], arrays["segments"]
     if saved == capacity:
@@ -23,9 +23,9 @@ def resized(arrays: Arrays, meta: dict[str, Any], capacity: int) -> tuple[Arrays
     segments = segments[len(segments) - np.searchsorted(newest_first, capacity, side="right") :]
     ends = np.cumsum(segments[:, _LENGTH])
     starts, total = ends - segments[:, _LENGTH], int(ends[-1]) if len(ends) else 0
-    # Row by row: how far it is behind the first one of its segment.
-    behind = np.arange(total) - np.repeat(starts, segments[:, _LENGTH])
-    rows = (np.repeat(segments[:, _ROW], segments[:, _LENGTH]) + behind) % saved
+    # Offset of each row within its segment.
+    offset = np.arange(total) - np.repeat(starts, segments[:, _LENGTH])
+    rows = (np.repeat(segments[:, _ROW], segments[:, _LENGTH]) + offset) % saved
     moved = {name: array[rows] for name, array in arrays.items() if name != "segments"}
     moved["segments"] = np.column_stack([starts, segments[:, _LENGTH:]])
     return moved, meta | {"capacity": capacity, "next_row": total % capacity}

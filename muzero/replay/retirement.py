@@ -1,6 +1,6 @@
-"""Which positions are no longer sampled although the ring still holds them: those used often enough, and those too old.
+"""Finds stored positions that should no longer be sampled: overused or too old.
 
-Letters: `C` rows of the ring, `B` samples, `n` rows found.
+Shapes: `C` buffer capacity, `B` batch size, `n` rows found. A row is a buffer index.
 """
 
 from typing import Any
@@ -19,7 +19,10 @@ _ANY_VERSION = np.iinfo(np.int64).min
 
 @compiled()
 def _older_rows(version, sampleable, oldest_kept, rows):  # type: ignore[no-untyped-def]
-    """Write the sampleable rows below version `oldest_kept` to `rows[C]`; returns their number and the lowest other version."""
+    """Write the sampleable rows with a version below `oldest_kept` to `rows` `[C]`.
+
+    Returns their number, and the lowest version among the remaining sampleable rows.
+    """
     found, lowest = 0, np.int64(1) << 62
     for row in range(version.shape[0]):
         if not sampleable[row]:
@@ -33,26 +36,26 @@ def _older_rows(version, sampleable, oldest_kept, rows):  # type: ignore[no-unty
 
 
 class Retirement:
-    """Finds the positions that `replay.max_times_sampled` and `replay.max_behaviour_age` take out of sampling.
+    """Applies the limits `replay.max_times_sampled` and `replay.max_behaviour_age`.
 
-    Both are dials of OpenAI Five: how often a position is used, and how stale it may be.
+    They correspond to sample reuse and staleness in OpenAI Five.
     """
 
     def __init__(self, config: ReplayConfig) -> None:
         self._max_times, self._max_age = config.max_times_sampled, config.max_behaviour_age
-        self._lowest_version = _ANY_VERSION  # no sampleable row has a lower one
+        self._lowest_version = _ANY_VERSION  # lower bound on the versions of sampleable rows
 
     def used_up(self, columns: Columns, slot: IndexArray) -> IndexArray:
-        """`[n]` rows among the samples `slot[B]` that have now been sampled as often as they may be, each once."""
+        """Return the unique rows `[n]` among `slot` `[B]` that reached `max_times_sampled`."""
         if self._max_times is None:
             return slot[:0]
         often: IndexArray = np.unique(slot[columns["times_sampled"][slot] >= self._max_times])
         return often
 
     def outdated(self, columns: Columns, newest_version: int) -> IndexArray:
-        """`[n]` sampleable rows whose behaviour version is more than `max_behaviour_age` below `newest_version`, ascending.
+        """Return the sampleable rows more than `max_behaviour_age` below `newest_version`.
 
-        Looks at the ring only if there may be some.
+        The rows are in ascending order. The buffer is scanned only if there can be any.
         """
         if self._max_age is None or newest_version - self._max_age <= self._lowest_version:
             return np.zeros(0, np.int64)
@@ -63,9 +66,9 @@ class Retirement:
         return rows[:found]
 
     def note_new(self, version: npt.NDArray[np.integer]) -> None:
-        """Say that positions of these behaviour versions have been added."""
+        """Record the behaviour versions of newly added positions."""
         self._lowest_version = min(self._lowest_version, int(version.min()))
 
     def forget(self) -> None:
-        """Say that the ring holds other positions than before."""
+        """Reset the cached version bound after the buffer's contents were replaced."""
         self._lowest_version = _ANY_VERSION

@@ -1,6 +1,6 @@
-"""Many segments as one block of arrays: what travels between processes, and what a log holds.
+"""Packs many segments into one block of arrays, for transfer between processes and for logs.
 
-Letters: `n` segments, `L` positions of all of them together.
+Shapes: `n` segments, `L` positions in all of them.
 """
 
 from collections.abc import Sequence
@@ -15,14 +15,14 @@ from muzero.replay.episode import COLUMNS, SCALARS, Segment
 
 @dataclass(frozen=True, slots=True)
 class SegmentBlock:
-    """`n` segments, their positions one behind the other."""
+    """`n` segments with their positions concatenated."""
 
     arrays: dict[str, npt.NDArray[Any]]
-    """Columns of `Segment`, `[L, ...]`, and `length`, `first`, `count`, `starts_episode`, `[n]`."""
+    """`Segment` columns `[L, ...]`, plus `length`, `first`, `count` and `starts_episode` `[n]`."""
 
     @classmethod
     def of(cls, segments: Sequence[Segment]) -> "SegmentBlock":
-        """Copy segments, at least one, into a block."""
+        """Copy one or more segments into a block."""
         arrays = {
             name: np.concatenate([getattr(segment, name) for segment in segments])
             for name in COLUMNS
@@ -36,19 +36,19 @@ class SegmentBlock:
 
     @property
     def num_sampled(self) -> int:
-        """Positions that will be sampled."""
+        """Number of positions that can be sampled."""
         return int(self.arrays["count"].sum())
 
     @property
     def nbytes(self) -> int:
-        """Bytes of all arrays."""
+        """Total size of the arrays in bytes."""
         return sum(array.nbytes for array in self.arrays.values())
 
     def segments(self) -> list[Segment]:
-        """The segments as views into the block.
+        """Return the segments as views into the block.
 
         Raises:
-            ValueError: The block is damaged.
+            ValueError: If the block is damaged.
         """
         missing = {*COLUMNS, *SCALARS, "length"} - set(self.arrays)
         if missing:

@@ -1,4 +1,4 @@
-"""Cutting episodes into segments without changing any target."""
+"""Splits episodes into segments without changing any target, and validates segments."""
 
 import numpy as np
 
@@ -7,28 +7,35 @@ from muzero.replay.episode import COLUMNS, Segment
 
 
 def tail_length(num_unroll_steps: int, td_steps: int) -> int:
-    """Positions that a segment carries behind its last sampled one, unless its episode ends before.
+    """Return the number of context positions needed after the last sampled one.
 
-    The last unrolled step is `num_unroll_steps` behind it, and that step's return bootstraps `td_steps` further on.
+    The last unroll step is `num_unroll_steps` later, and its return bootstraps another `td_steps`
+    later. A segment has fewer only if its episode ends first.
     """
     return num_unroll_steps + td_steps
 
 
 def head_length(num_stacked_frames: int) -> int:
-    """Positions that a segment carries before its first sampled one, unless its episode starts later."""
+    """Return the number of context positions needed before the first sampled one.
+
+    A segment has fewer only at the start of its episode.
+    """
     return num_stacked_frames - 1
 
 
 def ends_episode(segment: Segment) -> bool:
-    """Whether the last position is the end of its episode: a move into a terminal state, or the state behind a cut."""
+    """Return whether the segment ends with a terminal move or a truncated episode's last state."""
     return bool(segment.turn[-1] == 0 or not segment.has_action[-1])
 
 
 def cut(episode: Segment, start: int, stop: int, *, head: int, tail: int) -> Segment:
-    """Segment whose sampled positions are `[start, stop)` of `episode`, with `head` positions before and `tail` behind.
+    """Return the segment that samples positions `[start, stop)` of `episode`.
 
-    The arrays are views of the episode's. Head and tail end where the episode does.
-    Raises ValueError if `[start, stop)` is empty or not among the episode's sampled positions.
+    It includes up to `head` positions before and `tail` positions after them. Its arrays are views
+    of the episode's.
+
+    Raises:
+        ValueError: If the range is empty or outside the episode's sampled positions.
     """
     if not episode.first <= start < stop <= episode.first + episode.count:
         raise ValueError(
@@ -46,7 +53,7 @@ def cut(episode: Segment, start: int, stop: int, *, head: int, tail: int) -> Seg
 
 
 def check_segment(segment: Segment, spec: EnvSpec, *, head: int, tail: int) -> None:
-    """Raise ValueError if `segment` is inconsistent, does not fit `spec` or carries too little context."""
+    """Raise ValueError if `segment` is inconsistent, does not match `spec` or lacks context."""
     length, num_actions, form = len(segment), spec.num_actions, spec.actions
     shapes = {
         "frame": (length, *spec.frame_shape),
@@ -60,11 +67,12 @@ def check_segment(segment: Segment, spec: EnvSpec, *, head: int, tail: int) -> N
             raise ValueError(f"{name} of a segment has shape {shape}, expected {expected}")
     if segment.frame.dtype != spec.frame_dtype:
         raise ValueError(
-            f"frames of a segment are {segment.frame.dtype}, expected {spec.frame_dtype} as {spec.name} promises"
+            f"frames of a segment are {segment.frame.dtype}, expected {spec.frame_dtype} "
+            f"as declared by {spec.name}"
         )
     for name in ("reward", "root_value", "policy", "behaviour"):
         if not np.isfinite(getattr(segment, name)).all():
-            raise ValueError(f"{name} of a segment of {spec.name} is NaN or infinite somewhere")
+            raise ValueError(f"{name} of a segment of {spec.name} contains NaN or infinite values")
     if (np.abs(segment.turn) > 1).any():
         raise ValueError("a segment must have turns -1, 0 or 1")
     last = segment.first + segment.count - 1
@@ -86,11 +94,11 @@ def check_segment(segment: Segment, spec: EnvSpec, *, head: int, tail: int) -> N
         raise ValueError(f"a segment's actions must be {form.range_of(num_actions)}")
     if not ends_episode(segment) and length - 1 - last < tail:
         raise ValueError(
-            f"a segment that does not end its episode has {length - 1 - last} positions behind the last sampled one, "
-            f"expected at least {tail} (num_unroll_steps + td_steps)"
+            f"a segment that does not end its episode has {length - 1 - last} positions after the "
+            f"last sampled one, expected at least {tail} (num_unroll_steps + td_steps)"
         )
     if not segment.starts_episode and segment.first < head:
         raise ValueError(
-            f"a segment from the middle of an episode has {segment.first} positions before the first sampled one, "
-            f"expected at least {head} (num_stacked_frames - 1)"
+            f"a segment from the middle of an episode has {segment.first} positions before the "
+            f"first sampled one, expected at least {head} (num_stacked_frames - 1)"
         )

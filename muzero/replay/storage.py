@@ -1,7 +1,9 @@
-"""Flat storage of segments: columns over one ring of rows, oldest segment overwritten first.
+"""Columnar circular buffer of segments, which overwrites the oldest segment first.
 
-Letters: `C` rows of the ring, `n` rows asked for, `A` actions, `T` numbers of a policy target, `*F` shape of a frame, `S` stacked frames, `*O` shape of a
-stacked observation. A row holds one position; a segment takes consecutive rows (behind row `C - 1` comes row 0).
+Each row holds one position. A segment occupies consecutive rows, wrapping from `C - 1` to 0.
+
+Shapes: `C` capacity in rows, `n` requested rows, `A` actions, `T` size of a policy target, `S`
+stacked frames, `*O` stacked observation shape.
 """
 
 import math
@@ -20,13 +22,13 @@ from muzero.replay.targets import Moves, Positions
 
 IndexArray = npt.NDArray[np.int64]
 
-Span = tuple[slice, slice]  # rows of the ring, and which of the rows asked for these are
+Span = tuple[slice, slice]  # buffer rows, and the matching slice of the requested rows
 
 NO_GENERATION = -1
 
 
 class StoredSegment(NamedTuple):
-    """Where a segment lies: its first row, rows, first sampled position and number of sampled positions."""
+    """Location of a segment: first row, length, and the offset and count of sampled positions."""
 
     row: int
     length: int
@@ -36,7 +38,7 @@ class StoredSegment(NamedTuple):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RootPositions:
-    """Stored positions as roots of a new search; see `ReplayBuffer.roots`."""
+    """Stored positions as roots for a new search, returned by `ReplayBuffer.roots`."""
 
     observation: npt.NDArray[Any]
     """`[n, *O]` stacked observation."""
@@ -45,22 +47,22 @@ class RootPositions:
     to_play: npt.NDArray[np.int8]
     """`[n]` player to move."""
     generation: IndexArray
-    """`[n]` generation of each position, to be given back with the result."""
+    """`[n]` generation of each position, to pass back with the result."""
     target_version: npt.NDArray[np.int32]
-    """`[n]` weights version that searched the stored target."""
+    """`[n]` version of the weights that produced the stored target."""
     policy: npt.NDArray[np.float32]
     """`[n, T]` stored policy target; 0 where there is none."""
     has_policy: npt.NDArray[np.bool_]
     """`[n]` whether the stored policy is a target."""
     root_value: npt.NDArray[np.float32]
-    """`[n]` stored search value, seen by the player to move."""
+    """`[n]` stored search value for the player to move."""
 
 
 @compiled()
 def stack_rows(rows, num_frames, starts_episode):  # type: ignore[no-untyped-def]
-    """Rows `[n, S]` of the frames that make the observations of `rows[n]`, oldest first.
+    """Return the rows `[n, S]` of the frames stacked for `rows` `[n]`, oldest first.
 
-    Before an episode's first position its first frame is repeated.
+    At the start of an episode, its first frame is repeated.
     """
     num_rows = starts_episode.shape[0]
     stacked = np.empty((rows.shape[0], num_frames), np.int64)
@@ -74,13 +76,16 @@ def stack_rows(rows, num_frames, starts_episode):  # type: ignore[no-untyped-def
 
 
 def _rows_of(spans: list[Span]) -> IndexArray:
-    """All rows of the ring that the spans cover, in order."""
+    """Return all buffer rows that the spans cover, in order."""
     rows = [np.arange(ring.start, ring.stop) for ring, _ in spans]
     return rows[0] if len(rows) == 1 else np.concatenate(rows)
 
 
 def _packed(flags: npt.NDArray[np.bool_]) -> npt.NDArray[np.uint8]:
-    """`flags[n, A]` as `[n, ceil(A / 8)]`, like `np.packbits(flags, axis=1)`, which takes several times as long for small `A`."""
+    """Pack `flags` `[n, A]` into bits `[n, ceil(A / 8)]`.
+
+    Equivalent to `np.packbits(flags, axis=1)`, but several times faster for small `A`.
+    """
     length, width = flags.shape
     if width % 8 != 0:
         padded = np.zeros((length, width + -width % 8), np.bool_)
@@ -94,7 +99,7 @@ def _smallest_dtype(num_values: int) -> np.dtype[Any]:
 
 
 def _action_type(spec: EnvSpec) -> np.dtype[Any]:
-    """The smallest that holds the numbers of an action."""
+    """Return the smallest dtype that can store an action."""
     form = spec.actions
     return (
         form.dtype
@@ -104,7 +109,7 @@ def _action_type(spec: EnvSpec) -> np.dtype[Any]:
 
 
 def column_types(spec: EnvSpec) -> dict[str, tuple[tuple[int, ...], npt.DTypeLike]]:
-    """Shape and dtype of a row's entry in each column."""
+    """Return the per-row shape and dtype of each column."""
     return {
         "frame": (spec.frame_shape, spec.frame_dtype),
         "action": (spec.actions.shape, _action_type(spec)),
@@ -128,17 +133,20 @@ def column_types(spec: EnvSpec) -> dict[str, tuple[tuple[int, ...], npt.DTypeLik
 
 
 def bytes_per_row(spec: EnvSpec) -> int:
-    """Bytes that a position takes in the ring."""
+    """Return the bytes that one position occupies in the buffer."""
     return sum(
         math.prod(shape) * np.dtype(dtype).itemsize for shape, dtype in column_types(spec).values()
     )
 
 
 class Storage:
-    """The ring. Rows are addressed by slot (their index) and generation (which changes when a slot is reused)."""
+    """Circular buffer whose rows are addressed by slot and generation.
+
+    The slot is the row's index. The generation changes whenever the slot is reused.
+    """
 
     def __init__(self, spec: EnvSpec, capacity: int) -> None:
-        """Allocate `capacity` rows, all memory at once."""
+        """Allocate all `capacity` rows up front."""
         self.capacity = capacity
         self.num_stacked_frames = spec.num_stacked_frames
         self.num_actions = spec.num_actions
@@ -147,7 +155,7 @@ class Storage:
         self.columns: dict[str, npt.NDArray[Any]] = {}
         for name, (shape, dtype) in column_types(spec).items():
             column = np.empty((capacity, *shape), dtype)
-            # Writing touches the pages now: a run that needs too much memory fails at its start.
+            # Touch the pages now, so that a run that needs too much memory fails at startup.
             column.fill(NO_GENERATION if name == "generation" else 0)
             self.columns[name] = column
         columns = self.columns
@@ -155,14 +163,14 @@ class Storage:
         self.moves = Moves(*(columns[name] for name in Moves._fields))
         self.segments: deque[StoredSegment] = deque()
         self.num_used = 0
-        """Rows held by segments, context included."""
+        """Number of rows occupied by segments, including context."""
         self._next_row = 0
         self._next_generation = 0
         self._high_water = 0
 
     @property
     def bytes(self) -> int:
-        """Memory of all columns."""
+        """Total size of the columns in bytes."""
         return sum(column.nbytes for column in self.columns.values())
 
     def append(self, segment: Segment) -> IndexArray:
@@ -210,7 +218,10 @@ class Storage:
         return _rows_of(sampled)
 
     def evict_oldest(self) -> tuple[IndexArray, int]:
-        """Free the rows of the oldest segment; returns those of its sampled positions, `[count]`, and how many still were sampleable."""
+        """Evict the oldest segment.
+
+        Returns the rows `[count]` of its sampled range, and how many were still sampleable.
+        """
         oldest, num_sampleable = self.segments.popleft(), 0
         for ring, _ in self._spans(oldest.row, oldest.length):
             sampleable = self.columns["sampleable"][ring]
@@ -222,7 +233,7 @@ class Storage:
         return _rows_of(sampled), num_sampleable
 
     def _spans(self, row: int, length: int) -> list[Span]:
-        """Where `length` rows from `row` on lie, in one piece or, round the end of the ring, in two; and which of them these are."""
+        """Return the spans of `length` rows starting at `row`: two if they wrap, else one."""
         row %= self.capacity
         before = min(length, self.capacity - row)
         spans = [(slice(row, row + before), slice(0, before))]
@@ -231,11 +242,11 @@ class Storage:
         return spans
 
     def ages(self, rows: IndexArray) -> IndexArray:
-        """`[n]` rows that have been filled after each of `rows[n]`."""
+        """Return the number of rows written since each of `rows` `[n]`."""
         return (self._next_row - 1 - rows) % self.capacity
 
     def observations(self, rows: IndexArray) -> npt.NDArray[Any]:
-        """Stacked observations `[n, *O]` of `rows[n]`."""
+        """Return the stacked observations `[n, *O]` of `rows` `[n]`."""
         frames = self.columns["frame"]
         if self.num_stacked_frames == 1:
             return frames[rows]
@@ -243,7 +254,7 @@ class Storage:
         return frames[stacked].reshape(len(rows), *self._observation_shape)
 
     def roots(self, rows: IndexArray) -> RootPositions:
-        """`rows[n]` as roots of a new search."""
+        """Return `rows` `[n]` as roots for a new search."""
         columns = self.columns
         packed = columns["legal"][rows]
         return RootPositions(
@@ -258,30 +269,33 @@ class Storage:
         )
 
     def short_of_context(self, tail: int) -> IndexArray:
-        """`[n]` sampleable rows with fewer than `tail` positions of their episode behind them in their segment, although it goes on."""
+        """Return the sampleable rows followed by fewer than `tail` positions in their segment.
+
+        Segments that end their episode are exempt.
+        """
         columns, table = self.columns, self._table()
         row, length, first, count = table.T
         last = (row + length - 1) % self.capacity
-        goes_on = (columns["turn"][last] != 0) & columns["has_action"][last]
+        continues = (columns["turn"][last] != 0) & columns["has_action"][last]
         start, stop = np.maximum(first, length - tail), first + count
-        missing = np.where(goes_on, np.maximum(stop - start, 0), 0)
-        # One behind the other: each segment's rows from `start` on.
-        behind = np.arange(missing.sum()) - np.repeat(np.cumsum(missing) - missing, missing)
-        rows: IndexArray = (np.repeat(row + start, missing) + behind) % self.capacity
+        missing = np.where(continues, np.maximum(stop - start, 0), 0)
+        # Concatenate each segment's rows from `start` on.
+        offset = np.arange(missing.sum()) - np.repeat(np.cumsum(missing) - missing, missing)
+        rows: IndexArray = (np.repeat(row + start, missing) + offset) % self.capacity
         return rows[columns["sampleable"][rows]]
 
     def keep_behaviour(self, rows: IndexArray) -> None:
-        """Note what the policies of `rows[n]` give the moves that were made, before newer ones take their place."""
+        """Save the behaviour probabilities of `rows` `[n]` before their policies are replaced."""
         columns = self.columns
-        # A policy over rows of numbers knows only those that it was searched with.
+        # A policy over sampled actions covers only the actions of its own search.
         if columns["action"].ndim > 1:
             return
         rows = rows[columns["behaviour"][rows] == AS_POLICY]
-        share = columns["policy"][rows, columns["action"][rows]]
-        columns["behaviour"][rows] = np.where(share > 0.0, share, UNKNOWN)
+        probability = columns["policy"][rows, columns["action"][rows]]
+        columns["behaviour"][rows] = np.where(probability > 0.0, probability, UNKNOWN)
 
     def state(self) -> tuple[dict[str, npt.NDArray[Any]], dict[str, Any]]:
-        """Arrays (views of the rows ever used, not copies) and JSON that `restore` continues from."""
+        """Return the arrays and JSON for `restore`. The arrays are views of all rows ever used."""
         arrays = {name: column[: self._high_water] for name, column in self.columns.items()}
         arrays["segments"] = self._table()
         return arrays, {
@@ -291,15 +305,15 @@ class Storage:
         }
 
     def _table(self) -> IndexArray:
-        """`[n, 4]` the segments, oldest first."""
+        """Return the segment table `[n, 4]`, oldest first."""
         return np.array(self.segments, np.int64).reshape(-1, len(StoredSegment._fields))
 
     def restore(self, arrays: dict[str, npt.NDArray[Any]], meta: dict[str, Any]) -> None:
-        """Hold what `state` described; raises ValueError if it does not fit this storage."""
-        if "behaviour" not in arrays and "reward" in arrays:  # reanalyze may have renewed policies
+        """Restore the result of `state`. Raise ValueError if it does not match this storage."""
+        if "behaviour" not in arrays and "reward" in arrays:  # reanalyze may have replaced policies
             arrays = {**arrays, "behaviour": np.full_like(arrays["reward"], UNKNOWN)}
         arrays = with_newer_columns(arrays)
-        if "move_value" not in arrays and "root_value" in arrays:  # saved before there was Retrace
+        if "move_value" not in arrays and "root_value" in arrays:  # checkpoint predates Retrace
             arrays = {**arrays, "move_value": arrays["root_value"]}
         high_water = len(arrays["generation"]) if "generation" in arrays else 0
         for name, column in self.columns.items():
@@ -308,11 +322,12 @@ class Storage:
             if saved is None or saved.shape != expected or saved.dtype != column.dtype:
                 found = "missing" if saved is None else f"{saved.dtype}{list(saved.shape)}"
                 if name == "policy" and saved is not None and self._actions.is_row:
-                    # Their actions were found to fit: so it is the number of them that a policy is over.
+                    # The action column matched, so the number of sampled actions must differ.
                     num_sampled = saved.shape[-1] // (1 + self._actions.shape[0])
                     raise ValueError(
-                        f"search.num_sampled_actions is {self._actions.num_samples}, but the policies of the saved replay are over "
-                        f"{num_sampled} actions each; set it to {num_sampled}, or start a new run"
+                        f"search.num_sampled_actions is {self._actions.num_samples}, but the "
+                        f"policies of the saved replay are over {num_sampled} actions each; "
+                        f"set it to {num_sampled}, or start a new run"
                     )
                 raise ValueError(
                     f"the saved replay does not fit this run: column {name} is {found}, expected "
@@ -330,7 +345,7 @@ class Storage:
         self._next_generation = int(meta["next_generation"])
 
     def _check_table(self, segments: list[StoredSegment], high_water: int, next_row: int) -> None:
-        """Segments must lie one behind the other, up to `next_row`, within the saved rows."""
+        """Raise ValueError unless segments are contiguous, end at `next_row` and were saved."""
         ends = [(s.row + s.length) % self.capacity for s in segments]
         follows = [s.row for s in segments[1:]] + [next_row]
         fits = all(

@@ -1,7 +1,8 @@
-"""Copies that go past the caches, for what is written now and read much later.
+"""Copies that bypass the CPU caches, for data that is written now and read much later.
 
-A plain store reads the line that it is about to overwrite, and throws something else out of the cache for it. A streaming
-(non-temporal) store does neither: a segment of images enters the ring in two thirds of the time.
+An ordinary store first reads the cache line that it overwrites, and evicts another line to do so. A
+streaming (non-temporal) store does neither, so inserting a segment of images takes two thirds of
+the time.
 """
 
 from typing import Any
@@ -14,17 +15,17 @@ from numba.extending import intrinsic as _intrinsic
 
 from mcts.jit import compiled
 
-intrinsic: Any = _intrinsic  # which takes the typing context off the arguments, unseen by mypy
+intrinsic: Any = _intrinsic  # mypy cannot see that it drops the typing context argument
 
 LINE = 64
-"""Bytes of a cache line."""
+"""Size of a cache line in bytes."""
 SMALLEST = 1 << 16
-"""Bytes below which a copy takes numpy's way: it fits the cache, and so does what it throws out."""
+"""Copies of fewer bytes use NumPy, since they fit in the cache and evict little."""
 
 
 @intrinsic
 def _stream_line(typing: Any, target: Any, source: Any) -> Any:
-    """Copy a line from address `source` to `target`, a multiple of `LINE`, past the caches."""
+    """Copy one cache line with a non-temporal store. `target` must be aligned to `LINE`."""
 
     def emit(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         line = ir.VectorType(ir.IntType(32), LINE // 4).as_pointer()
@@ -55,7 +56,7 @@ def _copy_byte(typing: Any, target: Any, source: Any) -> Any:
 
 @intrinsic
 def _fence(typing: Any) -> Any:
-    """Let other threads see what was streamed before they see anything that is written from here on."""
+    """Make the streamed stores visible to other threads before any later store."""
 
     def emit(context: Any, builder: Any, signature: Any, arguments: Any) -> Any:
         builder.fence("seq_cst")
@@ -81,7 +82,10 @@ def _stream(target, source, size):  # type: ignore[no-untyped-def]
 
 
 def copy_past_caches(target: npt.NDArray[Any], source: npt.NDArray[Any]) -> None:
-    """Like `target[:] = source` for arrays of one shape that share no memory; large ones are streamed."""
+    """Copy like `target[:] = source`, using streaming stores for large arrays.
+
+    The arrays must have the same shape and must not overlap.
+    """
     streams = (
         target.nbytes >= SMALLEST
         and target.dtype == source.dtype

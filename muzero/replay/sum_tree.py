@@ -1,8 +1,10 @@
-"""Sampling in proportion to weights: a binary tree of partial sums over arrays.
+"""Sum tree for sampling in proportion to weights.
 
-Letters: `C` leaves in use, `P` the power of two that holds them, `B` samples.
-Node 1 is the root, node `j` has the children `2j` and `2j + 1`, leaf `i` is node `P + i`. A node is always recomputed
-as the sum of its children, never changed by a difference: the tree is a function of its leaves and cannot drift.
+Node 1 is the root, node `j` has children `2j` and `2j + 1`, and leaf `i` is node `P + i`. A node is
+always recomputed from its children rather than updated by a difference, so rounding errors cannot
+accumulate.
+
+Shapes: `C` items, `P` leaves (`C` rounded up to a power of two), `B` samples.
 """
 
 import numpy as np
@@ -16,9 +18,10 @@ WeightArray = npt.NDArray[np.float64]
 
 @compiled()
 def _assign(tree, index, weight):  # type: ignore[no-untyped-def]
-    """Set leaves `index[n]` to `weight[n]` and repair the sums above them; of equal indices the last one counts.
+    """Set leaves `index` `[n]` to `weight` `[n]` and update their ancestors.
 
-    Neighbours in a row, as in a new segment, share the sums above them: a run of `m` takes about `m` sums, not `m` paths.
+    For duplicate indices, the last one wins. Consecutive indices, as in a new segment, quantile
+    ancestors: a run of `m` leaves takes about `m` additions instead of `m` paths to the root.
     """
     num_leaves, count = tree.shape[0] // 2, index.shape[0]
     for i in range(count):
@@ -47,14 +50,14 @@ def _build(tree):  # type: ignore[no-untyped-def]
 
 @compiled()
 def _find(tree, mass):  # type: ignore[no-untyped-def]
-    """Leaves `[B]` at which the running sum of the weights first exceeds `mass[B]`."""
+    """Return the leaves `[B]` at which the cumulative weight first exceeds `mass` `[B]`."""
     num_leaves = tree.shape[0] // 2
     found = np.empty(mass.shape[0], np.int64)
     for i in range(mass.shape[0]):
         left_over, node = mass[i], 1
         while node < num_leaves:
             node *= 2
-            # Rounding may carry the mass past the last weight: a subtree without weight is never entered.
+            # Rounding may push the mass past the last weight, so never enter an empty subtree.
             if left_over >= tree[node] and tree[node + 1] > 0.0:
                 left_over -= tree[node]
                 node += 1
@@ -63,7 +66,7 @@ def _find(tree, mass):  # type: ignore[no-untyped-def]
 
 
 def bytes_for(capacity: int) -> int:
-    """Memory of a tree of `capacity` items."""
+    """Return the size in bytes of a tree with `capacity` items."""
     return 16 * _num_leaves(capacity)
 
 
@@ -72,14 +75,14 @@ def _num_leaves(capacity: int) -> int:
 
 
 class SumTree:
-    """Weights of `C` items, at least 0 each; sampled in O(log C) per draw."""
+    """Non-negative weights of `C` items, with O(log C) time per sample."""
 
     def __init__(self, capacity: int) -> None:
-        """Hold `capacity` items of weight 0."""
+        """Create `capacity` items of weight 0."""
         self.capacity = capacity
         self._num_leaves = _num_leaves(capacity)
         self._tree: WeightArray = np.zeros(2 * self._num_leaves)
-        self._tree.fill(0.0)  # touches the pages now rather than while the run is busy
+        self._tree.fill(0.0)  # touch the pages now rather than during training
 
     @property
     def total(self) -> float:
@@ -88,16 +91,16 @@ class SumTree:
 
     @property
     def weights(self) -> WeightArray:
-        """`[C]` weights, a view that is not to be written to."""
+        """`[C]` view of the weights. Do not modify it."""
         return self._tree[self._num_leaves : self._num_leaves + self.capacity]
 
     @property
     def bytes(self) -> int:
-        """Memory held."""
+        """Size of the tree in bytes."""
         return self._tree.nbytes
 
     def set(self, index: IndexArray, weight: WeightArray) -> None:
-        """Set the weights of items `index[n]` to `weight[n]`; of equal indices the last one counts."""
+        """Set the weights of items `index` `[n]`. For duplicate indices, the last one wins."""
         _assign(self._tree, index, weight)
 
     def load(self, weights: WeightArray) -> None:
@@ -107,13 +110,17 @@ class SumTree:
         _build(self._tree)
 
     def sample(self, batch_size: int, rng: np.random.Generator) -> IndexArray:
-        """Draw `[B]` items with replacement, each with probability `weight / total`, one from each of `B` equal shares of the total.
+        """Sample `B` items with replacement, each with probability `weight / total`.
 
-        Such stratified draws (PER, appendix B.2.1) have the same probabilities as independent ones and less variance.
-        Items of weight 0 are never drawn. Raises ValueError if all weights are 0.
+        Sampling is stratified (PER, appendix B.2.1): one item comes from each of `B` equal parts of
+        the total weight. This gives the same probabilities as independent samples, with less
+        variance. Items of weight 0 are never sampled.
+
+        Raises:
+            ValueError: If all weights are 0.
         """
         if self.total <= 0.0:
             raise ValueError("there is nothing to sample: all weights are 0")
-        share = (np.arange(batch_size) + rng.random(batch_size)) / batch_size
-        found: IndexArray = _find(self._tree, share * self.total)
+        quantile = (np.arange(batch_size) + rng.random(batch_size)) / batch_size
+        found: IndexArray = _find(self._tree, quantile * self.total)
         return found

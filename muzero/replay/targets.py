@@ -1,13 +1,17 @@
-"""Learning targets from stored positions: n-step and lambda returns, ends of episodes, unrolled steps.
+"""Training targets from stored positions: n-step, lambda and off-policy returns, and unrolls.
 
-Letters: `C` rows of the ring that holds the positions, `B` samples, `K` unrolled steps, `A` actions.
-The ring is cyclic: behind row `C - 1` comes row 0. A return is seen by the player to move at its position; every sign
-comes from the edges' signed discounts `turn * discount`, so the search's backup and these targets obey one rule.
+A return is from the point of view of the player to move at its position. All signs come from the
+signed discounts `turn * discount`, the same rule that the search uses for backups.
 
-Ends of episodes. An edge with `turn == 0` enters a terminal state: its return is the reward alone, and the unrolled steps
-behind it are absorbing (reward 0, value 0, no policy). A position without action is the state behind a truncation: a
-return that reaches it early stops there and bootstraps from its `root_value`. As an unrolled step it has no target of
-its own (its return would be that bootstrap itself), and what lies behind it is unknown: everything is masked.
+A transition with `turn == 0` enters a terminal state. Its return is just the reward, and the unroll
+steps after it are absorbing (reward 0, value 0, no policy).
+
+A position without an action is the final state of a truncated episode. A return that reaches it
+stops early and bootstraps from its `root_value`. As an unroll step it has no target, since its
+return would be that bootstrap value itself. The steps after it are unknown and fully masked.
+
+Shapes: `C` rows in the circular buffer (row 0 follows row `C - 1`), `B` batch size, `K` unroll
+steps, `A` actions.
 """
 
 from typing import NamedTuple
@@ -23,69 +27,70 @@ _REAL, _ABSORBING, _UNKNOWN = 0, 1, 2
 
 
 class Positions(NamedTuple):
-    """The stored columns that targets are made of; see `muzero.replay.episode.Segment` for their meaning."""
+    """Stored columns that targets are computed from, as defined in `Segment`."""
 
     reward: FloatArray
-    """`[C]`."""
+    """`[C]` reward for the acting player."""
     turn: npt.NDArray[np.int8]
-    """`[C]`."""
+    """`[C]` sign of the discount."""
     has_action: npt.NDArray[np.bool_]
-    """`[C]`."""
+    """`[C]` False at the final state of a truncated episode."""
     root_value: FloatArray
-    """`[C]`."""
+    """`[C]` search value for the player to move."""
     policy: FloatArray
-    """`[C, A]`."""
+    """`[C, A]` policy target."""
     has_policy: npt.NDArray[np.bool_]
-    """`[C]`."""
+    """`[C]` whether `policy` is a target."""
 
 
 class Moves(NamedTuple):
-    """What V-trace and Retrace need to know besides: the moves, how likely they were, and what each is to be compared with."""
+    """Additional columns for V-trace and Retrace."""
 
     action: npt.NDArray[np.integer]
-    """`[C]`."""
+    """`[C]` action taken."""
     behaviour: FloatArray
-    """`[C]` share that the policy of the search that made the move gave it; 0 or below where the policy is still that one, or nobody knows."""
+    """`[C]` behaviour probability of the action; at most 0 if on-policy or unknown."""
     move_value: FloatArray
-    """`[C]` what the rest of a return is measured from: the root value (V-trace), or the search value of the move itself (Retrace)."""
+    """`[C]` TD error baseline: the root value (V-trace) or the action's Q-value (Retrace)."""
 
 
 class UnrolledTargets(NamedTuple):
-    """Targets of `B` positions and the `K` steps behind each; masks are 1.0 or 0.0."""
+    """Targets for `B` positions and the `K` steps after each. Masks are 1.0 or 0.0."""
 
     row: npt.NDArray[np.int64]
-    """`[B, K+1]` row of step k; behind an end the row of the last real position."""
+    """`[B, K+1]` row of step k. After the episode ends, the row of its last real position."""
     reward: FloatArray
-    """`[B, K]` reward of the edge from step k to k+1."""
+    """`[B, K]` reward of the transition from step k to k+1."""
     reward_mask: FloatArray
-    """`[B, K]`."""
+    """`[B, K]` mask of the reward loss."""
     value: FloatArray
-    """`[B, K+1]` return; its reward part alone if the bootstrap is left to the caller."""
+    """`[B, K+1]` return, or only its reward part if the caller adds the bootstrap."""
     value_mask: FloatArray
-    """`[B, K+1]`."""
+    """`[B, K+1]` mask of the value loss."""
     policy: FloatArray
-    """`[B, K+1, A]`."""
+    """`[B, K+1, A]` policy target."""
     policy_mask: FloatArray
     """`[B, K+1]` 1.0 at real positions whose policy is a target."""
     real_action: npt.NDArray[np.bool_]
-    """`[B, K]` whether step k is a real position, so that the action stored there was taken."""
+    """`[B, K]` whether step k is a real position, whose stored action was actually taken."""
     turn: FloatArray
-    """`[B, K]` 1.0 where the mover of the edge moves again."""
+    """`[B, K]` 1.0 where the same player moves again."""
     turn_mask: FloatArray
-    """`[B, K]` 1.0 where the edge is real and does not end the game."""
+    """`[B, K]` 1.0 where the transition is real and does not end the game."""
     observation_mask: FloatArray
     """`[B, K]` 1.0 where step k+1 is a stored position."""
     bootstrap_row: npt.NDArray[np.int64]
-    """`[B, K+1]` row that the n-step return bootstraps from; the step's own row where nothing is bootstrapped."""
+    """`[B, K+1]` row that the n-step return bootstraps from; the step's own row if none."""
     bootstrap_discount: FloatArray
-    """`[B, K+1]` product of the signed discounts up to there; 0 where nothing is bootstrapped."""
+    """`[B, K+1]` product of the signed discounts up to the bootstrap; 0 if there is none."""
 
 
 @compiled()
 def n_step_return(positions, row, discount, td_steps):  # type: ignore[no-untyped-def]
-    """Return of `row` in parts: `(sum of discounted rewards, bootstrap row, bootstrap discount)`.
+    """Return `(discounted reward sum, bootstrap row, bootstrap discount)` for `row`.
 
-    The whole return is `rewards + bootstrap_discount * value(bootstrap row)`; the discount is 0 behind a terminal state.
+    The n-step return is `rewards + bootstrap_discount * value(bootstrap row)`. The discount is 0 if
+    a terminal state is reached.
     """
     num_rows = positions.reward.shape[0]
     rewards, product, at = 0.0, 1.0, row
@@ -102,9 +107,10 @@ def n_step_return(positions, row, discount, td_steps):  # type: ignore[no-untype
 
 @compiled()
 def lambda_return(positions, row, discount, td_steps, td_lambda):  # type: ignore[no-untyped-def]
-    """Mix of the 1- to `td_steps`-step returns of `row`, bootstrapped from stored root values.
+    """Compute the lambda return of `row` over `td_steps` steps, from stored root values.
 
-    `G_t = u_t + d_t ((1 - lambda) v_{t+1} + lambda G_{t+1})` with `G = v` after `td_steps` and behind a truncation.
+    `G_t = u_t + d_t ((1 - lambda) v_{t+1} + lambda G_{t+1})`, with `G = v` after `td_steps` steps
+    and at a truncation.
     """
     num_rows = positions.reward.shape[0]
     total, weight, at = 0.0, 1.0, row
@@ -123,11 +129,13 @@ def lambda_return(positions, row, discount, td_steps, td_lambda):  # type: ignor
 
 @compiled()
 def corrected_return(positions, moves, row, discount, td_steps, td_lambda):  # type: ignore[no-untyped-def]
-    """The return of `row` under the stored policies, of moves that others have made.
+    """Compute the off-policy corrected return of `row`, with the stored policies as target.
 
-    `G_t = v_t + r_t (u_t + d_t v_{t+1} - q_t) + d_t lambda r_t (G_{t+1} - v_{t+1})` with `r = min(1, policy / behaviour)` and
-    `q = moves.move_value`. With `q = v` that is V-trace (IMPALA, equation 1, with both bounds 1), with the move's own value Retrace
-    (Munos et al., 2016). Both are the lambda return where reanalyze has not changed policies and values.
+    `G_t = v_t + r_t (u_t + d_t v_{t+1} - q_t) + d_t lambda r_t (G_{t+1} - v_{t+1})`, where `r =
+    min(1, policy / behaviour)` and `q = moves.move_value`. With `q = v` this is V-trace (IMPALA,
+    equation 1, with both clipping thresholds at 1). With the action's own value it is Retrace
+    (Munos et al., 2016). Both equal the lambda return where reanalyze has not changed the policies
+    and values.
     """
     num_rows = positions.reward.shape[0]
     total, weight, at = float(positions.root_value[row]), 1.0, row
@@ -150,7 +158,7 @@ def corrected_return(positions, moves, row, discount, td_steps, td_lambda):  # t
 
 @compiled()
 def rows_from(positions, rows, length):  # type: ignore[no-untyped-def]
-    """`[B, length]` rows of the positions from `rows[B]` on; -1 behind the end of an episode."""
+    """Return `[B, length]` consecutive rows from `rows` `[B]` on; -1 after an episode's end."""
     num_rows = positions.reward.shape[0]
     found = np.full((rows.shape[0], length), -1, np.int64)
     for sample in range(rows.shape[0]):
@@ -167,7 +175,10 @@ def rows_from(positions, rows, length):  # type: ignore[no-untyped-def]
 
 @compiled()
 def value_targets(positions, rows, discount, td_steps, td_lambda, moves=None):  # type: ignore[no-untyped-def]
-    """Complete value targets `[B]` of `rows[B]`, bootstrapped from stored root values; with `moves` the corrected ones."""
+    """Return the value targets `[B]` of `rows`, bootstrapped from stored root values.
+
+    If `moves` is given, the off-policy correction is applied.
+    """
     value = np.empty(rows.shape[0], np.float32)
     for index in range(rows.shape[0]):
         if moves is None:
@@ -191,12 +202,15 @@ def unroll_targets(  # type: ignore[no-untyped-def]
     moves=None,
     own_td_steps=None,
 ):
-    """Targets of `rows[B]` and the steps behind them, as `UnrolledTargets`.
+    """Return the `UnrolledTargets` of `rows` `[B]` and the steps that follow them.
 
-    With `stored_bootstrap` False the value is the reward part of the n-step return (`td_lambda` must be 1 then) and the
-    caller adds `bootstrap_discount` times its own value of `bootstrap_row`. With `moves` values are corrected.
-    `own_td_steps[B]`, at most `td_steps`, are the lengths of the samples' returns where they differ.
-    The rows up to `K + td_steps` behind a sampled one must be of its episode unless the episode ends before.
+    The `K + td_steps` rows after a sampled row must belong to its episode, unless the episode ends
+    first.
+
+    If `stored_bootstrap` is False, the value is only the reward part of the n-step return, and the
+    caller adds `bootstrap_discount` times its own value of `bootstrap_row`. `td_lambda` must then
+    be 1. If `moves` is given, the off-policy correction is applied. `own_td_steps` `[B]` optionally
+    sets a horizon of at most `td_steps` for each sample.
     """
     num_samples, num_steps = rows.shape[0], num_unroll_steps
     num_rows, num_actions = positions.policy.shape

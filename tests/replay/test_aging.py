@@ -1,4 +1,4 @@
-"""EfficientZero's two corrections of old positions' value targets, written out one position at a time."""
+"""EfficientZero's two age-based value target corrections, compared with a naive reference."""
 
 import numpy as np
 import pytest
@@ -10,7 +10,7 @@ K, TD = 2, 4
 
 
 def naive_target(game: dict, at: int, td_steps: int, searched: bool, *, stored: bool) -> float:
-    """Value target of move `at` of a finished game without discount; `stored` False leaves the bootstrap out."""
+    """Return the undiscounted value target at move `at`, without bootstrap unless `stored`."""
     if at >= len(game["reward"]):
         return 0.0
     if searched:
@@ -35,7 +35,7 @@ def naive_target(game: dict, at: int, td_steps: int, searched: bool, *, stored: 
         (25, 90, 0, 5),
     ],
 )
-def test_targets_of_old_positions(
+def test_targets_of_old_positions_match_the_reference(
     bootstrap: str, step_age: int | None, search_age: int | None, start: int, num_cases: int
 ) -> None:
     _, replay, selfplay, _ = make(
@@ -70,11 +70,11 @@ def test_targets_of_old_positions(
                 ends = searched or at + td_steps >= segment.length
                 assert batch.bootstrap_discount[b, k] == (0 if ends else (-1) ** td_steps)
         seen.add((td_steps, searched))
-    assert len(seen) == num_cases  # lengths of returns, and searches
+    assert len(seen) == num_cases  # distinct combinations of horizon and target type
 
 
-def test_a_refresh_searches_what_these_targets_need() -> None:
-    """An old sample needs no value at the end of a return that it does not have."""
+def test_outdated_rows_follow_the_age_corrections() -> None:
+    """Old samples do not need the bootstrap values that their shortened returns no longer use."""
     options = ("targets.td_steps=3", "learner.num_unroll_steps=1", "selfplay.opening_fraction=0")
     for setting, expected in (
         ("targets.search_value_age=20", [0, 1]),

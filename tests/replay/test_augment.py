@@ -1,4 +1,4 @@
-"""Turned batches: observation, actions and policies move together, and turning back restores them."""
+"""Symmetry augmentation transforms observations, actions and policies together, invertibly."""
 
 from dataclasses import fields, replace
 
@@ -29,27 +29,27 @@ def sampled():
     return builder.spec.symmetries, batch
 
 
-def test_each_sample_is_turned_as_a_board_is(sampled):
+def test_each_sample_is_transformed_by_its_symmetry(sampled):
     symmetries, batch = sampled
     which = np.arange(64) % 8
-    turned = SymmetryAugmenter(symmetries, np.random.default_rng(0)).turn(batch, which)
+    augmented = SymmetryAugmenter(symmetries, np.random.default_rng(0)).turn(batch, which)
     for b in range(64):
         cells, actions = symmetries.cells[which[b]], symmetries.actions[which[b]]
         for name in ("observation", "next_observation", "bootstrap_observation"):
-            before, after = getattr(batch, name)[b], getattr(turned, name)[b]
+            before, after = getattr(batch, name)[b], getattr(augmented, name)[b]
             np.testing.assert_array_equal(after.reshape(-1, 9), before.reshape(-1, 9)[:, cells])
-        assert turned.action[b].tolist() == [actions[a] for a in batch.action[b]]
+        assert augmented.action[b].tolist() == [actions[a] for a in batch.action[b]]
         for k in range(batch.policy.shape[1]):
             for action in range(9):
-                assert turned.policy[b, k, actions[action]] == batch.policy[b, k, action]
+                assert augmented.policy[b, k, actions[action]] == batch.policy[b, k, action]
 
 
-def test_what_does_not_lie_on_the_board_stays(sampled):
+def test_other_fields_are_unchanged(sampled):
     symmetries, batch = sampled
-    turned = SymmetryAugmenter(symmetries, np.random.default_rng(0))(batch)
+    augmented = SymmetryAugmenter(symmetries, np.random.default_rng(0))(batch)
     moved = {"observation", "next_observation", "bootstrap_observation", "action", "policy"}
     for field in fields(batch):
-        same = np.array_equal(getattr(batch, field.name), getattr(turned, field.name))
+        same = np.array_equal(getattr(batch, field.name), getattr(augmented, field.name))
         assert same != (field.name in moved), field.name
 
 
@@ -64,7 +64,7 @@ def test_the_inverse_restores_the_batch(sampled):
         np.testing.assert_array_equal(getattr(again, name), getattr(batch, name))
 
 
-def test_all_turns_are_drawn_within_one_batch_and_a_restored_one_draws_the_same(sampled):
+def test_symmetries_vary_within_a_batch_and_restore_repeats_them(sampled):
     symmetries, batch = sampled
     augmenter = SymmetryAugmenter(symmetries, np.random.default_rng(1))
     state = augmenter.state()
@@ -74,8 +74,8 @@ def test_all_turns_are_drawn_within_one_batch_and_a_restored_one_draws_the_same(
     np.testing.assert_array_equal(other(batch).action, first.action)
     empty = batch.observation.reshape(64, -1, 9).sum(axis=(1, 2))
     assert (first.observation.reshape(64, -1, 9).sum(axis=(1, 2)) == empty).all()
-    turned = [not np.array_equal(a, b) for a, b in zip(first.action, batch.action, strict=True)]
-    assert 32 < sum(turned) < 64
+    augmented = [not np.array_equal(a, b) for a, b in zip(first.action, batch.action, strict=True)]
+    assert 32 < sum(augmented) < 64
 
 
 def test_channels_are_exchanged_within_every_frame_of_a_stack():
@@ -84,11 +84,13 @@ def test_channels_are_exchanged_within_every_frame_of_a_stack():
     selfplay, replay = builder.selfplay(), builder.replay()
     fill(selfplay, replay, 64)
     batch, symmetries = replay.sample(16), builder.spec.symmetries
-    turned = SymmetryAugmenter(symmetries, np.random.default_rng(0)).turn(batch, np.arange(16) % 2)
+    augmented = SymmetryAugmenter(symmetries, np.random.default_rng(0)).turn(
+        batch, np.arange(16) % 2
+    )
     frames = batch.observation.reshape(16, 3, 10, 5, 5)
     west, east = frames[:, :, 1].copy(), frames[:, :, 2].copy()
     assert (west[1::2] != east[1::2]).any()
-    after = turned.observation.reshape(16, 3, 10, 5, 5)
+    after = augmented.observation.reshape(16, 3, 10, 5, 5)
     np.testing.assert_array_equal(after[1::2, :, 1], east[1::2, :, ::-1, ::-1])
     np.testing.assert_array_equal(after[1::2, :, 2], west[1::2, :, ::-1, ::-1])
     for b in range(16):

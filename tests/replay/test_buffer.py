@@ -63,11 +63,11 @@ def test_images_are_stacked_oldest_first_along_the_channels(dtype: type) -> None
         real = batch.policy_mask[i, :3] > 0
         assert batch.action[i][real].tolist() == segment.action[slot : slot + real.sum()].tolist()
     roots = buffer.roots(batch.slot)
-    assert np.array_equal(roots.legal, segment.legal[batch.slot])  # 300 actions: not a whole byte
+    assert np.array_equal(roots.legal, segment.legal[batch.slot])  # 300 is not a multiple of 8
     assert np.array_equal(roots.observation, batch.observation)
 
 
-def test_shapes_and_dtypes_are_the_contract() -> None:
+def test_batch_shapes_and_dtypes() -> None:
     targets = TargetsConfig(bootstrap="target_network")
     buffer = make_buffer(spec_of(2), targets=targets, next_observation=True)
     buffer.add(segment_of(random_game(np.random.default_rng(0), 7)))
@@ -103,7 +103,7 @@ def test_shapes_and_dtypes_are_the_contract() -> None:
     assert batch.next_observation is batch.bootstrap_observation is batch.bootstrap_discount is None
 
 
-def test_batches_are_not_views_of_the_ring() -> None:
+def test_batches_are_not_views_of_the_storage() -> None:
     buffer = make_buffer(capacity=10)
     buffer.add(segment_of(Game([0] * 6, [1.0] * 5, [0.5] * 6)))
     batch = buffer.sample(5)
@@ -114,16 +114,16 @@ def test_batches_are_not_views_of_the_ring() -> None:
         assert np.array_equal(old, now)
 
 
-def test_actions_behind_an_end_are_random() -> None:
+def test_actions_after_the_episode_end_are_random() -> None:
     buffer = make_buffer(K=9)
     buffer.add(segment_of(Game([0, 0], [1.0], [0.0, 0.0])))
     actions = np.concatenate([buffer.sample(50).action for _ in range(20)])
-    assert (actions[:, 0] == 0).all()  # the move itself
+    assert (actions[:, 0] == 0).all()  # the real move
     counts = np.bincount(actions[:, 1:].ravel(), minlength=3)
     assert counts.min() > 0.3 * counts.sum()
 
 
-def test_segment_may_fill_the_ring_but_not_more() -> None:
+def test_segment_may_fill_but_not_exceed_the_capacity() -> None:
     buffer = make_buffer(capacity=10)
     buffer.add(segment_of(Game([0] * 4, [0.0] * 3, [0.0] * 9)))
     buffer.add(segment_of(Game([0] * 11, [0.0] * 10, [0.0] * 11, name=1)))
@@ -146,13 +146,13 @@ def test_segment_may_fill_the_ring_but_not_more() -> None:
         ),
     ],
 )
-def test_contradicting_settings_are_refused(settings: dict, message: str) -> None:
+def test_contradictory_settings_raise(settings: dict, message: str) -> None:
     with pytest.raises(ValueError, match=message):
         make_buffer(**settings)
 
 
-def test_a_ring_with_much_context_still_leaves_the_filling_stage() -> None:
-    """Context rows may leave fewer than `min_size` positions in a full ring."""
+def test_buffer_with_much_context_still_leaves_the_filling_stage() -> None:
+    """Context rows may leave fewer than `min_size` sampleable positions in a full buffer."""
     buffer = make_buffer(capacity=10, min_size=10)
     for name in range(4):
         buffer.add(segment_of(Game([0] * 5, [0.0] * 4, [0.0] * 5, True, name)))
@@ -160,7 +160,7 @@ def test_a_ring_with_much_context_still_leaves_the_filling_stage() -> None:
 
 
 def test_memory_per_position() -> None:
-    """Frames once, one byte per small number, one bit per legal action."""
+    """Each frame is stored once, small integers take one byte, and legal actions one bit each."""
     spec = EnvSpec(
         name="go",
         frame_shape=(4, 9, 9),
@@ -178,7 +178,7 @@ def test_memory_per_position() -> None:
     assert buffer.bytes == per_position << 12
 
 
-def test_positions_searched_fast_have_value_targets_and_get_policies_by_a_refresh() -> None:
+def test_fast_searches_have_value_targets_and_gain_policies_from_reanalyze() -> None:
     buffer = make_buffer(capacity=10)
     game = Game([0] * 6, [1.0] * 5, [0.5] * 6, fast=frozenset({1, 2, 4}))
     buffer.add(segment_of(game))
@@ -202,7 +202,7 @@ def test_positions_searched_fast_have_value_targets_and_get_policies_by_a_refres
     assert (batch.policy_mask[:, 0] == (batch.slot != 4)).all()
 
 
-def test_a_replay_saved_before_there_were_fast_searches_has_policy_targets_everywhere() -> None:
+def test_checkpoint_without_has_policy_restores_all_policy_targets() -> None:
     saved = make_buffer(capacity=20)
     saved.add(segment_of(Game([0] * 6, [1.0] * 5, [0.5] * 6, True)))
     arrays, meta = saved.state()
@@ -219,7 +219,7 @@ def test_restored_buffer_continues_bit_for_bit(prioritized: bool) -> None:
     rng = np.random.default_rng(2)
     games = [random_game(rng, int(rng.integers(1, 9)), name) for name in range(60)]
 
-    def go_on(buffer: ReplayBuffer, some: list[Game], version: int) -> list[np.ndarray]:
+    def run_games(buffer: ReplayBuffer, some: list[Game], version: int) -> list[np.ndarray]:
         seen = []
         for game in some:
             buffer.add(segment_of(game, version=version))
@@ -236,13 +236,13 @@ def test_restored_buffer_continues_bit_for_bit(prioritized: bool) -> None:
 
     settings = {"capacity": 50, "prioritized": prioritized, "initial_priority": "max"}
     straight = make_buffer(seed=4, **settings)
-    go_on(straight, games[:30], 1)
+    run_games(straight, games[:30], 1)
     arrays, meta = straight.state()
     arrays = {name: array.copy() for name, array in arrays.items()}
-    expected = go_on(straight, games[30:], 2)
+    expected = run_games(straight, games[30:], 2)
     resumed = make_buffer(seed=99, **settings)
     resumed.restore(arrays, meta)
-    for ours, theirs in zip(go_on(resumed, games[30:], 2), expected, strict=True):
+    for ours, theirs in zip(run_games(resumed, games[30:], 2), expected, strict=True):
         assert np.array_equal(ours, theirs)
     assert resumed.statistics() == straight.statistics()
 
@@ -272,7 +272,7 @@ def test_restore_without_positions_fills_again() -> None:
     assert resumed.sample(4).slot.tolist() == slots.tolist()
 
 
-def test_unfitting_state_is_refused() -> None:
+def test_incompatible_state_is_rejected() -> None:
     buffer = make_buffer(capacity=20)
     buffer.add(segment_of(Game([0] * 5, [0.0] * 4, [0.0] * 5)))
     arrays, meta = buffer.state()
@@ -285,8 +285,8 @@ def test_unfitting_state_is_refused() -> None:
         ),
         ({"frame": arrays["frame"].astype(np.uint8)}, "column frame is uint8"),
         ({"segments": table}, "inconsistent"),
-        ({"weight": arrays["weight"][:2]}, "no sampling weight per position"),
-        ({"weight": arrays["weight"] * np.nan}, "sampling weights are impossible"),
+        ({"weight": arrays["weight"][:2]}, "sampling weights are missing"),
+        ({"weight": arrays["weight"] * np.nan}, "sampling weights are invalid"),
     ):
         with pytest.raises(ValueError, match=message):
             other.restore(arrays | wrong, meta)
@@ -297,7 +297,7 @@ def test_unfitting_state_is_refused() -> None:
         stacked.restore(arrays, meta)
 
 
-def test_changed_priorities_count_restored_positions_as_new() -> None:
+def test_changed_priority_settings_reinitialize_restored_priorities() -> None:
     values = [0.0, 1.0, 3.0, 0.0]
     saved = make_buffer(prioritized=False)
     saved.add(segment_of(Game([0] * 5, [0.0] * 4, [*values, 0.0])))
@@ -316,7 +316,7 @@ def test_changed_priorities_count_restored_positions_as_new() -> None:
     st.integers(0, 20),
     st.integers(-1, 8),
 )
-def test_oldest_targets_are_the_head_of_a_sort(
+def test_oldest_targets_matches_sorting(
     rows: list[tuple[int, bool, bool]], count: int, newest: int
 ) -> None:
     version = np.array([v for v, _, _ in rows], np.int32)
@@ -329,8 +329,8 @@ def test_oldest_targets_are_the_head_of_a_sort(
     assert oldest_targets(*arguments).tolist() == [row for _, row in expected]
 
 
-def test_learner_finds_the_observation_that_it_is_to_value() -> None:
-    """`value + bootstrap_discount * v(bootstrap_observation)` is the n-step return with the learner's own `v`."""
+def test_bootstrap_observation_completes_the_n_step_return() -> None:
+    """`value + bootstrap_discount * v(bootstrap_observation)` is the n-step return for any `v`."""
     rng = np.random.default_rng(8)
     games = [random_game(rng, length, name) for name, length in enumerate((1, 4, 9, 6))]
     targets = TargetsConfig(discount=0.9, td_steps=3, bootstrap="target_network")
@@ -353,8 +353,8 @@ def test_learner_finds_the_observation_that_it_is_to_value() -> None:
             assert value == pytest.approx(expected, abs=1e-5)
 
 
-def test_vtrace_weighs_what_renewed_policies_would_not_play() -> None:
-    """Half as likely a first move: half of its error counts. Runs saved before the moves' shares were stored go on."""
+def test_vtrace_downweights_actions_that_reanalyzed_policies_avoid() -> None:
+    """Halving the first move's probability halves its TD error. Old checkpoints still load."""
     targets = TargetsConfig(discount=1.0, td_steps=3, correction="vtrace")
     buffer = make_buffer(targets=targets, K=1)
     game = Game([0, 0, 0], [0.0, 1.0], [0.25, 0.25, 0.0])
@@ -381,8 +381,8 @@ def test_vtrace_weighs_what_renewed_policies_would_not_play() -> None:
     assert batch.value[np.argmin(batch.slot), 0] == pytest.approx(1.0)
 
 
-def test_vtrace_discounts_what_a_random_move_has_brought() -> None:
-    """Made in half of the cases by chance, in a tenth by the policy: a fifth of its error counts, without any reanalyze."""
+def test_vtrace_downweights_exploratory_actions() -> None:
+    """Behaviour probability 0.5 and policy 0.1 scale the TD error by 0.2, without reanalyze."""
     buffer = make_buffer(targets=TargetsConfig(discount=1.0, td_steps=3, correction="vtrace"), K=1)
     segment = segment_of(Game([0, 0, 0], [0.0, 1.0], [0.25, 0.25, 0.0]))
     segment.action[:] = 1
@@ -393,8 +393,8 @@ def test_vtrace_discounts_what_a_random_move_has_brought() -> None:
     assert batch.value[np.argmin(batch.slot), 0] == pytest.approx(0.25 + 0.2 * 0.75)
 
 
-def test_retrace_compares_a_move_with_its_own_value() -> None:
-    """A weak move that went well says how well it went, not how much better than the position: q counts, where it is known."""
+def test_retrace_uses_the_action_value_as_baseline() -> None:
+    """The TD error is measured from the action's Q-value, if known, instead of the root value."""
     targets = TargetsConfig(discount=1.0, td_steps=3, correction="retrace")
     buffer = make_buffer(targets=targets, K=1)
     segment = segment_of(Game([0, 0, 0], [0.0, 1.0], [0.25, 0.25, 0.0]))
@@ -418,7 +418,7 @@ def test_retrace_compares_a_move_with_its_own_value() -> None:
     assert value_of_the_start(restored) == value_of_the_start(buffer)
     arrays, meta = buffer.state()
     arrays = {name: array.copy() for name, array in arrays.items() if name != "move_value"}
-    restored.restore(arrays, meta)  # a run from before there was Retrace
+    restored.restore(arrays, meta)  # a checkpoint that predates Retrace
     assert value_of_the_start(restored) == pytest.approx(0.25 + 0.5 * 0.75)
 
 
@@ -433,7 +433,7 @@ def test_segments_are_evicted_whole_and_in_order() -> None:
     assert len(np.unique(batch.generation)) == 3
 
 
-def test_positions_being_refreshed_are_not_given_twice() -> None:
+def test_stalest_skips_positions_in_flight() -> None:
     buffer = make_buffer()
     buffer.add(segment_of(Game([0] * 7, [0.0] * 6, [0.0] * 7), version=1))
     buffer.add(segment_of(Game([0] * 4, [0.0] * 3, [0.0] * 4), version=0))
@@ -457,12 +457,12 @@ def test_fresh_fraction_is_the_probability_of_sampling() -> None:
     assert buffer.fresh_fraction(9, 7) == pytest.approx(1.0)
 
 
-def test_position_in_the_place_of_one_being_refreshed_can_be_refreshed() -> None:
+def test_overwriting_an_in_flight_position_clears_its_reservation() -> None:
     buffer = make_buffer(capacity=4)
     buffer.add(segment_of(Game([0] * 5, [0.0] * 4, [0.0] * 5)))
     slots = buffer.stalest(4, 9)
     generation = buffer.roots(slots).generation
     buffer.add(segment_of(Game([0] * 5, [0.0] * 4, [0.0] * 5)))
     assert buffer.stalest(1, 9).tolist() == [0]
-    buffer.release(slots, generation)  # of the old ones: the new one stays in flight
+    buffer.release(slots, generation)  # old generation, so the new position stays in flight
     assert buffer.stalest(9, 9).tolist() == [1, 2, 3]

@@ -1,4 +1,4 @@
-"""The buffer against a plain-Python model, through random lives: adding, sampling, priorities, refreshing, saving."""
+"""Stateful test of the replay buffer against a plain Python model of all its operations."""
 
 from dataclasses import asdict
 
@@ -28,7 +28,7 @@ GAMMA = 0.75
 LAMBDA = 0.5
 
 
-class BufferLife(RuleBasedStateMachine):
+class BufferMachine(RuleBasedStateMachine):
     @initialize(
         capacity=st.integers(9, 40),
         prioritized=st.booleans(),
@@ -118,7 +118,7 @@ class BufferLife(RuleBasedStateMachine):
             assert batch.policy_mask[i, k] == stored.has_policy
             if k < K:
                 assert batch.action[i, k] == game.action(t + k)
-        # values as they are stored now, refreshed ones included
+        # Use the currently stored values, including reanalyzed ones.
         now = [*game.values]
         for slot, stored in self.model.at.items():
             if stored.generation == position.generation:
@@ -200,10 +200,10 @@ class BufferLife(RuleBasedStateMachine):
             position.in_flight = False
 
     @rule(capacity=st.integers(9, 40))
-    def go_on_with_another_capacity(self, capacity: int) -> None:
+    def resume_with_another_capacity(self, capacity: int) -> None:
         self.config.capacity = capacity
         self.model.resize(capacity)
-        self.batches, self.roots = [], []  # their slots are those of the run before
+        self.batches, self.roots = [], []  # resizing invalidates their slots
         self.save_and_restore()
 
     @invariant()
@@ -232,5 +232,5 @@ class BufferLife(RuleBasedStateMachine):
         assert buffer.fresh_fraction(6, 3) == pytest.approx(fresh, abs=1e-5)
 
 
-TestBufferLife = BufferLife.TestCase
-TestBufferLife.settings = settings(max_examples=80, stateful_step_count=40, deadline=None)
+TestBufferMatchesModel = BufferMachine.TestCase
+TestBufferMatchesModel.settings = settings(max_examples=80, stateful_step_count=40, deadline=None)

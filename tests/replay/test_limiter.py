@@ -32,7 +32,7 @@ def test_filling_stage() -> None:
     assert limit.can_insert(4) and not limit.can_insert(5)
 
 
-def test_bounds_are_reverbs() -> None:
+def test_bounds_match_reverb() -> None:
     limit = limiter()
     limit.record_insert(14)
     assert not limit.can_insert(1)
@@ -46,7 +46,7 @@ def test_bounds_are_reverbs() -> None:
     assert limit.can_sample(2) and not limit.can_sample(3)
 
 
-def test_last_quantum_of_the_filling_stage_may_overshoot_within_the_band() -> None:
+def test_last_insert_of_the_filling_stage_may_overshoot_within_the_band() -> None:
     limit = limiter(insert_quantum=4, batch_size=1, error_buffer=6.0)
     limit.record_insert(9)
     assert limit.can_insert(4) and not limit.can_insert(5)
@@ -60,7 +60,7 @@ def test_last_quantum_of_the_filling_stage_may_overshoot_within_the_band() -> No
         (
             {"samples_per_insert": 0.1, "batch_size": 1, "error_buffer": 0.9},
             "at least 1;",
-        ),  # Reverb's own least width
+        ),  # Reverb's minimum width
         (
             {"samples_per_insert": 9.0, "insert_quantum": 1, "error_buffer": 8.0},
             "at least 9;",
@@ -71,7 +71,7 @@ def test_last_quantum_of_the_filling_stage_may_overshoot_within_the_band() -> No
         ({"insert_quantum": 0}, "insert_quantum is 0"),
     ],
 )
-def test_impossible_settings_are_refused(settings: dict, message: str) -> None:
+def test_invalid_settings_raise(settings: dict, message: str) -> None:
     with pytest.raises(ValueError, match=message):
         limiter(**settings)
 
@@ -94,7 +94,7 @@ def test_waiting_is_counted_per_side() -> None:
     assert limit.sample_wait_seconds == 2.5 and limit.sample_waits == 1
 
 
-def test_state_continues() -> None:
+def test_restore_keeps_counters_and_wait_times() -> None:
     clock = Clock(100.0)
     limit = limiter(clock=clock)
     limit.record_insert(12)
@@ -106,7 +106,7 @@ def test_state_continues() -> None:
     assert (other.inserts, other.samples, other.error) == (12, 5, -1.0)
     assert other.insert_wait_seconds == 3.0 and other.insert_waits == 1
     clock.now += 3.0
-    assert other.insert_wait_seconds == 3.0  # the time between the runs is nobody's wait
+    assert other.insert_wait_seconds == 3.0  # time between runs does not count as waiting
     assert other.achieved_samples_per_insert == 2.5
 
 
@@ -121,8 +121,8 @@ def test_state_continues() -> None:
     ],
 )
 @pytest.mark.parametrize("num_unowed", [0, 700])
-def test_other_settings_hold_from_the_resume_on(changes: dict, num_unowed: int) -> None:
-    """They do not ask for samples, or wait for inserts, to make up for those of before."""
+def test_changed_settings_apply_only_after_the_resume(changes: dict, num_unowed: int) -> None:
+    """New settings do not make either side catch up on inserts from before the resume."""
     before = limiter()
     before.record_insert(1_000 - num_unowed)
     before.starved = True
@@ -146,7 +146,7 @@ SPI = st.sampled_from([0.05, 0.3, 1.0, 2.5, 7.0, 40.0])
 
 
 class Alternation(RuleBasedStateMachine):
-    """Self-play inserts up to a quantum where it may, the learner samples a batch where it may."""
+    """Self-play inserts and the learner samples whenever the limiter allows it."""
 
     @initialize(
         spi=SPI,
@@ -166,7 +166,7 @@ class Alternation(RuleBasedStateMachine):
         width = default_error_buffer(**sizes) if buffer is None else buffer
         self.low, self.high = min_size * spi - width, min_size * spi + width
 
-    # Reverb's rate_limiter.cc, written out
+    # Reference implementation of the conditions in Reverb's rate_limiter.cc.
     def may_sample(self, n: int) -> bool:
         ahead = self.inserts * self.spi - self.samples
         return self.inserts >= self.min_size and ahead - n >= self.low
@@ -177,7 +177,7 @@ class Alternation(RuleBasedStateMachine):
 
     @rule(part=st.integers(0, 50))
     def insert(self, part: int) -> None:
-        """As many as the games happened to give, none included."""
+        """Insert however many positions the games produced, possibly none."""
         if self.limit.can_insert(self.quantum):
             count = min(part, self.quantum)
             self.limit.record_insert(count)
@@ -195,7 +195,7 @@ class Alternation(RuleBasedStateMachine):
         self.limit.restore(self.limit.state())
 
     @invariant()
-    def somebody_may_go_on(self) -> None:
+    def never_deadlocks(self) -> None:
         if hasattr(self, "limit"):
             assert self.limit.can_insert(self.quantum) or self.limit.can_sample(self.batch)
 
@@ -207,10 +207,10 @@ class Alternation(RuleBasedStateMachine):
             assert self.samples == 0 or ahead >= self.low - 1e-6
 
     @invariant()
-    def answers_are_reverbs(self) -> None:
+    def decisions_match_reverb(self) -> None:
         if not hasattr(self, "limit"):
             return
-        # away from the bounds, where rounding decides
+        # Skip cases at the bounds, where rounding decides.
         for n in (1, 3, self.quantum, self.batch):
             ahead = self.inserts * self.spi - self.samples
             if abs(ahead - n - self.low) > 1e-6:
@@ -237,7 +237,7 @@ def test_rounding_cannot_deadlock(
     sizes = {"samples_per_insert": spi, "batch_size": batch, "insert_quantum": quantum}
     limit = RateLimiter(min_size=1, error_buffer=smallest_error_buffer(**sizes), **sizes)
     limit.record_insert(1 + inserts)
-    # the error at which both sides are closest to being refused
+    # Move to the error at which both sides are closest to being blocked.
     limit.record_sample(max(0, round(inserts * spi - (batch - limit.error_buffer)) + offset))
     assert limit.can_insert(quantum) or limit.can_sample(batch)
     fresh = RateLimiter(min_size=inserts + 1, error_buffer=limit.error_buffer, **sizes)
@@ -248,19 +248,19 @@ def test_rounding_cannot_deadlock(
 @settings(max_examples=200, deadline=None)
 @given(SPI, st.integers(1, 50), st.integers(1, 50))
 def test_a_narrower_band_would_deadlock(spi: float, batch: int, quantum: int) -> None:
-    """`smallest_error_buffer` is not just enough but needed, where it is not Reverb's own least width."""
+    """`smallest_error_buffer` is tight, except where Reverb's minimum width applies."""
     least = smallest_error_buffer(samples_per_insert=spi, batch_size=batch, insert_quantum=quantum)
     assume(least > max(1.0, spi) and least == (quantum * spi + batch) / 2)
     width = least - 0.01
-    # an error between `width - quantum * spi` and `batch - width` refuses both
+    # An error between `width - quantum * spi` and `batch - width` blocks both sides.
     stuck = (width - quantum * spi + batch - width) / 2
     assert stuck + quantum * spi > width and stuck - batch < -width
 
 
 @pytest.mark.parametrize("spi", [0.25, 4.0])
 @pytest.mark.parametrize("eager", ["self-play", "learner"])
-def test_ratio_stays_at_the_wish(spi: float, eager: str) -> None:
-    """Over any 1,000 steps after filling, positions sampled per position inserted are within 5 % (peers, row 41)."""
+def test_achieved_ratio_matches_samples_per_insert(spi: float, eager: str) -> None:
+    """Over any 1,000 steps after the filling stage, samples per insert is within 5% of target."""
     limit = RateLimiter(samples_per_insert=spi, min_size=500, batch_size=32, insert_quantum=8)
     marks = []
     while len(marks) < 3000:

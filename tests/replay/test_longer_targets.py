@@ -1,4 +1,4 @@
-"""Runs that go on with targets that reach further than those their games were stored for."""
+"""Resuming with targets that look further ahead than the stored segments were made for."""
 
 from pathlib import Path
 
@@ -19,11 +19,13 @@ LONGER = ("learner.num_unroll_steps=2", "targets.td_steps=2")
 
 
 def left_out(arrays: dict[str, np.ndarray]) -> int:
-    """Positions that were stored to be sampled and are context by now."""
+    """Return the number of originally sampleable positions that are now context only."""
     return int(arrays["segments"][:, 3].sum() - arrays["sampleable"].sum())
 
 
-def test_a_local_run_learns_on(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+def test_local_run_resumes_with_longer_targets(
+    tmp_path: Path, caplog: pytest.LogCaptureFixture
+) -> None:
     run = muzero.train(
         "experiment=cartpole",
         "debug=smoke",
@@ -45,8 +47,8 @@ def test_a_local_run_learns_on(tmp_path: Path, caplog: pytest.LogCaptureFixture)
     assert "of each piece" not in caplog.text and open_checkpoint(run.folder).step == 35
 
 
-def test_a_fleets_learner_learns_on_from_its_shards() -> None:
-    """With the roles in this process: a saved shard is made anew and sampled for longer targets."""
+def test_fleet_learner_resumes_with_longer_targets() -> None:
+    """Runs in process: a saved shard is restored and sampled with longer targets."""
     rng, short, longer = (
         np.random.default_rng(0),
         small(*SHORT),
@@ -57,7 +59,8 @@ def test_a_fleets_learner_learns_on_from_its_shards() -> None:
     pieces = [cut(each, at, at + 3, head=0, tail=2) for each in episodes for at in (0, 3, 6)]
     assert saved.insert(Stamp(0, 0, 1), SegmentBlock.of(pieces)).inserted == 180
     shard.restore(*saved.state())
-    # Four positions are needed behind one: the first two pieces have them behind their first, the last piece ends the game.
+    # A position needs four successors. In the first two segments only the first position has them,
+    # and the last segment ends the game.
     assert shard.statistics(0)["replay/size"] == 20 * (1 + 1 + 3)
     training = Training(longer, 0, FleetCalls(shard))
     training.connect([address()])

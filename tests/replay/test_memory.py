@@ -1,4 +1,4 @@
-"""Memory and time of a replay buffer that has been full for long (peers, rows 76, 77, 79, 83)."""
+"""Memory use and speed of a replay buffer that has been full for a long time."""
 
 import gc
 import time
@@ -27,7 +27,7 @@ def game(length: int, name: int = 0) -> Game:
 
 
 def best_seconds(call: Callable[[], object], repeats: int = 50) -> float:
-    """The shortest of many times: what the machine does besides makes a time longer, never shorter."""
+    """Return the minimum of many timings, since background load can only increase them."""
     times = []
     for _ in range(repeats):
         start = time.perf_counter()
@@ -36,14 +36,14 @@ def best_seconds(call: Callable[[], object], repeats: int = 50) -> float:
     return min(times)
 
 
-def test_a_transition_of_an_image_is_one_frame_of_bytes() -> None:
-    """Row 76: a frame is stored once and as it came; all the rest is 2 % of it."""
+def test_image_transition_takes_about_one_frame_of_memory() -> None:
+    """Each frame is stored once in its original dtype, and everything else adds about 2%."""
     buffer = make_buffer(ATARI, capacity=64)
     assert 84 * 84 <= buffer.bytes / 64 < 84 * 84 * 1.03
 
 
 def test_memory_stays_flat_once_the_buffer_is_full() -> None:
-    """Row 77: 2,400 games through a full buffer, with all that the runtime does to it, leave nothing behind."""
+    """Passing 2,400 games through a full buffer, with all runtime operations, leaks no memory."""
     buffer = make_buffer(capacity=200, prioritized=True)
 
     def play(num_games: int) -> None:
@@ -68,14 +68,14 @@ def test_memory_stays_flat_once_the_buffer_is_full() -> None:
             sizes.append(tracemalloc.get_traced_memory()[0])
     finally:
         tracemalloc.stop()
-    # The first rounds fill caches. Sixteen bytes per game would be 9,600 over the last two.
+    # The first rounds fill caches. Leaking 16 bytes per game would add 9,600 over the last two.
     assert sizes[-1] - sizes[-3] < 4_000, sizes
     assert buffer.bytes == allocated
     assert buffer.num_segments <= 200
 
 
 def test_statistics_take_no_longer_in_a_full_buffer() -> None:
-    """Row 79: sizes and counts are kept, not counted at every row of metrics."""
+    """Sizes and counts are maintained incrementally, not recomputed for every log record."""
     small, large = make_buffer(capacity=10_000), make_buffer(capacity=10_000)
     small.add(segment_of(game(1)))
     segment = segment_of(game(1))
@@ -86,7 +86,7 @@ def test_statistics_take_no_longer_in_a_full_buffer() -> None:
 
 
 def test_sampling_from_a_million_takes_below_a_millisecond() -> None:
-    """Row 83: a tree is descended; nothing walks over all priorities."""
+    """Sampling descends the tree instead of scanning all priorities."""
     rng = np.random.default_rng(0)
     tree = SumTree(1 << 20)
     tree.load(rng.random(1 << 20))
@@ -95,7 +95,7 @@ def test_sampling_from_a_million_takes_below_a_millisecond() -> None:
 
 @pytest.mark.parametrize("num_actions", [1, 2, 18, 1_000])
 def test_any_number_of_actions_is_stored(num_actions: int) -> None:
-    """Row 33: the last action of a wide game comes back as itself, at the root and in an unroll."""
+    """The highest action of a large action space survives storage, in roots and in unrolls."""
     spec = EnvSpec(
         name="wide",
         frame_shape=(2,),

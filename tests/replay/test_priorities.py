@@ -1,4 +1,4 @@
-"""Prioritised sampling, and the faults that users of other trainers have met (peers, rows 35 to 38)."""
+"""Prioritized sampling, including regression tests for bugs common in other trainers."""
 
 from collections.abc import Sequence
 
@@ -17,7 +17,7 @@ VALUES = [0.0, 0.5, -1.0, 2.0, 0.25, 1.5, -0.5, 3.0]
 
 
 def game_with_values(values: Sequence[float] = VALUES) -> Game:
-    """Its return is 0 everywhere, so the error of a position is its stored value."""
+    """Return a game whose returns are all 0, so that each position's error is its stored value."""
     return Game([0] * (len(values) + 1), [0.0] * len(values), [*values, 9.0])
 
 
@@ -28,26 +28,28 @@ def filled_buffer(**settings: object) -> ReplayBuffer:
     return buffer
 
 
-def drawn_share(buffer: ReplayBuffer, num_batches: int = 400, batch_size: int = 50) -> np.ndarray:
+def sample_frequencies(
+    buffer: ReplayBuffer, num_batches: int = 400, batch_size: int = 50
+) -> np.ndarray:
     slots = np.concatenate([buffer.sample(batch_size).slot for _ in range(num_batches)])
     return np.bincount(slots, minlength=8) / len(slots)
 
 
-def test_own_error_uses_the_targets_of_sampling() -> None:
+def test_initial_error_uses_the_sampling_targets() -> None:
     game = Game([0, 1, 1, 0], [1.0, 2.0, -1.0], [0.5, 1.5, -2.5, 4.0], truncated=True)
     targets = TargetsConfig(discount=0.5, td_steps=2, bootstrap="target_network")
     buffer = make_buffer(targets=targets, prioritized=True)
     buffer.add(segment_of(game))
     errors = np.abs([game.values[t] - n_step(game, t, 0.5, 2) for t in range(3)])
     np.testing.assert_allclose(
-        drawn_share(buffer)[:3], (errors + EPSILON) / (errors + EPSILON).sum(), atol=0.005
+        sample_frequencies(buffer)[:3], (errors + EPSILON) / (errors + EPSILON).sum(), atol=0.005
     )
 
 
 @settings(max_examples=60, deadline=None)
 @given(st.lists(st.sampled_from([0.0, 0.0, 1.0, 1e6]), min_size=8, max_size=8))
 def test_zero_priorities_can_be_sampled(priorities: list[float]) -> None:
-    """Row 37: no division by zero, and no position is lost for ever."""
+    """Zero errors cause no division by zero and leave every position sampleable."""
     buffer = filled_buffer()
     first = buffer.sample(8)
     slots = np.arange(8)
@@ -60,15 +62,15 @@ def test_zero_priorities_can_be_sampled(priorities: list[float]) -> None:
 
 
 @pytest.mark.parametrize("wrong", [np.nan, np.inf, -1.0])
-def test_impossible_priorities_are_refused(wrong: float) -> None:
+def test_invalid_priorities_raise(wrong: float) -> None:
     buffer = filled_buffer()
     batch = buffer.sample(2)
     with pytest.raises(ValueError, match="finite and at least 0"):
         buffer.update_priorities(batch.slot, batch.generation, np.array([1.0, wrong]))
 
 
-def test_prioritised_histogram() -> None:
-    """Independent single draws, chi-square against the probabilities."""
+def test_sample_frequencies_match_priorities() -> None:
+    """Chi-square test of independent single samples against the expected probabilities."""
     buffer = filled_buffer(priority_exponent=0.6)
     slots = np.concatenate([buffer.sample(1).slot for _ in range(8000)])
     weights = (np.abs(VALUES) + EPSILON) ** 0.6
@@ -79,22 +81,22 @@ def test_prioritised_histogram() -> None:
 
 
 @pytest.mark.parametrize("exponent", [1.0, 0.5, 0.0])
-def test_new_positions_are_drawn_by_their_own_error(exponent: float) -> None:
+def test_new_positions_are_sampled_by_their_own_error(exponent: float) -> None:
     buffer = filled_buffer(priority_exponent=exponent)
     weights = (np.abs(VALUES) + EPSILON) ** exponent
     expected = weights / weights.sum()
-    np.testing.assert_allclose(drawn_share(buffer), expected, atol=0.005)
+    np.testing.assert_allclose(sample_frequencies(buffer), expected, atol=0.005)
 
 
 def test_returned_priorities_are_stored() -> None:
-    """Row 35: the sampled positions get the returned errors, nothing is dropped without an eviction."""
+    """Sampled positions get the returned errors, and nothing is dropped without an eviction."""
     buffer = filled_buffer()
     batch = buffer.sample(8)
     returned = (batch.slot + 1).astype(np.float32)
     assert buffer.update_priorities(batch.slot, batch.generation, returned) == 0
     expected = np.abs(VALUES) + EPSILON
     expected[batch.slot] = returned + EPSILON
-    np.testing.assert_allclose(drawn_share(buffer), expected / expected.sum(), atol=0.005)
+    np.testing.assert_allclose(sample_frequencies(buffer), expected / expected.sum(), atol=0.005)
 
 
 def test_only_evicted_positions_are_skipped() -> None:
@@ -103,15 +105,15 @@ def test_only_evicted_positions_are_skipped() -> None:
     batch = buffer.sample(16)
     old = batch.slot < 8
     assert old.any() and not old.all()
-    buffer.add(segment_of(game_with_values([1.0] * 3)))  # takes the room of the first game
+    buffer.add(segment_of(game_with_values([1.0] * 3)))  # evicts the first game
     dropped = buffer.update_priorities(batch.slot, batch.generation, np.full(16, 50.0, np.float32))
     assert dropped == old.sum()
     assert buffer.statistics()["replay/dropped_priorities"] == dropped
-    touched = drawn_share_of_three(buffer)
+    touched = sample_frequencies_of_16_slots(buffer)
     assert touched[:3].sum() < 0.2 and touched[:3].min() > 0  # the new game kept its own errors
 
 
-def drawn_share_of_three(buffer: ReplayBuffer) -> np.ndarray:
+def sample_frequencies_of_16_slots(buffer: ReplayBuffer) -> np.ndarray:
     slots = np.concatenate([buffer.sample(50).slot for _ in range(400)])
     return np.bincount(slots, minlength=16) / len(slots)
 
@@ -119,7 +121,7 @@ def drawn_share_of_three(buffer: ReplayBuffer) -> np.ndarray:
 @pytest.mark.parametrize("highest", [0.5, 6.0])
 def test_new_positions_may_get_the_highest_error(highest: float) -> None:
     buffer = filled_buffer(initial_priority="max")
-    np.testing.assert_allclose(drawn_share(buffer), np.full(8, 1 / 8), atol=0.01)
+    np.testing.assert_allclose(sample_frequencies(buffer), np.full(8, 1 / 8), atol=0.01)
     batch = buffer.sample(200)
     assert len(np.unique(batch.slot)) == 8
     errors = np.where(batch.slot == 3, highest, 0.25)

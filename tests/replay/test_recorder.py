@@ -1,8 +1,8 @@
-"""The recorder against plain lists: every position is handed out once, with the context it needs."""
+"""`Recorder` compared with plain lists: each position is emitted once, with its context."""
 
 import numpy as np
 import pytest
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from muzero.replay.episode import Segment
@@ -12,7 +12,7 @@ NUM_ACTIONS = 3
 
 
 class Games:
-    """Random games of numbered positions, so that every position can be told from every other."""
+    """Random games in which every position has a unique number."""
 
     def __init__(self, rng: np.random.Generator, batch_size: int, mean_length: float):
         self.rng, self.batch_size, self.mean_length = rng, batch_size, mean_length
@@ -30,7 +30,10 @@ class Games:
 
 
 def play(recorder: Recorder, games: Games, num_moves: int, skip_first: int):
-    """Drive the recorder; returns its segments and, per row, the episodes as lists of (number, sampled)."""
+    """Drive the recorder and return its segments, the finished episodes and the running ones.
+
+    An episode is a list of `(number, sampled)` pairs.
+    """
     rows = games.batch_size
     segments: list[Segment] = []
     running: list[list[tuple[int, bool]]] = [[] for _ in range(rows)]
@@ -79,7 +82,7 @@ def play(recorder: Recorder, games: Games, num_moves: int, skip_first: int):
     skip_first=st.integers(0, 4),
     mean_length=st.floats(1.0, 25.0),
 )
-def test_every_sampled_position_is_handed_out_once_with_its_context(
+def test_every_sampled_position_is_emitted_once_with_its_context(
     seed, batch_size, segment_length, head, tail, skip_first, mean_length
 ):
     games = Games(np.random.default_rng(seed), batch_size, mean_length)
@@ -95,15 +98,11 @@ def test_every_sampled_position_is_handed_out_once_with_its_context(
     )
     segments, finished, running = play(recorder, games, 60, skip_first)
 
-    handed_out = [
-        int(action)
-        for segment in segments
-        for action in segment.action[segment.first : segment.first + segment.count]
-    ]
-    assert len(set(handed_out)) == len(handed_out)
+    emitted = sampled_numbers(segments)
+    assert len(set(emitted)) == len(emitted)
     expected = [number for episode in finished for number, sampled in episode if sampled]
-    assert set(expected) <= set(handed_out)
-    surplus = set(handed_out) - set(expected)
+    assert set(expected) <= set(emitted)
+    surplus = set(emitted) - set(expected)
     assert surplus <= {number for episode in running for number, _ in episode}
 
     episode_of = {number: episode for episode in [*finished, *running] for number, _ in episode}
@@ -114,10 +113,10 @@ def test_every_sampled_position_is_handed_out_once_with_its_context(
         assert list(real) == episode[low : low + len(real)]  # contiguous, one episode
         assert segment.first == min(head, low + segment.first)
         assert segment.starts_episode == (low == 0)
-        behind = len(episode) - (low + segment.first + segment.count)
+        remaining = len(episode) - (low + segment.first + segment.count)
         is_finished = any(episode_of[int(real[0])] is known for known in finished)
         carried = len(real) - segment.first - segment.count
-        assert carried == min(tail, behind) if is_finished else carried == tail
+        assert carried == min(tail, remaining) if is_finished else carried == tail
         np.testing.assert_array_equal(segment.reward[segment.has_action], real * 2.0)
         np.testing.assert_array_equal(segment.root_value[segment.has_action], real * 0.5)
         np.testing.assert_array_equal(segment.has_policy[segment.has_action], real % 3 > 0)
@@ -160,10 +159,11 @@ def one_move(recorder: Recorder, number: int, **outcome) -> list[Segment]:
     return recorder.outcome(**(defaults | outcome))
 
 
-def test_signs_of_edges_and_the_state_behind_a_cut():
+def test_turn_signs_and_final_state_of_a_truncated_episode():
     recorder = make_recorder()
-    assert one_move(recorder, 0, next_to_play=np.array([1])) == []  # the other moves next
-    assert one_move(recorder, 1, to_play=1, next_to_play=np.array([1])) == []  # moves twice
+    assert one_move(recorder, 0, next_to_play=np.array([1])) == []  # the opponent moves next
+    # The same player moves again.
+    assert one_move(recorder, 1, to_play=1, next_to_play=np.array([1])) == []
     [segment] = one_move(
         recorder,
         2,
@@ -181,8 +181,8 @@ def test_signs_of_edges_and_the_state_behind_a_cut():
     assert segment.count == 3
 
 
-def test_the_longest_segment_has_its_context_and_the_state_behind_a_cut():
-    """What `muzero.config.checks.learning` asks of `replay.capacity`."""
+def test_longest_segment_includes_context_and_final_state():
+    """This is the minimum `replay.capacity` that `muzero.config.checks.learning` requires."""
     recorder = make_recorder(segment_length=3, head=2, tail=4)
     for number in range(9):
         one_move(recorder, number)
@@ -191,14 +191,14 @@ def test_the_longest_segment_has_its_context_and_the_state_behind_a_cut():
     assert len(segment) == 2 + 3 + 4 + 1
 
 
-def test_a_terminal_edge_has_turn_zero_and_no_state_behind_it():
+def test_terminal_move_has_turn_zero_and_no_final_state():
     recorder = make_recorder()
     [segment] = one_move(recorder, 0, terminated=np.array([True]))
     assert segment.turn.tolist() == [0]
     assert len(segment) == segment.count == 1
 
 
-def test_a_cut_without_its_final_frame_is_refused():
+def test_truncation_without_final_frame_raises():
     with pytest.raises(AssertionError, match="final frame"):
         one_move(make_recorder(), 0, truncated=np.array([True]))
 
@@ -228,16 +228,28 @@ def test_restore_continues_with_the_same_segments():
         )
 
 
-def test_more_than_a_recorder_has_room_for_is_refused():
-    """A run that goes on with shorter targets begins its episodes anew and says why."""
+def test_restore_rejects_too_many_pending_positions():
+    """A run that resumes with shorter targets logs this message and restarts its episodes."""
     recorder = make_recorder(batch_size=2, segment_length=5, head=2, tail=30)
     play(recorder, Games(np.random.default_rng(5), 2, 1000.0), 25, 1)
     shorter = make_recorder(batch_size=2, segment_length=5, head=2, tail=3)
-    with pytest.raises(ValueError, match="up to 24 positions of an episode were held back"):
+    with pytest.raises(ValueError, match="up to 24 positions waiting for their targets"):
         shorter.restore(recorder.state())
 
 
+def sampled_numbers(segments: list[Segment]) -> list[int]:
+    """Return the numbers of the sampleable positions, in the order in which they were emitted."""
+    return [
+        int(number)
+        for segment in segments
+        for number in segment.frame[segment.first : segment.first + segment.count, 0]
+    ]
+
+
 @settings(max_examples=60, deadline=None)
+@example(seed=1, before=(5, 6, 2), after=(6, 3, 2), head=1, num_moves=10)  # fits exactly
+@example(seed=1, before=(5, 6, 2), after=(5, 3, 2), head=1, num_moves=10)  # one pending too many
+@example(seed=1, before=(5, 6, 2), after=(6, 3, 1), head=1, num_moves=10)  # too much context
 @given(
     seed=st.integers(0, 10_000),
     before=st.tuples(st.integers(1, 9), st.integers(1, 6), st.integers(0, 4)),
@@ -245,16 +257,32 @@ def test_more_than_a_recorder_has_room_for_is_refused():
     head=st.integers(0, 3),
     num_moves=st.integers(1, 30),
 )
-def test_what_other_settings_have_held_has_room_for_good_or_is_refused(
+def test_restore_with_other_settings_loses_no_position_or_is_rejected(
     seed, before, after, head, num_moves
 ):
     first, second = (
         make_recorder(segment_length=length, tail=tail, head=head, max_skipped=skipped)
         for length, tail, skipped in (before, after)
     )
-    play(first, Games(np.random.default_rng(seed), 1, 20.0), num_moves, before[2])
-    try:
+    games = Games(np.random.default_rng(seed), 1, 20.0)
+    segments, finished, [running] = play(first, games, num_moves, before[2])
+    sampled = [number for episode in [*finished, running] for number, flag in episode if flag]
+    pending = sampled[len(sampled_numbers(segments)) :]
+    # Skipped opening moves are kept until the episode's first segment, and `head` after that.
+    context = len(running) - len(pending)
+    if context > before[2]:
+        context = min(context, head)
+
+    length, tail, skipped = after
+    if len(pending) >= length + tail:
+        with pytest.raises(ValueError, match=f"up to {len(pending)} positions waiting"):
+            second.restore(first.state())
+    elif context > max(head, skipped):
+        with pytest.raises(ValueError, match=f"up to {context} preceding context positions"):
+            second.restore(first.state())
+    else:
         second.restore(first.state())
-    except ValueError:
-        return
-    play(second, Games(np.random.default_rng(seed), 1, 20.0), 60, 0)
+        later, _, _ = play(second, games, 60, 0)
+        # End the last episode, so that every recorded position must have been emitted.
+        later += one_move(second, 0, terminated=np.array([True]))
+        assert sampled_numbers(later) == [*pending, *range(num_moves, num_moves + 60), 0]

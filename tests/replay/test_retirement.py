@@ -1,4 +1,4 @@
-"""Positions that are used up or too old are no longer sampled: `max_times_sampled`, `max_behaviour_age`."""
+"""`max_times_sampled` and `max_behaviour_age` stop sampling of overused and old positions."""
 
 from typing import Any
 
@@ -49,7 +49,7 @@ def assert_same_batches(mine: Any, expected: Any) -> None:
 
 
 @pytest.mark.parametrize("prioritized", [False, True])
-def test_no_limits_and_limits_out_of_reach_change_nothing(prioritized: bool) -> None:
+def test_unreached_limits_change_nothing(prioritized: bool) -> None:
     plain = make_buffer(prioritized=prioritized)
     loose = make_buffer(prioritized=prioritized, max_times_sampled=10**6, max_behaviour_age=10**6)
     for version in range(30):
@@ -67,7 +67,7 @@ def test_no_limits_and_limits_out_of_reach_change_nothing(prioritized: bool) -> 
     assert meta == other_meta
 
 
-def test_a_position_is_sampled_so_often_and_no_more() -> None:
+def test_position_is_sampled_exactly_max_times() -> None:
     buffer = make_buffer(max_times_sampled=3)
     buffer.add(segment_of(game_of(6)))
     times = np.zeros(40, int)
@@ -90,13 +90,13 @@ def test_positions_too_old_are_no_longer_sampled() -> None:
     assert set(buffer.sample(64).behaviour_version) == {5, 7}
     assert [buffer.expire(newest) for newest in (16, 17)] == [4, 0]
     assert set(buffer.sample(64).behaviour_version) == {7}
-    buffer.add(segment_of(game_of(2), version=6))  # one that was long under way
+    buffer.add(segment_of(game_of(2), version=6))  # a late segment from old weights
     assert buffer.expire(17) == 2
     assert buffer.expire(18) == 4
     assert buffer.statistics()["replay/expired"] == 14
 
 
-def test_the_ring_is_looked_at_only_if_something_may_be_too_old(monkeypatch) -> None:
+def test_expire_scans_only_if_a_position_can_be_too_old(monkeypatch) -> None:
     import muzero.replay.retirement as module
 
     looks, look = [], module._older_rows
@@ -104,17 +104,17 @@ def test_the_ring_is_looked_at_only_if_something_may_be_too_old(monkeypatch) -> 
     buffer = make_buffer(max_behaviour_age=10)
     buffer.add(segment_of(game_of(4), version=20))
     buffer.expire(20)
-    assert len(looks) == 1  # nothing was known yet
+    assert len(looks) == 1  # no version bound was cached yet
     for newest in range(20, 31):
         buffer.expire(newest)
     assert len(looks) == 1
     assert buffer.expire(31) == 4
     assert len(looks) == 2
-    # No limit: no ring is needed.
+    # Without a limit, the columns are never read.
     assert Retirement(ReplayConfig()).outdated({}, 10**9).tolist() == []
 
 
-def test_what_comes_back_for_a_retired_position_does_not_revive_it() -> None:
+def test_updates_do_not_revive_a_retired_position() -> None:
     buffer = make_buffer(prioritized=True, max_times_sampled=1)
     buffer.add(segment_of(game_of(5), version=0))
     stale = buffer.stalest(1, 3)
@@ -126,13 +126,13 @@ def test_what_comes_back_for_a_retired_position_does_not_revive_it() -> None:
     assert buffer.size == left
     if left > 0:
         assert not set(buffer.sample(BATCH).slot) & set(batch.slot)
-    # Its targets are still those of a position that others unroll into.
+    # Its targets are still updated, because other positions unroll into it.
     policy, value = np.ones((1, 3), np.float32), np.ones(1, np.float32)
     assert buffer.write_back(stale, roots.generation, policy, value, 2) == (1, 0)
     assert not set(buffer.stalest(10, 3)) & set(batch.slot)
 
 
-def test_with_nothing_left_the_limiter_asks_for_data_and_sample_says_why() -> None:
+def test_exhausted_buffer_allows_inserts_and_explains_sampling_errors() -> None:
     buffer = make_buffer(max_behaviour_age=2, max_times_sampled=50, min_size=4)
     limiter = buffer.limiter
     assert limiter.can_insert(8) and not limiter.can_sample(BATCH)
@@ -144,18 +144,16 @@ def test_with_nothing_left_the_limiter_asks_for_data_and_sample_says_why() -> No
     error = limiter.error
     assert buffer.expire(3) == 16
     assert limiter.can_insert(8) and not limiter.can_sample(BATCH)
-    with pytest.raises(
-        ValueError, match=r"16 became older than replay\.max_behaviour_age.*can_sample"
-    ):
+    with pytest.raises(ValueError, match=r"16 exceeded replay\.max_behaviour_age.*can_sample"):
         buffer.sample(BATCH)
     buffer.add(segment_of(game_of(8), version=2))
-    assert limiter.error == error  # the new ones stand in for those that were lost
+    assert limiter.error == error  # the new positions replace the expired ones
     assert limiter.can_sample(BATCH)
     assert set(buffer.sample(BATCH).behaviour_version) == {2}
 
 
-class Life(RuleBasedStateMachine):
-    """Adding, sampling, ageing, saving, in any order, against sets and counts in plain Python."""
+class RetirementMachine(RuleBasedStateMachine):
+    """Adds, samples, expires and restores in random order, compared with a plain Python model."""
 
     @initialize(
         times=st.one_of(st.none(), st.integers(2, 6)),
@@ -179,11 +177,11 @@ class Life(RuleBasedStateMachine):
         self.next = 0
         self.batches: list[Any] = []
 
-    @rule(length=st.integers(1, 8), behind=st.integers(0, 8))
-    def add(self, length: int, behind: int) -> None:
+    @rule(length=st.integers(1, 8), lag=st.integers(0, 8))
+    def add(self, length: int, lag: int) -> None:
         if not self.buffer.limiter.can_insert(8):
             return
-        version = max(0, self.newest - behind)
+        version = max(0, self.newest - lag)
         self.buffer.add(segment_of(game_of(length), version=version))
         while sum(map(len, self.segments)) + length > 40:
             for slot in self.segments.pop(0):
@@ -251,7 +249,7 @@ class Life(RuleBasedStateMachine):
         assert set(np.flatnonzero(weights).tolist()) == set(self.held)
 
     @invariant()
-    def somebody_may_go_on(self) -> None:
+    def never_deadlocks(self) -> None:
         if hasattr(self, "held"):
             limiter = self.buffer.limiter
             assert limiter.can_insert(8) or limiter.can_sample(BATCH)
@@ -259,13 +257,15 @@ class Life(RuleBasedStateMachine):
                 assert limiter.can_insert(8) and not limiter.can_sample(BATCH)
 
 
-TestLife = Life.TestCase
-TestLife.settings = settings(max_examples=80, stateful_step_count=40, deadline=None)
+TestRetirementMatchesModel = RetirementMachine.TestCase
+TestRetirementMatchesModel.settings = settings(
+    max_examples=80, stateful_step_count=40, deadline=None
+)
 
 
 @settings(max_examples=300, deadline=None)
 @given(st.floats(0.1, 20), st.integers(1, 200), st.integers(1, 200), st.data())
-def test_a_starved_limiter_never_deadlocks_and_owes_nothing_for_the_rescue(
+def test_starved_limiter_never_deadlocks_or_accrues_samples(
     spi: float, batch: int, quantum: int, data: st.DataObject
 ) -> None:
     limiter = RateLimiter(
@@ -299,7 +299,7 @@ def test_a_starved_limiter_still_fills_first() -> None:
     assert limiter.error == 8
 
 
-def test_a_saved_buffer_of_before_the_settings_is_restored() -> None:
+def test_checkpoint_without_retirement_counters_is_restored() -> None:
     buffer = make_buffer()
     buffer.add(segment_of(game_of(6)))
     buffer.sample(BATCH)
@@ -320,7 +320,7 @@ def test_a_saved_buffer_of_before_the_settings_is_restored() -> None:
     st.lists(st.tuples(st.integers(-1, 9), st.booleans()), min_size=1, max_size=30),
     st.integers(0, 15),
 )
-def test_outdated_rows_are_those_of_the_definition(rows, newest) -> None:
+def test_outdated_matches_its_definition(rows, newest) -> None:
     assume(newest > 0)
     columns = {
         "behaviour_version": np.array([version for version, _ in rows], np.int32),

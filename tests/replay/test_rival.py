@@ -1,4 +1,4 @@
-"""The comparison with cpprb gives both sides the same task."""
+"""The benchmark against cpprb gives both buffers the same task."""
 
 import importlib.util
 import sys
@@ -19,23 +19,23 @@ def load(name: str):
     return module
 
 
-def test_both_sides_hold_the_same_items_and_draw_them_by_the_same_law():
+def test_both_buffers_store_the_same_items_and_sample_the_same_distribution():
     from muzero.envs.base import EnvSpec
 
-    bench, rival = load("bench_replay"), load("rival_cpprb")
+    bench, baseline = load("bench_replay"), load("rival_cpprb")
     spec = EnvSpec(
         name="items",
         frame_shape=(8,),
         frame_dtype=np.dtype(np.uint8),
         num_stacked_frames=1,
-        num_actions=rival.NUM_ACTIONS,
+        num_actions=baseline.NUM_ACTIONS,
         num_players=1,
         turn_order="single",
     )
-    sides = rival.Ours(spec, 64, bench.make_segment), rival.Cpprb(8, 64)
+    sides = baseline.Ours(spec, 64, bench.make_segment), baseline.Cpprb(8, 64)
     rng = np.random.default_rng(0)
     items = {}
-    for number in range(6):  # the ring goes round
+    for number in range(6):  # enough to wrap around
         block = {
             "obs": np.full((16, 8), number, np.uint8) * 16 + np.arange(16, dtype=np.uint8)[:, None],
             "act": rng.integers(0, 4, 16),
@@ -51,7 +51,8 @@ def test_both_sides_hold_the_same_items_and_draw_them_by_the_same_law():
     for side in sides:
         seen = np.zeros(256)
         batch = side.sample(64)
-        # An item's error is its number, known by the observation: the ring's slots need not agree.
+        # An item's error is its number, read from the observation, because the two buffers may use
+        # different slots.
         for _ in range(40):
             side.update(batch, batch["obs"][:, 0].astype(np.float32))
             batch = side.sample(64)
@@ -77,9 +78,9 @@ def test_both_sides_hold_the_same_items_and_draw_them_by_the_same_law():
         == set(np.flatnonzero(frequencies[1]))
         == set(range(32, 96))
     )
-    law = np.arange(256) ** rival.ALPHA * (frequencies[0] > 0)
+    expected = np.arange(256) ** baseline.ALPHA * (frequencies[0] > 0)
     for seen in frequencies:
-        np.testing.assert_allclose(seen, law / law.sum(), atol=0.003)
+        np.testing.assert_allclose(seen, expected / expected.sum(), atol=0.003)
     for weight in weights:
         for name, value in weight.items():
-            assert value == pytest.approx(name ** (-rival.ALPHA * rival.BETA), rel=1e-3)
+            assert value == pytest.approx(name ** (-baseline.ALPHA * baseline.BETA), rel=1e-3)

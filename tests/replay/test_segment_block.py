@@ -12,7 +12,7 @@ from tests.oracles.games import games, segment_of
 
 @st.composite
 def segments(draw: st.DrawFn) -> Segment:
-    """Whole games and pieces of them."""
+    """Generate whole episodes and partial segments."""
     game = draw(games(name=draw(st.integers(0, 9))))
     whole = segment_of(game, version=draw(st.integers(0, 2**31 - 1)))
     start = draw(st.integers(0, whole.count - 1))
@@ -75,7 +75,7 @@ def test_a_block_is_a_copy_and_its_segments_are_views() -> None:
 
 
 @pytest.mark.parametrize("name", [*COLUMNS, "length", "first", "count", "starts_episode"])
-def test_damaged_blocks_are_refused(name: str) -> None:
+def test_damaged_blocks_are_rejected(name: str) -> None:
     arrays = two().arrays
     array = arrays[name]
     with pytest.raises(ValueError, match=f"lacks {name}$"):
@@ -86,6 +86,6 @@ def test_damaged_blocks_are_refused(name: str) -> None:
 
 
 @pytest.mark.parametrize("length", [[5, 7], [11, 0], [12, -1], [4, 3, 4], [11]])
-def test_lengths_that_do_not_fit_are_refused(length: list[int]) -> None:
+def test_inconsistent_lengths_are_rejected(length: list[int]) -> None:
     with pytest.raises(ValueError, match="damaged"):
         SegmentBlock({**two().arrays, "length": np.array(length)}).segments()

@@ -1,4 +1,4 @@
-"""Cutting an episode into segments changes nothing that the learner sees."""
+"""Splitting an episode into segments does not change the learner's batches."""
 
 from dataclasses import fields, replace
 
@@ -32,7 +32,7 @@ def buffer_of(
 
 
 def every_position(buffer: ReplayBuffer) -> Batch:
-    """Uniform weights and one stratum per position: each is drawn exactly once, in the order of slots."""
+    """Sample every position once, in slot order, using uniform weights and stratification."""
     batch = buffer.sample(buffer.size)
     assert len(np.unique(batch.slot)) == buffer.size
     return batch
@@ -48,7 +48,7 @@ def every_position(buffer: ReplayBuffer) -> Batch:
     st.sampled_from([("search", 1.0), ("search", 0.5), ("target_network", 1.0)]),
     st.integers(0, 3),
 )
-def test_blocks_of_any_length_give_the_same_batch(
+def test_segments_of_any_length_give_the_same_batch(
     game: Game,
     blocks: list[int],
     K: int,
@@ -74,7 +74,7 @@ def test_blocks_of_any_length_give_the_same_batch(
         if field.name in ("slot", "generation") or theirs is None:
             continue
         if field.name == "bootstrap_observation":
-            real = whole.bootstrap_discount != 0  # elsewhere nobody looks
+            real = whole.bootstrap_discount != 0  # unused elsewhere
             ours, theirs = ours[real], theirs[real]
         np.testing.assert_array_equal(ours, theirs, err_msg=field.name)
 
@@ -90,7 +90,7 @@ def test_blocks_of_any_length_give_the_same_batch(
 def test_restored_segments_give_longer_targets_where_they_can(
     game: Game, blocks: list[int], then: tuple[int, int], now: tuple[int, int], capacity: int
 ) -> None:
-    """Of a saved buffer whose targets reached less far, each position is sampled as from the whole episode, or not at all."""
+    """After a restore with longer targets, each position has exact targets or is not sampled."""
     episode = segment_of(game)
     tail, needed, pieces, start = tail_length(*then), tail_length(*now), [], 0
     for block in blocks:
@@ -108,9 +108,9 @@ def test_restored_segments_give_longer_targets_where_they_can(
         begin, used = end - piece.count, used + len(piece)
         if used > capacity:
             break
-        behind = min(end + tail, len(episode)) - 1  # the piece's last position
-        is_last = behind == len(episode) - 1
-        kept |= {t for t in range(begin, end) if is_last or t + needed <= behind}
+        last = min(end + tail, len(episode)) - 1  # the segment's last position
+        is_last = last == len(episode) - 1
+        kept |= {t for t in range(begin, end) if is_last or t + needed <= last}
         end = begin
     assert restored.size == len(kept)
     if not kept:
@@ -124,18 +124,18 @@ def test_restored_segments_give_longer_targets_where_they_can(
         np.testing.assert_array_equal(getattr(found, name), expected, err_msg=name)
 
 
-def test_cut_asks_for_sampled_positions() -> None:
+def test_cut_rejects_ranges_outside_the_sampled_positions() -> None:
     episode = segment_of(Game([0] * 6, [0.0] * 5, [0.0] * 6, True), first=1)
     for start, stop in ((0, 2), (2, 2), (4, 6)):
         with pytest.raises(ValueError, match=r"not among the sampled ones \[1, 5\)"):
             cut(episode, start, stop, head=0, tail=1)
 
 
-def test_wrong_segments_are_refused() -> None:
+def test_invalid_segments_are_rejected() -> None:
     episode = segment_of(Game([0] * 21, [0.0] * 20, [0.0] * 21, True))
     buffer = buffer_of([], K=3, n=4, stack=3)
     too_short = cut(episode, 0, 10, head=2, tail=6)
-    with pytest.raises(ValueError, match=r"has 6 positions behind .* at least 7"):
+    with pytest.raises(ValueError, match=r"has 6 positions after .* at least 7"):
         buffer.add(too_short)
     headless = cut(episode, 10, 12, head=1, tail=7)
     with pytest.raises(ValueError, match=r"has 1 positions before .* at least 2"):
@@ -156,7 +156,7 @@ def test_wrong_segments_are_refused() -> None:
         ({"count": 21}, "never sampled"),
         ({"has_action": without_action}, "only the last position"),
         ({"has_policy": np.ones(21, bool)}, "without action cannot have a policy target"),
-        ({"reward": rewards}, "reward of a segment of games is NaN"),
+        ({"reward": rewards}, "reward of a segment of games contains NaN"),
         ({"reward": rewards[:-1]}, "reward of a segment has shape"),
         ({"legal": episode.legal[:, :2]}, "legal of a segment has shape"),
         ({"action": np.full(21, 3, np.int32)}, r"in \[0, 3\)"),

@@ -1,4 +1,4 @@
-"""Copies past the caches are copies; what a segment becomes in the ring is what it was."""
+"""Streaming copies are exact, and segments are stored unchanged."""
 
 import threading
 
@@ -36,7 +36,7 @@ def test_large_and_small_arrays_are_copied(dtype: type, rows: int) -> None:
     assert (ring[0] == 1).all() and (ring[-1] == 1).all()
 
 
-def test_what_cannot_be_streamed_is_copied_all_the_same() -> None:
+def test_non_streamable_arrays_fall_back_to_a_plain_copy() -> None:
     source = np.arange(4 * 10**5, dtype=np.uint8).reshape(-1, 1000)
     target = np.zeros_like(source)
     copy_past_caches(target[::2], source[1::2])
@@ -75,7 +75,7 @@ def test_another_thread_sees_what_was_streamed() -> None:
 
 @settings(max_examples=100, deadline=None)
 @given(st.integers(1, 30), st.integers(1, 40), st.integers(0, 100))
-def test_flags_are_packed_as_numpy_packs_them(length: int, width: int, seed: int) -> None:
+def test_packed_matches_numpy_packbits(length: int, width: int, seed: int) -> None:
     flags = np.random.default_rng(seed).random((length, width)) < 0.5
     np.testing.assert_array_equal(_packed(flags), np.packbits(flags, axis=1))
     transposed = np.asfortranarray(flags)
@@ -83,7 +83,7 @@ def test_flags_are_packed_as_numpy_packs_them(length: int, width: int, seed: int
 
 
 @pytest.mark.parametrize("capacity", [70, 64, 97])
-def test_a_segment_of_images_lies_in_the_ring_as_it_was_also_round_its_end(capacity: int) -> None:
+def test_image_segments_are_stored_unchanged_across_the_wraparound(capacity: int) -> None:
     spec = EnvSpec(
         name="images",
         frame_shape=(1, 64, 65),

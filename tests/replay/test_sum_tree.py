@@ -28,7 +28,7 @@ def test_equals_numpy_after_any_updates(
     assert tree.total == pytest.approx(model.sum(), rel=1e-12)
     rebuilt = SumTree(capacity)
     rebuilt.load(model)
-    assert rebuilt.total == tree.total  # a function of the leaves: bit-equal, whatever the history
+    assert rebuilt.total == tree.total  # bit-equal, because sums depend only on the leaves
 
 
 @settings(max_examples=200, deadline=None)
@@ -40,7 +40,7 @@ def test_equals_numpy_after_any_updates(
 def test_runs_of_neighbours_give_the_same_tree_as_one_by_one(
     capacity: int, runs: list[tuple[int, int]], seed: int
 ) -> None:
-    """Runs that touch, overlap or go round the end of the ring."""
+    """The runs may touch, overlap or wrap around."""
     index = np.concatenate([np.arange(first, first + count) % capacity for first, count in runs])
     weight = np.random.default_rng(seed).random(len(index))
     together, one_by_one = SumTree(capacity), SumTree(capacity)
@@ -72,7 +72,7 @@ def test_find_is_the_cumulative_sum(weights: list[int], data: st.DataObject) -> 
 
 @settings(max_examples=200, deadline=None)
 @given(st.lists(WEIGHTS, min_size=1, max_size=50), st.integers(0, 2**32))
-def test_weightless_items_are_never_drawn(weights: list[float], seed: int) -> None:
+def test_zero_weight_items_are_never_sampled(weights: list[float], seed: int) -> None:
     tree = SumTree(len(weights))
     tree.load(np.array(weights))
     rng = np.random.default_rng(seed)
@@ -81,7 +81,7 @@ def test_weightless_items_are_never_drawn(weights: list[float], seed: int) -> No
             tree.sample(4, rng)
         return
     assert (tree.weights[tree.sample(64, rng)] > 0).all()
-    # even a mass that rounding has carried to the total or past it
+    # This holds even if rounding pushes the mass to the total or past it.
     edge = np.array([tree.total, np.nextafter(tree.total, np.inf)])
     assert (tree.weights[_find(tree._tree, edge)] > 0).all()
 
@@ -90,7 +90,7 @@ def test_frequencies_follow_the_weights() -> None:
     weights = np.array([0.0, 1, 2, 0, 3, 4, 0.5, 10, 0.0])
     tree, rng = SumTree(9), np.random.default_rng(7)
     tree.load(weights)
-    # one draw per call, so that draws are independent
+    # One sample per call, so that the samples are independent.
     drawn = np.concatenate([tree.sample(1, rng) for _ in range(20_000)])
     counts = np.bincount(drawn, minlength=9)
     used = weights > 0
@@ -99,7 +99,7 @@ def test_frequencies_follow_the_weights() -> None:
     assert stats.chisquare(counts[used], expected).pvalue > 0.01
 
 
-def test_strata_give_each_item_its_share_in_every_batch() -> None:
+def test_stratified_batches_match_the_weights_exactly() -> None:
     tree, rng = SumTree(4), np.random.default_rng(0)
     tree.load(np.array([1.0, 2.0, 4.0, 1.0]))
     for _ in range(20):

@@ -17,7 +17,7 @@ LAMBDAS = st.sampled_from([1.0, 0.95, 0.5, 0.0])
 
 
 def positions_of(*played: Game, offset: int = 0, num_spare_rows: int = 0) -> Positions:
-    """Games one behind the other in a ring, the first at row `offset`."""
+    """Store games consecutively in a circular buffer, starting at row `offset`."""
     segments = [segment_of(game) for game in played]
 
     def column(name: str) -> np.ndarray:
@@ -54,11 +54,11 @@ def test_worked_game_with_a_player_moving_twice() -> None:
     assert values(game, gamma=0.5, n=3) == [1 - 1 + 0.25 + 5, 2 - 0.5 - 1, -3.0, 4.0]
 
 
-def test_worked_game_that_is_cut() -> None:
+def test_worked_game_that_is_truncated() -> None:
     game = Game(
         players=[0, 1, 1, 0, 1], rewards=[1, 2, -1, 4], values=[10, 20, 30, 40, 8], truncated=True
     )
-    # behind the cut, player 1 is to move and has 8
+    # In the final state, player 1 is to move and has value 8.
     assert values(game, gamma=0.5, n=2) == [-7.5, -8.5, -1 - 2 + 2, 4 - 4.0]
     assert values(game, gamma=0.5, n=9) == [1 - 1 + 0.25 + 0.5 - 0.5, 2 - 0.5 - 1 + 1, -1.0, 0.0]
 
@@ -116,8 +116,8 @@ def check_sample(
     lam: float,
     stored: bool,
 ) -> None:
-    """Compare sample `t`, which begins at move `t` of a game that starts in row `start`."""
-    known = not game.truncated  # whether one knows what is behind the last state
+    """Check the sample that starts at move `t` of a game whose first row is `start`."""
+    known = not game.truncated  # whether the steps after the last state are known
     last_position = game.length - 1 + game.truncated
     for k in range(targets.value.shape[1]):
         s = t + k
@@ -155,7 +155,7 @@ def check_sample(
 def test_vtrace_and_retrace_equal_their_recursions(
     game: Game, gamma: float, n: int, lam: float, seed: int, is_retrace: bool
 ) -> None:
-    """Retrace as its paper has it: R(s, a) = u + d E_pi[...], with the search's values in place of expectations."""
+    """Uses Retrace's original recursion, with search values in place of expectations."""
     positions, rng = positions_of(game), np.random.default_rng(seed)
     action = rng.integers(0, 3, len(positions.reward))
     behaviour = rng.choice([0.0, 0.1, 0.3, 1.0], len(action)).astype(np.float32)
@@ -171,7 +171,7 @@ def test_vtrace_and_retrace_equal_their_recursions(
         return min(1.0, positions.policy[t, action[t]] / behaviour[t])
 
     def retrace(t: int, num_steps: int) -> float:
-        """Of the move at t: `u_t + d_t (v_{t+1} + lambda c_{t+1} (Q_{t+1} - q_{t+1}))`."""
+        """Return `u_t + d_t (v_{t+1} + lambda c_{t+1} (Q_{t+1} - q_{t+1}))` for move `t`."""
         edge = float(positions.turn[t]) * gamma
         total = float(positions.reward[t])
         if edge == 0:
