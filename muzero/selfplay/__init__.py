@@ -1,4 +1,4 @@
-"""Self-play: games played for training."""
+"""Self-play: generates the games that the learner trains on."""
 
 from muzero.selfplay.selfplay import BEGUN_ANEW, SelfPlay
 from muzero.selfplay.tally import Totals

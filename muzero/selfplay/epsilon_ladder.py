@@ -1,6 +1,6 @@
-"""Games that explore in different measure (Ape-X, Horgan et al., 2018, section 4.1).
+"""Per-game epsilon-greedy exploration (Ape-X, Horgan et al., 2018, section 4.1).
 
-Letters: `B` games, `n` of them searched, `A` actions.
+Shapes: `B` games, `n` searched games, `A` actions, `D` action dimensions.
 """
 
 import numpy as np
@@ -14,26 +14,26 @@ _STEEPNESS = 7.0
 
 
 class EpsilonLadder:
-    """Replaces a search's move by a random legal one with a chance that is another in every game.
+    """Replaces the search's action with a random legal one, at a different rate in each game.
 
-    Game `i` of `B` has `epsilon ** (1 + 7 i / (B - 1))`: with 0.4 from 40 % in the first to 0.07 % in the last. So a batch holds
-    games that try much and games that show what the policy is worth. Positions are searched as any other, and policy targets
-    stay the search's.
+    Game `i` of `B` uses `epsilon ** (1 + 7 i / (B - 1))`. For `epsilon=0.4` this ranges from 40% in
+    the first game to 0.07% in the last, so a batch contains both exploratory and nearly on-policy
+    games. Positions are searched as usual, and the policy targets remain the search's.
 
-    The chances hang on the games' places alone, so a resumed run has the same. Random numbers are drawn from the caller's
-    generator, none with an `epsilon` of 0.
+    The rates depend only on the game's index, so they are the same after resuming. Random numbers
+    come from the caller's generator, and none are used if `epsilon` is 0.
     """
 
     def __init__(self, num_games: int, epsilon: float, actions: ActionSpec = PLAIN) -> None:
         rung = np.arange(num_games) / max(1, num_games - 1)
         self.chances: npt.NDArray[np.float64] = epsilon ** (1.0 + _STEEPNESS * rung)
-        """`[B]`."""
+        """`[B]` probability of a random action in each game."""
         self._is_on, self._actions = epsilon > 0.0, actions
 
     def mix(
         self, rows: npt.NDArray[np.integer], policy: FloatArray, legal: npt.NDArray[np.bool_]
     ) -> FloatArray:
-        """`[n, A]` chances of the moves that `replace` will make of moves drawn from `policy` `[n, A]`."""
+        """Return the action probabilities `[n, A]` after `replace`, given `policy` `[n, A]`."""
         if not self._is_on or self._actions.is_row:
             return policy
         epsilon = self.chances[rows, None]
@@ -46,12 +46,12 @@ class EpsilonLadder:
         legal: npt.NDArray[np.bool_],
         rng: np.random.Generator,
     ) -> ActionArray:
-        """The moves to be played.
+        """Return the actions to play.
 
         Args:
-            rows: `[n]` games that were searched.
-            actions: `[n]` or `[n, D]` what the search chose.
-            legal: `[n, A]`.
+            rows: `[n]` indices of the searched games.
+            actions: `[n]` or `[n, D]` actions chosen by the search.
+            legal: `[n, A]` legal action mask.
         """
         if not self._is_on:
             return actions

@@ -1,6 +1,6 @@
-"""Episodes played at random, for environments in which single moves lead nowhere.
+"""Temporally extended random exploration, for tasks where single random actions fail.
 
-Letters: `B` games, `n` of them searched, `A` actions.
+Shapes: `B` games, `n` searched games, `A` actions, `D` action dimensions.
 """
 
 import numpy as np
@@ -11,45 +11,49 @@ from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
 FloatArray = npt.NDArray[np.floating]
 
 _LONGEST = 32.0
-"""Longest mean stretch of one repeated move."""
+"""Maximum mean number of repeats of a random action."""
 
 
 class Exploration:
-    """Replaces the moves that a search has chosen, in some of the episodes, by random ones that last.
+    """Replaces the search's actions with repeated random ones in a fraction of the episodes.
 
-    An exploring episode repeats each random move for a while, on average between 1 and 32 times, as long as it is legal: moves
-    that cancel out never swing MountainCar up its hill. It is searched and trained on as any other; policy targets stay
-    the search's.
+    An exploring episode repeats each random action while it is legal, on average between 1 and 32
+    times. Independent random actions cancel out and would, for example, never drive MountainCar up
+    its hill. These episodes are searched and trained on as usual, and the policy targets remain the
+    search's.
 
-    The random numbers are drawn from the caller's generator, none if no episode explores.
+    Random numbers come from the caller's generator, and none are used if `share` is 0.
 
     Args:
-        share: Of the episodes; 0 turns exploration off.
-        actions: What an action is.
+        share: Fraction of the episodes that explore. 0 disables exploration.
+        actions: Action format.
     """
 
     def __init__(self, num_games: int, share: float, actions: ActionSpec = PLAIN) -> None:
         self._share = share
-        self._persistence = np.zeros(num_games)  # of exploring games; others have a negative one
+        self._persistence = np.zeros(num_games)  # repeat probability; negative if not exploring
         self._actions = actions
-        # No action: choices are at least 0, and coordinates at least -1.
-        self._nothing = -2 if actions.num_coordinates else -1
+        # Sentinel for no action: discrete choices are at least 0, and coordinates at least -1.
+        self._no_action = -2 if actions.num_coordinates else -1
         dtype = actions.dtype if actions.is_row else np.int64
-        self._newest = np.full((num_games, *actions.shape), self._nothing, dtype)
+        self._newest = np.full((num_games, *actions.shape), self._no_action, dtype)
 
     def draw(self, fresh: npt.NDArray[np.bool_], rng: np.random.Generator) -> None:
-        """Decide which of the games `fresh` `[B]`, which begin, explore."""
+        """Decide which of the newly started games `fresh` `[B]` explore."""
         if self._share == 0.0:
             return
         count = int(fresh.sum())
         persistence = 1.0 - _LONGEST ** -rng.random(count)
         self._persistence[fresh] = np.where(rng.random(count) < self._share, persistence, -1.0)
-        self._newest[fresh] = self._nothing
+        self._newest[fresh] = self._no_action
 
     def mix(
         self, rows: npt.NDArray[np.integer], policy: FloatArray, legal: npt.NDArray[np.bool_]
     ) -> FloatArray:
-        """`[n, A]` chances of the moves that `replace` will make of moves drawn from `policy` `[n, A]`; call it first."""
+        """Return the action probabilities `[n, A]` after `replace`, given `policy` `[n, A]`.
+
+        Call this before `replace`.
+        """
         if self._share == 0.0 or self._actions.is_row:
             return policy
         newest, persistence = self._newest[rows], self._persistence[rows]
@@ -65,12 +69,12 @@ class Exploration:
         legal: npt.NDArray[np.bool_],
         rng: np.random.Generator,
     ) -> ActionArray:
-        """The moves to be played.
+        """Return the actions to play.
 
         Args:
-            rows: `[n]` games that were searched.
-            actions: `[n]` or `[n, D]` what the search chose.
-            legal: `[n, A]`.
+            rows: `[n]` indices of the searched games.
+            actions: `[n]` or `[n, D]` actions chosen by the search.
+            legal: `[n, A]` legal action mask.
         """
         if self._share == 0.0:
             return actions
@@ -84,7 +88,7 @@ class Exploration:
         return np.where(explores, self._newest[rows], actions).astype(form.dtype)
 
     def state(self) -> dict[str, npt.NDArray[np.generic]]:
-        """Arrays that `restore` continues from."""
+        """Return the arrays for `restore`."""
         if self._share == 0.0:
             return {}
         return {
@@ -93,6 +97,6 @@ class Exploration:
         }
 
     def restore(self, arrays: dict[str, npt.NDArray[np.generic]]) -> None:
-        """Continue from `state`; where that was made without exploration, no running game explores."""
+        """Restore the result of `state`. If exploration was off, no running game explores."""
         self._persistence[:] = arrays.get("exploring_persistence", np.float64(-1.0))
-        self._newest[:] = arrays.get("exploring_newest", np.int64(self._nothing))
+        self._newest[:] = arrays.get("exploring_newest", np.int64(self._no_action))

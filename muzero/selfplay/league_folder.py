@@ -1,11 +1,12 @@
-"""The folder that the runs of a league share: each writes its own player's files and reads those of the others.
+"""Directory shared by a league's runs. Each run writes its own files and reads the others'.
 
-    <folder>/<player>/player.json          what it is for, what it plays, and whose it is
-                      newest.safetensors   weights of the day, of main players
-                      <step>.safetensors   a copy: a past player, named <player>@<step>
-                      scores_<writer>.json what its self-play has won, one file for each process that plays
+    <folder>/<player>/player.json          role, game settings and owning run
+                      newest.safetensors   current weights (main players only)
+                      <step>.safetensors   snapshot, which plays as <player>@<step>
+                      scores_<writer>.json self-play results, one file per self-play process
 
-Every file has one writer and appears whole or not at all. What is missing or damaged costs that player alone.
+Every file has one writer and is written atomically. A missing or damaged file affects only its own
+player.
 """
 
 import json
@@ -28,23 +29,23 @@ _CARD, _NEWEST, _SUFFIX = "player.json", "newest", ".safetensors"
 
 
 class Card(NamedTuple):
-    """What a learning player tells of itself, once."""
+    """Description of a learning player, written when it joins the league."""
 
     role: str
     run: str
-    """Folder of its run."""
+    """Directory of the player's run."""
     game: dict[str, Any]
-    """What players must have in common to meet: environment and network."""
+    """Environment and network settings, which all players in a league must share."""
 
 
 class LeagueFolder:
-    """One learning player's view of the folder.
+    """One learning player's access to the league directory.
 
     Args:
-        defaults: By section of `Card.game`, what settings are that an older version did not have.
+        defaults: For each section of `Card.game`, values of settings that older versions lacked.
 
     Raises:
-        ValueError: The player's name belongs to another run, or the players there play something else.
+        ValueError: If another run owns the name, or other players have different game settings.
     """
 
     def __init__(
@@ -53,11 +54,11 @@ class LeagueFolder:
         self._folder, self.name, self._card = folder, name, card
         self._defaults = defaults
         self._own = folder / name
-        self._told: set[Path] = set()
+        self._warned: set[Path] = set()
         self._join()
 
     def others(self) -> list[Player]:
-        """Everybody but the player itself, its own copies included: sorted by name, copies by age."""
+        """Return all other players, including this one's snapshots, sorted by name and step."""
         found = []
         for name, card in self._cards():
             folder = self._folder / name
@@ -69,33 +70,33 @@ class LeagueFolder:
         return found
 
     def file_of(self, player: str) -> Path:
-        """Where the weights of a player are."""
+        """Return the path of a player's weights."""
         name, _, step = player.partition("@")
         return self._folder / name / f"{step or _NEWEST}{_SUFFIX}"
 
     def load(self, player: str) -> Weights | None:
-        """The weights of a player; None, and a word in the log, if they cannot be had."""
+        """Load a player's weights. If they are unreadable, log a warning and return None."""
         path = self.file_of(player)
         try:
             return load_weights(path)
         except (OSError, ValueError) as error:
-            self._tell(path, f"{player} is left out of the league: {error}")
+            self._warn_once(path, f"{player} is left out of the league: {error}")
             return None
 
     def save_newest(self, state: Mapping[str, Tensor], version: int) -> None:
-        """Let others play against the weights of the day."""
+        """Publish the current weights for others to play against."""
         self._save(_NEWEST, state, version)
 
     def save_copy(self, state: Mapping[str, Tensor], version: int) -> None:
-        """Keep the weights of a learner step as a past player."""
+        """Save a snapshot of the weights at learner step `version`."""
         self._save(str(version), state, version)
 
     def newest_copy(self) -> int:
-        """Learner step of the player's last copy; 0 if there is none."""
+        """Return the learner step of this player's latest snapshot, or 0 if there is none."""
         return max(_steps(self._own), default=0)
 
     def rewind(self, version: int) -> None:
-        """Remove what a run that goes on from `version` has yet to do."""
+        """Delete the snapshots after `version` when resuming from it; at 0, also the scores."""
         for step in _steps(self._own):
             if step > version:
                 (self._own / f"{step}{_SUFFIX}").unlink(missing_ok=True)
@@ -104,11 +105,11 @@ class LeagueFolder:
                 path.unlink(missing_ok=True)
 
     def write_scores(self, writer: str, scores: Scores) -> None:
-        """Tell what the player has won and lost in the games that `writer` has played."""
+        """Publish this player's results in the games that process `writer` played."""
         replace_file(self._own / f"scores_{writer}.json", json.dumps(scores).encode())
 
     def told_scores(self, writer: str) -> Iterator[Scores]:
-        """What others have counted of this player's games: its other writers, and its opponents."""
+        """Yield this player's results as recorded by its other writers and by its opponents."""
         for name, _ in self._cards():
             for path in sorted((self._folder / name).glob("scores_*.json")):
                 if name == self.name and path.name == f"scores_{writer}.json":
@@ -125,7 +126,7 @@ class LeagueFolder:
         save_weights(path, state, version=version, config=self._card.game["network"], spec={})
 
     def _join(self) -> None:
-        """Put the player's card into the folder, or find it there."""
+        """Create this player's card, or validate the existing one."""
         for name, card in self._cards():
             parts = [
                 part
@@ -134,8 +135,9 @@ class LeagueFolder:
             ]
             if name != self.name and parts:
                 raise ValueError(
-                    f"league.folder={self._folder} is of players with other settings of {' and '.join(parts)}, such as {name}, "
-                    f"the player of {card.run}; take those, or another folder"
+                    f"league.folder={self._folder} has players with other settings of "
+                    f"{' and '.join(parts)}, such as {name} (run {card.run}); use the same "
+                    "settings, or another league.folder"
                 )
         self._own.mkdir(parents=True, exist_ok=True)
         content = json.dumps(self._card._asdict(), indent=1).encode()
@@ -146,36 +148,37 @@ class LeagueFolder:
         known = _read_card(path)
         if known is not None and known.run != self._card.run and Path(known.run).is_dir():
             raise ValueError(
-                f"league.folder={self._folder} has a player {self.name} already, that of {known.run}: continue it with "
-                f"resume={known.run}, or give this one another name with league.player=... or another seed"
+                f"league.folder={self._folder} has a player {self.name} already, that of "
+                f"{known.run}: continue it with resume={known.run}, or rename this player "
+                "with league.player=... or another seed"
             )
-        if known != self._card:  # damaged, or its run has moved
+        if known != self._card:  # the card is damaged, or the run has moved
             replace_file(path, content)
 
     def _cards(self) -> Iterator[tuple[str, Card]]:
-        """Name and card of each learning player, sorted by name."""
+        """Yield the name and card of each learning player, sorted by name."""
         for path in sorted(self._folder.glob(f"*/{_CARD}")):
             card = _read_card(path)
             if card is None:
-                self._tell(path, f"{path} is damaged; its player is left out of the league")
+                self._warn_once(path, f"{path} is damaged; its player is left out of the league")
             else:
                 yield path.parent.name, card
 
     def _read_scores(self, path: Path) -> Scores:
         scores = read_scores(path)
         if scores is None:
-            self._tell(path, f"{path} is damaged; what it tells does not count")
+            self._warn_once(path, f"{path} is damaged; its scores are ignored")
         return scores or {}
 
-    def _tell(self, path: Path, message: str) -> None:
-        """Warn once of each file."""
-        if path not in self._told:
-            self._told.add(path)
+    def _warn_once(self, path: Path, message: str) -> None:
+        """Log a warning, at most once per file."""
+        if path not in self._warned:
+            self._warned.add(path)
             logger.warning("%s", message)
 
 
 def read_scores(path: Path) -> Scores | None:
-    """A file of scores; None if it is gone or damaged."""
+    """Read a scores file. Return None if it is missing or damaged."""
     try:
         scores = json.loads(path.read_bytes())
         return {
@@ -193,5 +196,5 @@ def _read_card(path: Path) -> Card | None:
 
 
 def _steps(folder: Path) -> list[int]:
-    """Learner steps of the copies in a player's folder."""
+    """Return the learner steps of the snapshots in a player's directory."""
     return [int(path.stem) for path in folder.glob(f"*{_SUFFIX}") if path.stem.isdecimal()]

@@ -1,6 +1,6 @@
-"""How the games of self-play begin: on the initial position, with random moves, or as forks of recent games.
+"""Self-play openings: the initial position, random moves, or a fork of a recent game.
 
-Letters: `B` games, `n` of them in their opening, `A` actions, `K` moves that a fork may share, at most.
+Shapes: `B` games, `n` games in their opening, `A` actions. `K` is `max_fork_moves`.
 """
 
 from typing import Any
@@ -13,23 +13,26 @@ from muzero.config.schema import SelfPlayConfig
 BoolArray = npt.NDArray[np.bool_]
 IntArray = npt.NDArray[np.int64]
 NUM_SOURCES = 1024
-"""Newest games that forks are taken from."""
-_PREFIX = "fork_"  # of the arrays in a checkpoint
+"""Number of recent games kept as fork sources."""
+_PREFIX = "fork_"  # prefix of the checkpoint arrays
 _NOTHING = np.zeros(())
 
 
 class Openings:
-    """Chooses the opening moves of `B` games: those that are played without a search and not trained on.
+    """Chooses the opening moves of `B` games, which are neither searched nor trained on.
 
-    Random openings: with probability `opening_fraction` a game begins with 1 to `max_opening_moves` random moves.
+    Random openings: with probability `opening_fraction`, a game starts with 1 to
+    `max_opening_moves` random moves.
 
-    Forks (KataGo's game forking, Wu, 2019; one move off the path as in Go-Exploit, Trudeau and Bowling, 2023): with
-    probability `fork_fraction` a game repeats a recent one up to one of its first `K` moves, plays another move there, at
-    random, and is searched from then on. Sources are games that began on the initial position, forks of such games included,
-    so that the moves that self-play has stopped playing are judged where it does play. A forced move is repeated. Where
-    the environment draws chance events, a repeated move may be illegal: the opening ends there with a random one.
+    Forks: with probability `fork_fraction`, a game replays a recent game up to one of its first `K`
+    moves, plays a different random move there, and is searched from then on. This is KataGo's game
+    forking (Wu, 2019), with one off-path move as in Go-Exploit (Trudeau and Bowling, 2023). The
+    sources are games that started from the initial position, and forks of them. Moves that
+    self-play has abandoned are thus re-evaluated in the positions that it actually reaches. A
+    forced move is replayed unchanged. In stochastic environments a replayed move may be illegal;
+    the opening then ends with a random move.
 
-    The random numbers are drawn from the caller's generator, none for what is turned off.
+    Random numbers come from the caller's generator, and none are used for disabled features.
     """
 
     def __init__(self, num_games: int, config: SelfPlayConfig) -> None:
@@ -40,27 +43,27 @@ class Openings:
         most = config.max_fork_moves if self._fork_fraction > 0 else 0
         self._forks: dict[str, npt.NDArray[Any]] = {
             "played": np.zeros((num_games, most), np.int32),  # first moves of the running games
-            "script": np.zeros((num_games, most), np.int32),  # of the games that they fork
+            "script": np.zeros((num_games, most), np.int32),  # first moves of their fork sources
             "is_fork": np.zeros(num_games, np.bool_),
-            "is_random": np.zeros(num_games, np.bool_),  # began with random moves
+            "is_random": np.zeros(num_games, np.bool_),  # started with random moves
             "sources": np.zeros((NUM_SOURCES, most), np.int32),
-            "lengths": np.zeros(NUM_SOURCES, np.int64),  # 0: no game there yet
-            "count": np.zeros(1, np.int64),  # games that came into `sources` so far
+            "lengths": np.zeros(NUM_SOURCES, np.int64),  # 0 marks an empty entry
+            "count": np.zeros(1, np.int64),  # total games added to `sources`
         }
 
     @staticmethod
     def most_moves(config: SelfPlayConfig) -> int:
-        """The longest opening that a config allows."""
+        """Return the length of the longest opening that `config` allows."""
         forked = config.max_fork_moves if config.fork_fraction > 0 else 0
         return max(config.max_opening_moves, forked)
 
     @property
     def running(self) -> BoolArray:
-        """`[B]` games whose next move is one of their opening."""
+        """`[B]` mask of the games whose next move is an opening move."""
         return self._left > 0
 
     def draw(self, fresh: BoolArray, rng: np.random.Generator) -> None:
-        """Decide how the games of `fresh` `[B]`, which stand at their initial position, begin."""
+        """Choose openings for the games `fresh` `[B]`, which are at their initial position."""
         count, forks = int(fresh.sum()), self._forks
         self._left[fresh] = 0
         if self._most_random > 0 or self._fork_fraction > 0:
@@ -85,11 +88,11 @@ class Openings:
     def actions(
         self, legal: BoolArray, moves: IntArray, rng: np.random.Generator
     ) -> npt.NDArray[np.intp]:
-        """Moves of the games in their opening.
+        """Return the next moves of the games that are in their opening.
 
         Args:
-            legal: `[n, A]` legal actions of the games that are `running`, in their order.
-            moves: `[B]` moves made so far in every game.
+            legal: `[n, A]` legal action mask of the `running` games, in order.
+            moves: `[B]` number of moves made so far in each game.
 
         Returns:
             `[n]` legal actions.
@@ -100,7 +103,7 @@ class Openings:
         return np.argmax(rng.random(legal.shape) * allowed, axis=1)
 
     def advance(self, action: npt.NDArray[np.integer], moves: IntArray, ended: BoolArray) -> None:
-        """Note the move of every game, `action` `[B]` after `moves` `[B]` others, and which games `ended` `[B]` with it."""
+        """Record each game's `action`, played after `moves` moves, and if it `ended`. All `[B]`."""
         if self._fork_fraction > 0:
             played = self._forks["played"]
             noted = np.flatnonzero(moves < played.shape[1])
@@ -110,17 +113,17 @@ class Openings:
         self._left = np.maximum(self._left - 1, 0)
 
     def state(self) -> dict[str, npt.NDArray[Any]]:
-        """Arrays that `restore` continues from."""
+        """Return the arrays for `restore`."""
         arrays = {"opening_left": self._left.copy()}
         if self._fork_fraction > 0:
             arrays |= {_PREFIX + name: array.copy() for name, array in self._forks.items()}
         return arrays
 
     def restore(self, arrays: dict[str, npt.NDArray[Any]]) -> None:
-        """Continue from `state`.
+        """Restore the result of `state`.
 
-        Where that was made without forks or with another `max_fork_moves`, the games that are running are neither forked nor
-        forks any more, and sources are collected afresh.
+        If it was saved without forks or with a different `max_fork_moves`, the running games are
+        neither forks nor fork sources, and the list of sources starts empty.
         """
         self._left[:] = arrays["opening_left"]
         saved = {name: arrays.get(_PREFIX + name, _NOTHING) for name in self._forks}
@@ -131,7 +134,7 @@ class Openings:
             self._forks["is_random"][:] = True
 
     def _steer(self, legal: BoolArray, moves: IntArray) -> BoolArray:
-        """`[n, A]` what the openings allow of `legal`: forks repeat their source, and at the end leave it."""
+        """Restrict `legal` `[n, A]` so that forks replay their source and then deviate from it."""
         forks, running = self._forks, np.flatnonzero(self.running)
         allowed = legal.copy()
         at = np.flatnonzero(forks["is_fork"][running])
@@ -147,7 +150,7 @@ class Openings:
         return allowed
 
     def _keep_sources(self, rows: npt.NDArray[np.intp], lengths: IntArray) -> None:
-        """The games of `rows`, over after `lengths` `[B]` moves, may be forked from now on, in place of the oldest ones."""
+        """Add finished games `rows` as fork sources, replacing the oldest. `lengths` is `[B]`."""
         forks = self._forks
         slots = (int(forks["count"][0]) + np.arange(len(rows))) % NUM_SOURCES
         forks["sources"][slots] = forks["played"][rows]

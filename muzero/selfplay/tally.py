@@ -1,4 +1,4 @@
-"""What self-play counts: totals of the run, and means since the last report."""
+"""Self-play statistics: totals for the run, and means since the last report."""
 
 from collections import defaultdict
 from dataclasses import dataclass
@@ -11,7 +11,7 @@ from muzero.selfplay.searching import Decision
 
 @dataclass(slots=True)
 class Totals:
-    """What self-play has done since the start of the run."""
+    """Self-play totals since the start of the run."""
 
     games: int = 0
     env_steps: int = 0
@@ -20,13 +20,13 @@ class Totals:
 
 
 class Tally:
-    """Sums between two reports."""
+    """Accumulates self-play statistics between reports."""
 
     def __init__(self) -> None:
         self._sums: defaultdict[str, float] = defaultdict(float)
 
     def note_searches(self, decision: Decision) -> None:
-        """Count the searches of one move."""
+        """Record the searches for one move of all games."""
         sums, policy = self._sums, decision.slot_policy[decision.has_policy]
         sums["searches"] += len(decision.has_policy)
         sums["full_searches"] += int(decision.has_policy.sum())
@@ -36,12 +36,12 @@ class Tally:
         sums["search_depth"] += float(decision.depth.sum())
 
     def note_calls(self, calls: int, rows: int) -> None:
-        """Count calls of the network, and the positions evaluated by them."""
+        """Record network calls and the number of positions that they evaluated."""
         self._sums["calls"] += calls
         self._sums["rows"] += rows
 
     def note_games(self, lengths: npt.NDArray[np.int64], scores: npt.NDArray[np.float64]) -> None:
-        """Count games that ended, by their lengths in moves and the scores of player 0."""
+        """Record finished games, given their lengths in moves and player 0's scores."""
         sums = self._sums
         sums["games"] += len(lengths)
         sums["length"] += int(lengths.sum())
@@ -50,7 +50,7 @@ class Tally:
         sums["draws"] += int((scores == 0).sum())
 
     def report(self, num_players: int) -> dict[str, float]:
-        """Means since the last report, under the names of the metrics reference."""
+        """Return the `selfplay/*` means since the last report, and reset the sums."""
         sums, self._sums = self._sums, defaultdict(float)
         report: dict[str, float] = {}
         if searches := sums["searches"]:
@@ -72,11 +72,11 @@ class Tally:
         return report
 
     def state(self) -> dict[str, float]:
-        """JSON that `restore` continues from."""
+        """Return the JSON-serializable state for `restore`."""
         return dict(self._sums)
 
     def restore(self, state: dict[str, float]) -> None:
-        """Continue from `state`."""
+        """Restore the result of `state`."""
         self._sums = defaultdict(float, state)
-        if "full_searches" not in state:  # saved when every search was a full one
+        if "full_searches" not in state:  # older checkpoints had only full searches
             self._sums["full_searches"] = self._sums["searches"]

@@ -1,4 +1,4 @@
-"""Rock, paper, scissors as a game of two turns: the second player does not see what the first has shown."""
+"""Rock, paper, scissors as a two-turn game in which the first move is hidden."""
 
 from typing import Any
 
@@ -6,11 +6,11 @@ import gymnasium
 import numpy as np
 
 BEATS = np.array([[0.0, -1.0, 0.5], [1.0, 0.0, -0.5], [-0.5, 0.5, 0.0]])
-"""What the row's hand wins against the column's; in equilibrium every second hand is scissors, the others are even."""
+"""Payoff of the row move against the column move. The equilibrium is (1/4, 1/4, 1/2)."""
 
 
 class HandsEnv(gymnasium.Env[np.ndarray, int]):
-    """Paper wins 1 against rock; the other two wins are worth half."""
+    """Paper beats rock for a reward of 1, and the other two wins give 0.5."""
 
     observation_space = gymnasium.spaces.Box(0.0, 1.0, (1,), np.float32)
     action_space = gymnasium.spaces.Discrete(3)
@@ -38,5 +38,5 @@ gymnasium.register("Hands-v0", HandsEnv)
 
 
 def exploitability(policies: np.ndarray) -> float:
-    """What the best replies win from a player of `[2, 3]` policies, one for each seat, per game."""
+    """Return the mean best-response payoff against `[2, 3]` policies, one per seat."""
     return float((BEATS @ policies.T).max(axis=0).mean())

@@ -1,4 +1,4 @@
-"""Self-play with weights that tell positions apart, and what two of them have in common."""
+"""Helpers for self-play tests: perturbed weights, filling a buffer and comparing segments."""
 
 from typing import Any
 
@@ -11,7 +11,7 @@ from muzero.selfplay import SelfPlay
 
 
 def noisy_weights(builder: Builder, seed: int) -> dict[str, torch.Tensor]:
-    """First weights with noise on them; with `network.norm=none` they answer differently everywhere."""
+    """Return initial weights plus noise. With `network.norm=none`, outputs vary by position."""
     generator = torch.Generator().manual_seed(seed)
     return {
         name: value + 0.1 * torch.randn(value.shape, generator=generator)

@@ -1,4 +1,4 @@
-"""Episodes played at random: how many, how their moves last, and that a saved run goes on with them."""
+"""Random exploration episodes: their frequency, action repeats and resuming."""
 
 import numpy as np
 import pytest
@@ -14,13 +14,13 @@ LEGAL = np.tile([True, False, True, True, True], (NUM_GAMES, 1))
 
 
 def played(share: float) -> np.ndarray:
-    """`[T, B]` moves of games whose search always chooses action 4."""
+    """Return the moves `[T, B]` of games whose search always chooses action 4."""
     exploration, rng = Exploration(NUM_GAMES, share), np.random.default_rng(1)
     exploration.draw(EVERYONE, rng)
     return np.array([exploration.replace(ROWS, CHOSEN, LEGAL, rng) for _ in range(LENGTH)])
 
 
-def test_without_it_nothing_is_changed_or_drawn() -> None:
+def test_disabled_exploration_changes_nothing() -> None:
     rng = np.random.default_rng(0)
     before = rng.bit_generator.state
     exploration = Exploration(NUM_GAMES, 0.0)
@@ -37,15 +37,15 @@ def test_whole_episodes_explore_with_legal_moves() -> None:
     assert (moves[:, explores] != 4).mean() == pytest.approx(0.75, abs=0.08)
 
 
-def test_moves_last_in_some_episodes_and_hardly_in_others() -> None:
+def test_repeat_length_varies_between_episodes() -> None:
     moves = played(1.0)
     repeated = (moves[1:] == moves[:-1]).mean(0)
     assert np.quantile(repeated, 0.1) < 0.5
     assert np.quantile(repeated, 0.9) > 0.9
 
 
-def test_chances_of_moves_are_how_often_they_are_made() -> None:
-    """Over many steps, the chances told of all moves sum up to how often these were made."""
+def test_mix_matches_action_frequencies() -> None:
+    """Averaged over many steps, the probabilities from `mix` match the action frequencies."""
     exploration, rng = Exploration(NUM_GAMES, 0.5), np.random.default_rng(1)
     exploration.draw(EVERYONE, rng)
     policy = np.tile([0.0, 0.0, 0.0, 0.0, 1.0], (NUM_GAMES, 1))  # the search always plays action 4
@@ -58,7 +58,7 @@ def test_chances_of_moves_are_how_often_they_are_made() -> None:
         made += np.bincount(moves, minlength=5) / NUM_GAMES / 200
         of_repeats.append(chances[ROWS, moves].mean())
     np.testing.assert_allclose(expected, made, atol=0.01)
-    assert np.mean(of_repeats) > 0.7  # moves that last are likely, once they have been made
+    assert np.mean(of_repeats) > 0.7  # repeated moves have high probability
 
 
 def test_a_repeated_move_that_has_become_illegal_is_not_played() -> None:
@@ -72,7 +72,7 @@ def test_a_repeated_move_that_has_become_illegal_is_not_played() -> None:
 
 
 @pytest.mark.parametrize("share", [0.0, 0.5])
-def test_a_saved_game_goes_on_as_it_would_have(share: float) -> None:
+def test_restore_continues_identically(share: float) -> None:
     settings = ["env=cartpole", "debug=smoke", f"selfplay.exploration={share}"]
     one, other = (Builder.of(compose(settings)).selfplay() for _ in range(2))
     for _ in range(7):

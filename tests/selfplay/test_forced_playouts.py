@@ -1,4 +1,4 @@
-"""Forced playouts are for self-play's full searches, and neither their targets nor their moves follow them."""
+"""Forced playouts apply only to full self-play searches and are pruned from the results."""
 
 import numpy as np
 import pytest
@@ -15,7 +15,7 @@ FORCED = (
 )
 
 
-def test_self_play_alone_is_given_them():
+def test_only_self_play_uses_forced_playouts():
     builder = Builder.of(compose(["experiment=tictactoe", *FORCED, "reanalyze.fresh_fraction=0.5"]))
     refresher = builder.refresher()
     agent = builder.agent(4)
@@ -38,7 +38,7 @@ def test_pruned_actions_are_neither_targets_nor_played(monkeypatch):
     assert len(played) > 200 and min(played) > 0
 
 
-def test_fast_searches_force_nothing(monkeypatch):
+def test_fast_searches_have_no_forced_playouts(monkeypatch):
     selfplay = make(*FORCED, *CAPS)
     seen = watch(selfplay, monkeypatch)
     for _ in range(20):
@@ -53,6 +53,6 @@ def test_fast_searches_force_nothing(monkeypatch):
     assert pruned[True] > 50 and pruned[False] == 0
 
 
-def test_gumbel_has_no_use_for_them():
+def test_gumbel_rejects_forced_playouts():
     with pytest.raises(ValueError, match=r"forced_playouts.*puct"):
         Builder.of(compose(["experiment=tictactoe", "search.forced_playouts=2"])).selfplay()

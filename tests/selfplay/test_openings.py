@@ -1,4 +1,4 @@
-"""How games begin: forks repeat a game of before up to one move and leave it there."""
+"""Random openings, and forks that replay an earlier game up to a move and then deviate."""
 
 from collections.abc import Iterator
 
@@ -17,7 +17,7 @@ Game = tuple[int, ...]
 
 
 class Played:
-    """Games without rules, all of `LENGTH` moves, whose moves outside openings come from `choose`."""
+    """Rule-free games of `LENGTH` moves, in which `choose` picks the moves after the opening."""
 
     def __init__(self, config: SelfPlayConfig, *, legal: npt.NDArray[np.bool_], choose) -> None:
         self.openings, self.rng = Openings(NUM_GAMES, config), np.random.default_rng(3)
@@ -28,7 +28,7 @@ class Played:
         self.openings.draw(np.ones(NUM_GAMES, np.bool_), self.rng)
 
     def games(self, number: int) -> Iterator[tuple[Game, int]]:
-        """Finished games in order, each with the number of its opening moves."""
+        """Yield finished games in order, each with its number of opening moves."""
         while number > 0:
             running = self.openings.running
             action = np.array([self.choose(len(row)) for row in self.rows])
@@ -51,13 +51,13 @@ class Played:
 EVERY = np.ones(NUM_ACTIONS, np.bool_)
 
 
-def test_a_fork_repeats_an_earlier_game_up_to_one_move_and_leaves_it_there() -> None:
+def test_fork_replays_an_earlier_game_and_then_deviates() -> None:
     played = Played(
         SelfPlayConfig(fork_fraction=0.6, max_fork_moves=6), legal=EVERY, choose=lambda _: 0
     )
     finished, lengths = list(played.games(400)), set()
     assert {opened for game, opened in finished[:NUM_GAMES]} == {0}  # nothing to fork from yet
-    # Whoever began later is not in `before`: games are as long as each other, so they end as they began.
+    # All games have the same length, so `before` holds no game that started later.
     for number, (game, opened) in enumerate(finished):
         before = {source for source, _ in finished[:number]}
         lengths.add(opened)
@@ -75,7 +75,7 @@ def test_a_fork_repeats_an_earlier_game_up_to_one_move_and_leaves_it_there() -> 
     assert share == pytest.approx(0.6, abs=0.08)
 
 
-def test_forks_of_forks_leave_play_at_several_moves() -> None:
+def test_forks_of_forks_deviate_at_several_moves() -> None:
     played = Played(
         SelfPlayConfig(fork_fraction=0.6, max_fork_moves=6), legal=EVERY, choose=lambda _: 0
     )
@@ -87,15 +87,15 @@ def test_games_that_began_with_random_moves_are_not_forked() -> None:
         opening_fraction=0.5, max_opening_moves=3, fork_fraction=0.3, max_fork_moves=6
     )
     played = Played(config, legal=EVERY, choose=lambda _: 0)
-    # The first games are forks of nothing or plain ones, or began randomly: those differ from 0 at their first moves.
+    # Only games without a random opening, about half of them, become sources.
     finished = list(played.games(200))
     arrays = played.openings.state()
     number = int(arrays["fork_count"][0])
     assert 0.3 * len(finished) < number < 0.7 * len(finished)
     sources = {tuple(game) for game in arrays["fork_sources"][:number].tolist()}
     assert sources <= {game[:6] for game, _ in finished}
-    # A source differs from the games that it goes back to, all zeros at first, by one move for each fork: in every chain
-    # one of one move less is there. Games that began with several random moves have no such chain.
+    # Each fork changes one move of its source, starting from all zeros, so every source has a
+    # parent among the sources. Games with several random opening moves would not.
     for source in sources - {(0,) * 6}:
         last = max(at for at in range(6) if source[at] != 0)
         assert any(
@@ -118,7 +118,7 @@ def test_an_opening_ends_where_the_repeated_move_is_illegal() -> None:
         SelfPlayConfig(fork_fraction=1.0, max_fork_moves=5), legal=EVERY, choose=lambda _: 0
     )
     list(played.games(NUM_GAMES))
-    played.legal = np.array([False, True, True, True])  # as after another chance event
+    played.legal = np.array([False, True, True, True])  # as if a chance event had differed
     games = list(played.games(NUM_GAMES))
     assert [opened for _, opened in games] == [1] * NUM_GAMES
 
@@ -157,7 +157,7 @@ def segments_of(selfplay: SelfPlay, moves: int) -> list[list[int]]:
     ]
 
 
-def test_forks_are_continued_where_they_were_saved() -> None:
+def test_restore_continues_forks_identically() -> None:
     ours, theirs = make(), make("seed=7")
     segments_of(ours, 23)
     arrays, meta = ours.state()
@@ -166,7 +166,7 @@ def test_forks_are_continued_where_they_were_saved() -> None:
     assert ours.totals == theirs.totals
 
 
-def test_what_a_run_without_forks_saved_goes_on_with_them() -> None:
+def test_resume_can_enable_or_shorten_forks() -> None:
     plain, forked = make("selfplay.fork_fraction=0"), make()
     segments_of(plain, 23)
     forked.restore(*plain.state())
@@ -177,13 +177,13 @@ def test_what_a_run_without_forks_saved_goes_on_with_them() -> None:
     assert len(segments_of(shorter, 40)) > 10
 
 
-def test_openings_that_are_too_long_now_begin_new_games() -> None:
-    """The recorder has no room for their moves."""
+def test_resume_restarts_games_whose_openings_are_now_too_long() -> None:
+    """The recorder has no space for the saved opening moves."""
     long, short = "selfplay.max_opening_moves=7", "selfplay.max_opening_moves=1"
     settings = ("selfplay.opening_fraction=1", "selfplay.fork_fraction=0")
     for num_moves in (1, 4, 8):
         before, after = make(*settings, long), make(*settings, short)
         segments_of(before, num_moves)
         reason = after.restore(*before.state())
-        assert reason is not None and reason.endswith("at most now")
+        assert reason is not None and "at most" in reason
         assert len(segments_of(after, 40)) > 10

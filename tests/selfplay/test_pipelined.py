@@ -1,4 +1,4 @@
-"""Self-play with a pipelined search: the same games, found by two threads."""
+"""Self-play with a pipelined search plays the same games on two threads."""
 
 import threading
 
@@ -17,7 +17,7 @@ CASES = {
     "gumbel": ("experiment=tictactoe", "selfplay.num_games=7"),
     "puct": ("experiment=tictactoe", "search=puct", "selfplay.num_games=8"),
     "convolutions": ("experiment=tictactoe", "network=resnet_small", "selfplay.num_games=5"),
-    "cuts": ("experiment=cartpole", "env.max_episode_steps=5", "selfplay.num_games=3"),
+    "truncation": ("experiment=cartpole", "env.max_episode_steps=5", "selfplay.num_games=3"),
     "openings": (
         "experiment=tictactoe",
         "selfplay.num_games=3",
@@ -45,8 +45,8 @@ def make(*overrides: str) -> SelfPlay:
 
 
 @pytest.mark.parametrize("case", CASES.values(), ids=CASES.keys())
-def test_it_plays_the_same_games_bit_for_bit(case):
-    """On a CPU a row's answer does not hang on the rows beside it, so halves change nothing at all."""
+def test_pipelined_self_play_matches_plain_bit_for_bit(case):
+    """On a CPU, outputs do not depend on the rest of the batch, so splitting it changes nothing."""
     plain, pipelined = make(*case), make(*case, "search.pipelined=true")
     assert isinstance(pipelined.search, SearchPair) and isinstance(pipelined.model, ModelPair)
     before, num_segments = threading.active_count(), 0
@@ -57,7 +57,7 @@ def test_it_plays_the_same_games_bit_for_bit(case):
     assert num_segments > 0
     assert plain.totals == pipelined.totals
     reports = plain.report(), pipelined.report()
-    # Half as many rows make a call, and that is all that differs.
+    # The only difference is that network calls have half the batch size.
     rows = [report.pop("selfplay/rows_per_network_call") for report in reports]
     assert reports[0] == reports[1]
     assert 1 <= rows[1] < rows[0]
@@ -67,7 +67,7 @@ def test_it_plays_the_same_games_bit_for_bit(case):
 @pytest.mark.parametrize(
     ("first", "then"), [("true", "false"), ("false", "true"), ("true", "true")]
 )
-def test_it_is_saved_and_continued_either_way(first, then):
+def test_resume_works_with_and_without_pipelining(first, then):
     case = CASES["kept trees"]
     played = make(*case, f"search.pipelined={first}")
     for _ in range(6):
@@ -113,6 +113,6 @@ def test_a_model_that_fails_in_the_second_half_stops_self_play(monkeypatch):
         ("search.dynamics=rules", "with search.dynamics='rules', whose moves are made by one"),
     ],
 )
-def test_what_cannot_be_halved_is_refused(change, words):
+def test_unsupported_pipelining_settings_raise(change, words):
     with pytest.raises(ValueError, match=f"^search.pipelined is true.*{words}"):
         compose(["experiment=tictactoe", "search.pipelined=true", change])

@@ -1,4 +1,4 @@
-"""Playout caps: some moves are searched in full for a policy target, the others fast, in one batch."""
+"""Playout caps: one batch mixes full searches, which give policy targets, with fast ones."""
 
 from typing import Any
 
@@ -18,13 +18,13 @@ SMALL = (
     "debug=smoke",
     "selfplay.num_games=32",
     "search.num_simulations=12",
-    "network.norm=none",  # weights with noise on them are to tell positions apart
+    "network.norm=none",  # so that noisy weights distinguish positions
 )
 CAPS = ("selfplay.full_search_fraction=0.25", "selfplay.fast_simulations=3")
 
 
 def make(*overrides: str) -> SelfPlay:
-    """Self-play with weights that tell positions apart."""
+    """Return self-play with weights whose outputs vary by position."""
     builder = Builder.of(compose([*SMALL, *overrides]))
     selfplay = builder.selfplay()
     weights = noisy_weights(builder, 5)
@@ -33,7 +33,7 @@ def make(*overrides: str) -> SelfPlay:
 
 
 def watch(selfplay: SelfPlay, monkeypatch: pytest.MonkeyPatch) -> list[dict[str, Any]]:
-    """What every search is begun with and what comes of it."""
+    """Record the inputs and the output of every search."""
     begin, result = selfplay.search.begin, selfplay.search.result
     seen: list[dict[str, Any]] = []
 
@@ -70,12 +70,12 @@ def test_one_batch_mixes_full_and_fast_searches(kind, monkeypatch):
     assert 0.2 < recorded.mean() < 0.3
     policy = np.concatenate([segment.policy for segment in segments]).sum(axis=1)
     np.testing.assert_allclose(policy, recorded, atol=1e-5)
-    # Every position keeps its value, whichever way it was searched.
+    # Every position has a root value, whether its search was full or fast.
     assert all(segment.root_value.all() for segment in segments)
 
 
 @pytest.mark.parametrize("kind", ["puct", "gumbel"])
-def test_a_fast_search_is_one_without_noise(kind, monkeypatch):
+def test_fast_searches_use_no_noise(kind, monkeypatch):
     selfplay = make(f"search.kind={kind}", *CAPS, "selfplay.opening_fraction=0")
     seen = watch(selfplay, monkeypatch)
     num_compared = 0
@@ -89,17 +89,17 @@ def test_a_fast_search_is_one_without_noise(kind, monkeypatch):
         numbers = np.full(len(legal), 3)
         quiet = run(search, selfplay.model, root, legal, None, num_simulations=numbers)
         np.testing.assert_array_equal(output.visits[is_fast], quiet.visits[is_fast])
-        # Fewer rows in a matrix product may round otherwise.
+        # A smaller batch may round differently in a matrix multiplication.
         np.testing.assert_allclose(output.value[is_fast], quiet.value[is_fast], atol=1e-6)
         num_compared += is_fast.sum()
         noise = seen[-1]["noise"]
         assert noise.shape == legal.shape and noise.any()
         loud = run(search, selfplay.model, root, legal, noise, num_simulations=numbers)
-        assert not np.array_equal(loud.visits, quiet.visits)  # noise would have been seen
+        assert not np.array_equal(loud.visits, quiet.visits)  # noise would have been detected
     assert num_compared > 100
 
 
-def test_which_moves_are_searched_in_full_comes_from_the_runs_seed():
+def test_choice_of_full_searches_depends_on_the_seed():
     def flags(*overrides: str) -> list[list[bool]]:
         selfplay = make(*CAPS, *overrides)
         segments = [segment for _ in range(20) for segment in selfplay.play(0)]
@@ -109,7 +109,7 @@ def test_which_moves_are_searched_in_full_comes_from_the_runs_seed():
     assert flags() != flags("seed=1")
 
 
-def test_by_default_every_search_is_a_full_one_and_nothing_is_drawn_for_it(monkeypatch):
+def test_default_searches_are_full_and_use_no_extra_random_numbers(monkeypatch):
     plain, capped = make(), make("selfplay.fast_simulations=3")
     seen = watch(capped, monkeypatch)
     for _ in range(12):
@@ -123,7 +123,7 @@ def test_by_default_every_search_is_a_full_one_and_nothing_is_drawn_for_it(monke
     assert all(each.keys() == {"root", "legal", "noise", "output"} for each in seen)
 
 
-def test_openings_are_no_policy_targets():
+def test_opening_moves_have_no_policy_target():
     selfplay = make(*CAPS, "selfplay.opening_fraction=1", "selfplay.max_opening_moves=3")
     for _ in range(3):
         selfplay.play(0)
@@ -134,7 +134,7 @@ def test_openings_are_no_policy_targets():
     assert before_first_search.any() and not has_policy[before_first_search].any()
 
 
-def test_a_run_tells_how_many_of_its_targets_have_a_policy(tmp_path):
+def test_run_logs_the_fraction_of_policy_targets(tmp_path):
     config = compose(
         [
             *SMALL,
@@ -155,7 +155,7 @@ def test_a_run_tells_how_many_of_its_targets_have_a_policy(tmp_path):
     assert numbers and all(4.0 < number < 7.0 for number in numbers)
 
 
-def test_without_a_number_for_the_fast_search_nothing_starts():
+def test_missing_fast_simulations_raises():
     builder = Builder.of(compose([*SMALL]))
     builder.config.selfplay.full_search_fraction = 0.5
     with pytest.raises(

@@ -1,4 +1,4 @@
-"""Progressive simulations: a stage of n simulations is self-play with a search that was built for n."""
+"""Progressive simulations: a stage with n simulations equals a search configured for n."""
 
 from itertools import pairwise
 
@@ -27,7 +27,7 @@ SMALL = (
     "debug=smoke",
     "selfplay.num_games=12",
     "search.max_num_considered_actions=6",
-    "network.norm=none",  # weights with noise on them are to tell positions apart
+    "network.norm=none",  # so that noisy weights distinguish positions
 )
 STAGES = ("selfplay.progressive_simulations=[3,8]", "selfplay.progressive_steps=[10,25]")
 CAPS = ("selfplay.full_search_fraction=0.5", "selfplay.fast_simulations=5")
@@ -41,7 +41,7 @@ OPTIONS = {
 
 
 def make(*overrides: str) -> SelfPlay:
-    """Self-play with weights that tell positions apart."""
+    """Return self-play with weights whose outputs vary by position."""
     builder = Builder.of(compose([*SMALL, *overrides]))
     weights = noisy_weights(builder, 5)
     selfplay = builder.selfplay()
@@ -49,7 +49,7 @@ def make(*overrides: str) -> SelfPlay:
     return selfplay
 
 
-def test_the_stage_of_a_learner_step() -> None:
+def test_simulations_at_follows_the_stages() -> None:
     config = compose([*SMALL, *STAGES, "search.num_simulations=20"]).selfplay
     steps = (0, 9, 10, 24, 25, 10**6)
     assert [simulations_at(config, step, 20) for step in steps] == [3, 3, 8, 8, 20, 20]
@@ -59,9 +59,7 @@ def test_the_stage_of_a_learner_step() -> None:
 
 @pytest.mark.parametrize("options", OPTIONS.values(), ids=OPTIONS.keys())
 @pytest.mark.parametrize(("learner_step", "number"), [(9, 3), (10, 8), (25, 20)])
-def test_a_stage_plays_the_games_of_a_search_configured_for_its_number(
-    options, learner_step, number
-):
+def test_stage_matches_a_search_configured_for_its_budget(options, learner_step, number):
     staged = make(*options, *STAGES, "search.num_simulations=20")
     plain = make(*options, f"search.num_simulations={number}")
     num_segments = 0
@@ -76,8 +74,8 @@ def test_a_stage_plays_the_games_of_a_search_configured_for_its_number(
 
 
 @pytest.mark.parametrize("number", [1, 2, 5, 8, 19])
-def test_gumbels_halving_is_that_of_the_stages_number(number):
-    """Same roots, same noise: every result of the search is that of a `Search` with room for `number` only."""
+def test_sequential_halving_uses_the_stage_budget(number):
+    """With equal roots and noise, the results equal those of a `Search` sized for `number`."""
     selfplay = make("search.num_simulations=20")
     search_config = Builder.of(compose([*SMALL])).config.search
     noise = np.random.default_rng(3).gumbel(size=selfplay.legal.shape).astype(np.float32)
@@ -116,8 +114,8 @@ def test_a_fast_search_is_never_larger_than_a_full_one_of_its_stage(
 
 
 def test_kept_trees_grow_from_stage_to_stage():
-    """A tree that was kept in one stage is searched on in the next, up to that stage's number."""
-    # By the rules, since imagined moves that turn out illegal would be cut off.
+    """A tree kept from one stage is extended in the next, up to that stage's budget."""
+    # Use the rules, because learned dynamics expand illegal moves that are later pruned.
     selfplay = make(
         *STAGES,
         "selfplay.reuse_subtree=true",
@@ -136,7 +134,7 @@ def test_kept_trees_grow_from_stage_to_stage():
 
 
 @pytest.mark.parametrize("overlap", [False, True], ids=["in turn", "overlapped"])
-def test_a_runs_metric_follows_the_stages(tmp_path, overlap):
+def test_logged_simulations_follow_the_stages(tmp_path, overlap):
     config = compose(
         [
             *SMALL,
@@ -158,14 +156,14 @@ def test_a_runs_metric_follows_the_stages(tmp_path, overlap):
     made = [row[name] for row in rows]
     assert made[0] == 1 and made[-1] == 6 and made == sorted(made)
     assert 3 in made
-    # What a row counts was played at or before its step, and behind the row before it.
+    # A log record covers games played after the previous record and up to its own step.
     for before, row in pairwise(rows):
         allowed = {1: (0, 7), 3: (8, 15), 6: (16, 30)}.get(row[name])
         if allowed is not None:
             assert row["learner_step"] >= allowed[0] and before["learner_step"] <= allowed[1]
 
 
-def test_a_fleets_worker_takes_the_stage_from_its_lease():
+def test_fleet_worker_takes_the_stage_from_its_lease():
     config = small("selfplay.progressive_simulations=[2]", "selfplay.progressive_steps=[7]")
     calls = FleetCalls(ReplayShard(config, spec(), 0, 1, 0))
     store = Store(1, to_arrays(Builder.of(config).network().state_dict()))

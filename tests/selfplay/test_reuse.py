@@ -1,4 +1,4 @@
-"""Reused subtrees: the tree below the move played is searched on, with the hidden states that belong to it."""
+"""Subtree reuse: the search continues below the played move, with the matching latents."""
 
 from typing import Any
 
@@ -26,7 +26,7 @@ def ways(function: Any) -> Any:
 
 
 @ways
-def test_a_search_inherits_the_visits_of_the_move_played_and_makes_the_rest(way, monkeypatch):
+def test_search_inherits_visits_and_runs_only_the_remainder(way, monkeypatch):
     selfplay = make(*REUSE, *way, "selfplay.opening_fraction=0", "search.num_simulations=12")
     seen = watch(selfplay, monkeypatch)
     keep, played = selfplay.search.keep_subtrees, []
@@ -45,7 +45,7 @@ def test_a_search_inherits_the_visits_of_the_move_played_and_makes_the_rest(way,
         assert (inherited[is_first] == 0).all()
         if "search.dynamics=rules" in way:
             assert np.array_equal(inherited, below)
-        else:  # illegal moves were imagined too, and are cut off
+        else:  # learned dynamics also expanded illegal moves, which are pruned
             assert (inherited <= below).all()
         assert (output.num_simulations == np.maximum(1, 12 - inherited)).all()
         assert not output.visits[~legal].any()
@@ -57,8 +57,8 @@ def test_a_search_inherits_the_visits_of_the_move_played_and_makes_the_rest(way,
 
 
 @pytest.mark.parametrize("kind", ["puct", "gumbel"])
-def test_hidden_states_move_with_their_nodes(kind, monkeypatch):
-    """Were they left where they stood, the same trees would get other answers."""
+def test_latents_move_with_their_nodes(kind, monkeypatch):
+    """Without moving the latents, the same trees would give different values."""
     values = {}
     for is_moved in (True, False):
         selfplay = make(*REUSE, f"search.kind={kind}", "selfplay.opening_fraction=0")
@@ -71,8 +71,8 @@ def test_hidden_states_move_with_their_nodes(kind, monkeypatch):
     assert not np.array_equal(values[True], values[False])
 
 
-def test_with_the_rules_a_kept_tree_is_the_true_one():
-    """Every node of a kept tree holds the position that its moves lead to from the position to be played."""
+def test_kept_rules_tree_holds_the_true_states():
+    """Each node of a kept tree holds the state that its moves reach from the current position."""
     selfplay = make(*REUSE, *WAYS["stacked rules"], "search.num_simulations=20")
     model, num_checked = selfplay.model, 0
     assert isinstance(model, RulesModel)
@@ -80,7 +80,7 @@ def test_with_the_rules_a_kept_tree_is_the_true_one():
         selfplay.play(0)
         tree, states = selfplay.search.tree, selfplay._states(np.arange(32))
         assert states is not None
-        # As the next search will: the roots are the positions to be played.
+        # As in the next search, the roots are the current positions.
         for row in range(32):
             held: list[Any] = [states[row]]
             for node in range(1, int(tree.num_slots[row])):
@@ -110,7 +110,7 @@ def test_openings_and_new_games_begin_with_fresh_trees(way, monkeypatch):
         selfplay.play(0)
         output = seen[-1]["output"]
         made = output.num_simulations
-        assert (made[is_opening] == 1).all()  # there is no such thing as no simulation
+        assert (made[is_opening] == 1).all()  # a search runs at least one simulation
         assert (made[first_search & ~is_opening] == 12).all()
         assert selfplay.totals.simulations - before == made.sum()
         num_idle += is_opening.sum()
@@ -134,7 +134,7 @@ def assert_same_play(left: SelfPlay, right: SelfPlay, num_moves: int = 15) -> No
 
 
 @ways
-def test_saved_in_the_middle_it_goes_on_with_its_trees(way):
+def test_restore_continues_with_the_saved_trees(way):
     overrides = (*REUSE, *way, *CAPS, "selfplay.opening_fraction=0.3")
     selfplay = make(*overrides)
     for _ in range(7):
@@ -148,7 +148,7 @@ def test_saved_in_the_middle_it_goes_on_with_its_trees(way):
     assert_same_play(selfplay, copy)
 
 
-def test_without_its_trees_it_would_not_go_on_alike():
+def test_restore_without_trees_diverges():
     overrides = (*REUSE, "search=puct", "selfplay.opening_fraction=0")
     selfplay = make(*overrides)
     for _ in range(7):
@@ -168,7 +168,7 @@ def test_without_its_trees_it_would_not_go_on_alike():
         "selfplay.reuse_subtree=false",
     ],
 )
-def test_with_other_settings_it_goes_on_with_fresh_trees(change, monkeypatch):
+def test_resume_with_other_settings_starts_fresh_trees(change, monkeypatch):
     selfplay = make(*REUSE, "search=puct")
     for _ in range(5):
         selfplay.play(0)

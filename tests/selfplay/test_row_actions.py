@@ -1,4 +1,4 @@
-"""Continuous actions and rows of choices, from self-play through replay, learner and reanalyze to an agent."""
+"""Continuous and multi-discrete actions in self-play, replay, learner, reanalyze and agents."""
 
 import gymnasium
 import numpy as np
@@ -29,7 +29,7 @@ OVERRIDES = (
 
 
 class Locks(gymnasium.Env):
-    """Five wheels of eight positions each; a reward for each wheel that stands at its number."""
+    """Five wheels with eight positions each. Each wheel set to its own index earns a reward."""
 
     observation_space = spaces.Box(0, 1, (1,), np.float32)
     action_space = spaces.MultiDiscrete([8] * 5)
@@ -56,7 +56,7 @@ LOCKS = (
 
 
 class Spot(gymnasium.Env):
-    """A light on one of 5x5 squares; a reward for pointing near it, once."""
+    """One-step task that rewards pointing near the lit square of a 5x5 grid."""
 
     observation_space = spaces.Box(0, 1, (1, 5, 5), np.float32)
     action_space = spaces.Box(-1, 1, (2,), np.float32)
@@ -87,7 +87,7 @@ def make(*overrides: str):
 
 @pytest.mark.parametrize("env", [(), LOCKS], ids=["box", "choices"])
 @pytest.mark.parametrize("kind", ["gumbel", "puct"])
-def test_targets_are_weights_and_the_actions_that_they_are_of(env, kind) -> None:
+def test_policy_targets_hold_weights_and_sampled_actions(env, kind) -> None:
     builder, selfplay, replay = make(*env, f"search.kind={kind}")
     fill(selfplay, replay, 100)
     batch, form = replay.sample(32), builder.spec.actions
@@ -96,7 +96,7 @@ def test_targets_are_weights_and_the_actions_that_they_are_of(env, kind) -> None
     assert sampled.shape == (32, 6, K, *form.shape)
     has_policy = torch.from_numpy(batch.policy_mask) > 0
     torch.testing.assert_close(weights.sum(-1)[has_policy], torch.ones(int(has_policy.sum())))
-    # What was played is one of the actions that were looked at.
+    # The played action is one of the sampled actions.
     played = torch.from_numpy(batch.action)[:, 0, None]
     assert (sampled[:, 0] == played).all(-1).any(-1).all()
 
@@ -119,7 +119,7 @@ def test_reanalyze_replaces_weights_and_actions_together() -> None:
     np.testing.assert_array_equal(again.policy, result.policy)
 
 
-def test_self_play_goes_on_from_its_state_bit_for_bit() -> None:
+def test_self_play_resumes_bit_for_bit() -> None:
     _, selfplay, replay = make("selfplay.exploration=0.5")
     fill(selfplay, replay, 100)
     arrays, meta = selfplay.state()
@@ -142,7 +142,7 @@ QUICKLY = (
 
 
 def learn(builder, selfplay, replay, *, num_positions: int, num_games: int):
-    """An agent for so many games, of 120 learner steps, that plays without a search."""
+    """Train for 120 steps and return an agent for `num_games` games that acts without search."""
     learner = builder.learner()
     fill(selfplay, replay, num_positions)
     for step in range(120):
@@ -159,7 +159,7 @@ def test_the_learner_finds_one_of_32768_actions() -> None:
     builder, selfplay, replay = make(
         *LOCKS,
         "network.norm=none",
-        "selfplay.num_games=32",  # four games settle on the first numbers that they find
+        "selfplay.num_games=32",  # four games would converge on the first actions they find
         *QUICKLY,
         "replay.capacity=1000",
     )
@@ -168,7 +168,7 @@ def test_the_learner_finds_one_of_32768_actions() -> None:
     assert (action == np.arange(5)).mean() >= 0.8
 
 
-def test_a_residual_network_points_to_what_it_sees() -> None:
+def test_resnet_learns_to_point_at_the_lit_square() -> None:
     builder, selfplay, replay = make(
         "env=gym",
         "env.id=Spot-v0",
@@ -185,12 +185,12 @@ def test_a_residual_network_points_to_what_it_sees() -> None:
     agent = learn(builder, selfplay, replay, num_positions=500, num_games=25)
     places = np.argwhere(np.ones((5, 5)))
     actions = agent.act(np.stack([picture(place) for place in places]))
-    # Pointing to the middle, or anywhere else without a look, gives 0.6.
+    # Pointing at the centre, or at any other fixed point, gives at least 0.6.
     assert np.abs(actions - (places - 2) / 2).mean() < 0.3
 
 
 @pytest.mark.parametrize("num_simulations", [0, 8])
-def test_an_agent_answers_with_actions_of_the_environment(num_simulations: int) -> None:
+def test_agent_returns_actions_in_the_environments_space(num_simulations: int) -> None:
     builder, _, _ = make()
     agent = builder.agent(4, num_simulations)
     agent.translator = GymTranslator(builder.config.env)
@@ -204,7 +204,7 @@ def test_an_agent_answers_with_actions_of_the_environment(num_simulations: int) 
     assert several.shape == (5, 1) and (several == choice.action).all()
 
 
-def test_replay_is_restored_with_its_rows() -> None:
+def test_replay_restores_continuous_actions() -> None:
     _, selfplay, replay = make()
     fill(selfplay, replay, 100)
     _, _, other = make()
@@ -214,7 +214,7 @@ def test_replay_is_restored_with_its_rows() -> None:
     np.testing.assert_array_equal(left.policy, right.policy)
 
 
-def test_games_with_numbered_actions_can_be_sampled_too() -> None:
+def test_sampled_search_supports_discrete_actions() -> None:
     builder = Builder.of(
         compose(["experiment=tictactoe", "debug=smoke", "search=sampled", "replay.min_size=1"])
     )
@@ -227,7 +227,7 @@ def test_games_with_numbered_actions_can_be_sampled_too() -> None:
     np.testing.assert_allclose(policy[has_policy].sum(1), 1, atol=1e-5)
 
 
-def test_stored_policies_over_another_number_of_actions_are_refused_with_a_way_out():
+def test_restore_rejects_a_different_num_sampled_actions():
     _, selfplay, replay = make()
     fill(selfplay, replay, 1)
     _, _, other = make("search.num_sampled_actions=9")
