@@ -1,1 +1,1 @@
-"""A run's report: one page without outside links, made anew while the run goes on."""
+"""Run reports: a self-contained HTML page that is regenerated during training."""

@@ -1,6 +1,6 @@
-"""Line charts as SVG: pictures for pages, notebooks and files, without a library.
+"""Dependency-free SVG line charts for reports, notebooks and files.
 
-Letters: `n` points.
+Shapes: `n` points.
 """
 
 import math
@@ -15,29 +15,29 @@ import numpy.typing as npt
 Numbers = npt.NDArray[np.float64]
 
 COLOURS = ("#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#7f7f7f")
-"""Told apart by the colour-blind as well (Okabe and Ito)."""
+"""The colour-blind-safe palette of Okabe and Ito."""
 WIDTH, HEIGHT = 460, 250
 MOST_POINTS = 300
-"""A line with more is drawn by the means of neighbours."""
+"""Lines with more points are downsampled by averaging neighbours."""
 _LEFT, _RIGHT, _TOP, _BOTTOM = 58, 14, 26, 50
-_GLYPH = 6.0  # width of a letter
+_GLYPH = 6.0  # approximate width of a character
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Line:
-    """A curve."""
+    """One curve in a chart."""
 
     name: str
     x: Numbers
-    """`[n]`, rising."""
+    """`[n]` x values, ascending."""
     y: Numbers
-    """`[n]`; NaN where nothing was measured."""
+    """`[n]` y values; NaN where nothing was measured."""
     low: Numbers | None = None
-    """`[n]` lower edge of a band around it."""
+    """`[n]` lower edge of a band around the curve."""
     high: Numbers | None = None
-    """`[n]` upper edge."""
+    """`[n]` upper edge of the band."""
     colour: str | None = None
-    """Of `COLOURS`; None takes one by the line's place."""
+    """One of `COLOURS`. None picks one by the line's index."""
 
 
 def chart(
@@ -46,36 +46,40 @@ def chart(
     x_label: str,
     y_range: tuple[float, float] | None = None,
 ) -> str | None:
-    """An SVG picture of the lines, in the colour of the text around it; None if they hold no number.
+    """Render the lines as an SVG chart, or return None if they have no finite points.
 
-    `y_range` is shown at least; None shows the numbers alone.
+    Labels inherit the colour of the surrounding text. The y axis covers the data and, if given, at
+    least `y_range`.
     """
     drawn = [
-        (number, thinned) for number, line in enumerate(lines) if len((thinned := _thin(line)).x)
+        (number, thinned)
+        for number, line in enumerate(lines)
+        if len((thinned := _downsample(line)).x)
     ]
     if not drawn:
         return None
     ends = [edge for _, line in drawn for edge in (line.y, line.low, line.high) if edge is not None]
-    across = _Axis.of(
+    x_axis = _Axis.of(
         min(0.0, *(line.x.min() for _, line in drawn)), max(line.x.max() for _, line in drawn)
     )
     low, high = min(end.min() for end in ends), max(end.max() for end in ends)
     if y_range is not None:
         low, high = min(low, y_range[0]), max(high, y_range[1])
-    along = _Axis.of(low, high, margin=0.0 if y_range else 0.05)
+    y_axis = _Axis.of(low, high, margin=0.0 if y_range else 0.05)
 
     def place(x: Numbers, y: Numbers) -> str:
-        columns = _LEFT + across.share(x) * (WIDTH - _LEFT - _RIGHT)
-        rows = HEIGHT - _BOTTOM - along.share(y) * (HEIGHT - _TOP - _BOTTOM)
+        columns = _LEFT + x_axis.fraction(x) * (WIDTH - _LEFT - _RIGHT)
+        rows = HEIGHT - _BOTTOM - y_axis.fraction(y) * (HEIGHT - _TOP - _BOTTOM)
         return " ".join(
             f"{column:.1f},{row:.1f}" for column, row in zip(columns, rows, strict=True)
         )
 
     parts = [
         f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {HEIGHT}" role="img" '
-        f'aria-label="{escape(title)}" font-family="system-ui, sans-serif" font-size="11" fill="currentColor">',
+        f'aria-label="{escape(title)}" font-family="system-ui, sans-serif" '
+        'font-size="11" fill="currentColor">',
         f'<text x="{_LEFT}" y="15" font-size="13" font-weight="600">{escape(title)}</text>',
-        *_grid(across, along, x_label),
+        *_grid(x_axis, y_axis, x_label),
     ]
     for number, line in drawn:
         colour = line.colour or COLOURS[number % len(COLOURS)]
@@ -85,7 +89,8 @@ def chart(
             )
             parts.append(f'<polygon points="{edge}" fill="{colour}" fill-opacity="0.18"/>')
         parts.append(
-            f'<polyline points="{place(line.x, line.y)}" fill="none" stroke="{colour}" stroke-width="1.6" stroke-linejoin="round"/>'
+            f'<polyline points="{place(line.x, line.y)}" fill="none" stroke="{colour}" '
+            'stroke-width="1.6" stroke-linejoin="round"/>'
         )
         if len(line.x) <= 30:
             dots = (point.split(",") for point in place(line.x, line.y).split())
@@ -101,11 +106,11 @@ def chart(
 
 @dataclass(frozen=True, slots=True)
 class _Axis:
-    """Where numbers stand between the ends of an axis, and its marks."""
+    """Range and tick positions of an axis."""
 
     low: float
     high: float
-    marks: list[float]
+    ticks: list[float]
 
     @classmethod
     def of(cls, low: float, high: float, margin: float = 0.0) -> "_Axis":
@@ -119,34 +124,35 @@ class _Axis:
         first, last = math.ceil(low / step), math.floor(high / step)
         return cls(low, high, [number * step for number in range(first, last + 1)])
 
-    def share(self, values: Numbers) -> Numbers:
+    def fraction(self, values: Numbers) -> Numbers:
         return (values - self.low) / (self.high - self.low)
 
 
-def _grid(across: _Axis, along: _Axis, x_label: str) -> list[str]:
+def _grid(x_axis: _Axis, y_axis: _Axis, x_label: str) -> list[str]:
     bottom, right = HEIGHT - _BOTTOM, WIDTH - _RIGHT
     parts = []
-    for mark in along.marks:
-        row = bottom - float(along.share(np.array(mark))) * (bottom - _TOP)
+    for tick in y_axis.ticks:
+        row = bottom - float(y_axis.fraction(np.array(tick))) * (bottom - _TOP)
         parts.append(
             f'<path d="M{_LEFT} {row:.1f}H{right}" stroke="currentColor" stroke-opacity="0.15"/>'
         )
         parts.append(
-            f'<text x="{_LEFT - 6}" y="{row + 4:.1f}" text-anchor="end">{_number(mark)}</text>'
+            f'<text x="{_LEFT - 6}" y="{row + 4:.1f}" text-anchor="end">{_number(tick)}</text>'
         )
-    for mark in across.marks:
-        column = _LEFT + float(across.share(np.array(mark))) * (right - _LEFT)
+    for tick in x_axis.ticks:
+        column = _LEFT + float(x_axis.fraction(np.array(tick))) * (right - _LEFT)
         parts.append(
-            f'<text x="{column:.1f}" y="{bottom + 14}" text-anchor="middle">{_number(mark)}</text>'
+            f'<text x="{column:.1f}" y="{bottom + 14}" text-anchor="middle">{_number(tick)}</text>'
         )
     parts.append(
-        f'<text x="{right}" y="{bottom + 28}" text-anchor="end" fill-opacity="0.7">{escape(x_label)}</text>'
+        f'<text x="{right}" y="{bottom + 28}" text-anchor="end" '
+        f'fill-opacity="0.7">{escape(x_label)}</text>'
     )
     return parts
 
 
 def _legend(names: Sequence[tuple[str, str]]) -> list[str]:
-    """Names below the chart, as many as fit into the line."""
+    """Return a legend below the chart, with as many names as fit on one line."""
     parts, column, row = [], float(_LEFT), HEIGHT - 8
     for name, colour in names:
         width = 18 + _GLYPH * len(name) + 12
@@ -161,8 +167,8 @@ def _legend(names: Sequence[tuple[str, str]]) -> list[str]:
     return parts
 
 
-def _thin(line: Line) -> Line:
-    """The points that hold numbers, at most `MOST_POINTS`."""
+def _downsample(line: Line) -> Line:
+    """Drop non-finite points and downsample to at most `MOST_POINTS`."""
     edges = [edge for edge in (line.low, line.high) if edge is not None]
     kept = np.isfinite(line.x) & np.all([np.isfinite(part) for part in (line.y, *edges)], axis=0)
     groups = np.array_split(np.flatnonzero(kept), min(MOST_POINTS, max(1, int(kept.sum()))))
@@ -180,7 +186,7 @@ def _thin(line: Line) -> Line:
 
 
 def _number(value: float) -> str:
-    """A mark of an axis, short."""
+    """Format a tick label compactly."""
     size = abs(value)
     for unit, letter in ((1e9, "G"), (1e6, "M"), (1e4, "k")):
         if size >= unit:
@@ -190,26 +196,27 @@ def _number(value: float) -> str:
 
 
 class Picture:
-    """Charts side by side, for a notebook, which shows them by itself, or for a file."""
+    """Grid of charts that displays in a notebook or can be saved to a file."""
 
     def __init__(self, charts: Sequence[str], columns: int = 2):
         self.charts = list(charts)
         self._columns = min(columns, max(1, len(self.charts)))
 
     def save(self, path: str | Path) -> Path:
-        """Write an SVG file, which browsers and word processors show, and return its path."""
+        """Save the charts as an SVG file and return its path."""
         path = Path(path)
         if path.suffix != ".svg":
-            raise ValueError(f"{path}: these pictures are SVG; name a file that ends in .svg")
+            raise ValueError(f"{path}: charts are saved as SVG; name a file that ends in .svg")
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(self.svg(), encoding="utf-8")
         return path
 
     def svg(self) -> str:
-        """All charts as one SVG picture, black on white."""
+        """Return all charts as one SVG image, black on white."""
         width, height = self._columns * WIDTH, -(-len(self.charts) // self._columns) * HEIGHT
         parts = [
-            f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}" width="{width}" height="{height}" color="#222">',
+            f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}" '
+            f'width="{width}" height="{height}" color="#222">',
             '<rect width="100%" height="100%" fill="#fff"/>',
         ]
         for number, drawn in enumerate(self.charts):
@@ -221,7 +228,7 @@ class Picture:
         return "".join([*parts, "</svg>"])
 
     def _repr_svg_(self) -> str:
-        """What notebooks show."""
+        """Return the SVG for display in a notebook."""
         return self.svg()
 
     def __repr__(self) -> str:

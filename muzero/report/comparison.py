@@ -1,4 +1,4 @@
-"""Several runs on one page: runs that differ in their seed alone are one curve with a band."""
+"""Compares runs on one page. Runs that differ only in their seed form one curve with a band."""
 
 from collections.abc import Sequence
 from html import escape
@@ -16,21 +16,21 @@ from muzero.report.history import History
 from muzero.report.settings import flat_settings
 
 MOST_POINTS = 200
-_OWN = ("seed", "env.name")
-_IDLE = ("logger.", "runtime.checkpoint", "runtime.log_interval")
+_PER_RUN_SETTINGS = ("seed", "env.name")
+_IGNORED_PREFIXES = ("logger.", "runtime.checkpoint", "runtime.log_interval")
 
 
 class ComparedRun(NamedTuple):
-    """A run of a comparison."""
+    """One run in a comparison."""
 
     folder: Path
     settings: dict[str, str]
-    """All that may make it learn otherwise, the seed left out."""
+    """All settings that can affect learning, except the seed."""
     history: History
 
 
 def compare(folders: Sequence[Path]) -> str:
-    """The page of these runs."""
+    """Return the HTML page that compares the runs in `folders`."""
     runs = [_read(folder) for folder in folders]
     groups = _groups(runs)
     by_axis = {x: _charts(groups, x) for x in (LEARNER_STEP, SECONDS)}
@@ -39,7 +39,7 @@ def compare(folders: Sequence[Path]) -> str:
         for name, members in groups.items()
         for run in members
     ]
-    notes = "Where a curve stands for several seeds it is their mean, with a band from the lowest to the highest."
+    notes = "Curves with several seeds show the mean, with a band from the minimum to the maximum."
     body = [
         learning_curves(by_axis),
         f"<p class=faint>{escape(notes)}</p>" if len(groups) < len(runs) else "",
@@ -52,16 +52,17 @@ def _read(folder: Path) -> ComparedRun:
     settings = {
         name: value
         for name, value in flat_settings(load_config(folder)).items()
-        if name not in _OWN and not name.startswith(_IDLE)
+        if name not in _PER_RUN_SETTINGS and not name.startswith(_IGNORED_PREFIXES)
     }
     return ComparedRun(folder, settings, History.of(folder))
 
 
 def _groups(runs: Sequence[ComparedRun]) -> dict[str, list[ComparedRun]]:
-    """Runs of the same settings, by what tells them from the others."""
+    """Group runs with equal settings, and name each group by the settings that distinguish it."""
     names = {name for run in runs for name in run.settings}
     differing = sorted(name for name in names if len({run.settings.get(name) for run in runs}) > 1)
-    if any(name.startswith("env.") for name in differing):  # another game has another of everything
+    # With different environments most settings differ, so name only the environment.
+    if any(name.startswith("env.") for name in differing):
         differing = [name for name in differing if name in ("env.game", "env.id", "env.kind")]
     groups: dict[tuple[tuple[str, str], ...], list[ComparedRun]] = {}
     for run in runs:
@@ -78,7 +79,7 @@ def _groups(runs: Sequence[ComparedRun]) -> dict[str, list[ComparedRun]]:
 
 
 def _charts(groups: dict[str, list[ComparedRun]], x: str) -> list[str]:
-    """One chart for each curve that runs have, with a line for each group."""
+    """Return one chart per curve, with one line per group."""
     found: dict[tuple[str, str], dict[str, list[Line]]] = {}
     for name, members in groups.items():
         for run in members:
@@ -96,22 +97,25 @@ def _charts(groups: dict[str, list[ComparedRun]], x: str) -> list[str]:
         )
         for (title, line), by_group in found.items()
     ]
-    return [picture for picture in drawn if picture is not None]
+    return [svg for svg in drawn if svg is not None]
 
 
 def merged(name: str, lines: Sequence[Line]) -> Line:
-    """The mean of several lines where all of them are, between the lowest and the highest; one line stays as it is."""
+    """Return the mean of several lines over their common x range, with a min-max band.
+
+    A single line is returned without a band.
+    """
     if len(lines) == 1:
         return Line(name=name, x=lines[0].x, y=lines[0].y)
     begin, end = max(line.x[0] for line in lines), min(line.x[-1] for line in lines)
-    places: Numbers = np.unique(np.concatenate([line.x for line in lines]))
-    places = places[(places >= begin) & (places <= end)]
-    if len(places) > MOST_POINTS:
-        places = np.linspace(begin, end, MOST_POINTS)
-    values = np.array([np.interp(places, line.x, line.y) for line in lines])
+    grid: Numbers = np.unique(np.concatenate([line.x for line in lines]))
+    grid = grid[(grid >= begin) & (grid <= end)]
+    if len(grid) > MOST_POINTS:
+        grid = np.linspace(begin, end, MOST_POINTS)
+    values = np.array([np.interp(grid, line.x, line.y) for line in lines])
     return Line(
         name=f"{name} ({len(lines)} seeds)",
-        x=places,
+        x=grid,
         y=values.mean(axis=0),
         low=values.min(axis=0),
         high=values.max(axis=0),

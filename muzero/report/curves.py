@@ -1,4 +1,4 @@
-"""Which curves tell how a run is doing: what it was evaluated against, and its losses."""
+"""Selects a run's learning curves: evaluation results, self-play statistics and losses."""
 
 import re
 from collections.abc import Iterable, Iterator
@@ -11,10 +11,10 @@ from muzero.report.charts import Line, Numbers, chart
 
 LEARNER_STEP, SECONDS = "learner_step", "time/elapsed_seconds"
 X_LABELS = {LEARNER_STEP: "learner steps", SECONDS: "minutes"}
-POINTS = "Points per game (a draw is half)"
-OPTIMAL = "Optimal moves, of all positions"
+POINTS = "Points per game (draw = 0.5)"
+OPTIMAL = "Optimal move rate over all positions"
 SHARES = (POINTS, OPTIMAL)
-"""Charts of numbers from 0 to 1."""
+"""Titles of the charts whose values range from 0 to 1."""
 _RESULT = re.compile(r"evaluation/(.+)/win_rate")
 _LOSS = re.compile(r"learner/((\w+)_)?loss")
 
@@ -29,12 +29,12 @@ class Curve:
 
 
 def curves(table: MetricsTable, x: str = LEARNER_STEP) -> list[Curve]:
-    """The curves of a run, over learner steps or elapsed time (in minutes)."""
+    """Return a run's curves over learner steps or elapsed minutes."""
     return [*_evaluations(table, x), *_selfplay(table, x), *_losses(table, x)]
 
 
 def line_of(table: MetricsTable, metric: str, x: str = LEARNER_STEP, name: str = "") -> Line:
-    """A metric as a line; it is empty if the run has none of it."""
+    """Return a metric as a line, which is empty if the run never logged it."""
     across, values = table.measured(metric, x)
     return Line(name=name or metric, x=across / 60 if x == SECONDS else across, y=values)
 
@@ -43,35 +43,35 @@ def _evaluations(table: MetricsTable, x: str) -> Iterator[Curve]:
     for metric, values in table.items():
         if found := _RESULT.fullmatch(metric):
             won = line_of(table, metric, x, found[1])
-            drawn = _beside(table, values, f"evaluation/{found[1]}/draw_rate")
+            drawn = _aligned(table, values, f"evaluation/{found[1]}/draw_rate")
             yield Curve(POINTS, replace(won, y=won.y + 0.5 * drawn))
     if "evaluation/score_mean" in table:
-        mean = line_of(table, "evaluation/score_mean", x, "mean of the evaluated episodes")
-        spread = _beside(table, table["evaluation/score_mean"], "evaluation/score_std")
+        mean = line_of(table, "evaluation/score_mean", x, "evaluation mean")
+        spread = _aligned(table, table["evaluation/score_mean"], "evaluation/score_std")
         yield Curve("Score", replace(mean, low=mean.y - spread, high=mean.y + spread))
     if "evaluation/optimal_move_rate" in table:
-        yield Curve(OPTIMAL, line_of(table, "evaluation/optimal_move_rate", x, "share"))
+        yield Curve(OPTIMAL, line_of(table, "evaluation/optimal_move_rate", x, "fraction"))
 
 
-def _beside(table: MetricsTable, values: Numbers, metric: str) -> Numbers:
-    """Another metric in the rows that have `values`; 0 where it has none."""
+def _aligned(table: MetricsTable, values: Numbers, metric: str) -> Numbers:
+    """Return `metric` at the log records where `values` is finite, with 0 where it is missing."""
     return np.nan_to_num(table.get(metric, np.zeros_like(values)))[np.isfinite(values)]
 
 
 def _selfplay(table: MetricsTable, x: str) -> Iterator[Curve]:
     if "evaluation/score_mean" in table:
-        yield Curve("Score", line_of(table, "selfplay/score", x, "in self-play, with its noise"))
+        yield Curve("Score", line_of(table, "selfplay/score", x, "self-play (with exploration)"))
     yield Curve("Moves per game in self-play", line_of(table, "selfplay/game_length", x, "moves"))
 
 
 def _losses(table: MetricsTable, x: str) -> Iterator[Curve]:
     for metric in table:
         if found := _LOSS.fullmatch(metric):
-            yield Curve("Losses", line_of(table, metric, x, found[2] or "all, weighted"))
+            yield Curve("Losses", line_of(table, metric, x, found[2] or "weighted total"))
 
 
 def draw(drawn: Iterable[Curve], x: str = LEARNER_STEP) -> list[str]:
-    """Charts of curves, those of one title together."""
+    """Render the curves, with one chart per title."""
     charts: dict[str, list[Line]] = {}
     for curve in drawn:
         charts.setdefault(curve.chart, []).append(curve.line)
@@ -79,4 +79,4 @@ def draw(drawn: Iterable[Curve], x: str = LEARNER_STEP) -> list[str]:
         chart(title, lines, X_LABELS[x], (0.0, 1.0) if title in SHARES else None)
         for title, lines in charts.items()
     )
-    return [picture for picture in found if picture is not None]
+    return [svg for svg in found if svg is not None]

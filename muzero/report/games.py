@@ -1,4 +1,4 @@
-"""Games of a run's newest evaluation, to step through."""
+"""Loads games from a run's latest evaluation for the report's game viewer."""
 
 import json
 from collections.abc import Iterator
@@ -14,20 +14,21 @@ _RESULTS = {-1: "lost", 0: "drawn", 1: "won"}
 
 
 def games_of(run_dir: Path, learner_step: int) -> dict[str, Any] | None:
-    """Games of the evaluation of a learner step, one of each result, as JSON types; None if none were kept.
+    """Return sample games from the evaluation at `learner_step` as JSON, or None if none exist.
 
-    Each position is `board` (cells, or a text) or `picture`, and `move`, what was played there. Of environments for one player there
-    are pictures of an episode, see `muzero.evaluation.strip`.
+    One game is chosen for each result. A position has a `board` (cells or text) or a `picture`, and
+    the `move` played there. Single-player environments have the frames of one episode instead; see
+    `muzero.evaluation.strip`.
     """
     folder = run_dir / "evaluation" / f"step_{learner_step:08d}"
     files = sorted(folder.glob("games_*.jsonl"))
     if not files:
-        from muzero.evaluation.strip import STRIP  # loads environments
+        from muzero.evaluation.strip import STRIP  # deferred: imports the environments
 
         strip = run_dir / "evaluation" / STRIP
         return {"games": [json.loads(strip.read_text("utf-8"))]} if strip.is_file() else None
     config = load_config(run_dir).env
-    assert isinstance(config, OpenSpielConfig), "only its games are kept in such files"
+    assert isinstance(config, OpenSpielConfig), "only OpenSpiel runs save game records"
     from muzero.envs.board import BoardReader
     from muzero.envs.open_spiel_game import load_game
 
@@ -44,7 +45,7 @@ def games_of(run_dir: Path, learner_step: int) -> dict[str, Any] | None:
 
 
 def _one_of_each_result(file: Path) -> Iterator[tuple[str, dict[str, Any]]]:
-    """The first game of each result, lost ones first: they tell the most."""
+    """Yield the first game of each result, starting with the loss as the most informative."""
     opponent = file.stem.removeprefix("games_")
     first: dict[int, dict[str, Any]] = {}
     with file.open(encoding="utf-8") as lines:
@@ -77,7 +78,7 @@ def _replay(game: Any, reader: Any, record: dict[str, Any]) -> dict[str, Any]:
 
 
 def _board(reader: Any, state: Any) -> Any:
-    """Cells as `token` and player, or the text of a position that has none."""
+    """Return the cells as `[token, player]` pairs, or the position's text if it has no grid."""
     board = reader.read(state)
     if not board.cells:
         return board.text

@@ -1,4 +1,4 @@
-"""The rows of a run as far as its curves need them; of a long run neighbours are merged."""
+"""Bounded history of a run's log records for plotting. Long runs are downsampled."""
 
 from pathlib import Path
 from typing import Self
@@ -7,29 +7,29 @@ from muzero.metrics.file import Row, iterate_rows
 from muzero.metrics.table import MetricsTable, make_table
 
 MOST_ROWS = 1_000
-"""So many are held; then each becomes the mean of two."""
+"""When this many records are stored, adjacent pairs are averaged."""
 
 
 class History:
-    """Takes rows one by one; what it holds never grows beyond `MOST_ROWS`."""
+    """Accumulates log records, storing at most `MOST_ROWS` averaged ones."""
 
     def __init__(self) -> None:
         self._rows: list[Row] = []
-        self._size = 1  # rows that each of them stands for
+        self._size = 1  # log records averaged into each stored one
         self._waiting: list[Row] = []
         self.newest: Row = {}
-        """The newest value of each metric."""
+        """Latest value of each metric."""
 
     @classmethod
     def of(cls, run_dir: Path) -> Self:
-        """All rows that a run has written."""
+        """Load all records from a run's `metrics.jsonl`."""
         history, metrics = cls(), run_dir / "metrics.jsonl"
         for row in iterate_rows(metrics) if metrics.is_file() else ():
             history.add(row)
         return history
 
     def add(self, row: Row) -> None:
-        """Add the newest row."""
+        """Append a log record."""
         self.newest |= row
         self._waiting.append(row)
         if len(self._waiting) < self._size:
@@ -43,12 +43,12 @@ class History:
             self._size *= 2
 
     def table(self) -> MetricsTable:
-        """All rows as columns."""
+        """Return the history as a table with one column per metric."""
         return make_table([*self._rows, *self._waiting])
 
 
 def _mean(rows: list[Row]) -> Row:
-    """The mean of each metric over the rows that have it."""
+    """Average each metric over the records that contain it."""
     if len(rows) == 1:
         return rows[0]
     columns: dict[str, list[float]] = {}

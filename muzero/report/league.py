@@ -1,4 +1,4 @@
-"""How the players of a run's league do against each other, as their files tell (see `muzero.selfplay.league_folder`)."""
+"""League standings for the report, read from the files of `muzero.selfplay.league_folder`."""
 
 import json
 from pathlib import Path
@@ -10,18 +10,18 @@ from muzero.config.store import load_config
 HEADER = (
     "player",
     "role",
-    "past players",
+    "snapshots",
     "games",
     "points per game",
     "hardest opponent",
-    "against it",
+    "points against hardest",
 )
 
 
 def league_of(run_dir: Path) -> list[list[str]]:
-    """A row under `HEADER` for each learning player, the run's own and those of others; empty without a league.
+    """Return a table row under `HEADER` for each learning player; empty without a league.
 
-    Earlier games count less and less, so games are those that still weigh.
+    Players of other runs are included. Older games decay, so the game count is an effective count.
     """
     if not (run_dir / "config.yaml").is_file():
         return []
@@ -37,7 +37,7 @@ def league_of(run_dir: Path) -> list[list[str]]:
 
 
 def _standing(scores: dict[str, tuple[float, float]]) -> list[str]:
-    """The last cells of a row, from games and points by opponent."""
+    """Return the last four cells of a row, given the games and points per opponent."""
     games = sum(each[0] for each in scores.values())
     if games == 0:
         return ["0", "-", "-", "-"]
@@ -48,7 +48,7 @@ def _standing(scores: dict[str, tuple[float, float]]) -> list[str]:
 
 
 def _scores(folder: Path) -> dict[str, tuple[float, float]]:
-    """What all processes that play for a player have counted together."""
+    """Sum the scores recorded by all of a player's self-play processes."""
     total: dict[str, tuple[float, float]] = {}
     for path in folder.glob("scores_*.json"):
         for name, (games, points) in (_read(path) or {}).items():
@@ -58,7 +58,7 @@ def _scores(folder: Path) -> dict[str, tuple[float, float]]:
 
 
 def _read(path: Path) -> dict[str, Any] | None:
-    """A file of another run's: None if it is gone or damaged."""
+    """Read another run's JSON file. Return None if it is missing or damaged."""
     try:
         content = json.loads(path.read_bytes())
     except (OSError, ValueError):

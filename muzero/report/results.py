@@ -1,4 +1,4 @@
-"""What an evaluation came to, as tables: the run's page and the card of an agent show the same ones."""
+"""Evaluation results as tables, shared by the run report and the agent card."""
 
 import re
 from typing import NamedTuple
@@ -8,31 +8,35 @@ from muzero.metrics.file import Row
 _OPPONENT = re.compile(r"evaluation/(.+)/win_rate")
 _KINDS = {"win": "won", "draw": "drawn", "loss": "lost"}
 _SCORES = {
-    "mean": "score: mean",
+    "mean": "mean score",
     "std": "standard deviation",
-    "min": "lowest",
-    "iqm": "mean of the middle half",
+    "min": "minimum",
+    "iqm": "interquartile mean",
 }
 
 
 class Table(NamedTuple):
-    """Texts below their header."""
+    """Table of text cells with a header."""
 
     header: list[str]
     rows: list[list[str]]
 
 
 def result_tables(row: Row) -> list[Table]:
-    """Of a row of metrics: shares of games with their 95 % intervals, a line for each opponent, and the scores of episodes."""
+    """Return the result tables for one log record.
+
+    One table has the win, draw and loss rates against each opponent, with 95% confidence intervals.
+    The other has the episode score statistics.
+    """
     tables = []
     opponents = [found[1] for name in row if (found := _OPPONENT.fullmatch(name))]
     if opponents:
-        header = ["against", *_KINDS.values(), "different games"]
+        header = ["against", *_KINDS.values(), "distinct games"]
         tables.append(Table(header, [_against(opponent, row) for opponent in opponents]))
     scores = {
         title: f"{row[name] or 0.0:.4g}"
-        for figure, title in _SCORES.items()
-        if (name := f"evaluation/score_{figure}") in row
+        for statistic, title in _SCORES.items()
+        if (name := f"evaluation/score_{statistic}") in row
     }
     if scores:
         tables.append(Table([*scores], [[*scores.values()]]))
@@ -40,8 +44,8 @@ def result_tables(row: Row) -> list[Table]:
 
 
 def _against(opponent: str, row: Row) -> list[str]:
-    """The cells of an opponent."""
-    # Imported here: it brings torch, which a run's page without games does without.
+    """Return the table row for one opponent."""
+    # Deferred because it imports torch, which reports without games do not need.
     from muzero.evaluation.statistics import wilson_interval
 
     games = round(row.get(f"evaluation/{opponent}/distinct_games") or 0)

@@ -1,4 +1,4 @@
-"""The card of an exported agent tells its strength and how that was measured, or that nobody has."""
+"""An exported agent's card states its strength and how it was measured, if it was evaluated."""
 
 import json
 from pathlib import Path
@@ -19,20 +19,20 @@ def card(folder: Path, *settings: str, **metrics: float) -> str:
     return make_card(folder, 8, licence="cc0-1.0")
 
 
-def test_a_board_game(tmp_path: Path) -> None:
+def test_card_of_a_board_game_agent(tmp_path: Path) -> None:
     rates = {"win_rate": 0.5, "draw_rate": 0.25, "loss_rate": 0.25, "distinct_games": 40}
     metrics = {f"evaluation/rollout_100/{name}": value for name, value in rates.items()}
     text = card(tmp_path, "experiment=hex", **metrics, **{"evaluation/simulations_per_move": 32})
     _, front, rest = text.split("---\n", 2)
     about = yaml.safe_load(front)
     assert about["license"] == "cc0-1.0" and "hex" in about["tags"]
-    # Wilson's interval of 20 out of 40
+    # Wilson interval for 20 out of 40.
     assert "| rollout_100 | 50.0% [35.2%, 64.8%] | 25.0% [" in rest
     assert "without noise, with 32 simulations per move, after openings of up to" in rest
     assert "muzero-train experiment=hex" in rest
 
 
-def test_episodes_and_weights_that_nobody_has_evaluated(tmp_path: Path) -> None:
+def test_card_of_single_player_and_unevaluated_agents(tmp_path: Path) -> None:
     scores = {
         "evaluation/score_mean": 432.1,
         "evaluation/score_std": 5,
@@ -40,7 +40,7 @@ def test_episodes_and_weights_that_nobody_has_evaluated(tmp_path: Path) -> None:
     }
     text = card(tmp_path, "env=gym", "env.id=Acrobot-v1", "evaluation.games=30", **scores)
     assert (
-        "| score: mean | standard deviation | lowest |\n| --- | --- | --- |\n| 432.1 | 5 | 400 |\n"
+        "| mean score | standard deviation | minimum |\n| --- | --- | --- |\n| 432.1 | 5 | 400 |\n"
         in text
     )
     assert "with noise of 0.5" in text and "over 30 episodes." in text

@@ -1,4 +1,4 @@
-"""Charts as SVG: what is drawn where."""
+"""Geometry and content of the SVG charts."""
 
 import re
 import xml.etree.ElementTree as ET
@@ -18,14 +18,14 @@ def line(x: list, y: list, **rest: object) -> Line:
 def drawn(*lines: Line, **options: object) -> ET.Element:
     picture = chart("Title & more", lines, "steps", **options)
     assert picture is not None
-    return ET.fromstring(picture)  # well-formed, whatever the names hold
+    return ET.fromstring(picture)  # must be well-formed for any names
 
 
 def points(element: ET.Element) -> list[tuple[float, ...]]:
     return [tuple(map(float, point.split(","))) for point in element.get("points", "").split()]
 
 
-def test_a_line_goes_from_corner_to_corner_and_leaves_gaps_out() -> None:
+def test_line_spans_the_axes_and_skips_nan() -> None:
     picture = drawn(line([0, 1, 2, 4], [0, np.nan, 5, 10]), y_range=(0, 10))
     (curve,) = picture.findall(f"{SVG}polyline")
     first, middle, last = points(curve)
@@ -36,7 +36,7 @@ def test_a_line_goes_from_corner_to_corner_and_leaves_gaps_out() -> None:
     assert {"Title & more", "a<b", "steps", "0", "2", "4", "10"} <= set(texts)
 
 
-def test_a_band_lies_around_its_line() -> None:
+def test_band_surrounds_its_line() -> None:
     low, high = np.array([1.0, 2.0]), np.array([3.0, 4.0])
     picture = drawn(line([0, 1], [2, 3], low=low, high=high))
     (band,) = picture.findall(f"{SVG}polygon")
@@ -45,7 +45,7 @@ def test_a_band_lies_around_its_line() -> None:
     assert min(rows) < min(row for _, row in points(curve)) < max(rows)
 
 
-def test_long_lines_are_thinned_to_means() -> None:
+def test_long_lines_are_downsampled_to_means() -> None:
     count = 50 * MOST_POINTS
     picture = drawn(line(list(range(count)), [0, 1] * (count // 2)))
     (curve,) = picture.findall(f"{SVG}polyline")
@@ -54,16 +54,16 @@ def test_long_lines_are_thinned_to_means() -> None:
 
 
 @pytest.mark.parametrize("y", [[3, 3], [0, 0], [1e-9, 2e-9], [-5e9, 7e9], [0.1, 0.10001]])
-def test_any_numbers_have_an_axis(y: list[float]) -> None:
+def test_axis_has_ticks_for_any_range(y: list[float]) -> None:
     marks = [text.text for text in drawn(line([1, 2], y)).findall(f"{SVG}text[@text-anchor='end']")]
     assert 2 <= len(marks) <= 9
 
 
-def test_without_a_number_there_is_no_chart() -> None:
+def test_chart_without_finite_points_is_none() -> None:
     assert chart("empty", [line([], []), line([1], [np.nan])], "steps") is None
 
 
-def test_charts_side_by_side() -> None:
+def test_picture_arranges_charts_in_a_grid() -> None:
     one = chart("one", [line([0, 1], [0, 1])], "steps")
     assert one is not None
     picture = Picture([one, one, one]).svg()

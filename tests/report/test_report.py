@@ -1,4 +1,4 @@
-"""A run's page: made anew with its evaluations, whole in one file, cheap in long runs."""
+"""The run report is self-contained, updated after evaluations and cheap in long runs."""
 
 import json
 import re
@@ -37,18 +37,18 @@ def board(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def shown(run: Path) -> tuple[str, dict]:
-    """The page of a run, and what it lets step through."""
+    """Return a run's report page and the data of its game viewer."""
     page = (run / REPORT).read_text(encoding="utf-8")
     (data,) = re.findall(r'id="data">(.*?)</script>', page)
     return page, json.loads(data)
 
 
-def test_the_page_holds_all_and_links_to_nothing(board: Path) -> None:
+def test_report_is_complete_and_self_contained(board: Path) -> None:
     page, data = shown(board)
     assert not re.findall(r'(?:src|href)="|url\(|@import|https?://(?!www\.w3\.org/2000/svg)', page)
     for text in ("20 of 20 (100%) learner steps", "perfect", "Losses", "self-play", "muzero-train"):
         assert text in page
-    assert re.search(r"<td>learner.num_steps</td>", page) is None  # the recipe's own
+    assert re.search(r"<td>learner.num_steps</td>", page) is None  # set by the recipe
     assert "<td>seed</td><td>0</td><td>3</td>" in page
     positions = data["games"][0]["positions"]
     assert data["games"][0]["title"].endswith("against perfect")
@@ -56,7 +56,7 @@ def test_the_page_holds_all_and_links_to_nothing(board: Path) -> None:
     assert stones == list(range(len(stones))) and len(stones) > 5
 
 
-def test_the_page_and_the_card_of_the_agent_show_the_same_results(board: Path) -> None:
+def test_report_and_agent_card_show_the_same_results(board: Path) -> None:
     page, _ = shown(board)
     card = make_card(board, 20, licence="cc0-1.0")
     found = re.search(r"<tr><td>perfect</td>(.*?)</tr>", page)
@@ -66,7 +66,7 @@ def test_the_page_and_the_card_of_the_agent_show_the_same_results(board: Path) -
     assert f"| perfect | {' | '.join(cells)} |" in card
 
 
-def test_an_episode_is_kept_in_pictures(tmp_path: Path) -> None:
+def test_episode_is_shown_as_images(tmp_path: Path) -> None:
     settings = ("env=gym", "env.id=CartPole-v1", "env.reward_scale=1.0")
     _, data = shown(train(tmp_path / "run", *settings))
     positions = data["games"][0]["positions"]
@@ -81,11 +81,11 @@ class Clock:
     now = 0.0
 
     def __call__(self) -> float:
-        self.now += 1.0  # so long does everything take
+        self.now += 1.0  # every operation takes one second
         return self.now
 
 
-def test_reports_that_take_long_are_rare_and_the_last_is_written(tmp_path: Path) -> None:
+def test_slow_reports_are_throttled_and_the_last_is_written(tmp_path: Path) -> None:
     (tmp_path / "metrics.jsonl").write_text('{"learner_step": 1, "time/elapsed_seconds": 1}\n')
     clock = Clock()
     writer = ReportWriter(tmp_path, clock)
@@ -100,7 +100,7 @@ def test_reports_that_take_long_are_rare_and_the_last_is_written(tmp_path: Path)
     assert "99 learner steps" in (tmp_path / REPORT).read_text()
 
 
-def test_a_long_history_is_held_by_its_means() -> None:
+def test_long_history_is_downsampled_to_means() -> None:
     history = History()
     for step in range(5 * MOST_ROWS):
         history.add({"learner_step": step, "learner/loss": step % 2})
@@ -111,7 +111,7 @@ def test_a_long_history_is_held_by_its_means() -> None:
     assert history.newest["learner_step"] == 5 * MOST_ROWS - 1
 
 
-def test_an_outcome_stands_at_the_step_that_was_evaluated() -> None:
+def test_evaluation_is_plotted_at_the_evaluated_step() -> None:
     table = make_table(
         [
             {"learner_step": 10, "learner/loss": None, "time/elapsed_seconds": 60},
@@ -130,7 +130,7 @@ def test_an_outcome_stands_at_the_step_that_was_evaluated() -> None:
     assert len(line_of(table, "learner/loss").x) == 0
 
 
-def test_settings_of_a_recipe_that_is_gone_are_the_command(tmp_path: Path) -> None:
+def test_missing_recipe_falls_back_to_the_command(tmp_path: Path) -> None:
     save_config(compose(["seed=4"]), tmp_path, header="muzero-train experiment=mine seed=4")
     found = settings_of(tmp_path)
     assert found is not None and found.differences == []
@@ -138,7 +138,7 @@ def test_settings_of_a_recipe_that_is_gone_are_the_command(tmp_path: Path) -> No
     assert settings_of(tmp_path / "nowhere") is None
 
 
-def test_notes_above_the_command_are_no_settings(tmp_path: Path) -> None:
+def test_comments_above_the_command_are_ignored(tmp_path: Path) -> None:
     save_config(compose(["experiment=hex"]), tmp_path, header="muzero-train experiment=hex")
     file = tmp_path / "config.yaml"
     file.write_text("# don't delete\n" + file.read_text())
@@ -146,7 +146,7 @@ def test_notes_above_the_command_are_no_settings(tmp_path: Path) -> None:
     assert found is not None and (found.recipe, found.differences) == ("experiment=hex", [])
 
 
-def test_seeds_are_a_mean_with_a_band_where_all_of_them_are() -> None:
+def test_seeds_merge_into_a_mean_and_band_over_their_common_range() -> None:
     both = merged("a", [line([0, 2, 4], [0, 2, 4]), line([1, 3], [3, 5])])
     assert both.x.tolist() == [1, 2, 3]
     assert both.y.tolist() == [2, 3, 4]
@@ -154,7 +154,9 @@ def test_seeds_are_a_mean_with_a_band_where_all_of_them_are() -> None:
     assert (both.low.tolist(), both.high.tolist()) == ([1, 2, 3], [3, 4, 5])
 
 
-def test_runs_are_drawn_together(board: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_comparison_groups_runs_by_settings(
+    board: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
     other = train(board.parent / "seed", "experiment=tictactoe", "seed=4")
     third = train(board.parent / "rate", "experiment=tictactoe", "learner.learning_rate=0.1")
     page = board.parent / "all.html"
@@ -165,14 +167,14 @@ def test_runs_are_drawn_together(board: Path, capsys: pytest.CaptureFixture[str]
     assert "learning_rate=0.006 (2 seeds)" in text and "learning_rate=0.1<" in text
     inspect(InspectArguments(runs=[str(board.parent)], to=str(page)), [])
     assert "3 runs" in page.read_text()
-    (board / "agent").mkdir()  # exported into the run's own folder
+    (board / "agent").mkdir()  # an agent exported into the run directory
     (board / "agent" / "config.yaml").write_bytes((board / "config.yaml").read_bytes())
     inspect(InspectArguments(runs=names, to=str(page)), [])
     shutil.rmtree(board / "agent")
     assert f"<td>{board}</td>" in page.read_text()
 
 
-def test_a_report_can_be_made_again(board: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_inspect_regenerates_the_report(board: Path, capsys: pytest.CaptureFixture[str]) -> None:
     before = (board / REPORT).read_text()
     (board / REPORT).unlink()
     inspect(InspectArguments(run=str(board), show="report"), [])
@@ -181,7 +183,7 @@ def test_a_report_can_be_made_again(board: Path, capsys: pytest.CaptureFixture[s
 
 
 @pytest.mark.parametrize(
-    ("arguments", "told"),
+    ("arguments", "message"),
     [
         ({}, "give either run="),
         ({"run": "a", "runs": ["b"]}, "give either run="),
@@ -189,17 +191,17 @@ def test_a_report_can_be_made_again(board: Path, capsys: pytest.CaptureFixture[s
         ({"runs": ["nowhere"], "to": "a.png"}, "must end in .html"),
     ],
 )
-def test_what_cannot_be_shown_is_refused(arguments: dict, told: str) -> None:
-    with pytest.raises(ValueError, match=told):
+def test_invalid_inspect_arguments_raise(arguments: dict, message: str) -> None:
+    with pytest.raises(ValueError, match=message):
         inspect(InspectArguments(**arguments), [])
 
 
-def test_a_run_that_trains_for_a_time_is_not_held_against_a_number_of_steps(tmp_path: Path) -> None:
-    told = []
+def test_time_limited_run_shows_no_step_total(tmp_path: Path) -> None:
+    summaries = []
     for name, minutes in (("steps", "null"), ("time", "2")):
         save_config(compose([f"runtime.minutes={minutes}"]), tmp_path / name)
         found = settings_of(tmp_path / name)
         assert found is not None
-        told.append(facts({"learner_step": 50.0}, found.num_steps).partition(",")[0])
-    assert told[0].startswith("<p>50 of ")
-    assert told[1] == "<p>50 learner steps"
+        summaries.append(facts({"learner_step": 50.0}, found.num_steps).partition(",")[0])
+    assert summaries[0].startswith("<p>50 of ")
+    assert summaries[1] == "<p>50 learner steps"

@@ -1,4 +1,4 @@
-"""The report in a real browser: the axis of the curves, a game by mouse and keys, and a telephone's screen."""
+"""The report in a real browser at phone size: axis switching and the game viewer's controls."""
 
 from pathlib import Path
 
@@ -14,7 +14,7 @@ pytestmark = [
 ]
 
 
-def test_a_report_is_used(tmp_path: Path) -> None:
+def test_report_controls_work_on_a_phone_screen(tmp_path: Path) -> None:
     run = train(tmp_path / "run", "experiment=tictactoe")
     browser = Browser(width=390, height=844)
     try:
@@ -28,6 +28,6 @@ def test_a_report_is_used(tmp_path: Path) -> None:
         browser.press("ArrowRight", "ArrowRight", "ArrowLeft")
         assert browser.text("#told").startswith("after 2 moves")
         assert len(browser.texts("#shown .token")) == 2
-        assert browser.complaints == [] and len(browser.requests) == 1  # the file itself
+        assert browser.complaints == [] and len(browser.requests) == 1  # only the page itself
     finally:
         browser.close()

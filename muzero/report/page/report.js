@@ -1,4 +1,4 @@
-/* The axis of the curves, and a game or an episode to step through. */
+/* Switches the x axis of the curves, and steps through a game or an episode. */
 "use strict";
 const $ = (id) => document.getElementById(id), SVG = "http://www.w3.org/2000/svg";
 for (const button of document.querySelectorAll("[data-axis]")) button.onclick = () => {
@@ -15,7 +15,7 @@ function draw(parent, name, attributes, text) {
   parent.append(node);
   return node;
 }
-/* Cells with pieces; what the last move changed is marked. */
+/* Draws the board and highlights the cells that the last move changed. */
 function drawBoard(cells, before) {
   const {rows, columns, style} = data, hex = style === "hex", width = columns * 100 + (hex ? (rows - 1) * 50 : 0);
   const svg = draw(place, "svg", {viewBox: `0 0 ${width} ${rows * 100}`, class: style, role: "img", "aria-label": "Board"});
