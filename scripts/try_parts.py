@@ -1,10 +1,11 @@
-"""What each of EfficientZero's parts brings where data is dear: a small game of pictures, learned from 2,000 of its steps.
+"""Ablates EfficientZero's components on a small pixel game, learned from 2,000 environment steps.
 
     python scripts/try_parts.py
     python scripts/try_parts.py seeds=0 steps=500
 
-The game is Rain of `small_games.py`: four drops to be caught, of which random moves catch one in three. The recipe is `experiment=atari_100k` made
-small; each run leaves one part out. Scores are means of 100 games after the last learner step. The last line is one JSON object.
+The game is Rain from `small_games.py`: the agent catches four drops, of which random play catches
+a third. The configuration is a small version of `experiment=atari_100k`, and each run removes one
+component. Scores are means of 100 games after the last learner step. The last line is JSON.
 """
 
 import importlib
@@ -19,13 +20,14 @@ RECIPE = """
     network.head_hidden_size=32 network.value_prefix_size=32 network.projection_size=64
     network.support_transform=false network.value_support_max=4 network.value_support_size=33
     network.reward_support_max=4 network.reward_support_size=33
-    search=gumbel search.num_simulations=16 search.min_value_range=0.1
+    search=gumbel search.num_simulations=16 search.min_value_range=0.1 search.root_value=policy
     selfplay.num_games=4 selfplay.weights_interval=25
-    reanalyze=sampled reanalyze.batch_size=192
+    reanalyze=sampled reanalyze.batch_size=768
     replay=prioritized replay.priority_exponent=0.6 replay.importance_exponent=0.4 replay.final_importance_exponent=1
-    replay.max_env_steps=2000 replay.capacity=4000 replay.min_size=400 replay.samples_per_insert=16
-    targets.discount=0.97 targets.td_steps=5 targets.search_value_start=250 targets.search_value_age=125
-    learner.batch_size=32 learner.learning_rate=3e-3 learner.warmup_steps=100 learner.target_network_interval=50
+    replay.max_env_steps=2000 replay.capacity=4000 replay.min_size=400 replay.samples_per_insert=64
+    targets.discount=0.97 targets.td_steps=5 targets.search_value_start=900 targets.search_value_age=125
+    learner.batch_size=128 learner.learning_rate=3e-3 learner.warmup_steps=100 learner.target_network_interval=50
+    learner.reward_loss_weight=1 learner.value_loss_weight=0.25 learner.weight_decay=1e-4
     learner.consistency_loss_weight=2 learner.max_shift=2 learner.intensity_noise=0.05
     runtime.overlap=false evaluation.interval=0 evaluation.games=100 logger.progress=none logger.tensorboard=false
 """.split()  # noqa: SIM905 (as one would type it)
@@ -37,7 +39,7 @@ PARTS = {
         "targets.search_value_age=null",
         "targets.search_value_start=0",
     ),
-    "without shifted pictures": ("learner.max_shift=0", "learner.intensity_noise=0"),
+    "without image augmentation": ("learner.max_shift=0", "learner.intensity_noise=0"),
     "without value prefix": ("network.value_prefix_size=0",),
     "without mixed value target": (
         "targets.search_value_age=null",
