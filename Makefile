@@ -18,10 +18,10 @@ TEST_ENV := OMP_NUM_THREADS=1 MKL_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1 PYTHONDON
 # Many wait more than they compute, and some take a minute: one worker more than cores, and work is passed on.
 TEST_WORKERS ?= 3
 
-.PHONY: help setup train test test-slow check format docs bench clean
+.PHONY: help setup train test test-slow test-bounds check format docs bench clean
 
 help:  ## this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 setup: $(STAMP)  ## virtual environment in .venv with all that development needs (PYTHON=python3.12 chooses)
 
@@ -42,6 +42,9 @@ test: setup  ## the quick tests
 test-slow: setup  ## the slow tests: learning runs, packaging; and the property tests with fresh examples
 	$(TEST_ENV) $(BIN)/python -m pytest -q -m slow
 	$(TEST_ENV) HYPOTHESIS_PROFILE=fresh $(BIN)/python -m pytest -q -n $(TEST_WORKERS) -m "hypothesis and not slow"
+
+test-bounds:  ## the core tests in temporary environments with the lowest and the newest allowed dependencies
+	$(TEST_ENV) "$(PYTHON)" scripts/check_bounds.py
 
 check: setup  ## lint, format, types, import rules
 	$(BIN)/ruff check .
