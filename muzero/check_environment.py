@@ -1,4 +1,4 @@
-"""`muzero-check-env`: is an environment fit to be trained on?"""
+"""`muzero-check-env`: checks whether an environment is suitable for training."""
 
 import sys
 from collections.abc import Sequence
@@ -12,7 +12,8 @@ def main(arguments: Sequence[str] | None = None) -> None:
     if not given or {"-h", "--help"} & set(given):
         print(
             "muzero-check-env env=<kind> [env.<setting>=<value> ...]\n\n"
-            "Play random games of an environment and report what is wrong with it. Settings are those of muzero-train:\n"
+            "Play random games of an environment and report what is wrong with it. Settings are "
+            "those of muzero-train:\n"
             "  muzero-check-env env=open_spiel env.game=hex env.parameters.board_size=5\n"
             "  muzero-check-env env=gym env.id=my_games:MyGame-v0 env.num_players=2"
         )
@@ -22,7 +23,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
 
 
 def _check(settings: Sequence[str]) -> None:
-    """Print what is wrong with the environment that the settings make, and fail if there is something."""
+    """Prints the problems of the configured environment, and fails if there are any."""
     from muzero.config.compose import compose
     from muzero.envs.check import check_env, observation_warnings
     from muzero.envs.registry import describe_env, make_spec

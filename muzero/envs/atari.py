@@ -1,6 +1,6 @@
-"""Batches of Atari games: ale-py's vector environment, which steps and preprocesses all rows in C++ threads.
+"""Batched Atari games on ale-py's vector environment, which steps them in C++ threads.
 
-Letters: `B` rows (games), `A` actions, `*F` shape of one frame.
+Shapes: `B` games, `A` actions, `*F` shape of one frame.
 """
 
 import difflib
@@ -22,16 +22,17 @@ from muzero.envs.rules import check_actions, check_batch_size, digests, steps_at
 __all__ = ["AtariEnv", "make_spec"]
 
 _NO_LIMIT = 2**30
-# A seeded reset loads the ROM again: 0.1 s, as long as some hundred steps. So a row is seeded anew only at the first
-# game that begins so many steps after its last seeding; the generators that it starts games by run on in between.
+# A seeded reset reloads the ROM, which takes 0.1 s, as long as several hundred steps. An emulator
+# is therefore reseeded only at the first game that starts at least this many steps after its last
+# seeding. In between, its random generators keep running across games.
 _RESEED_STEPS = 5_000
 _LONGEST_REPLAY = 6_000
-"""Moves of a row that are played again to restore it: with 64 rows a minute and a half on two cores."""
+"""Most steps replayed to restore a game. For 64 games this takes 90 s on two cores."""
 _logger = logging.getLogger(__name__)
 
 
 def make_spec(config: AtariConfig) -> EnvSpec:
-    """The spec of `config`'s game; raises ValueError if there is no such game."""
+    """Returns the spec of the configured game. Raises ValueError if it does not exist."""
     env = _make(config, 1)
     try:
         return _spec(config, env)
@@ -40,10 +41,11 @@ def make_spec(config: AtariConfig) -> EnvSpec:
 
 
 class AtariEnv:
-    """`B` games of one ROM. A row is seeded by `reset`'s seed, the row and how often it has been seeded before.
+    """`B` games of one ROM.
 
-    `score` is the game's own reward, `reward` is clipped if `clip_reward` says so. With `episodic_life` a lost life
-    is a termination, and the next episode begins where the game stands.
+    Each emulator's seed derives from the seed of `reset`, its index and the number of times it has
+    been seeded. `score` is the raw game reward; `reward` is clipped if `clip_reward` is set. With
+    `episodic_life`, losing a life terminates the episode and the next one continues the same game.
     """
 
     def __init__(self, config: AtariConfig, batch_size: int):
@@ -60,7 +62,7 @@ class AtariEnv:
         self._legal = np.ones((batch_size, self.spec.num_actions), np.bool_)
         self._seed = 0
         self._seedings = np.zeros(batch_size, np.int64)
-        # Since each row was seeded: its actions, and how many of them had been played at each start of a game.
+        # Per emulator since its last seeding: the actions, and the action count at each game start.
         self._actions: list[list[int]] = [[] for _ in range(batch_size)]
         self._starts: list[list[int]] = [[] for _ in range(batch_size)]
         self._num_steps = np.zeros(batch_size, np.int64)
@@ -70,7 +72,7 @@ class AtariEnv:
         self._to_play = np.zeros(batch_size, np.int32)
 
     def reset(self, seed: int) -> TimeStep:
-        """Starts a new game in every row."""
+        """Starts a new game in every emulator."""
         self._seed = seed
         self._seedings[:] = 0
         self._num_steps[:] = self._steps_at_start
@@ -81,9 +83,9 @@ class AtariEnv:
         return TimeStep.standing(self._frame, self._legal, self._to_play)
 
     def step(self, actions: npt.NDArray[np.integer]) -> TimeStep:
-        """Plays `actions[B]`, each for `frame_skip` frames, and starts new games in the rows whose game is over.
+        """Plays `actions[B]` for `frame_skip` frames each and restarts the games that ended.
 
-        Raises ValueError for an action that does not exist.
+        Raises ValueError for an action that is out of range.
         """
         actions = np.asarray(actions)
         check_actions(self.spec, self._legal, actions)
@@ -112,7 +114,7 @@ class AtariEnv:
         )
 
     def state(self) -> dict[str, Any]:
-        """The seed, each row's moves since it was seeded, and a digest of its frame to verify them by."""
+        """Returns the seed, and each game's actions since seeding and frame digest."""
         return {
             "seed": self._seed,
             "seedings": self._seedings.tolist(),
@@ -124,15 +126,18 @@ class AtariEnv:
         }
 
     def restore(self, state: dict[str, Any]) -> TimeStep:
-        """Goes back to `state` by playing its moves, all rows together.
+        """Restores `state` by replaying its actions in all emulators at once.
 
-        Raises ValueError if that would take too long, if it is of another batch size, or if the games came out otherwise.
+        Raises:
+            ValueError: The replay would take too long, the batch size differs, or the replayed
+                frames do not match the saved digests.
         """
         check_batch_size(self.spec, len(state["actions"]), self.batch_size)
         longest = max(map(len, state["actions"]))
         if longest > _LONGEST_REPLAY:
             raise ValueError(
-                f"{self.spec.name}: {longest:,} moves would have to be played again, which takes minutes"
+                f"{self.spec.name}: {longest:,} moves would have to be replayed, which takes "
+                "minutes"
             )
         self._seed = state["seed"]
         self._seedings[:] = state["seedings"]
@@ -143,26 +148,26 @@ class AtariEnv:
         self._replay()
         if digests(self._frame) != state["digests"]:
             raise ValueError(
-                f"{self.spec.name}: the saved games came out otherwise when played again; "
-                "restore them with the version of ale-py and the env settings that they were saved with"
+                f"{self.spec.name}: the saved games turned out differently when replayed; restore "
+                "them with the version of ale-py and the env settings that they were saved with"
             )
         return TimeStep.standing(self._frame, self._legal, self._to_play)
 
     def close(self) -> None:
-        """Frees the emulators and ends their threads."""
+        """Frees the emulators and stops their threads."""
         self._release()
 
     def _replay(self) -> None:
         lengths = np.array([len(actions) for actions in self._actions])
         num_steps = int(lengths.max())
         _logger.info(
-            "%s: playing %d steps again to restore %d games",
+            "%s: replaying %d steps to restore %d games",
             self.spec.name,
             num_steps,
             self.batch_size,
         )
-        # The vector environment steps all rows at once. So that all arrive together, rows with fewer actions play
-        # on with action 0 until it is their turn to be seeded.
+        # The vector environment steps all emulators at once. To make them finish together, those
+        # with fewer actions play action 0 until it is time to seed them.
         self._begin(seeded=np.ones(self.batch_size, np.bool_))
         for step in range(num_steps + 1):
             played = step - num_steps + lengths
@@ -175,7 +180,7 @@ class AtariEnv:
                 self._play(np.array([row[count] if count >= 0 else 0 for count, row in moves]))
 
     def _start_games(self, rows: BoolArray) -> None:
-        """Starts new games in `rows[B]`, with a new seed where the last one is long ago."""
+        """Starts new games where `rows[B]` is set, reseeding the emulators that are due."""
         seeded = rows & (np.array([len(actions) for actions in self._actions]) >= _RESEED_STEPS)
         self._num_steps[rows] = 0
         self._num_game_steps[rows] = 0
@@ -188,11 +193,11 @@ class AtariEnv:
         self._begin(seeded=seeded, unseeded=rows & ~seeded)
 
     def _begin(self, *, seeded: BoolArray, unseeded: BoolArray | None = None) -> None:
-        """Resets the games of `seeded[B]` and `unseeded[B]`."""
+        """Resets the games selected by `seeded[B]` or `unseeded[B]`."""
         rows = seeded if unseeded is None else seeded | unseeded
         if not rows.any():
             return
-        # 31 bits, as the seeds are ints in C++; -1 lets a row's generators run on.
+        # Seeds have 31 bits because they are C++ ints; -1 keeps an emulator's generators running.
         seeds = np.array(
             [
                 SeedSequence(self._seed, spawn_key=(row, int(self._seedings[row]))).generate_state(
@@ -205,22 +210,22 @@ class AtariEnv:
             ],
             np.int64,
         )
-        self._note(*self._env.reset(seed=seeds, options={"reset_mask": rows}))
+        self._store_observation(*self._env.reset(seed=seeds, options={"reset_mask": rows}))
 
     def _play(
         self, actions: npt.NDArray[np.integer]
     ) -> tuple[npt.NDArray[np.float32], BoolArray, BoolArray]:
-        """Score, whether the game is over and whether a life was lost, `[B]` each."""
+        """Steps all games and returns the score, game over and life lost, each of shape `[B]`."""
         lives = self._lives
         observation, reward, over, _, info = self._env.step(actions.astype(np.int64))
-        self._note(observation, info)
+        self._store_observation(observation, info)
         return (
             np.asarray(reward, np.float32),
             np.asarray(over, np.bool_),
             (self._lives < lives) & (self._lives > 0),
         )
 
-    def _note(self, observation: npt.NDArray[np.uint8], info: dict[str, Any]) -> None:
+    def _store_observation(self, observation: npt.NDArray[np.uint8], info: dict[str, Any]) -> None:
         frame = observation[:, 0]
         self._frame = frame[:, None] if self._config.grayscale else frame.transpose(0, 3, 1, 2)
         self._lives = np.array(info["lives"], np.int64)
@@ -235,8 +240,9 @@ def _make(config: AtariConfig, batch_size: int) -> AtariVectorEnv:
     return AtariVectorEnv(
         config.game,
         batch_size,
-        # Rows are reset by us right after their end, before this mode would do it. Its same-step mode costs a second
-        # observation, and its own cut of episodes returns a final frame that is mixed with the frame before.
+        # This class resets finished games itself, before this mode would. ale-py's same-step mode
+        # costs a second observation, and its truncation returns a final frame that is mixed with
+        # the previous frame.
         autoreset_mode=AutoresetMode.NEXT_STEP,
         max_num_frames_per_episode=_NO_LIMIT,
         img_height=config.screen_size,
@@ -245,10 +251,10 @@ def _make(config: AtariConfig, batch_size: int) -> AtariVectorEnv:
         stack_num=1,
         frameskip=config.frame_skip,
         maxpool=config.frame_skip > 1,
-        noop_max=config.noop_max + 1,  # exclusive there
+        noop_max=config.noop_max + 1,  # ale-py's bound is exclusive
         repeat_action_probability=config.repeat_action_probability,
         full_action_space=config.full_action_space,
-        # Its own form of episodic lives starts the whole game again at every lost life.
+        # ale-py's episodic life restarts the whole game after every lost life.
         episodic_life=False,
         reward_clipping=False,
         use_fire_reset=False,
@@ -258,7 +264,7 @@ def _make(config: AtariConfig, batch_size: int) -> AtariVectorEnv:
 def _release(env: AtariVectorEnv) -> None:
     """Frees the native emulators, which ale-py's `close` leaves to the garbage collector.
 
-    The trainer skips the last collection at exit, and nanobind reports what is still alive as leaked.
+    The trainer skips the final collection at exit, and nanobind reports live objects as leaked.
     """
     env.close()
     del env.ale

@@ -1,6 +1,6 @@
-"""The one environment type: `B` games side by side, stepped with one call.
+"""The environment interface: a batch of `B` games that are stepped with one call.
 
-Letters: `B` rows (games), `A` actions. `*F` is the shape of one frame, `EnvSpec.frame_shape`.
+Shapes: `B` games, `A` actions, `*F` shape of one frame (`EnvSpec.frame_shape`).
 """
 
 from dataclasses import dataclass, field
@@ -17,78 +17,88 @@ FloatArray = npt.NDArray[np.float32]
 IntArray = npt.NDArray[np.int32]
 BoolArray = npt.NDArray[np.bool_]
 IS_ALLOWED = "is_allowed"
-"""Attribute that marks warnings of what the user's settings have allowed."""
+"""Log record attribute that marks a warning about something the user's settings allow."""
 
 MOST_ACTIONS = 2**20
-"""Numbers of a policy. A network's last layer takes a gigabyte for so many, and a stored position four megabytes."""
+"""Maximum policy size. At this size the last layer takes 1 GB and a stored position 4 MB."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EnvSpec:
-    """What the rest of the trainer has to know of an environment."""
+    """Static description of an environment, as the rest of the trainer needs it."""
 
     name: str
-    """Names run folders and messages."""
+    """Used in run directory names and messages."""
     frame_shape: tuple[int, ...]
     """Shape of one frame: `(features,)` or `(channels, height, width)`."""
     frame_dtype: np.dtype[Any]
-    """dtype of a frame: uint8 (pictures, boards), bool or float32."""
+    """Data type of a frame: uint8 (images, boards), bool or float32."""
     observation_scale: float = 1.0
-    """The network sees frames multiplied by this: 1/255 for pictures in uint8."""
+    """Factor applied to frames before the network; 1/255 for uint8 images."""
     num_stacked_frames: int = 1
-    """Newest frames that make one observation; see `observation_shape`."""
+    """Number of most recent frames in one observation; see `observation_shape`."""
     num_actions: int
-    """Size of the action axis of masks and policies, illegal actions included; see `ActionSpec` where actions are rows."""
+    """Size of the action axis of masks and policies, including illegal actions.
+
+    For multi-discrete and continuous actions it equals `ActionSpec.num_parameters`.
+    """
     actions: ActionSpec = PLAIN
-    """What an action is: a number below `num_actions`, or a row of numbers."""
+    """The action type: an integer below `num_actions`, or a vector."""
     action_factors: tuple[int, ...] = ()
-    """Where an action is a tuple of choices: how many there are for each, so that networks can share what is learned of a
-    choice. The number of an action is read in mixed radix, the first factor most significant. Empty where it is not one."""
+    """Sizes of the choices that a discrete action is composed of; empty if it is not factored.
+
+    Networks use them to share what they learn about a choice. The action index is read in mixed
+    radix, with the first factor most significant.
+    """
     chance_channels: tuple[int, ...] = ()
-    """Where a frame shows apart from all else what chance did last: those places of its first axis. Encoders of chance codes
-    then look at nothing else. Empty where no part of a frame is chance's alone."""
+    """Indices on a frame's first axis that show only the latest chance outcome; may be empty.
+
+    If there are any, the chance code encoder sees only these.
+    """
     num_players: int = 1
     """1 or 2; two players are zero-sum."""
     turn_order: str = "single"
-    """`single` (one player), `alternating` (strictly), `repeated` (a player may move twice in a row)."""
+    """`single` (one player), `alternating` (strictly), or `repeated` (a player may move twice)."""
     return_bounds: tuple[float, float] | None = None
-    """Lowest and highest undiscounted return of an episode, seen by one player; None where unknown."""
+    """Lowest and highest undiscounted episode return for one player; None if unknown."""
     max_episode_steps: int | None = None
-    """Steps after which an episode is truncated or surely over; None where unknown."""
+    """Upper bound on the episode length in steps; None if unknown."""
     symmetries: Symmetries | None = field(default=None, compare=False)
-    """Turns of the board under which the game is the same; None where none is known."""
+    """Board symmetries that leave the game unchanged; None if none are known."""
     notes: tuple[str, ...] = field(default=(), compare=False)
-    """How the environment was read where that is not plain, for its user to check."""
+    """Non-obvious decisions about how the environment is interpreted, for the user to check."""
     warnings: tuple[str, ...] = field(default=(), compare=False)
-    """What may make a saved agent play worse than it did, such as changes to the environment."""
+    """Reasons why a saved agent may play worse than before, such as environment changes."""
 
     def __post_init__(self) -> None:
-        """Raises ValueError if actions are too many, factors or rows do not make them, or chance's channels are not a frame's."""
+        """Raises ValueError for too many actions, or inconsistent action or chance fields."""
         if self.num_actions > MOST_ACTIONS:
             raise ValueError(
-                f"{self.name}: a policy would tell {self.num_actions:,} choices apart, and the most is {MOST_ACTIONS:,}: "
-                "make an action of several smaller choices (MultiDiscrete), or of floats where it is a quantity (Box)"
+                f"{self.name}: the policy would need {self.num_actions:,} outputs, and the most "
+                f"is {MOST_ACTIONS:,}: make an action of several smaller choices (MultiDiscrete), "
+                "or use floats if it is a quantity (Box)"
             )
         if self.actions.is_row and self.actions.num_parameters != self.num_actions:
             raise ValueError(
-                f"{self.name}: num_actions is {self.num_actions}, and a policy over {self.actions} has "
-                f"{self.actions.num_parameters} numbers"
+                f"{self.name}: num_actions is {self.num_actions}, and a policy over "
+                f"{self.actions} has {self.actions.num_parameters} numbers"
             )
         if self.action_factors and prod(self.action_factors) != self.num_actions:
             raise ValueError(
-                f"{self.name}: action_factors={self.action_factors} make {prod(self.action_factors)} actions, and "
-                f"num_actions is {self.num_actions}; their product must be that, or leave them empty"
+                f"{self.name}: action_factors={self.action_factors} make "
+                f"{prod(self.action_factors)} actions, and num_actions is {self.num_actions}; "
+                "their product must be that, or leave them empty"
             )
         chance = self.chance_channels
         if len(set(chance)) < len(chance) or not set(chance) <= set(range(self.frame_shape[0])):
             raise ValueError(
-                f"{self.name}: chance_channels={chance} must be different places of a frame's first axis, 0 to "
-                f"{self.frame_shape[0] - 1}"
+                f"{self.name}: chance_channels={chance} must be distinct indices on a frame's "
+                f"first axis, 0 to {self.frame_shape[0] - 1}"
             )
 
     @property
     def observation_shape(self) -> tuple[int, ...]:
-        """Shape of a stacked observation: frames are joined along the first axis, oldest first."""
+        """Shape of an observation: frames concatenated along the first axis, oldest first."""
         return (self.frame_shape[0] * self.num_stacked_frames, *self.frame_shape[1:])
 
     @property
@@ -100,35 +110,39 @@ class EnvSpec:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class TimeStep:
-    """`B` rows after a step (or a reset). Rows whose episode has ended have been reset already.
+    """A batch after a step or a reset. Games whose episode ended have already been reset.
 
-    `frame`, `legal` and `to_play` belong to the position that is to be played now; `reward`, `terminated`,
-    `truncated`, `score` and `final_*` belong to the move just made. The arrays are the caller's to keep: an
-    environment never writes to one that it has returned.
+    `frame`, `legal` and `to_play` describe the position to be played next. `reward`, `terminated`,
+    `truncated`, `score` and `final_*` describe the move just made. The caller owns the arrays: an
+    environment never writes to an array it has returned.
     """
 
     frame: npt.NDArray[Any]
     """`[B, *F]` newest frame."""
     legal: BoolArray
-    """`[B, A]` legal actions; at least one per row."""
+    """`[B, A]` legal action mask; each game has at least one legal action."""
     to_play: IntArray
     """`[B]` player to move, 0 or 1."""
     reward: FloatArray
-    """`[B]` reward of the move just made, seen by its mover; 0 after a reset."""
+    """`[B]` reward of the last move, for the player who made it; 0 after a reset."""
     score: FloatArray
-    """`[B]` the environment's own reward of the move, neither scaled nor clipped, seen by its mover."""
+    """`[B]` raw reward of the last move (not scaled or clipped), for the player who made it."""
     terminated: BoolArray
-    """`[B]` the move ended the episode; the state behind it has value 0."""
+    """`[B]` whether the move terminated the episode; the following state has value 0."""
     truncated: BoolArray
-    """`[B]` the episode was cut after the move; the state behind it is bootstrapped. Never with `terminated`."""
+    """`[B]` whether the episode was truncated after the move; never set with `terminated`.
+
+    The value of the following state is bootstrapped.
+    """
     final_frame: npt.NDArray[Any] | None = None
-    """`[B, *F]` frame of the state behind a cut; only rows with `truncated` are meaningful. None if no row is."""
+    """`[B, *F]` last frame of a truncated episode; valid only where `truncated`. None if none is.
+    """
     final_to_play: IntArray | None = None
-    """`[B]` player to move behind a cut; like `final_frame`."""
+    """`[B]` player to move at `final_frame`; valid under the same conditions."""
 
     @classmethod
     def standing(cls, frame: npt.NDArray[Any], legal: BoolArray, to_play: IntArray) -> "TimeStep":
-        """The positions to be played now, after no move; copies."""
+        """Returns a time step with copies of these positions, zero reward and no end flags."""
         num_rows = len(frame)
         return cls(
             frame=frame.copy(),
@@ -142,31 +156,31 @@ class TimeStep:
 
 
 class BatchedEnv(Protocol):
-    """`B` games in lock step.
+    """`B` games that are stepped in lockstep.
 
-    Row `i`'s randomness derives from `reset`'s seed and `i` alone, so rows never influence each other and the same
-    seed and actions give the same games.
+    The randomness of game `i` depends only on the seed of `reset` and on `i`. Games therefore never
+    influence each other, and the same seed and actions reproduce the same games.
     """
 
     spec: EnvSpec
     batch_size: int
 
     def reset(self, seed: int) -> TimeStep:
-        """Start a new episode in every row."""
+        """Starts a new episode in every game."""
         ...
 
     def step(self, actions: ActionArray) -> TimeStep:
-        """Play `actions[B]`, or `[B, D]` where they are rows (all legal), and reset the rows whose episode ended."""
+        """Plays legal `actions` (`[B]` or `[B, D]`) and resets the games whose episode ended."""
         ...
 
     def state(self) -> dict[str, Any]:
-        """JSON-serialisable state that `restore` continues from, bit for bit (rows' moves and seeds)."""
+        """Returns a JSON-serializable state (actions and seeds) from which `restore` is exact."""
         ...
 
     def restore(self, state: dict[str, Any]) -> TimeStep:
-        """Go back to `state`; returns the time step (reward 0, no end flags) of the positions to be played now."""
+        """Restores `state` and returns the current positions, with zero reward and no end flags."""
         ...
 
     def close(self) -> None:
-        """Free what the environment holds."""
+        """Releases the environment's resources."""
         ...

@@ -1,7 +1,8 @@
-"""A position of any OpenSpiel board game as a drawing: cells with pieces, and the cells that a move touches.
+"""Converts OpenSpiel positions to grids of pieces for display, and moves to the cells they touch.
 
-Nothing here knows rules. Cells are read from OpenSpiel's own text of a position, or from its observation where that says for
-every cell which one thing stands there; a game that shows neither is drawn as text, and its moves are chosen from a list.
+This module knows no game rules. Cells are parsed from OpenSpiel's text of a position, or read from
+the observation tensor if it is one-hot per cell. Other games are displayed as text, and their moves
+are chosen from a list.
 """
 
 import re
@@ -14,9 +15,9 @@ from muzero.envs.states import State
 
 _ANSI = re.compile(r"\x1b\[[0-9;]*m")
 _SQUARE = re.compile(r"([a-z])(\d+)")
-_OTHER_SQUARES = re.compile(r"\d+[a-z]")  # shogi's 7g is no column g, row 7
+_OTHER_SQUARES = re.compile(r"\d+[a-z]")  # in shogi, 7g does not mean column g, row 7
 _LETTERS = "abcdefghijklmnopqrstuvwxyz"
-# Pieces of player 0, of player 1, and what is no piece; other games are read by the last line.
+# Tokens for player 0, player 1 and empty cells. Unlisted games use `_USUAL_PIECES`.
 _PIECES = {
     "breakthrough": ("b", "w", "."),
     "checkers": ("o8", "+*", "."),
@@ -40,31 +41,31 @@ _STYLES = {
 
 @dataclass(frozen=True, slots=True)
 class Cell:
-    """What stands on a cell."""
+    """The piece on a cell."""
 
     token: str
-    """As OpenSpiel writes it."""
+    """The piece in OpenSpiel's notation."""
     player: int | None
-    """Whose it is; None if nobody's, or not known."""
+    """The owner; None if neutral or unknown."""
 
 
 @dataclass(frozen=True, slots=True)
 class Board:
-    """A drawing of one position."""
+    """One position, prepared for display."""
 
     style: str
-    """`square`, `drop` (pieces fall down columns), `hex`, `stones`, `discs`, `chess`, or `text` (no cells)."""
+    """`square`, `drop` (pieces fall), `hex`, `stones`, `discs`, `chess` or `text` (no cells)."""
     text: str
-    """OpenSpiel's own text."""
+    """OpenSpiel's text of the position."""
     rows: int = 0
     columns: int = 0
     cells: list[Cell | None] = field(default_factory=list)
-    """`[rows * columns]`, row by row from the top; None where nothing stands."""
+    """`[rows * columns]` in row-major order from the top; None for an empty cell."""
     row_labels: list[str] = field(default_factory=list)
     column_labels: list[str] = field(default_factory=list)
 
     def as_dict(self) -> dict[str, Any]:
-        """For JSON: a cell is `[token, player]` or null."""
+        """Returns the board as JSON data, in which a cell is `[token, player]` or null."""
         return {
             "style": self.style,
             "text": self.text,
@@ -76,7 +77,7 @@ class Board:
         }
 
     def as_text(self) -> str:
-        """The cells with their labels, for a terminal; OpenSpiel's text where there are none."""
+        """Formats the labeled grid for a terminal; returns OpenSpiel's text if there is no grid."""
         if not self.cells:
             return self.text
         width = max(len(cell.token) if cell else 1 for cell in self.cells)
@@ -94,7 +95,7 @@ class Board:
 
 
 class BoardReader:
-    """Draws positions of one game."""
+    """Converts the positions of one game to `Board` objects."""
 
     def __init__(self, game: Any) -> None:
         """`game` is a `pyspiel.Game`."""
@@ -109,12 +110,12 @@ class BoardReader:
         self._size = (shape[-2], shape[-1]) if len(shape) in (2, 3) else None
         num_cells = 0 if self._size is None else self._size[0] * self._size[1]
         self.plays_cells: bool = game.num_distinct_actions() in (num_cells, num_cells + 1)
-        """Whether an action is just a cell, or a pass."""
+        """Whether every action is a cell index or a pass."""
         self._num_planes = shape[0] if len(shape) == 3 else 0
         self._has_planes = self._num_planes > 1 and self._fits_planes(game.new_initial_state())
 
     def read(self, state: State) -> Board:
-        """The drawing of `state`."""
+        """Returns the board of `state`."""
         text = _ANSI.sub("", str(state)).rstrip("\n")
         if self._size is None:
             return Board("text", text)
@@ -147,11 +148,11 @@ class BoardReader:
         )
 
     def cells_of(self, board: Board, action: int, name: str) -> list[int]:
-        """The cells that a move touches, in order (from, to); empty if the drawing cannot tell.
+        """Returns the cells that a move touches, in order (from, to); empty if unknown.
 
         Args:
             board: The position before the move.
-            name: What OpenSpiel calls the move there.
+            name: OpenSpiel's name of the move in that position.
         """
         if not board.cells:
             return []
@@ -200,11 +201,11 @@ class BoardReader:
         return (tokens, list("87654321"), list("abcdefgh")) if len(tokens) == 64 else None
 
     def _planes(self, state: State) -> Any:
-        """`[planes, rows * columns]` of the observation, as player 0 has it."""
+        """Returns player 0's observation as `[planes, rows * columns]`."""
         return np.asarray(state.observation_tensor(0), np.float32).reshape(self._num_planes, -1)
 
     def _fits_planes(self, state: State) -> bool:
-        """Whether exactly one plane has a one at every cell, and moves name cells."""
+        """Returns whether the planes are one-hot at every cell and move names refer to cells."""
         if state.is_chance_node() or self._size is None:
             return False
         planes = self._planes(state)
@@ -216,7 +217,7 @@ class BoardReader:
         )
 
     def _grid_of_planes(self, state: State) -> list[str]:
-        """One token a cell; the plane that is the fullest in the initial position is that of empty cells."""
+        """Returns one token per cell. The fullest plane of the initial position means "empty"."""
         empty = int(self._planes(state.get_game().new_initial_state()).sum(axis=1).argmax())
         names = iter("xo" + _LETTERS[:14].replace("o", ""))
         tokens = ["." if plane == empty else next(names, "?") for plane in range(self._num_planes)]
@@ -228,7 +229,7 @@ def _letter(column: int) -> str:
 
 
 def _is_header(parts: list[str], columns: int) -> bool:
-    """Whether a line of text is the alphabet (perhaps without i) that names the columns."""
+    """Returns whether a line holds the column letters (possibly skipping i)."""
     letters = "".join(parts)
     return (
         len(letters) == columns >= 2
@@ -239,7 +240,7 @@ def _is_header(parts: list[str], columns: int) -> bool:
 
 
 def _row_of(parts: list[str], columns: int) -> tuple[str, list[str]] | None:
-    """Label and cells of a line of text; None if it is no row of the board."""
+    """Returns the label and cells of a line of text; None if it is not a row of the board."""
     if len(parts) == columns > 1 and all(len(part) == 1 or part.isdigit() for part in parts):
         return "", parts
     if len(parts) >= columns + 1 and parts[0].isdigit() and parts[1 + columns :] in ([], parts[:1]):

@@ -1,6 +1,6 @@
-"""Plays random games against an environment and tells in plain sentences what is wrong with it.
+"""Checks an environment by playing random games, and describes the problems it finds.
 
-Letters: `B` rows (games), `A` actions, `*F` shape of one frame.
+Shapes: `B` games, `A` actions, `*F` shape of one frame.
 """
 
 import dataclasses
@@ -22,43 +22,44 @@ from muzero.envs.trial import omitted_state, play_randomly
 _NUM_REPLAYED_STEPS = 20
 _PROBE_MOVES = 4_096
 _NOT_REPEATABLE = (
-    "the same seed and actions gave different games. Training works, but no run of it can be repeated: "
-    "draw all chance from self.np_random, and let reset() leave nothing of the game before"
+    "the same seed and actions gave different games. Training works, but runs cannot be "
+    "reproduced: take all randomness from self.np_random, and make reset() clear all state of the "
+    "previous game"
 )
-_FAINT = 0.1
-"""Share of their space's bounds that observations in bytes should reach."""
+_MIN_RANGE_USED = 0.1
+"""Fraction of the space's upper bound that uint8 observations are expected to reach."""
 
 
 def check_env(
     config: EnvConfig, *, num_steps: int = 300, batch_size: int = 4, seed: int = 0
 ) -> list[str]:
-    """Problems found in `num_steps` steps of `batch_size` random games; empty if there are none."""
+    """Returns the problems found in `num_steps` steps of `batch_size` random games."""
     try:
         if isinstance(config, GymConfig) and config.interface is None:
-            config = describe_env(config)  # as a new run reads it
+            config = describe_env(config)  # as a new run would
         env = make_env(config, batch_size)
     except ValueError as error:
         return [str(error)]
     problems: list[str] = []
-    adapters, warned = logging.getLogger("muzero.envs"), _Warned(problems)
-    adapters.addHandler(warned)
+    adapters, collector = logging.getLogger("muzero.envs"), _WarningCollector(problems)
+    adapters.addHandler(collector)
     try:
         _check_games(env, num_steps, seed, problems)
         if isinstance(config, GymConfig):
             _check_bounds(env, config, min(num_steps, 100), seed, problems)
         short, carried = min(num_steps, 100), None
-        if _repeats(env, short, seed):
-            _check_rows(env, config, short, seed, problems)
+        if _is_reproducible(env, short, seed):
+            _check_independence(env, config, short, seed, problems)
         else:
             if isinstance(config, GymConfig):
                 carried = state_across_resets(config, short)
             problems.append(carried or f"{env.spec.name}: {_NOT_REPEATABLE}")
         if carried is None:  # otherwise it fails for the same reason
             _check_restore(env, min(num_steps, 50), seed, problems)
-    except (ValueError, AssertionError) as error:  # what the adapters refuse, told by them
+    except (ValueError, AssertionError) as error:  # errors raised by the adapters
         problems.append(str(error))
     finally:
-        adapters.removeHandler(warned)
+        adapters.removeHandler(collector)
         env.close()
     return list(dict.fromkeys(problems))
 
@@ -90,15 +91,16 @@ def state_across_resets(config: GymConfig, num_steps: int) -> str | None:
     if _same(first, again, names=("frame",)):
         what, fix = "rewards or episode ends", FIX_REWARDS
     return (
-        f"{config.id}: the same seed and actions gave different games ({what} differ) in an environment that had been "
-        "used before, but not in a new one: it keeps state across reset(). That state is not saved, so evaluation and an "
-        "exported agent meet a different environment than training did. Let reset() clear it; if it is the running "
-        f"statistics of a normalizing wrapper, remove the wrapper and {fix}"
+        f"{config.id}: the same seed and actions gave different games ({what} differ) in an "
+        "environment that had been used before, but not in a new one: it keeps state across "
+        "reset(). That state is not saved, so evaluation and an exported agent meet a different "
+        "environment than training did. Let reset() clear it; if it is the running statistics of "
+        f"a normalizing wrapper, remove the wrapper and {fix}"
     )
 
 
-class _Warned(logging.Handler):
-    """Counts what adapters warn of as problems, but for restarts that the settings allow."""
+class _WarningCollector(logging.Handler):
+    """Records adapter warnings as problems, except those that the settings allow."""
 
     def __init__(self, problems: list[str]) -> None:
         super().__init__(logging.WARNING)
@@ -112,7 +114,7 @@ class _Warned(logging.Handler):
 
 
 def _check_games(env: BatchedEnv, num_steps: int, seed: int, problems: list[str]) -> None:
-    """Shapes, dtypes, ranges, ends, and returns of random games."""
+    """Checks the shapes, dtypes, ranges, episode ends and returns of random games."""
     spec, rng = env.spec, np.random.default_rng(seed)
     now = env.reset(seed)
     problems += _faults(spec, env.batch_size, now)
@@ -144,16 +146,18 @@ def _check_games(env: BatchedEnv, num_steps: int, seed: int, problems: list[str]
             )
         returns[now.terminated | now.truncated] = 0
         lengths[now.terminated | now.truncated] = 0
-    if spec.observation_scale < 1 and 0 < largest * spec.observation_scale < _FAINT:
+    if spec.observation_scale < 1 and 0 < largest * spec.observation_scale < _MIN_RANGE_USED:
         problems.append(
-            f"{spec.name}: no observation held more than {largest:g}, though the space allows {1 / spec.observation_scale:g}: scaled by "
-            "that, they hardly differ for a network; give the space the bounds that they have"
+            f"{spec.name}: no observation held more than {largest:g}, though the space allows "
+            f"{1 / spec.observation_scale:g}: after scaling they hardly differ for the network; "
+            "give the space their actual bounds"
         )
     first, second = by_mover
     if len(first) + len(second) >= 16 and first and second and min(first) > 0 > max(second):
         problems.append(
-            f"{spec.name}: every reward was positive for a move of player 0 and negative for a move of player 1; "
-            "unless player 0 wins all games of random players, the reward is not the mover's own, as it must be"
+            f"{spec.name}: every reward was positive for a move of player 0 and negative for a "
+            "move of player 1; unless player 0 wins all games of random players, the reward is "
+            "not the mover's own, as it must be"
         )
 
 
@@ -163,7 +167,7 @@ def _arrays(step: TimeStep) -> dict[str, npt.NDArray[Any]]:
 
 
 def _faults(spec: EnvSpec, batch_size: int, step: TimeStep) -> list[str]:
-    """What is wrong with the arrays of one time step."""
+    """Returns the problems with the arrays of one time step."""
     frame = (batch_size, *spec.frame_shape), spec.frame_dtype
     row = (batch_size,)
     expected: dict[str, tuple[tuple[int, ...], Any]] = {
@@ -208,12 +212,13 @@ def _return_faults(
     if not outside.size:
         return []
     return [
-        f"{spec.name}: an episode returned {outside[0]:g}, outside of its bounds [{lowest:g}, {highest:g}]"
+        f"{spec.name}: an episode returned {outside[0]:g}, outside of its bounds [{lowest:g}, "
+        f"{highest:g}]"
     ]
 
 
 def _trajectory(env: BatchedEnv, now: TimeStep, num_steps: int, seed: int) -> list[TimeStep]:
-    """`now` and the steps that follow it under random actions of `seed`."""
+    """Returns `now` and the steps that follow it under random actions seeded by `seed`."""
     rng, steps = np.random.default_rng(seed), [now]
     for _ in range(num_steps):
         steps.append(env.step(env.spec.actions.random_moves(steps[-1].legal, rng)))
@@ -230,8 +235,8 @@ def _same(
     )
 
 
-def _repeats(env: BatchedEnv, num_steps: int, seed: int) -> bool:
-    """Whether the seed and the actions determine a game."""
+def _is_reproducible(env: BatchedEnv, num_steps: int, seed: int) -> bool:
+    """Returns whether the seed and the actions determine the games."""
     first, second = (_trajectory(env, env.reset(seed), num_steps, seed) for _ in range(2))
     return _same(first, second)
 
@@ -239,7 +244,7 @@ def _repeats(env: BatchedEnv, num_steps: int, seed: int) -> bool:
 def _check_bounds(
     env: BatchedEnv, config: GymConfig, num_steps: int, seed: int, problems: list[str]
 ) -> None:
-    """Observations stay near the bounds of their space, by which they are scaled."""
+    """Checks that observations stay near the bounds of their space, which are used for scaling."""
     from muzero.envs.gym_row import make_row  # needs gymnasium
 
     row = make_row(config)
@@ -249,20 +254,21 @@ def _check_bounds(
     frames = [step.frame for step in _trajectory(env, env.reset(seed), num_steps, seed)]
     numbers = np.stack(frames)[:, :, : len(low)].astype(np.float64)
     beyond = np.maximum(numbers - high, low - numbers)
-    # Many environments go a little further than they say, which harms nobody.
+    # Many environments slightly exceed their declared bounds, which is harmless.
     far = np.isfinite(beyond) & (beyond > size)
     if far.any():
         times = (beyond / np.where(size > 0, size, 1.0))[far].max()
         problems.append(
-            f"{env.spec.name}: an observation held a number outside of its space's bounds, by {times:.3g} times their range; the network "
-            "sees numbers scaled by these: give the space bounds that its numbers keep, or none (-np.inf, np.inf)"
+            f"{env.spec.name}: an observation held a number outside of its space's bounds, by "
+            f"{times:.3g} times their range; the network sees numbers scaled by these: give the "
+            "space bounds that the observations respect, or none (-np.inf, np.inf)"
         )
 
 
-def _check_rows(
+def _check_independence(
     env: BatchedEnv, config: EnvConfig, num_steps: int, seed: int, problems: list[str]
 ) -> None:
-    """Rows differ from each other where seeds matter at all, and do not depend on the size of the batch."""
+    """Checks that games differ if seeds matter at all, and do not depend on the batch size."""
     runs = []
     for run_seed in (seed, seed + 1):
         step, frames = env.reset(run_seed), []
@@ -277,7 +283,8 @@ def _check_rows(
     seeds_matter = not np.array_equal(runs[0][:length], runs[1][:length])
     if seeds_matter and any((run[:, 1:] == run[:, :1]).all() for run in runs):
         problems.append(
-            f"{env.spec.name}: all rows play the same game though other seeds give other games"
+            f"{env.spec.name}: all environments of a batch play the same game, although different "
+            "seeds give different games"
         )
 
     single = make_env(config, 1)
@@ -289,7 +296,9 @@ def _check_rows(
                 np.array_equal(row.frame[0], batch.frame[0])
                 and np.array_equal(row.legal[0], batch.legal[0])
             ):
-                problems.append(f"{env.spec.name}: row 0 depends on the other rows of its batch")
+                problems.append(
+                    f"{env.spec.name}: environment 0 depends on the other environments of its batch"
+                )
                 break
             actions = env.spec.actions.random_moves(batch.legal, rng)
             row, batch = single.step(actions[:1]), env.step(actions)
@@ -298,7 +307,7 @@ def _check_rows(
 
 
 def _common_actions(spec: EnvSpec, step: TimeStep, number: int) -> ActionArray | None:
-    """The same action for all rows, another one for each `number`; None if there is none that all may play."""
+    """Returns one action for all games, varying with `number`; None if none is legal in all."""
     common: npt.NDArray[np.bool_] = np.logical_and.reduce(step.legal, axis=0)
     if spec.actions.is_row:
         action = spec.actions.random_moves(common[None], np.random.default_rng(number))
@@ -317,10 +326,10 @@ def _check_restore(env: BatchedEnv, num_steps: int, seed: int, problems: list[st
         return
     onwards = _trajectory(env, now, _NUM_REPLAYED_STEPS, seed)
     again = env.restore(saved)
-    # The rest of a step is of the move before.
+    # The other fields describe the previous move.
     if not _same([now], [again], names=("frame", "legal", "to_play")):
-        problems.append(f"{name}: a restored state shows other positions than were saved")
+        problems.append(f"{name}: a restored state shows different positions than were saved")
     elif not _same(onwards[1:], _trajectory(env, again, _NUM_REPLAYED_STEPS, seed)[1:]):
         problems.append(
-            f"{name}: games that go on from a restored state differ from those that were saved"
+            f"{name}: games that continue from a restored state differ from those that were saved"
         )

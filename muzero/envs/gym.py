@@ -1,6 +1,6 @@
-"""Batches of Gymnasium environments, for one player or two.
+"""Batched Gymnasium environments for one or two players.
 
-Letters: `B` rows (games), `A` actions, `*F` shape of one frame.
+Shapes: `B` environments, `A` actions, `*F` shape of one frame.
 """
 
 from collections.abc import Iterable
@@ -33,13 +33,16 @@ from muzero.envs.running_statistics import running_statistics
 __all__ = ["GymEnv", "describe_env", "make_spec"]
 
 _LONGEST_REPLAY = 100_000
-"""Moves of an episode that are kept, to be played again. Where nothing ever ends an episode they would fill the memory, and resuming a run
-would take as long as the run."""
+"""Most actions kept per episode for `restore` to replay.
+
+Without a limit, an endless episode would fill the memory, and resuming would take as long as the
+run itself.
+"""
 _ROWS: dict[str, type[LoopRows | AsyncRows]] = {"sync": LoopRows, "async": AsyncRows}
 
 
 def describe_env(config: GymConfig) -> GymConfig:
-    """Returns `config` with the environment's spaces in `env.interface`, and two players for PettingZoo.
+    """Returns `config` with the spaces saved in `env.interface`, and two players for PettingZoo.
 
     Raises:
         ValueError: The environment is not supported, or a wrapper keeps running statistics.
@@ -53,7 +56,7 @@ def describe_env(config: GymConfig) -> GymConfig:
 
 
 def make_spec(config: GymConfig) -> EnvSpec:
-    """The spec of `config`'s environment; raises ValueError for one that is not supported."""
+    """Returns the spec of the configured environment. Raises ValueError if it is unsupported."""
     return _inspect(config)[0]
 
 
@@ -90,20 +93,21 @@ def _inspect(config: GymConfig) -> tuple[EnvSpec, GymFrames]:
 
 
 class GymEnv:
-    """`B` environments of one id.
+    """`B` copies of one Gymnasium environment.
 
-    Every episode is started with a seed of its own, made of `reset`'s seed, the row and the episode's number. So the
-    state of a row is its episode and the actions since it began, and `restore` plays them again.
+    Each episode has its own seed, derived from the seed of `reset`, the environment's index and the
+    episode number. An environment's state is therefore its episode number and the actions since the
+    episode began, which `restore` replays.
     """
 
     def __init__(self, config: GymConfig, batch_size: int):
-        """Raises ValueError for an environment that is not supported, or settings that do not fit it."""
+        """Raises ValueError if the environment is unsupported or the settings do not fit it."""
         self.spec, self._frames = _inspect(config)
         self.batch_size = batch_size
         self._reward_scale = _reward_scale(config)
         self._repeat = config.action_repeat or 1
         self._max_steps = config.max_episode_steps
-        if config.staggered:  # also where the environment itself has the limit
+        if config.staggered:  # also applies to the environment's own limit
             self._max_steps = self.spec.max_episode_steps
         self._steps_at_start = steps_at_start(config, self._max_steps, batch_size)
         self._rows = _ROWS[config.vectorization](config, batch_size, self.spec.num_actions)
@@ -114,7 +118,7 @@ class GymEnv:
         self._now: Positions
 
     def reset(self, seed: int) -> TimeStep:
-        """Starts a new episode in every row."""
+        """Starts a new episode in every environment."""
         self._seed = seed
         self._episodes = [0] * self.batch_size
         self._actions = [[] for _ in range(self.batch_size)]
@@ -123,9 +127,9 @@ class GymEnv:
         return TimeStep.standing(*self._now)
 
     def step(self, actions: ActionArray) -> TimeStep:
-        """Plays `actions` `[B]` or `[B, D]` and starts new episodes in the rows whose episode ended.
+        """Plays `actions` (`[B]` or `[B, D]`) and resets the environments whose episode ended.
 
-        Raises ValueError for an illegal action, and where the environment returns what it should not.
+        Raises ValueError if an action is illegal or the environment returns invalid data.
         """
         before, actions = self._now, np.asarray(actions)
         check_actions(self.spec, before.legal, actions)
@@ -160,7 +164,7 @@ class GymEnv:
         )
 
     def state(self) -> dict[str, Any]:
-        """The seed, each row's episode and actions since it began, and a digest of its frame to verify them by."""
+        """Returns the seed, and each environment's episode number, actions and frame digest."""
         return {
             "seed": self._seed,
             "episodes": list(self._episodes),
@@ -169,16 +173,17 @@ class GymEnv:
         }
 
     def restore(self, state: dict[str, Any]) -> TimeStep:
-        """Goes back to `state` by playing its actions.
+        """Restores `state` by replaying its actions.
 
-        Raises ValueError if that would take too long, if it is of another batch size, or if the environment turns out not to be
-        deterministic.
+        Raises:
+            ValueError: The replay would take too long, the batch size differs, or the environment
+                is not deterministic.
         """
         check_batch_size(self.spec, len(state["actions"]), self.batch_size)
         if max(map(len, state["actions"])) > _LONGEST_REPLAY:
             raise ValueError(
-                f"{self.spec.name}: an episode of more than {_LONGEST_REPLAY:,} moves would have to be played again; "
-                "env.max_episode_steps=... of a new run cuts them"
+                f"{self.spec.name}: an episode of more than {_LONGEST_REPLAY:,} moves would have "
+                "to be replayed; set env.max_episode_steps=... in a new run to truncate episodes"
             )
         self._seed = state["seed"]
         self._episodes = list(state["episodes"])
@@ -189,7 +194,9 @@ class GymEnv:
         self._now = self._checked(self._rows.reset(seeds, dict(enumerate(self._actions))))
         if digests(self._now.frame) != state["digests"]:
             raise ValueError(
-                not_deterministic(self.spec.name, "a replayed episode came to another observation")
+                not_deterministic(
+                    self.spec.name, "a replayed episode reached a different observation"
+                )
             )
         return TimeStep.standing(*self._now)
 
@@ -198,7 +205,7 @@ class GymEnv:
         self._rows.close()
 
     def _restart(self, after: Positions, ended: BoolArray) -> Positions:
-        """`after` with new episodes in the rows that `ended`."""
+        """Returns `after` with new episodes in the environments that `ended`."""
         rows = np.flatnonzero(ended).tolist()
         for row in rows:
             self._episodes[row] += 1
@@ -211,7 +218,7 @@ class GymEnv:
         return now
 
     def _seeds(self, rows: Iterable[int]) -> dict[int, int]:
-        """Seeds of the rows' present episodes, by row."""
+        """Returns the seeds of the current episodes, by environment index."""
         return {row: episode_seed(self._seed, row, self._episodes[row]) for row in rows}
 
     def _checked(self, positions: Positions) -> Positions:
@@ -224,7 +231,7 @@ class GymEnv:
         return positions
 
     def _where(self, row: int) -> str:
-        """The step and seed of a row's episode, to reproduce an error with."""
+        """Describes the current step and seed of an environment, so an error can be reproduced."""
         is_first = self._episodes[row] == 0
         step = self._num_steps[row] - (self._steps_at_start[row] if is_first else 0)
         repeat = f" (with env.action_repeat={self._repeat})" if self._repeat > 1 else ""
@@ -233,15 +240,15 @@ class GymEnv:
 
 
 def episode_seed(seed: int, row: int, episode: int) -> int:
-    """What the environment of a row is reset with at the start of an episode, in a batch that was reset with `seed`."""
+    """Returns the seed of an episode of environment `row` in a batch reset with `seed`."""
     return int(np.random.SeedSequence(seed, spawn_key=(row, episode)).generate_state(1)[0])
 
 
 def _check_settings(config: GymConfig) -> None:
     if config.num_players == 2 and (config.action_repeat or 1) > 1:
         raise ValueError(
-            f"env.action_repeat={config.action_repeat} with env.num_players=2 would play a player's action for the other one as "
-            "well; set it to 1"
+            f"env.action_repeat={config.action_repeat} with env.num_players=2 would play a "
+            "player's action for the other one as well; set it to 1"
         )
     bounds = config.return_bounds
     if bounds is not None and (len(bounds) != 2 or not bounds[0] <= bounds[1]):
@@ -249,12 +256,12 @@ def _check_settings(config: GymConfig) -> None:
 
 
 def _reward_scale(config: GymConfig) -> float:
-    """1 until a run has chosen."""
+    """Returns the reward scale, which is 1 until a run has chosen one."""
     return 1.0 if config.reward_scale is None else config.reward_scale
 
 
 def _repeats_turns(env: Row) -> bool:
-    """Whether a player moves twice in a row in random games, always the same ones."""
+    """Returns whether a player moves twice in a row in a fixed set of random games."""
     rng = np.random.default_rng(0)
     everything = np.ones(env.num_actions, np.bool_)
     for game in range(NUM_PROBE_GAMES):

@@ -1,6 +1,6 @@
-"""Action spaces of Gymnasium, and the trainer's actions.
+"""Conversion between Gymnasium action spaces and the trainer's actions.
 
-Letters: `A` numbers that a policy has, `D` numbers of an action.
+Shapes: `A` policy outputs, `D` action dimensions.
 """
 
 import math
@@ -15,37 +15,38 @@ from muzero.envs.actions import PLAIN, ActionSpec
 from muzero.envs.gym_masks import MaskReader
 
 MOST_COUNTED = 2_000
-"""Combinations of choices up to which each is an action of its own."""
+"""Up to this many combinations of choices, each combination is one discrete action."""
 LEAST_SHARED = 64
-"""Combinations from which on networks share what they learn of a choice; below, it costs more than it brings."""
+"""From this many combinations on, actions are factored; below it the cost exceeds the gain."""
 DEFAULT_BINS = 11
-"""Values of a coordinate that stands beside choices."""
-_ENDLESS = 1e38
-"""The largest float32 is often written for "no bound"."""
+"""Bins per continuous dimension in a space that also has discrete choices."""
+_UNBOUNDED = 1e38
+"""Bounds this large count as infinite: spaces often use the largest float32 for "unbounded"."""
 
 Space = spaces.Space[Any]
 
 
 class GymActions:
-    """Turns the trainer's actions into an environment's.
+    """Converts the trainer's actions to an environment's actions.
 
-    A Discrete space stays as it is. Choices (MultiDiscrete, MultiBinary, integers in a Box, and whatever a Tuple or Dict has of
-    these) are numbered together while there are few combinations, and a row of choices else. A Box is scaled to [-1, 1]; with
-    `num_bins`, or beside choices, each of its coordinates is one of so many evenly spaced values.
+    A Discrete space is unchanged. Choices (MultiDiscrete, MultiBinary, integer Box, and any Tuple
+    or Dict of these) are flattened to one discrete action if there are few combinations, and are
+    multi-discrete otherwise. A float Box is scaled to [-1, 1]. With `num_bins`, or if the space
+    also has choices, each of its dimensions is discretized into evenly spaced values.
     """
 
     def __init__(self, name: str, space: Space, num_bins: int | None = None):
-        """Raises ValueError for a space that cannot be learned, and says what to do."""
+        """Raises ValueError, with a suggested fix, if the space is not supported."""
         self.name, self.space = name, space
         self.first_action = int(space.start) if isinstance(space, spaces.Discrete) else 0
         sizes = list(_sizes(name, space))
         if num_bins is None and any(sizes):
             num_bins = DEFAULT_BINS
         self._sizes = tuple(size or num_bins or 0 for size in sizes)
-        """How many values each number of the environment's action may have; 0 for those that are continuous."""
+        """Number of values of each dimension of the environment's action; 0 if continuous."""
         self.form, self.num_actions = PLAIN, math.prod(self._sizes)
         self.factors: tuple[int, ...] = ()
-        """See `EnvSpec.action_factors`."""
+        """The value of `EnvSpec.action_factors`."""
         if not all(self._sizes):
             self.form = ActionSpec(num_coordinates=len(sizes))
         elif self.num_actions > MOST_COUNTED and not isinstance(space, spaces.Discrete):
@@ -58,7 +59,7 @@ class GymActions:
 
     @property
     def own_space(self) -> Space:
-        """The trainer's actions as a space."""
+        """The trainer's actions as a Gymnasium space."""
         if self.form.num_coordinates:
             return spaces.Box(-1.0, 1.0, self.form.shape, np.float32)
         if self.form.choices:
@@ -66,28 +67,28 @@ class GymActions:
         return spaces.Discrete(self.num_actions)
 
     def to_env(self, action: Any) -> Any:
-        """The environment's action for one of the trainer's: a number, or a row `[D]`."""
+        """Converts one of the trainer's actions (an integer or `[D]`) for the environment."""
         if isinstance(self.space, spaces.Discrete):
             return self.first_action + int(action)
         numbers = action if self.form.is_row else np.unravel_index(int(action), self._sizes)
-        places = [
-            float(number) if size == 0 else _place(int(number), size)
+        coordinates = [
+            float(number) if size == 0 else _coordinate(int(number), size)
             for number, size in zip(numbers, self._sizes, strict=True)
         ]
-        return _built(self.space, iter(places))
+        return _build_action(self.space, iter(coordinates))
 
     def legal(self, mask: Any, source: str) -> npt.NDArray[np.bool_]:
-        """Returns the `[A]` legal actions of an environment's mask; raises ValueError as `MaskReader` does."""
+        """Converts a mask to `[A]` legal actions. Raises ValueError as `MaskReader` does."""
         return self.masks.legal(mask, source)
 
 
-def _place(number: int, size: int) -> float:
-    """Where value `number` of `size` lies between -1 and 1; the middle if there is but one."""
+def _coordinate(number: int, size: int) -> float:
+    """Maps value `number` of `size` evenly to [-1, 1]; returns 0 if `size` is 1."""
     return 2.0 * number / (size - 1) - 1.0 if size > 1 else 0.0
 
 
 def _sizes(name: str, space: Space) -> Iterator[int]:
-    """How many values each number of a space may have, in the order of `_built`; 0 for a continuous one."""
+    """Yields the number of values per dimension, in `_build_action`'s order; 0 if continuous."""
     if isinstance(space, spaces.Discrete):
         yield int(space.n)
     elif isinstance(space, spaces.MultiDiscrete):
@@ -97,11 +98,14 @@ def _sizes(name: str, space: Space) -> Iterator[int]:
     elif isinstance(space, spaces.Box):
         sizes = np.abs(np.array([space.low, space.high], np.float64))
         if not (
-            space.is_bounded("both") and (sizes < _ENDLESS).all() and (space.low < space.high).all()
+            space.is_bounded("both")
+            and (sizes < _UNBOUNDED).all()
+            and (space.low < space.high).all()
         ):
             raise ValueError(
-                f"env.id={name} has the action space {space}; every number of a Box needs finite bounds, the lower below the "
-                "upper: give it those within which actions matter, by gymnasium.wrappers.TransformAction or in its own code"
+                f"env.id={name} has the action space {space}; every number of a Box needs finite "
+                "bounds, the lower below the upper: set the range in which actions matter, with "
+                "gymnasium.wrappers.TransformAction or in the environment"
             )
         is_whole = np.issubdtype(space.dtype, np.integer)
         for low, high in zip(space.low.ravel().tolist(), space.high.ravel().tolist(), strict=True):
@@ -114,19 +118,19 @@ def _sizes(name: str, space: Space) -> Iterator[int]:
             yield from _sizes(name, part)
     else:
         raise ValueError(
-            f"env.id={name} has the action space {space}; it must be made of Discrete, MultiDiscrete, MultiBinary and Box: number "
-            "its actions by one Discrete space"
+            f"env.id={name} has the action space {space}; it must be made of Discrete, "
+            "MultiDiscrete, MultiBinary and Box: enumerate its actions with one Discrete space"
         )
 
 
-def _built(space: Space, places: Iterator[float]) -> Any:
-    """An action of `space` whose numbers lie at `places` between their lowest, -1, and highest, 1."""
+def _build_action(space: Space, coordinates: Iterator[float]) -> Any:
+    """Builds an action of `space` from `coordinates`, where -1 is the minimum and 1 the maximum."""
     if isinstance(space, spaces.Tuple):
-        return tuple(_built(part, places) for part in space.spaces)
+        return tuple(_build_action(part, coordinates) for part in space.spaces)
     if isinstance(space, spaces.Dict):
-        return {key: _built(part, places) for key, part in space.spaces.items()}
+        return {key: _build_action(part, coordinates) for key, part in space.spaces.items()}
     if isinstance(space, spaces.Discrete):
-        return int(space.start) + round((next(places) + 1.0) / 2.0 * (int(space.n) - 1))
+        return int(space.start) + round((next(coordinates) + 1.0) / 2.0 * (int(space.n) - 1))
     low: Any
     high: Any
     if isinstance(space, spaces.MultiDiscrete):
@@ -138,8 +142,10 @@ def _built(space: Space, places: Iterator[float]) -> Any:
         low, high = space.low.astype(np.float64), space.high.astype(np.float64)
     shape, dtype = space.shape, space.dtype
     assert shape is not None and dtype is not None
-    share = np.array([next(places) for _ in range(math.prod(shape))]).reshape(shape) / 2 + 0.5
-    action = low + share * (high - low)
+    fraction = (
+        np.array([next(coordinates) for _ in range(math.prod(shape))]).reshape(shape) / 2 + 0.5
+    )
+    action = low + fraction * (high - low)
     if np.issubdtype(dtype, np.integer):
         action = np.rint(action)
-    return np.asarray(np.clip(action, low, high), dtype)  # an array also where it has no axes
+    return np.asarray(np.clip(action, low, high), dtype)  # an array even if 0-dimensional

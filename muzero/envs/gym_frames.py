@@ -1,6 +1,6 @@
-"""Gymnasium's observations as frames. Their space decides how they are read, not their dtype.
+"""Converts Gymnasium observations to frames, based on their space rather than their dtype.
 
-Letters: `*F` shape of one frame.
+Shapes: `*F` shape of one frame.
 """
 
 from collections.abc import Iterator
@@ -15,8 +15,8 @@ from muzero.envs.interface import reading_interface, saved_interface
 from muzero.envs.normalization import Normalizer
 
 MASK = "action_mask"
-_NO_BOUND = 2.0**31 - 1  # int32's largest number, which spaces give where they mean none
-_PLAIN_RANGES = (0.1, 10.0)  # numbers that are about as large as 1 stay as they are
+_NO_BOUND = 2.0**31 - 1  # the largest int32, which spaces use to mean "unbounded"
+_PLAIN_RANGES = (0.1, 10.0)  # values of order 1 are not rescaled
 _MOST_FEATURES = 100_000
 
 _Path = tuple[str | int, ...]
@@ -24,53 +24,56 @@ _Numbers = npt.NDArray[np.float64]
 
 
 class GymFrames:
-    """Turns observations of `space` into frames `[*F]`.
+    """Converts observations of `space` to frames `[*F]`.
 
-    A single `Box` keeps its form, `[features]` or `[channels, height, width]`. The parts of all other spaces are joined as features, as
-    gymnasium.wrappers.FlattenObservation does: `Discrete` and `MultiDiscrete` one-hot, the others as they are. Numbers with bounds are
-    counted from the bound next to 0 and divided by their range, unless that is of the order of 1. In two-player games one more channel
-    (or feature) is constantly the player to move.
+    A single `Box` keeps its layout, `[features]` or `[channels, height, width]`. All other spaces
+    are flattened as by gymnasium.wrappers.FlattenObservation: `Discrete` and `MultiDiscrete` become
+    one-hot, and the rest is concatenated unchanged. Bounded values are shifted by the point of
+    their range closest to 0, then divided by the range unless it is of order 1. In two-player
+    games, one extra constant channel (or feature) holds the player to move.
     """
 
     def __init__(self, space: Space[Any], config: GymConfig, *, channels_last: bool = False):
         """Raises ValueError if `space` is not supported.
 
         Args:
-            channels_last: The environment is known to have its channels last, whatever their number.
+            channels_last: The environment is known to be channels-last for any channel count.
         """
         self.name = config.id
         self.notes: list[str] = []
-        """How observations are read, where that is not plain."""
+        """Non-obvious decisions about how observations are interpreted."""
         self._two_players = config.num_players == 2
         self._parts = list(_parts(config.id, space))
         if not sum(spaces.flatdim(part) for _, part in self._parts):
             raise ValueError(
-                f"env.id={config.id} has the observation space {space}, which holds no number; show the agent at least one, such as 0"
+                f"env.id={config.id} has the observation space {space}, which holds no number; "
+                "give the agent at least one, such as a constant 0"
             )
         only = self._parts[0][1] if len(self._parts) == 1 else None
         boxes: list[Any] = [spaces.flatten_space(part) for _, part in self._parts]
         low = np.concatenate([box.low.astype(np.float64) for box in boxes])
         high = np.concatenate([box.high.astype(np.float64) for box in boxes])
         self.box_shape = only.shape if isinstance(only, spaces.Box) else None
-        """Shape of an observation that is one box; else None."""
+        """Shape of an observation that is a single Box; otherwise None."""
         self._plain_form = (space.shape, space.dtype) if isinstance(space, spaces.Box) else None
         shape = self.box_shape or (len(low),)
         if self.box_shape is None:
             self.notes.append(
-                f"observations of {space} become {len(low)} features, as gymnasium.wrappers.FlattenObservation makes them"
+                f"observations of {space} become {len(low)} features, as "
+                "gymnasium.wrappers.FlattenObservation makes them"
             )
         saved = saved_interface(config)
-        # Runs without a description have stored Boxes of bool as floats.
+        # Runs saved without `env.interface` stored boolean Boxes as floats.
         byte_types = (np.uint8, np.bool_) if saved else (np.uint8,)
         are_bytes = all(_is_discrete(part, byte_types) for _, part in self._parts)
         offset, divisor = _scaling(low, high)
         if config.preprocessing == "dtype" and self.box_shape is not None:
             offset, divisor = np.zeros_like(low), np.full_like(low, 255.0 if are_bytes else 1.0)
-        # Bytes stay bytes, a quarter of the memory, where the network can scale them by one factor.
+        # Keep uint8, at a quarter of the memory, if the network can scale it by one factor.
         stay = are_bytes and not offset.any() and bool((divisor == divisor[0]).all())
         self.frame_dtype: np.dtype[Any] = np.dtype(np.uint8 if stay else np.float32)
         self.observation_scale = float(1.0 / divisor[0]) if stay else 1.0
-        """See `EnvSpec`."""
+        """The value of `EnvSpec.observation_scale`."""
         self._player_value = divisor[0] if stay else 1.0
         self._scaling: tuple[_Numbers, _Numbers] | None = None
         if not stay and (offset.any() or (divisor != 1.0).any()):
@@ -93,12 +96,12 @@ class GymFrames:
 
     @property
     def is_plain(self) -> bool:
-        """Whether an observation of the frame's shape is the frame."""
+        """Whether an observation with the frame's shape can be used as the frame unchanged."""
         return self._scaling is None and self._normalizer is None and not self.channels_last
 
     @property
     def normalizable(self) -> npt.NDArray[np.bool_]:
-        """`[*F]` elements that `env.normalize_observations` applies to, without the player to move."""
+        """`[*F]` mask of the elements `env.normalize_observations` affects, without the player."""
         flags = [not _is_discrete(part, (np.uint8, np.bool_)) for _, part in self._parts]
         sizes = [spaces.flatdim(part) for _, part in self._parts]
         return np.repeat(flags, sizes).reshape(self._shape)
@@ -115,20 +118,21 @@ class GymFrames:
             offset -= spaces.flatdim(part)
             path, part = next(parts)
         index = ", ".join(map(str, np.unravel_index(offset, part.shape or ())))
-        entry = f"observation{_place(path) if path else ''}{index and f'[{index}]'}"
+        entry = f"observation{_format_path(path) if path else ''}{index and f'[{index}]'}"
         more = f" (and {len(indices) - 1} more)" if len(indices) > 1 else ""
         return f"{entry} is {'NaN' if np.isnan(value) else f'{value} as a float32'}{more}"
 
     @property
     def bounds(self) -> tuple[_Numbers, _Numbers]:
-        """`[*F]` the lowest and highest frame that the space allows, without the player to move."""
+        """`[*F]` lowest and highest frame that the space allows, without the player to move."""
         low, high = map(self._scaled, self._bounds)
         return low.reshape(self._shape), high.reshape(self._shape)
 
     def frame(self, observation: Any, to_play: int = 0) -> npt.NDArray[Any]:
-        """`[*F]` frame of one observation; raises ValueError if the space does not hold it."""
+        """Returns the `[*F]` frame of an observation. Raises ValueError if it does not fit."""
         array = observation
-        # An array that is just what its space says needs no checks, which take as long as a cheap environment's step.
+        # An array with the declared shape and dtype skips the checks, which take as long as a step
+        # of a cheap environment.
         if type(array) is not np.ndarray or (array.shape, array.dtype) != self._plain_form:
             values = [self._values(observation, path, part) for path, part in self._parts]
             array = np.concatenate(values) if self.box_shape is None else values[0]
@@ -143,20 +147,21 @@ class GymFrames:
         return frame
 
     def _scaled(self, array: npt.NDArray[Any]) -> npt.NDArray[Any]:
-        """Numbers as the network sees them, channels first."""
+        """Returns the values as the network sees them, channels first."""
         if self._scaling is not None:
             offset, divisor = self._scaling
             array = (array - offset) / divisor
         return array.transpose(2, 0, 1) if self.channels_last else array
 
     def _values(self, observation: Any, path: _Path, part: Space[Any]) -> npt.NDArray[Any]:
-        """What an observation holds of `part`: an array of a box as it is, all else flat."""
+        """Extracts `part` from an observation: unchanged for a single Box, otherwise flattened."""
         try:
             for key in path:
                 observation = observation[key]
         except (KeyError, IndexError, TypeError) as error:
             raise ValueError(
-                f"{self.name}: an observation has no {_place(path)}, which its space tells of: {observation!r}"
+                f"{self.name}: an observation has no {_format_path(path)}, which its space "
+                f"declares: {observation!r}"
             ) from error
         if not isinstance(part, spaces.Box):
             if not part.contains(observation):
@@ -167,11 +172,13 @@ class GymFrames:
         array = np.asarray(observation)
         if array.shape != part.shape:
             raise ValueError(
-                f"{self.name}: an observation has the shape {array.shape}, its space says {part.shape}"
+                f"{self.name}: an observation has the shape {array.shape}, its space says "
+                f"{part.shape}"
             )
         if array.dtype != part.dtype and not np.can_cast(array.dtype, part.dtype, "same_kind"):
             raise ValueError(
-                f"{self.name}: an observation is of dtype {array.dtype}, its space says {part.dtype}"
+                f"{self.name}: an observation is of dtype {array.dtype}, its space says "
+                f"{part.dtype}"
             )
         return array.ravel() if self.box_shape is None else array
 
@@ -193,13 +200,14 @@ class GymFrames:
         if is_last:
             form, other = "[height, width, channels]", "first"
         self.notes.append(
-            f"observations {list(shape)} are read as {form}; set env.channels={other} if their channels come {other}"
+            f"observations {list(shape)} are read as {form}; set env.channels={other} if their "
+            f"channels come {other}"
         )
         return is_last
 
 
 def _parts(name: str, space: Space[Any], path: _Path = ()) -> Iterator[tuple[_Path, Space[Any]]]:
-    """The spaces that `space` is made of, and where an observation has their values; without a mask of legal actions."""
+    """Yields the path and space of each leaf of `space`, except the action mask."""
     if isinstance(space, spaces.Dict | spaces.Tuple):
         inner = space.spaces.items() if isinstance(space, spaces.Dict) else enumerate(space.spaces)
         for key, part in inner:
@@ -209,24 +217,27 @@ def _parts(name: str, space: Space[Any], path: _Path = ()) -> Iterator[tuple[_Pa
     known = spaces.Box | spaces.Discrete | spaces.MultiDiscrete | spaces.MultiBinary
     if not isinstance(space, known):
         raise ValueError(
-            f"env.id={name} has observations with {_place(path)} of {space}; they may be Box, Discrete, MultiDiscrete, MultiBinary, "
-            "or Dict and Tuple of these: register the environment wrapped in gymnasium.wrappers.FilterObservation, which leaves it "
-            "out, or TransformObservation"
+            f"env.id={name} has observations with {_format_path(path)} of {space}; they may be "
+            "Box, Discrete, MultiDiscrete, MultiBinary, or Dict and Tuple of these: register the "
+            "environment wrapped in gymnasium.wrappers.FilterObservation, which leaves it out, or "
+            "TransformObservation"
         )
     if isinstance(space, spaces.Box):
         if len(space.shape) > 3:
             raise ValueError(
-                f"env.id={name} has observations of the shape {space.shape}; they must be flat or [channels, height, width]"
+                f"env.id={name} has observations of the shape {space.shape}; they must be flat or "
+                "[channels, height, width]"
             )
     elif spaces.flatdim(space) > _MOST_FEATURES:
         raise ValueError(
-            f"env.id={name} has observations of {space}, which one-hot are {spaces.flatdim(space)} features, more than "
-            f"{_MOST_FEATURES}: describe a state by several numbers"
+            f"env.id={name} has observations of {space}, whose one-hot encoding has "
+            f"{spaces.flatdim(space)} features, more than {_MOST_FEATURES}: describe a state by "
+            "several numbers"
         )
     yield path, space
 
 
-def _place(path: _Path) -> str:
+def _format_path(path: _Path) -> str:
     return "".join(f"[{key!r}]" for key in path) or "values"
 
 
@@ -236,7 +247,7 @@ def _is_discrete(space: Space[Any], dtypes: tuple[type, ...]) -> bool:
 
 
 def _scaling(low: _Numbers, high: _Numbers) -> tuple[_Numbers, _Numbers]:
-    """What to subtract from numbers with these bounds, and what to divide them by then."""
+    """Returns the offset and divisor that scale values with these bounds."""
     has_bounds = np.maximum(np.abs(low), np.abs(high)) < _NO_BOUND
     low, high = np.where(has_bounds, low, 0.0), np.where(has_bounds, high, 0.0)
     offset = np.clip(0.0, low, high)

@@ -1,6 +1,6 @@
 """Reads the action masks of Gymnasium environments.
 
-Letters: `A` size of the policy's action axis.
+Shapes: `A` size of the policy's action axis.
 """
 
 import logging
@@ -33,11 +33,12 @@ class MaskReader:
         self.layout: str | None = None
         """`env.mask_layout`."""
         self.prefers_joint = False
-        """Without a layout, ambiguous masks other than sb3-contrib's are joint, as older runs read them."""
+        """Without a layout, read ambiguous masks (except sb3-contrib's) as joint, like older runs.
+        """
         self.warns = True
         """Whether the next ambiguous mask is logged."""
         self.is_reordered = False
-        """Whether the keys of the action space have another order than in training."""
+        """Whether the action space's keys are in a different order than in training."""
 
     def legal(self, mask: Any, source: str) -> BoolArray:
         """Returns the `[A]` legal actions; all False if one of the choices has no legal value.
@@ -48,13 +49,14 @@ class MaskReader:
         sizes = self._sizes
         if self._form.num_coordinates:
             raise ValueError(
-                f"{self._name}: {source} cannot mask the continuous actions of {self._space}; remove the mask, or "
-                "discretize the actions with env.action_bins"
+                f"{self._name}: {source} cannot mask the continuous actions of {self._space}; "
+                "remove the mask, or discretize the actions with env.action_bins"
             )
         if self.is_reordered and not isinstance(mask, Mapping):
             raise ValueError(
-                f"{self._name}: the environment has changed since the agent was trained: the keys of its action space "
-                f"have another order, so {source} would be misread. Restore the order, or give the mask as a dict"
+                f"{self._name}: the environment has changed since the agent was trained: the keys "
+                f"of its action space have another order, so {source} would be misread. Restore "
+                "the order, or give the mask as a dict"
             )
         is_nested = isinstance(mask, Mapping) or (
             isinstance(mask, tuple | list) and len(mask) > 0 and not np.isscalar(mask[0])
@@ -88,9 +90,10 @@ class MaskReader:
         if self.warns:
             self.warns = False
             _logger.warning(
-                "%s: %s has %d entries, which for %s can mean one per value of each choice (sb3-contrib's convention, "
-                "env.mask_layout=per_choice) or one per combination (env.mask_layout=joint). It is read as %s; set "
-                "env.mask_layout in a new run to confirm or change that",
+                "%s: %s has %d entries, which for %s can mean one per value of each choice "
+                "(sb3-contrib's convention, env.mask_layout=per_choice) or one per combination "
+                "(env.mask_layout=joint). It is read as %s; set env.mask_layout in a new run to "
+                "confirm or change that",
                 self._name,
                 source,
                 sum(self._sizes),
@@ -127,8 +130,8 @@ class MaskReader:
         array: npt.NDArray[Any] = np.asarray(mask)
         if array.dtype.kind == "f" and not (array >= 0).all():
             raise ValueError(
-                f"{self._name}: {source} holds negative numbers or NaN; it must be 1 (True) for legal actions and 0 "
-                "(False) for illegal ones, not a bias for logits"
+                f"{self._name}: {source} holds negative numbers or NaN; it must be 1 (True) for "
+                "legal actions and 0 (False) for illegal ones, not a bias for logits"
             )
         return array.astype(np.bool_)
 

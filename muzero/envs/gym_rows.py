@@ -1,6 +1,6 @@
-"""`B` Gymnasium environments stepped together, in this process or in one each.
+"""Steps `B` Gymnasium environments together, in this process or in one subprocess each.
 
-Letters: `B` rows, `A` actions, `*F` shape of one frame.
+Shapes: `B` environments, `A` actions, `*F` shape of one frame.
 """
 
 import functools
@@ -27,36 +27,36 @@ _GRACE_SECONDS = 30  # for the run to save and close its environments
 
 
 Ends = tuple[npt.NDArray[np.float64], BoolArray, BoolArray]
-"""Rewards `[B]` of the moves just made, and which of them terminated or truncated an episode."""
+"""Rewards, terminated flags and truncated flags of the last moves, each of shape `[B]`."""
 
 
 class Positions(NamedTuple):
-    """Where the rows stand. After a reset of some rows only these are meaningful."""
+    """Current positions of a batch. After a partial reset only the reset entries are valid."""
 
     frame: npt.NDArray[Any]
-    """`[B, *F]`."""
+    """`[B, *F]` newest frame."""
     legal: BoolArray
     """`[B, A]`; all True where the environment gives no mask."""
     to_play: IntArray
-    """`[B]`."""
+    """`[B]` player to move."""
 
 
 class LoopRows:
-    """All rows in this process; they do not reset themselves.
+    """Runs all environments in this process, without automatic resets.
 
-    A plain loop: gymnasium's SyncVectorEnv spends 4 us per row and step on copies and info dictionaries, as much as a
-    cheap environment takes for its step.
+    This is a plain loop because gymnasium's SyncVectorEnv spends 4 us per environment and step on
+    copies and info dictionaries, as much as a step of a cheap environment.
     """
 
     def __init__(self, config: GymConfig, batch_size: int, num_actions: int):
-        """Raises ValueError if the environments cannot be made."""
+        """Raises ValueError if the environments cannot be created."""
         self._rows = [make_row(config, row) for row in range(batch_size)]
         self._num_actions = num_actions
 
     def reset(
         self, seeds: dict[int, int], replays: dict[int, list[Any]] | None = None
     ) -> Positions:
-        """Starts episodes in the rows of `seeds`, and plays the actions of `replays` in them."""
+        """Resets the environments listed in `seeds`, then plays their actions in `replays`."""
         positions = self._positions()
         for row, seed in seeds.items():
             frame, info = self._rows[row].reset(seed=seed, options={"replay": replays or {}})
@@ -88,13 +88,14 @@ class LoopRows:
 
 
 class AsyncRows:
-    """The same with each row in a process of its own."""
+    """Like `LoopRows`, with each environment in its own process."""
 
     def __init__(self, config: GymConfig, batch_size: int, num_actions: int):
-        """Raises ValueError if the environments cannot be made."""
-        # Not fork: this process has threads (torch, numba), whose locks a forked child would inherit held.
+        """Raises ValueError if the environments cannot be created."""
+        # Avoid fork: this process has threads (torch, numba), and a forked child could inherit
+        # their locks while they are held.
         methods = multiprocessing.get_all_start_methods()
-        make = functools.partial(_make_alone, os.getpid(), registration(config), config)
+        make = functools.partial(_make_in_subprocess, os.getpid(), registration(config), config)
         with _without_main_script():
             self._envs = AsyncVectorEnv(
                 [functools.partial(make, row) for row in range(batch_size)],
@@ -106,7 +107,7 @@ class AsyncRows:
     def reset(
         self, seeds: dict[int, int], replays: dict[int, list[Any]] | None = None
     ) -> Positions:
-        """Starts episodes in the rows of `seeds`, and plays the actions of `replays` in them."""
+        """Resets the environments listed in `seeds`, then plays their actions in `replays`."""
         num_rows = self._envs.num_envs
         mask = np.zeros(num_rows, np.bool_)
         mask[list(seeds)] = True
@@ -149,8 +150,8 @@ def _without_main_script() -> Iterator[None]:
         sys.modules["__main__"] = main
 
 
-def _make_alone(parent: int, known: bytes | None, config: GymConfig, index: int) -> Row:
-    """`make_row` in a process of its own; gymnasium also calls it in the parent, for the spaces."""
+def _make_in_subprocess(parent: int, known: bytes | None, config: GymConfig, index: int) -> Row:
+    """Calls `make_row` in a subprocess. Gymnasium also calls it in the parent, for the spaces."""
     if os.getpid() != parent:
         leave_signals_to_parent(grace_seconds=_GRACE_SECONDS)
         register(known)

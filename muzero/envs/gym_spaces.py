@@ -1,4 +1,4 @@
-"""Gymnasium spaces as plain data, and their comparison with the spaces of a changed environment."""
+"""Serializes Gymnasium spaces and compares saved spaces with those of a changed environment."""
 
 from dataclasses import dataclass, field
 from typing import Any
@@ -41,9 +41,9 @@ class SpaceChanges:
     """Rebuilds the spaces that an agent was trained with, and collects what has changed since."""
 
     errors: list[str] = field(default_factory=list)
-    """Changes that the agent cannot be used with."""
+    """Changes that make the agent unusable."""
     warnings: list[str] = field(default_factory=list)
-    """Changes that the saved spaces make up for."""
+    """Changes that the saved spaces compensate for."""
 
     def restore(self, saved: dict[str, Any], current: Space[Any], where: str) -> Space[Any]:
         """Returns the space that `saved` describes; it is meaningless if `errors` has grown.
@@ -105,7 +105,7 @@ class SpaceChanges:
             np.broadcast_to(np.array(saved[name], dtype), current.shape).copy()
             for name in ("low", "high")
         )
-        # In the lower of the two precisions, so that float32 -> float64 alone is no change.
+        # Compare in the lower precision, so that float32 -> float64 does not count as a change.
         coarse = min(dtype, np.dtype(current.dtype), key=lambda each: each.itemsize)
         bounds = np.array([low, high, current.low, current.high])
         with np.errstate(over="ignore"):
@@ -118,7 +118,8 @@ class SpaceChanges:
             is_wider = (bounds[2] <= bounds[0]).all() and (bounds[1] <= bounds[3]).all()
             if not where.startswith("action"):
                 self.warnings.append(
-                    f"{change}; values are scaled as in training, which is right unless their unit has changed"
+                    f"{change}; values are scaled as in training, which is right unless their "
+                    "unit has changed"
                 )
             elif is_wider and dtype.kind == "f":
                 self.warnings.append(f"{change}; the agent stays within the saved bounds")

@@ -57,7 +57,7 @@ def describe_spec(config: EnvConfig, spec: EnvSpec) -> dict[str, Any]:
         "num_players": spec.num_players,
         "turn_order": spec.turn_order,
     }
-    if not isinstance(config, GymConfig):  # there they are a setting
+    if not isinstance(config, GymConfig):  # for Gymnasium the bounds are a setting
         described["return_bounds"] = spec.return_bounds and list(spec.return_bounds)
     return described
 
@@ -104,8 +104,9 @@ def changed_error(
     lines += [f"- {change}" for change in changes]
     if before != (list(observation_shape), num_actions):
         lines.append(
-            f"The network takes observations of the shape {before[0]} and {before[1]} actions; the "
-            f"environment now has observations of the shape {list(observation_shape)} and {num_actions} actions."
+            f"The network takes observations of the shape {before[0]} and {before[1]} actions; "
+            f"the environment now has observations of the shape {list(observation_shape)} and "
+            f"{num_actions} actions."
         )
     return ValueError("\n".join([*lines, "Restore the environment as it was, or start a new run."]))
 

@@ -3,7 +3,7 @@
 The statistics come from the random-policy probe and never change, so all actors, the replay
 buffer, evaluation and an exported agent agree on what a frame means.
 
-Letters: `B` batch, `*F` shape of one frame.
+Shapes: `B` batch, `*F` shape of one frame.
 """
 
 from typing import Any
@@ -14,12 +14,15 @@ import numpy.typing as npt
 _Numbers = npt.NDArray[np.float64]
 
 LINEAR_RANGE = 5.0
-"""Standard deviations beyond which values grow logarithmically. A trained agent reaches states that
-random play does not, and clipping would make them indistinguishable."""
+"""Standard deviations beyond which values grow logarithmically.
+
+A trained agent reaches states that random play does not, and clipping would make them
+indistinguishable.
+"""
 MOST_ELEMENTS = 4_096
 """Larger images have one mean and standard deviation per channel instead of one per element."""
 _CONSTANT = 1e-6
-"""Standard deviation, relative to the mean, below which a feature is constant up to float32 rounding."""
+"""Relative standard deviation below which a feature is constant up to float32 rounding."""
 
 
 class Moments:

@@ -1,6 +1,6 @@
-"""Batches of OpenSpiel games: perfect information, one or two players, chance or none.
+"""Batched OpenSpiel games with perfect information, one or two players, and optional chance.
 
-Letters: `B` rows (games), `A` actions, `*F` shape of one frame.
+Shapes: `B` games, `A` actions, `*F` shape of one frame.
 """
 
 from collections.abc import Sequence
@@ -20,15 +20,15 @@ __all__ = ["OpenSpielEnv", "OpenSpielFrames", "load_game", "make_spec"]
 
 
 def make_spec(config: OpenSpielConfig) -> EnvSpec:
-    """The spec of `config`'s game; raises ValueError for a game that cannot be learned."""
+    """Returns the spec of the configured game. Raises ValueError if it is unsupported."""
     return OpenSpielFrames(load_game(config), config).spec
 
 
 class OpenSpielEnv:
-    """`B` games of one kind. Chance moves are drawn inside `step`, from a generator of each row's own."""
+    """`B` copies of one game. `step` samples chance outcomes with one generator per copy."""
 
     def __init__(self, config: OpenSpielConfig, batch_size: int):
-        """Raises ValueError for a game that cannot be learned, or settings that do not fit it."""
+        """Raises ValueError if the game is unsupported or the settings do not fit it."""
         self._game = load_game(config)
         self._frames = OpenSpielFrames(self._game, config)
         self.spec = self._frames.spec
@@ -41,12 +41,13 @@ class OpenSpielEnv:
         self._states: list[pyspiel.State] = [None] * batch_size
         self._rngs: list[np.random.Generator] = []
         self._num_steps = np.zeros(batch_size, np.int64)
-        # Each row's sum of rewards so far, by player. Rewards are its differences: `State.rewards` repeats
-        # itself at some games' chance nodes and may not be called at others'.
+        # Cumulative reward of each game, by player. Rewards are computed as differences, because
+        # `State.rewards` repeats itself at the chance nodes of some games and may not be called at
+        # those of others.
         self._returns: list[list[float]] = [[]] * batch_size
 
     def reset(self, seed: int) -> TimeStep:
-        """Starts a new game in every row; row `i`'s chance moves derive from `seed` and `i`."""
+        """Starts `B` new games. The chance outcomes of game `i` derive from `seed` and `i`."""
         self._rngs = [
             np.random.default_rng(np.random.SeedSequence(seed, spawn_key=(row,)))
             for row in range(self.batch_size)
@@ -54,13 +55,14 @@ class OpenSpielEnv:
         for row in range(self.batch_size):
             self._start(row)
         self._num_steps[:] = self._steps_at_start
-        return TimeStep.standing(*self._look(self._frames.to_play(self._states)))
+        return TimeStep.standing(*self._observe(self._frames.to_play(self._states)))
 
     def step(self, actions: npt.NDArray[np.integer]) -> TimeStep:
-        """Plays `actions[B]` and starts new games in the rows whose game is over.
+        """Plays `actions[B]` and restarts the games that ended.
 
-        Raises ValueError for an illegal action, and where a player is to move again though
-        `env.turn_order` says that turns alternate.
+        Raises:
+            ValueError: An action is illegal, or a player moves twice in a row although
+                `env.turn_order` says that turns alternate.
         """
         actions = np.asarray(actions)
         check_actions(self.spec, self._legal, actions)
@@ -96,7 +98,7 @@ class OpenSpielEnv:
                 self._start(row)
             now_to_play = self._frames.to_play(states)
         self._num_steps[terminated | truncated] = 0
-        frame, legal, now_to_play = self._look(now_to_play)
+        frame, legal, now_to_play = self._observe(now_to_play)
         return TimeStep(
             frame=frame,
             legal=legal,
@@ -110,11 +112,11 @@ class OpenSpielEnv:
         )
 
     def states(self, rows: Sequence[int]) -> list[pyspiel.State]:
-        """See `StatesEnv`."""
+        """Returns the live states of the games at the indices `rows`; copy any that you keep."""
         return [self._states[row] for row in rows]
 
     def state(self) -> dict[str, Any]:
-        """Each row's actions since its episode began, chance's included, and its generator."""
+        """Returns each game's action history (including chance) and generator state."""
         return {
             "actions": [state.history() for state in self._states],
             "generators": [rng.bit_generator.state for rng in self._rngs],
@@ -122,7 +124,7 @@ class OpenSpielEnv:
         }
 
     def restore(self, state: dict[str, Any]) -> TimeStep:
-        """Goes back to `state` by playing its actions; raises ValueError if it is of another batch size."""
+        """Restores `state` by replaying its actions. Raises ValueError for another batch size."""
         check_batch_size(self.spec, len(state["actions"]), self.batch_size)
         self._states = [self._game.new_initial_state() for _ in range(self.batch_size)]
         for game_state, actions in zip(self._states, state["actions"], strict=True):
@@ -133,20 +135,20 @@ class OpenSpielEnv:
         for rng, saved in zip(self._rngs, state["generators"], strict=True):
             rng.bit_generator.state = saved
         self._num_steps[:] = state["num_steps"]
-        return TimeStep.standing(*self._look(self._frames.to_play(self._states)))
+        return TimeStep.standing(*self._observe(self._frames.to_play(self._states)))
 
     def close(self) -> None:
-        """Nothing to free."""
+        """Does nothing: the games hold no resources."""
 
     def _start(self, row: int) -> None:
-        """Puts a new game into `row`."""
+        """Starts a new game at index `row`."""
         state = self._game.new_initial_state()
         sample_chance(state, self._rngs[row])
         self._states[row] = state
         self._returns[row] = state.returns()
 
-    def _look(self, to_play: IntArray) -> tuple[npt.NDArray[Any], BoolArray, IntArray]:
-        """Frames, legal actions and players `to_play` of the positions to be played now."""
+    def _observe(self, to_play: IntArray) -> tuple[npt.NDArray[Any], BoolArray, IntArray]:
+        """Returns the frames, legal actions and `to_play` of the current positions."""
         self._legal, self._to_play = self._frames.legal(self._states), to_play
         frames = self._frames.frames(self._states, to_play)
         return frames, self._legal.copy(), to_play.copy()

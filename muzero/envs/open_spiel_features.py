@@ -1,6 +1,6 @@
-"""Observations of our own for OpenSpiel's games whose tensors suit a network badly (`env.encoding=features`).
+"""Custom observations for OpenSpiel games whose tensors suit a network badly.
 
-Letters: `B` states, `P` planes.
+Selected by `env.encoding=features`. Shapes: `B` states, `P` planes.
 """
 
 from collections.abc import Sequence
@@ -15,27 +15,28 @@ from muzero.envs.symmetry import Symmetries, slides
 
 
 class Features(Protocol):
-    """States of one game as arrays, each seen by its player to move."""
+    """Encodes the states of one game as arrays, from the perspective of the player to move."""
 
     shape: tuple[int, ...]
-    """Of one state: `(features,)` or `(channels, height, width)`."""
+    """Shape of one encoded state: `(features,)` or `(channels, height, width)`."""
     is_binary: bool
     """Whether all entries are 0 or 1."""
     symmetries: Symmetries | None
-    """Of arrays of this shape."""
+    """Symmetries of the encoded arrays."""
     chance_channels: tuple[int, ...]
-    """See `EnvSpec.chance_channels`."""
+    """The value of `EnvSpec.chance_channels`."""
 
     def encode(self, states: Sequence[pyspiel.State]) -> npt.NDArray[np.float32]:
-        """`[B, *shape]`."""
+        """Encodes the states as `[B, *shape]`."""
         ...
 
 
 class Tiles:
-    """2048: `[P, 4, 4]`, plane 0 for empty cells, plane `e` for tiles of `2^e` up to the game's `max_tile`, then the newest tile.
+    """Encodes 2048 as `[P, 4, 4]` one-hot planes.
 
-    Of the last two planes the first marks the cell where chance set a tile last if it is a 2, the other if it is a 4. Tile
-    values themselves grow as fast as the powers they are, so that no weight fits the small and the large ones.
+    Plane 0 marks empty cells, and plane `e` marks tiles of `2^e` up to the game's `max_tile`. The
+    last two planes mark the most recently spawned tile: the first if it is a 2, the second if it is
+    a 4. Raw tile values grow exponentially, so no weight would suit both small and large ones.
     """
 
     is_binary = True
@@ -43,7 +44,7 @@ class Tiles:
     def __init__(self, game: pyspiel.Game) -> None:
         height, width = game.observation_tensor_shape()
         largest = int(game.get_parameters()["max_tile"])
-        # A spawned tile may be a 4 whatever max_tile is, and at 2 the game is over when it begins.
+        # A spawned tile may be a 4 for any max_tile; with max_tile=2 the game ends at once.
         num_values = max(largest.bit_length(), 3)
         self.shape: tuple[int, ...] = (num_values + 2, height, width)
         self.chance_channels: tuple[int, ...] = (num_values, num_values + 1)
@@ -53,7 +54,7 @@ class Tiles:
         )
 
     def encode(self, states: Sequence[pyspiel.State]) -> npt.NDArray[np.float32]:
-        """See `Features`."""
+        """Encodes the states as `[B, *shape]`."""
         num_planes, height, width = self.shape
         tiles = np.array([state.observation_tensor(0) for state in states], np.float32)
         # A tile 2^e has the binary exponent e + 1, an empty cell 0.
@@ -61,7 +62,7 @@ class Tiles:
         planes = np.zeros((len(states), num_planes, height * width), np.float32)
         newest = self.chance_channels[0]
         planes[:, :newest] = exponent == np.arange(newest)[:, None]
-        # Chance's action is its cell, row by row, and whether the tile is a 4, the last fastest.
+        # A chance action is 2 * cell + is_four, with cells in row-major order.
         last = np.array([state.history()[-1] for state in states], np.int64)
         cell, is_four = np.divmod(last, 2)
         planes[np.arange(len(states)), newest + is_four, cell] = 1.0
@@ -69,11 +70,12 @@ class Tiles:
 
 
 class Checkers:
-    """Backgammon: `[209]`, the mover's own things first.
+    """Encodes backgammon as `[209]` features, with the player to move first.
 
-    For each player 24 points of four units, as TD-Gammon has them (one, two or three checkers, and half of the number
-    beyond three); checkers on the bar, by two, and borne off, by 15, of either; two dice, one-hot; and whether the mover has
-    played the first half of a double, which OpenSpiel's tensor does not tell.
+    Each player has 24 points of four units as in TD-Gammon (one, two or three checkers, and half
+    the number beyond three). Then come both players' checkers on the bar (divided by 2) and borne
+    off (divided by 15), two one-hot dice, and whether the player has already played the first half
+    of a double, which OpenSpiel's tensor omits.
     """
 
     shape: tuple[int, ...] = (209,)
@@ -82,14 +84,14 @@ class Checkers:
     symmetries: Symmetries | None = None
 
     def encode(self, states: Sequence[pyspiel.State]) -> npt.NDArray[np.float32]:
-        """See `Features`."""
+        """Encodes the states as `[B, *shape]`."""
         tensor = np.array(
             [state.observation_tensor(state.current_player()) for state in states], np.float32
         ).reshape(-1, 200)
         features = np.zeros((len(states), *self.shape), np.float32)
         features[:, :192] = tensor[:, :192]
         features[:, 3:192:4] *= 0.5
-        # Behind the points: bar, borne off and turn of either player, then the dice.
+        # After the points come each player's bar, borne off and turn, then the dice.
         features[:, 192:194] = tensor[:, [192, 195]] / 2
         features[:, 194:196] = tensor[:, [193, 196]] / 15
         dice = tensor[:, 198:200].astype(np.int64)
@@ -101,12 +103,13 @@ class Checkers:
 
 
 class Pieces:
-    """Chess and antichess: `[P, 8, 8]`, the board as its mover sees it, own things first.
+    """Encodes chess and antichess as `[P, 8, 8]`, from the perspective of the player to move.
 
-    OpenSpiel names moves as the mover sees them, but always shows White's board: each colour would have to learn a game of its own.
-    The planes are king, queen, rook, bishop, knight and pawn of either side; whether the position has come up before; whether 25, 50
-    and 75 of the 100 moves without capture or pawn have passed, after which the game is drawn; in chess, whether either side may castle to
-    the left and to the right.
+    OpenSpiel numbers moves from the mover's perspective but always shows White's board, so the
+    network would have to learn a separate game for each color. The planes are, with the mover
+    first: king, queen, rook, bishop, knight and pawn of each side; whether the position has
+    occurred before; whether 25, 50 and 75 of the 100 moves without a capture or pawn move that draw
+    the game have passed; and, in chess, each side's left and right castling rights.
     """
 
     is_binary = True
@@ -117,10 +120,11 @@ class Pieces:
         self.shape: tuple[int, ...] = tuple(game.observation_tensor_shape())
 
     def encode(self, states: Sequence[pyspiel.State]) -> npt.NDArray[np.float32]:
-        """See `Features`."""
+        """Encodes the states as `[B, *shape]`."""
         tensor = np.array([state.observation_tensor(0) for state in states], np.float32)
         tensor = tensor.reshape(-1, *self.shape)
-        # White first: pieces by kind, then empty squares, repetitions, who moves, the count of such moves, rights to castle.
+        # OpenSpiel's planes, White first: pieces by kind, empty squares, repetitions, player to
+        # move, moves without a capture or pawn move, castling rights.
         pieces = tensor[:, :12].reshape(-1, 6, 2, *self.shape[1:]).swapaxes(1, 2)
         repeated, count = tensor[:, 13:14] > 0.0, np.rint(101.0 * tensor[:, 15:16])
         rights = tensor[:, 16:].reshape(len(states), 2, -1, *self.shape[1:])
@@ -138,15 +142,16 @@ class Pieces:
 
 
 def features_of(game: pyspiel.Game, config: OpenSpielConfig) -> Features | None:
-    """What `env.encoding` asks for; None is OpenSpiel's tensor.
+    """Returns the encoder that `env.encoding` selects; None for OpenSpiel's own tensor.
 
-    Raises ValueError for a game without features, and if they are asked for in another shape.
+    Raises ValueError if the game has no encoder, or if `env.frame_shape` is also set.
     """
     if config.encoding == "tensor":
         return None
     if config.frame_shape is not None:
         raise ValueError(
-            f"env.frame_shape={list(config.frame_shape)} is of OpenSpiel's tensor; set it to null, or env.encoding=tensor"
+            f"env.frame_shape={list(config.frame_shape)} applies only to OpenSpiel's tensor; set "
+            "it to null, or env.encoding=tensor"
         )
     makers: dict[str, Any] = {
         "2048": Tiles,
@@ -157,7 +162,8 @@ def features_of(game: pyspiel.Game, config: OpenSpielConfig) -> Features | None:
     name = game.get_type().short_name
     if name not in makers:
         raise ValueError(
-            f"env.encoding=features is there for {', '.join(makers)} only, not for {config.game}; set env.encoding=tensor"
+            f"env.encoding=features is available for {', '.join(makers)} only, not for "
+            f"{config.game}; set env.encoding=tensor"
         )
     features: Features = makers[name](game)
     return features

@@ -1,6 +1,6 @@
-"""OpenSpiel states as arrays: what the network sees, what is legal, who moves.
+"""Converts OpenSpiel states to arrays: frames, legal action masks and the player to move.
 
-Letters: `B` states, `A` actions, `*F` shape of one frame.
+Shapes: `B` states, `A` actions, `*F` shape of one frame.
 """
 
 from collections.abc import Sequence
@@ -19,19 +19,20 @@ from muzero.envs.open_spiel_symmetries import board_shape, symmetries
 from muzero.envs.rules import resolve_turn_order
 
 ACTION_FACTORS = {
-    # A square; a way to go from there, and what a pawn becomes.
+    # The source square; the move from there, including promotions.
     "antichess": (64, 76),
-    # Whether the lower die moves first; two points, bar and pass among them.
+    # Whether the lower die moves first; two points, each of which may be the bar or a pass.
     "backgammon": (2, 26, 26),
 }
-"""Games whose action numbers are tuples of choices; see `EnvSpec.action_factors`."""
+"""Games whose action indices are composed of choices; see `EnvSpec.action_factors`."""
 
 
 class OpenSpielFrames:
-    """Turns states of `game` into arrays; a state must have a player to move (no chance, no final states).
+    """Converts states of `game` to arrays. Chance nodes and terminal states are not allowed.
 
-    A frame is the observation tensor of the player to move, or our own features (`env.encoding`). In two-player games one more channel (boards) or
-    feature (flat tensors) is appended, constantly the player to move, because many tensors do not tell.
+    A frame is the observation tensor of the player to move, or custom features (`env.encoding`). In
+    two-player games a constant channel (boards) or feature (flat tensors) with the player to move
+    is appended, because many tensors omit it.
     """
 
     def __init__(self, game: pyspiel.Game, config: OpenSpielConfig):
@@ -69,13 +70,13 @@ class OpenSpielFrames:
         )
 
     def frame(self, state: pyspiel.State) -> npt.NDArray[Any]:
-        """`[*F]` frame of one state."""
+        """Returns the `[*F]` frame of one state."""
         return self.frames([state])[0]
 
     def frames(
         self, states: Sequence[pyspiel.State], to_play: IntArray | None = None
     ) -> npt.NDArray[Any]:
-        """`[B, *F]` frames of the states; `to_play` `[B]` saves asking them who moves."""
+        """Returns the `[B, *F]` frames. Passing `to_play` `[B]` avoids querying the states."""
         frames = np.empty((len(states), *self.spec.frame_shape), np.float32)
         movers = self.to_play(states) if to_play is None else to_play
         if self._features is None:
@@ -89,14 +90,15 @@ class OpenSpielFrames:
         binary = frames.astype(np.bool_)
         if not np.array_equal(binary, frames):
             raise AssertionError(
-                f"{self.spec.name}: a tensor that was taken for binary holds another value"
+                f"{self.spec.name}: a tensor that was assumed to be binary holds a value other "
+                "than 0 or 1"
             )
         return binary
 
     def _fill(
         self, flat: npt.NDArray[np.float32], states: Sequence[pyspiel.State], movers: IntArray
     ) -> None:
-        """Write OpenSpiel's tensors, as the players `movers` `[B]` see them, to the head of `flat` `[B, size]`."""
+        """Writes the tensors observed by `movers` `[B]` to the start of `flat` `[B, size]`."""
         tensor, set_from = self._observer.tensor, self._observer.set_from
         parts = flat[:, : tensor.size]
         for part, state, mover in zip(parts, states, movers.tolist(), strict=True):
@@ -104,9 +106,9 @@ class OpenSpielFrames:
             part[:] = tensor
 
     def legal(self, states: Sequence[pyspiel.State]) -> BoolArray:
-        """`[B, A]` legal actions of the states."""
-        # One assignment for all rows: legal_actions_mask() is slow where there are many actions, and indexing
-        # a row with a list costs 3 us.
+        """Returns the `[B, A]` legal action masks."""
+        # One assignment for the whole batch: legal_actions_mask() is slow for many actions, and
+        # indexing one mask with a list costs 3 us.
         actions: list[int] = []
         counts = []
         for state in states:
@@ -118,12 +120,12 @@ class OpenSpielFrames:
         return legal
 
     def to_play(self, states: Sequence[pyspiel.State]) -> IntArray:
-        """`[B]` player to move."""
+        """Returns the `[B]` players to move."""
         return np.array([state.current_player() for state in states], np.int32)
 
 
 def _tensor_shape(game: pyspiel.Game, config: OpenSpielConfig) -> tuple[int, ...]:
-    """Shape of the tensor as the network gets it: `[channels, height, width]` or `[features]`."""
+    """Returns the tensor's shape for the network: `[channels, height, width]` or `[features]`."""
     shape = board_shape(game)
     size = int(np.prod(shape))
     if config.frame_shape is None:
@@ -131,8 +133,8 @@ def _tensor_shape(game: pyspiel.Game, config: OpenSpielConfig) -> tuple[int, ...
     wanted = tuple(config.frame_shape)
     if len(wanted) not in (1, 3) or int(np.prod(wanted)) != size:
         raise ValueError(
-            f"env.frame_shape={list(wanted)} does not fit {config.game}, whose tensor has the shape {list(shape)}: "
-            f"give [channels, height, width] or [features] with {size} entries (the plane of the player to move "
-            "is appended later)"
+            f"env.frame_shape={list(wanted)} does not fit {config.game}, whose tensor has the "
+            f"shape {list(shape)}: give [channels, height, width] or [features] with {size} "
+            "entries (the plane of the player to move is appended later)"
         )
     return wanted

@@ -1,6 +1,6 @@
-"""Loading OpenSpiel games: names and parameters are checked, and games that MuZero does not fit are refused.
+"""Loads OpenSpiel games, validating names and parameters and rejecting unsupported games.
 
-OpenSpiel prints to stderr whatever it refuses, so everything that can be checked is checked before it is asked.
+OpenSpiel prints its errors to stderr, so as much as possible is validated before calling it.
 """
 
 import dataclasses
@@ -17,7 +17,7 @@ from muzero.envs.rules import MAX_PROBE_STEPS, NUM_PROBE_GAMES
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class Probe:
-    """What random games tell of a game that OpenSpiel does not declare."""
+    """Properties that OpenSpiel does not declare, measured in random games."""
 
     repeats_turns: bool
     """Whether a player moved twice in a row."""
@@ -26,17 +26,18 @@ class Probe:
 
 
 def load_game(config: OpenSpielConfig) -> pyspiel.Game:
-    """The game that `config` names.
+    """Loads the configured game.
 
     Raises:
-        ValueError: if there is no such game, a parameter does not exist or has a wrong type, or the game is of
-            a kind that this trainer cannot learn (the reason is told).
+        ValueError: The game does not exist, a parameter is unknown or has the wrong type, or this
+            kind of game is not supported.
     """
     name, given = _split(config.game)
     for key in given.keys() & config.parameters.keys():
         if given[key] != config.parameters[key]:
             raise ValueError(
-                f"env.game={config.game} and env.parameters.{key}={config.parameters[key]} contradict each other; give {key} once"
+                f"env.game={config.game} and env.parameters.{key}={config.parameters[key]} "
+                f"contradict each other; give {key} once"
             )
     game_type = _find(name)
     parameters = _parameters(
@@ -44,10 +45,10 @@ def load_game(config: OpenSpielConfig) -> pyspiel.Game:
     )
     try:
         game = pyspiel.load_game(game_type.short_name, parameters)
-        game.new_initial_state()  # some parameters are refused only here
+        game.new_initial_state()  # some parameters are rejected only here
     except pyspiel.SpielError as error:
         raise ValueError(
-            f"env.game={config.game} refuses env.parameters={parameters}: {error}"
+            f"env.game={config.game} rejects env.parameters={parameters}: {error}"
         ) from error
     reason = _unsupported(game)
     if reason:
@@ -56,11 +57,11 @@ def load_game(config: OpenSpielConfig) -> pyspiel.Game:
 
 
 def sample_chance(state: pyspiel.State, rng: np.random.Generator) -> None:
-    """Plays chance's moves in `state` until a player is to move or the game is over."""
+    """Samples chance outcomes in `state` until a player is to move or the game is over."""
     while state.is_chance_node():
         outcomes = state.chance_outcomes()
         draw = rng.random()
-        chosen = outcomes[-1][0]  # rounding may leave a rest of `draw` behind the last outcome
+        chosen = outcomes[-1][0]  # rounding may leave `draw` positive after the last outcome
         for action, probability in outcomes:
             draw -= probability
             if draw < 0:
@@ -70,7 +71,7 @@ def sample_chance(state: pyspiel.State, rng: np.random.Generator) -> None:
 
 
 def probe(game: pyspiel.Game) -> Probe:
-    """Plays random games, always the same ones; raises ValueError if one comes to a halt."""
+    """Plays a fixed set of random games. Raises ValueError if one has no legal action."""
     from open_spiel.python.observation import make_observation
 
     rng = np.random.default_rng(0)
@@ -97,14 +98,15 @@ def probe(game: pyspiel.Game) -> Probe:
 
 
 def _split(text: str) -> tuple[str, dict[str, Any]]:
-    """Name and parameters of a game that may be given in one string, as OpenSpiel writes it: `go(board_size=5)`."""
+    """Splits a game string such as `go(board_size=5)` into its name and parameters."""
     name, bracket, inner = text.replace(" ", "").partition("(")
     if not bracket:
         return text, {}
     named = all("=" in item for item in inner[:-1].split(",")) or inner == ")"
     if not named or inner.count("(") + 1 != inner.count(")") or not inner.endswith(")"):
         raise ValueError(
-            f"env.game={text} cannot be read; write the parameters as OpenSpiel does, such as go(board_size=5,komi=6.5)"
+            f"env.game={text} cannot be read; write the parameters as OpenSpiel does, such as "
+            "go(board_size=5,komi=6.5)"
         )
     given: dict[str, Any] = pyspiel.game_parameters_from_string(f"{name}({inner}")
     del given["name"]
@@ -112,7 +114,7 @@ def _split(text: str) -> tuple[str, dict[str, Any]]:
 
 
 def _find(name: str) -> pyspiel.GameType:
-    """The registered game `name`; `module:name` imports the module that registers it first."""
+    """Returns the registered game `name`. For `module:name`, imports the module first."""
     module, _, short_name = name.rpartition(":")
     if module:
         import_own(module, f"env.game={name}")
@@ -125,7 +127,7 @@ def _find(name: str) -> pyspiel.GameType:
 
 
 def _parameters(game: str, given: dict[str, Any], defaults: dict[str, Any]) -> dict[str, Any]:
-    """`given` as OpenSpiel takes it; raises ValueError for what the game does not have."""
+    """Converts `given` to OpenSpiel's types. Raises ValueError for invalid parameters."""
     unknown = sorted(set(given) - set(defaults))
     if unknown:
         raise ValueError(
@@ -136,7 +138,7 @@ def _parameters(game: str, given: dict[str, Any], defaults: dict[str, Any]) -> d
     for name, value in given.items():
         default = defaults[name]
         if isinstance(default, float) and type(value) is int:
-            values[name] = float(value)  # OpenSpiel refuses komi=7
+            values[name] = float(value)  # OpenSpiel rejects komi=7
         elif isinstance(default, bool | int | float | str) and type(value) is not type(default):
             raise ValueError(
                 f"env.parameters.{name}={value!r} must be of type {type(default).__name__} "
@@ -146,7 +148,7 @@ def _parameters(game: str, given: dict[str, Any], defaults: dict[str, Any]) -> d
 
 
 def _unsupported(game: pyspiel.Game) -> str | None:
-    """Why MuZero does not fit this game; None if it does."""
+    """Returns the reason why this game is not supported; None if it is."""
     game_type, kinds = game.get_type(), pyspiel.GameType
     if game_type.dynamics != kinds.Dynamics.SEQUENTIAL:
         return "players move simultaneously, the search needs one player to move at a time"
@@ -160,7 +162,7 @@ def _unsupported(game: pyspiel.Game) -> str | None:
         return "it is not zero-sum, the search takes one player's gain as the other's loss"
     if game_type.chance_mode == kinds.ChanceMode.SAMPLED_STOCHASTIC:
         return (
-            "it draws its chance events itself, so that games could be neither seeded nor restored"
+            "it samples its chance events internally, so games can be neither seeded nor restored"
         )
     if not game_type.provides_observation_tensor:
         return "it has no observation tensor"

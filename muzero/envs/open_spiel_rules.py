@@ -1,6 +1,6 @@
-"""OpenSpiel's rules for states that the caller holds: a search then plays its moves instead of imagining them.
+"""OpenSpiel as an exact simulator, so that the search can use it instead of learned dynamics.
 
-Letters: `n` states, `A` actions, `*F` shape of one frame.
+Shapes: `n` states, `A` actions, `*F` shape of one frame.
 """
 
 from collections.abc import Sequence
@@ -18,38 +18,39 @@ from muzero.envs.states import Moves
 
 
 class OpenSpielRules:
-    """See `GameRules`; the states are `pyspiel.State`."""
+    """Implements `GameRules` for `pyspiel.State` objects."""
 
     def __init__(self, config: OpenSpielConfig):
-        """Raises ValueError for a game that cannot be learned, or one with chance events."""
+        """Raises ValueError if the game is unsupported or has chance events."""
         game = load_game(config)
         kind = game.get_type()
         if kind.chance_mode != pyspiel.GameType.ChanceMode.DETERMINISTIC:
             raise ValueError(
-                f"search.dynamics=rules cannot search {config.game}: it has chance events, and a search that plays the "
-                "rules takes every move to have one outcome; set search.dynamics=learned"
+                f"search.dynamics=rules cannot search {config.game}: it has chance events, and "
+                "searching with the rules assumes that every move has one outcome; set "
+                "search.dynamics=learned"
             )
         self._frames = OpenSpielFrames(game, config)
         self._rewards_at_end = kind.reward_model == pyspiel.GameType.RewardModel.TERMINAL
         self.spec: EnvSpec = self._frames.spec
 
     def copy(self, state: pyspiel.State) -> pyspiel.State:
-        """See `GameRules`."""
+        """Returns an independent copy of `state`."""
         return state.clone()
 
     def is_over(self, state: pyspiel.State) -> bool:
-        """See `GameRules`."""
+        """Returns whether `state` is terminal."""
         return bool(state.is_terminal())
 
     def play(self, states: Sequence[pyspiel.State], actions: Sequence[int]) -> Moves:
-        """See `GameRules`."""
+        """Plays the legal `actions[n]` from `states[n]`, without modifying the states."""
         reward = np.zeros(len(states), np.float32)
         turn = np.zeros(len(states), np.int8)
         children: list[pyspiel.State | None] = []
         for row, (state, action) in enumerate(zip(states, actions, strict=True)):
             mover = state.current_player()
             child = state.child(action)
-            following = child.current_player()  # negative behind the end
+            following = child.current_player()  # negative in a terminal state
             if following < 0 or not self._rewards_at_end:
                 reward[row] = child.returns()[mover] - state.returns()[mover]
             if following < 0:
@@ -60,22 +61,22 @@ class OpenSpielRules:
         return Moves(children, reward, turn)
 
     def legal(self, states: Sequence[pyspiel.State]) -> BoolArray:
-        """See `GameRules`."""
+        """Returns the `[n, A]` legal action masks."""
         return self._frames.legal(states)
 
     def frames(self, states: Sequence[pyspiel.State]) -> npt.NDArray[Any]:
-        """See `GameRules`."""
+        """Returns the `[n, *F]` frames."""
         return self._frames.frames(states)
 
     def history(self, state: pyspiel.State) -> list[int]:
-        """See `GameRules`."""
+        """Returns the actions that led to `state`."""
         actions: list[int] = state.history()
         return actions
 
     def playout(
         self, state: pyspiel.State, rng: np.random.Generator, discount: float = 1.0
     ) -> float:
-        """See `GameRules`."""
+        """Returns the discounted return of a random rollout, for the player to move at `state`."""
         state, player = state.clone(), state.current_player()
         before, factor, total = state.player_return(player), 1.0, 0.0
         while not state.is_terminal():

@@ -1,6 +1,6 @@
 """One OpenSpiel game as a Gymnasium environment.
 
-Letters: `A` actions, `*F` shape of one frame.
+Shapes: `A` actions, `*F` shape of one frame.
 """
 
 from typing import Any
@@ -19,18 +19,18 @@ Frame = npt.NDArray[Any]
 
 
 class GameEnv(gymnasium.Env[Frame, Any]):
-    """A game whose moves are all made by `step`, whoever is to move; chance's are made by the environment.
+    """An OpenSpiel game in which `step` plays for both players and chance is sampled internally.
 
-    Observations are frames `[*F]`, as the trainer sees them; behind the last move they are zeros, since nobody is to move there.
-    A reward is the mover's own. `info` has `action_mask` `[A]`, `to_play` and `state`, a copy of the `pyspiel.State`, which
-    prints as the board.
+    Observations are the trainer's frames `[*F]`. After the last move they are zeros, since no
+    player is to move. The reward is for the player who moved. `info` has `action_mask` `[A]`,
+    `to_play` and `state`, a copy of the `pyspiel.State` that prints as the board.
     """
 
     metadata = {"render_modes": ["ansi"]}  # noqa: RUF012  (Gymnasium's own form)
     render_mode = "ansi"
 
     def __init__(self, config: OpenSpielConfig):
-        """Raises ValueError for a game that cannot be learned, or settings that do not fit it."""
+        """Raises ValueError if the game is unsupported or the settings do not fit it."""
         self._game = load_game(config)
         self._frames = OpenSpielFrames(self._game, config)
         self._max_steps = config.max_episode_steps
@@ -49,17 +49,17 @@ class GameEnv(gymnasium.Env[Frame, Any]):
     def reset(
         self, *, seed: int | None = None, options: dict[str, Any] | None = None
     ) -> tuple[Frame, dict[str, Any]]:
-        """Begin a game; chance's moves derive from `seed`."""
+        """Starts a game whose chance outcomes derive from `seed`."""
         super().reset(seed=seed)
         self._state, self._num_steps = self._game.new_initial_state(), 0
         sample_chance(self._state, self.np_random)
         return self._observation(), self._info()
 
     def step(self, action: int) -> tuple[Frame, float, bool, bool, dict[str, Any]]:
-        """Play a legal action; raises ValueError for any other."""
+        """Plays `action`. Raises ValueError if it is illegal."""
         state = self._state
         if state is None or state.is_terminal():
-            raise ValueError("no game is going on: call reset() first")
+            raise ValueError("no game is in progress: call reset() first")
         legal = state.legal_actions()
         if action not in legal:
             raise ValueError(f"action {action!r} is not legal; legal are {legal}")
@@ -69,12 +69,12 @@ class GameEnv(gymnasium.Env[Frame, Any]):
         sample_chance(state, self.np_random)
         self._num_steps += 1
         is_over = state.is_terminal()
-        is_cut = not is_over and self._num_steps == self._max_steps
+        is_truncated = not is_over and self._num_steps == self._max_steps
         reward = float(state.returns()[mover] - before)
-        return self._observation(), reward, is_over, is_cut, self._info()
+        return self._observation(), reward, is_over, is_truncated, self._info()
 
     def render(self) -> str:
-        """The board as OpenSpiel prints it."""
+        """Returns the board as OpenSpiel prints it."""
         return str(self._state)
 
     def _observation(self) -> Frame:

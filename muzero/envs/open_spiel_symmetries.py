@@ -1,7 +1,7 @@
-"""The symmetries that OpenSpiel's games are known to have; a test plays turned games of each.
+"""Known symmetries of OpenSpiel games. A test verifies each by playing transformed games.
 
-A game is listed with what turns its rules. Of that only those symmetries are declared that leave the first position as it is:
-othello's first four discs allow half of a square's eight, amazons' pieces two.
+Each game is listed with the symmetries of its rules. Only those that also preserve the initial
+position are used: four of the square's eight for othello, and two for amazons.
 """
 
 from collections.abc import Callable
@@ -26,9 +26,9 @@ Parameters = dict[str, Any]
 
 
 def board_shape(game: pyspiel.Game) -> Shape:
-    """Shape of the game's observation tensor as its entries lie in memory.
+    """Returns the shape that matches the memory layout of the game's observation tensor.
 
-    OpenSpiel's hex lays out rows of columns but calls the tensor `[channels, columns, rows]`.
+    OpenSpiel's hex is stored in row-major order but declares `[channels, columns, rows]`.
     """
     shape = tuple(game.observation_tensor_shape())
     if game.get_type().short_name == "hex":
@@ -38,10 +38,10 @@ def board_shape(game: pyspiel.Game) -> Shape:
 
 
 def symmetries(game: pyspiel.Game, shape: Shape) -> Symmetries | None:
-    """The known symmetries of `game`, if its tensor is given the `shape` of its board `[channels, height, width]`.
+    """Returns the known symmetries of `game`, if `shape` is its `[channels, height, width]` board.
 
-    None for other shapes and for games of which none is known. They are of frames: the tensor and, behind it, the plane of the
-    player to move, which stays.
+    Returns None for other shapes and for games without known symmetries. The symmetries apply to
+    frames: the tensor followed by the plane of the player to move, which does not change.
     """
     name, parameters = game.get_type().short_name, game.get_parameters()
     if name not in _RULES or len(shape) != 3 or not _is_board(name, parameters, game, shape):
@@ -49,7 +49,7 @@ def symmetries(game: pyspiel.Game, shape: Shape) -> Symmetries | None:
     found = _RULES[name](parameters, shape, game.num_distinct_actions())
     state = game.new_initial_state()
     tensor = np.array(state.observation_tensor(state.current_player())).reshape(shape)
-    frame = np.concatenate([tensor, np.zeros((1, *shape[1:]))])  # with the plane of the player
+    frame = np.concatenate([tensor, np.zeros((1, *shape[1:]))])  # add the player's plane
     legal = state.legal_actions()
     kept = [
         number
@@ -61,33 +61,37 @@ def symmetries(game: pyspiel.Game, shape: Shape) -> Symmetries | None:
 
 
 def _is_board(name: str, parameters: Parameters, game: pyspiel.Game, shape: Shape) -> bool:
-    if name == "gomoku":  # whose tensor is flat unless `env.frame_shape` says otherwise
+    if name == "gomoku":  # its tensor is flat unless `env.frame_shape` is set
         return parameters["dims"] == 2 and shape[1:] == (parameters["size"],) * 2
     if name == "dots_and_boxes":
-        # Three states of three things at each dot; how the last two axes are split does not matter.
+        # Each dot has three elements with three states each; it does not matter how the last two
+        # axes are split.
         num_dots = (parameters["num_rows"] + 1) * (parameters["num_cols"] + 1)
         return shape[0] == 3 and shape[1] * shape[2] == 3 * num_dots
     return shape == board_shape(game)
 
 
 def _square_cells(parameters: Parameters, shape: Shape, num_actions: int) -> Symmetries:
-    """Actions are the cells, row by row, and perhaps a pass; rules and tensor do not tell the sides of the board apart."""
+    """For games where all sides are equivalent and actions are cells, plus an optional pass."""
     return dihedral(shape[1], shape[2], num_actions)
 
 
 def _hex(parameters: Parameters, shape: Shape, num_actions: int) -> Symmetries:
-    """Half a turn. The reflections swap the players' goals, and in other than these no cell keeps its six neighbours."""
+    """Returns the 180-degree rotation.
+
+    Reflections swap the players' goals, and no other transform preserves a cell's six neighbors.
+    """
     turned = half_turn(shape[1], shape[2], num_actions)
     if parameters["plain_obs_tensor"]:
         return turned
-    # Planes tell which edge a stone is connected to: white to the west (1) or east (2), black to the south (6) or north (7).
-    # Behind them is the plane of the player to move.
+    # The planes show which edge a stone is connected to: white to the west (1) or east (2), black
+    # to the south (6) or north (7). The last plane is the player to move.
     channels = [list(range(10)), [0, 2, 1, 3, 4, 5, 7, 6, 8, 9]]
     return Symmetries(turned.cells, turned.actions, np.array(channels))
 
 
 def _breakthrough(parameters: Parameters, shape: Shape, num_actions: int) -> Symmetries:
-    """Directions: down to the left, down, down to the right, and the same up; each moves or captures."""
+    """Mirrors the directions down-left, down, down-right and the same up; each may capture."""
     return mirrored_steps(shape[1], shape[2], directions=(2, 1, 0, 5, 4, 3), kinds=2)
 
 

@@ -21,7 +21,7 @@ from muzero.envs.gym_frames import MASK
 
 _GAME_MODULE = re.compile(r"[A-Za-z]\w*_v\d+")
 _FACTORIES = ("env", "raw_env")
-"""What PettingZoo's convention calls the functions of a game's module."""
+"""Conventional names of the factory functions in a PettingZoo game module."""
 
 
 def pettingzoo_spec(environment_id: str) -> EnvSpec | None:
@@ -51,7 +51,7 @@ def _create(creator: Callable[..., Any], /, **kwargs: Any) -> Any:
 
 
 def _find(module: str, name: str) -> Callable[..., Any] | None:
-    """The function that creates the game. Other attributes are never called: ids may be downloaded."""
+    """Finds the game's factory. Other attributes are never called, as ids may be downloaded."""
     import pettingzoo
 
     parent = sys.modules[module]
@@ -77,7 +77,8 @@ def adapted(env: Any) -> Any:
         return env
     if isinstance(env, pettingzoo.ParallelEnv):
         raise TypeError(
-            "it is a PettingZoo ParallelEnv, whose players move simultaneously; only turn-based (AEC) games are supported"
+            "it is a PettingZoo ParallelEnv, whose players move simultaneously; only turn-based "
+            "(AEC) games are supported"
         )
     return AECAdapter(env) if isinstance(env, pettingzoo.AECEnv) else env
 
@@ -95,13 +96,15 @@ class AECAdapter(gymnasium.Env[Any, Any]):
         self._players = list(game.possible_agents)
         if len(self._players) != 2:
             raise TypeError(
-                f"this PettingZoo game has {len(self._players)} players; only two-player games are supported"
+                f"this PettingZoo game has {len(self._players)} players; only two-player games "
+                "are supported"
             )
         for kind in ("observation_space", "action_space"):
             first, second = map(getattr(game, kind), self._players)
             if first != second:
                 raise TypeError(
-                    f"one network plays both sides, so both players need the same {kind}; they have {first} and {second}"
+                    f"one network plays both sides, so both players need the same {kind}; they "
+                    f"have {first} and {second}"
                 )
             setattr(self, kind, first)
         self.metadata = dict(getattr(game, "metadata", {}))
@@ -133,8 +136,8 @@ class AECAdapter(gymnasium.Env[Any, Any]):
         rewards = {player: float(game.rewards.get(player, 0.0)) for player in self._players}
         if abs(sum(rewards.values())) > 1e-6 * max(map(abs, rewards.values())):
             raise ValueError(
-                f"the game is not zero-sum: a move gave the rewards {rewards}. Give each player the negative of the "
-                "other's reward"
+                f"the game is not zero-sum: a move gave the rewards {rewards}. Give each player "
+                "the negative of the other's reward"
             )
         terminated = any(game.terminations.values())
         truncated = any(game.truncations.values())

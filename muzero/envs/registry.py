@@ -1,4 +1,4 @@
-"""From an environment's settings to the environment. Only the adapter that is asked for is imported."""
+"""Creates environments from their settings, importing only the adapter that is needed."""
 
 import importlib
 from dataclasses import replace
@@ -10,7 +10,7 @@ from muzero.envs.base import BatchedEnv, EnvSpec
 from muzero.envs.interface import AnyConfig, as_trained, describe_spec, with_interface
 from muzero.envs.states import GameRules
 
-# kind -> module, class, package it needs, how to install that
+# kind -> module, class, required package, install command
 _ADAPTERS = {
     "open_spiel": ("muzero.envs.open_spiel", "OpenSpielEnv", "pyspiel", "pip install open-spiel"),
     "gym": ("muzero.envs.gym", "GymEnv", "gymnasium", "pip install gymnasium"),
@@ -19,10 +19,10 @@ _ADAPTERS = {
 
 
 def make_env(config: EnvConfig, batch_size: int) -> BatchedEnv:
-    """`batch_size` games of `config`, to be `reset` first.
+    """Creates a batch of `batch_size` environments. Call `reset` before stepping it.
 
     Raises:
-        ValueError: if a setting is wrong, the game is of a kind that cannot be learned, or a package is missing.
+        ValueError: A setting is invalid, the environment is unsupported, or a package is missing.
     """
     if batch_size < 1:
         raise ValueError(f"batch_size={batch_size} must be at least 1")
@@ -32,7 +32,7 @@ def make_env(config: EnvConfig, batch_size: int) -> BatchedEnv:
 
 
 def make_spec(config: EnvConfig) -> EnvSpec:
-    """The spec of `config`'s environment; keeps no environment. Raises ValueError as `make_env` does."""
+    """Returns the environment's spec without keeping it open. Raises as `make_env` does."""
     module, _ = _adapter(config)
     return as_trained(config, module.make_spec(config))
 
@@ -51,16 +51,18 @@ def describe_env(config: AnyConfig) -> AnyConfig:
 
 
 def make_rules(config: EnvConfig) -> GameRules:
-    """The rules of `config`'s game, for `search.dynamics=rules`.
+    """Returns the simulator of the configured game, for `search.dynamics=rules`.
 
-    Raises ValueError as `make_env` does, and for an environment whose states cannot be copied or that has chance events.
+    Raises:
+        ValueError: As `make_env` does, and if states cannot be copied or the game has chance
+            events.
     """
     if not isinstance(config, OpenSpielConfig):
         raise ValueError(
-            f"search.dynamics=rules needs states that can be copied, which only OpenSpiel's games have; env.kind is "
-            f"{config.kind!r}: set search.dynamics=learned"
+            "search.dynamics=rules needs states that can be copied, which only OpenSpiel's games "
+            f"have; env.kind is {config.kind!r}: set search.dynamics=learned"
         )
-    _adapter(config)  # names what is missing
+    _adapter(config)  # raises if a package is missing
     from muzero.envs.open_spiel_rules import OpenSpielRules
 
     return OpenSpielRules(config)
@@ -69,7 +71,7 @@ def make_rules(config: EnvConfig) -> GameRules:
 def _adapter(config: EnvConfig) -> tuple[Any, str]:
     if config.kind not in _ADAPTERS:
         raise ValueError(f"env.kind={config.kind!r} must be one of {', '.join(_ADAPTERS)}")
-    if problems := list(field_problems(config, "env.")):  # of a config that was made in Python
+    if problems := list(field_problems(config, "env.")):  # for configs built in Python
         raise ValueError("\n".join(problems))
     module, class_name, package, install = _ADAPTERS[config.kind]
     try:

@@ -1,6 +1,6 @@
-"""What the adapters do alike: check actions, turns and saved states.
+"""Checks of actions, turns and saved states that all environment adapters share.
 
-Letters: `B` rows (games), `A` actions.
+Shapes: `B` games, `A` actions.
 """
 
 import hashlib
@@ -15,20 +15,20 @@ from muzero.envs.actions import ActionArray
 from muzero.envs.base import BoolArray, EnvSpec, IntArray
 
 NUM_PROBE_GAMES = 32
-"""Random games that are played to find out what a game does not declare."""
+"""Number of random games played to measure what a game does not declare."""
 MAX_PROBE_STEPS = 2_000
-"""Most steps of such a game."""
+"""Maximum length of such a game."""
 
 
 def check_actions(spec: EnvSpec, legal: BoolArray, actions: ActionArray) -> None:
-    """Raises ValueError unless `actions` `[B]`, or `[B, D]` where they are rows, are legal by `legal` `[B, A]`."""
+    """Raises ValueError unless `actions` (`[B]` or `[B, D]`) are legal under `legal` `[B, A]`."""
     form = spec.actions
     kinds, word = ("f", "numbers") if form.num_coordinates else ("iu", "integers")
     if actions.shape != (*legal.shape[:1], *form.shape) or actions.dtype.kind not in kinds:
         rows = f" rows of {form.shape[0]}" if form.is_row else ""
         raise ValueError(
-            f"{spec.name}: actions must be {len(legal)}{rows} {word}, they are of shape {actions.shape} and dtype "
-            f"{actions.dtype}"
+            f"{spec.name}: actions must be {len(legal)}{rows} {word}, they are of shape "
+            f"{actions.shape} and dtype {actions.dtype}"
         )
     valid = form.is_valid(legal, actions)
     if not valid.all():
@@ -40,10 +40,13 @@ def check_actions(spec: EnvSpec, legal: BoolArray, actions: ActionArray) -> None
 
 
 def resolve_turn_order(setting: str, num_players: int, repeats_turns: Callable[[], bool]) -> str:
-    """`single`, `alternating` or `repeated`; `repeats_turns` tells whether random games showed a player move twice.
+    """Returns `single`, `alternating` or `repeated`.
+
+    Args:
+        repeats_turns: Returns whether a player moved twice in a row in random games.
 
     Raises:
-        ValueError: if `setting` (env.turn_order) contradicts those games.
+        ValueError: `setting` (env.turn_order) contradicts those games.
     """
     if num_players == 1:
         return "single"
@@ -60,19 +63,20 @@ def resolve_turn_order(setting: str, num_players: int, repeats_turns: Callable[[
 
 
 def check_turns(spec: EnvSpec, before: IntArray, after: IntArray, ended: BoolArray) -> None:
-    """Raises ValueError if turns alternate but the mover of `before[B]` is to move again in a row that goes on."""
+    """Raises ValueError if turns should alternate but a player moves again in an ongoing game."""
     if spec.turn_order != "alternating":
         return
     again = (after == before) & ~ended
     if again.any():
         raise ValueError(
-            f"{spec.name}: player {after[np.argmax(again)]} is to move twice in a row, though env.turn_order says that "
-            "turns alternate (found out by random games if it is auto); set env.turn_order=repeated"
+            f"{spec.name}: player {after[np.argmax(again)]} is to move twice in a row, though "
+            "env.turn_order says that turns alternate (inferred from random games if it is auto); "
+            "set env.turn_order=repeated"
         )
 
 
 def check_batch_size(spec: EnvSpec, saved: int, batch_size: int) -> None:
-    """Raises ValueError if a state to be restored has another number of rows."""
+    """Raises ValueError if a saved state has a different batch size."""
     if saved != batch_size:
         raise ValueError(
             f"{spec.name}: the saved state has {saved} games, this environment has {batch_size}; "
@@ -81,12 +85,15 @@ def check_batch_size(spec: EnvSpec, saved: int, batch_size: int) -> None:
 
 
 def steps_at_start(config: EnvConfig, limit: int | None, batch_size: int) -> npt.NDArray[np.int64]:
-    """Steps `[B]` that the first episodes count as played: spread over those up to the `limit` with `env.staggered`, or else none."""
+    """Returns the `[B]` initial step counts of the first episodes.
+
+    They are spread evenly up to `limit` with `env.staggered`, and zero otherwise.
+    """
     if not config.staggered or limit is None:
         return np.zeros(batch_size, np.int64)
     return np.arange(batch_size, dtype=np.int64) * limit // batch_size
 
 
 def digests(frames: npt.NDArray[Any]) -> list[str]:
-    """One of each of `frames[B, *F]`, to verify a restored state by."""
+    """Returns a digest of each frame in `frames[B, *F]`, to verify a restored state."""
     return [hashlib.blake2b(frame.tobytes(), digest_size=8).hexdigest() for frame in frames]

@@ -1,7 +1,8 @@
 """Detects Gymnasium's wrappers that keep running statistics.
 
 Each copy of an environment has its own statistics, and none of them is saved. An agent trained
-through such a wrapper therefore sees different inputs in every actor, in evaluation and after export.
+through such a wrapper therefore sees different inputs in every actor, in evaluation and after
+export.
 """
 
 from typing import Any
@@ -9,7 +10,10 @@ from typing import Any
 import gymnasium
 from gymnasium.wrappers import NormalizeObservation, NormalizeReward
 
-FIX_OBSERVATIONS = "set env.normalize_observations=true, whose statistics are shared by all actors and saved with the agent"
+FIX_OBSERVATIONS = (
+    "set env.normalize_observations=true, whose statistics are shared by all actors and saved "
+    "with the agent"
+)
 FIX_REWARDS = (
     "leave env.reward_scale at its default, null, which chooses one fixed scale for the run"
 )
@@ -22,15 +26,17 @@ def running_statistics(env: gymnasium.Env[Any, Any]) -> list[str]:
         name = type(env).__name__
         if isinstance(env, NormalizeObservation) and env.update_running_mean:
             found.append(
-                f"the wrapper {name} keeps running statistics that differ between copies of the environment and are not "
-                "saved, so the agent would see different observations in training, in evaluation and after export. Remove "
-                f"the wrapper, and any clipping that follows it, and {FIX_OBSERVATIONS}"
+                f"the wrapper {name} keeps running statistics that differ between copies of the "
+                "environment and are not saved, so the agent would see different observations in "
+                "training, in evaluation and after export. Remove the wrapper, and any clipping "
+                f"that follows it, and {FIX_OBSERVATIONS}"
             )
         elif isinstance(env, NormalizeReward) and env.update_running_mean:
             found.append(
-                f"the wrapper {name} keeps running statistics that differ between copies of the environment and are not "
-                "saved, so stored rewards and reported scores would have no fixed unit. Remove the wrapper, and any "
-                f"clipping that follows it, and {FIX_REWARDS}"
+                f"the wrapper {name} keeps running statistics that differ between copies of the "
+                "environment and are not saved, so stored rewards and reported scores would have "
+                "no fixed unit. Remove the wrapper, and any clipping that follows it, and "
+                f"{FIX_REWARDS}"
             )
         env = env.env
     return found

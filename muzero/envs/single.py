@@ -1,4 +1,4 @@
-"""One environment at a time, with Gymnasium's interface: for use in Python, not for training."""
+"""Single environments with the Gymnasium interface, for use from Python rather than training."""
 
 import logging
 from dataclasses import replace
@@ -20,36 +20,38 @@ logger = logging.getLogger(__name__)
 
 
 def make_single(config: EnvConfig, render_mode: str | None = None) -> AnyEnv:
-    """The environment of `config`: Gymnasium's own as they are, the others as their adapters see them.
+    """Creates the configured environment with the Gymnasium interface.
+
+    Gymnasium environments keep their own spaces; the others use the trainer's frames and actions.
 
     Args:
-        render_mode: Passed to a Gymnasium environment; the others have one mode only.
+        render_mode: Passed to a Gymnasium environment; the others have only one mode.
 
     Raises:
-        ValueError: It cannot be had.
+        ValueError: The environment cannot be created.
     """
-    spec = make_spec(config)  # names what is wrong or missing
-    if config.interface is None:  # loading an agent has logged those of a saved run
+    spec = make_spec(config)  # raises for invalid settings or missing packages
+    if config.interface is None:  # for a saved run, loading the agent has already logged them
         for warning in spec.warnings:
             logger.warning("%s: %s", spec.name, warning)
     if isinstance(config, OpenSpielConfig):
-        from muzero.envs.open_spiel_single import GameEnv  # other games need no OpenSpiel
+        from muzero.envs.open_spiel_single import GameEnv  # OpenSpiel is imported only here
 
         return GameEnv(config)
     if isinstance(config, AtariConfig):
         return AtariGame(spec, AtariStage(config, spec))
-    assert isinstance(config, GymConfig), f"an adapter of its own has {config.kind}"
+    assert isinstance(config, GymConfig), f"no single-environment adapter for {config.kind}"
     if render_mode is not None:
         config = replace(config, kwargs={**config.kwargs, "render_mode": render_mode})
     env = with_masks(make_gym(config))
     if config.max_episode_steps is None:
         return env
-    # On top of the environment's own limit, and in steps of the trainer, as in training.
+    # Applied in addition to the environment's own limit and counted in agent steps, as in training.
     return gymnasium.wrappers.TimeLimit(env, config.max_episode_steps)
 
 
 class AtariGame(gymnasium.Env[npt.NDArray[np.uint8], Any]):
-    """An Atari game: frames as the agent sees them, the game's own rewards, and `render()` in colour."""
+    """An Atari game with the agent's frames, raw rewards, and a color `render()`."""
 
     metadata = {"render_modes": ["rgb_array"]}  # noqa: RUF012  (Gymnasium's own form)
     render_mode = "rgb_array"
@@ -63,31 +65,31 @@ class AtariGame(gymnasium.Env[npt.NDArray[np.uint8], Any]):
     def reset(
         self, *, seed: int | None = None, options: dict[str, Any] | None = None
     ) -> tuple[npt.NDArray[np.uint8], dict[str, Any]]:
-        """Begin a game; it derives from `seed`."""
+        """Starts a game that derives from `seed`."""
         super().reset(seed=seed)
         self._num_steps = 0
         self._scene = self._stage.reset(int(self.np_random.integers(2**31)))
         return self._scene.frame, {}
 
     def step(self, action: int) -> tuple[npt.NDArray[np.uint8], float, bool, bool, dict[str, Any]]:
-        """Play an action for `env.frame_skip` frames."""
+        """Plays `action` for `env.frame_skip` frames."""
         before = self._scene
         if before is None or before.is_over:
-            raise ValueError("no game is going on: call reset() first")
+            raise ValueError("no game is in progress: call reset() first")
         self._scene = scene = self._stage.step(int(action))
         self._num_steps += 1
-        is_cut = scene.is_over and self._num_steps == self._limit
-        # The frame behind an end is the next game's.
+        is_truncated = scene.is_over and self._num_steps == self._limit
+        # The frame after the end belongs to the next game.
         frame = before.frame if scene.is_over else scene.frame
-        return frame, scene.score, scene.is_over and not is_cut, is_cut, {}
+        return frame, scene.score, scene.is_over and not is_truncated, is_truncated, {}
 
     def render(self) -> npt.NDArray[np.uint8]:
-        """The picture `[H, W, 3]`."""
+        """Returns the screen as `[H, W, 3]`."""
         if self._scene is None:
-            raise ValueError("no game is going on: call reset() first")
+            raise ValueError("no game is in progress: call reset() first")
         assert not isinstance(self._scene.picture, str)
         return self._scene.picture
 
     def close(self) -> None:
-        """Free the emulators."""
+        """Frees the emulators."""
         self._stage.close()

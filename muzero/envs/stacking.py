@@ -1,6 +1,6 @@
-"""Stacks of the newest frames, one per row.
+"""Frame stacking for a batch of environments.
 
-Letters: `B` rows (games), `*F` shape of one frame, `*O` shape of an observation.
+Shapes: `B` environments, `*F` shape of one frame, `*O` shape of an observation.
 """
 
 from typing import Any
@@ -12,13 +12,14 @@ from muzero.envs.base import BoolArray, EnvSpec
 
 
 class FrameStack:
-    """The newest `num_stacked_frames` frames of `B` episodes, joined along the first axis, oldest first.
+    """The last `num_stacked_frames` frames of `B` episodes, concatenated oldest first.
 
-    Frames before an episode's first are that first frame repeated.
+    Frames are concatenated along their first axis. At the start of an episode the stack is padded
+    with its first frame.
     """
 
     def __init__(self, spec: EnvSpec, batch_size: int):
-        """Zeros until the first `reset_rows`."""
+        """The stack holds zeros until the first `reset_rows`."""
         self._shape = (batch_size, *spec.observation_shape)
         self._frames = np.zeros(
             (batch_size, spec.num_stacked_frames, *spec.frame_shape), spec.frame_dtype
@@ -26,24 +27,24 @@ class FrameStack:
 
     @property
     def observation(self) -> npt.NDArray[Any]:
-        """`[B, *O]`, a fresh copy."""
+        """A copy of the stacked observations, `[B, *O]`."""
         return self._frames.reshape(self._shape).copy()
 
     def reset_rows(self, mask: BoolArray, frame: npt.NDArray[Any]) -> None:
-        """Begins episodes with `frame[B, *F]` in the rows of `mask[B]`."""
+        """Starts new episodes from `frame[B, *F]` where `mask[B]` is set."""
         self._frames[mask] = frame[mask, None]
 
     def push(self, frame: npt.NDArray[Any]) -> None:
-        """Adds `frame[B, *F]` to all rows; rows that have been reset by it need `reset_rows` afterwards."""
+        """Appends `frame[B, *F]`. Call `reset_rows` afterwards for episodes that start with it."""
         self._frames[:, :-1] = self._frames[:, 1:]
         self._frames[:, -1] = frame
 
     def state(self) -> npt.NDArray[Any]:
-        """`[B, *O]`, a fresh copy of `observation`."""
+        """Returns a copy of `observation`, `[B, *O]`."""
         return self.observation
 
     def restore(self, state: npt.NDArray[Any]) -> None:
-        """Goes back to what `state` returned; raises ValueError if it has another shape."""
+        """Restores the result of `state`. Raises ValueError if its shape differs."""
         if state.shape != self._shape:
             raise ValueError(
                 f"stacked frames of the shape {state.shape} cannot be restored into {self._shape}"

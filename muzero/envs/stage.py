@@ -1,6 +1,6 @@
-"""Environments to be watched: one episode at a time, with a picture of what happens.
+"""Rendering environments, which play one episode at a time for a viewer.
 
-Letters: `A` actions, `*F` shape of one frame, `H`, `W` pixels.
+Shapes: `A` actions, `*F` shape of one frame, `H` and `W` image height and width.
 """
 
 import os
@@ -19,58 +19,61 @@ Image = npt.NDArray[np.uint8]
 ATARI_FRAMES_PER_SECOND = 60
 
 _cannot_draw: dict[str, str] = {}
-"""Environments that had no picture to begin with in this process, and why. On a machine without a display some drivers, MuJoCo's for one, raise an
-error when they are asked first, and end the process when they are asked again."""
+"""Environments whose first render failed in this process, with the error message.
+
+Without a display, some drivers (such as MuJoCo's) raise on the first attempt and crash the process
+on the second.
+"""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Scene:
-    """What is to be seen before a move, and what the last one brought."""
+    """A rendered step: the position before the next move and the result of the previous one."""
 
     frame: npt.NDArray[Any]
-    """`[*F]`, for the agent."""
+    """`[*F]` frame for the agent."""
     legal: BoolArray
-    """`[A]`."""
+    """`[A]` legal action mask."""
     to_play: int
     picture: Image | str
-    """`[H, W, 3]`, or a text where the environment draws none."""
+    """`[H, W, 3]` image, or text if the environment renders no image."""
     score: float = 0.0
-    """The environment's own reward of the last move, seen by who made it."""
+    """Raw reward of the last move, for the player who made it."""
     is_over: bool = False
 
 
 class Stage(Protocol):
-    """One environment. All calls come from one thread, as some renderers demand."""
+    """One rendering environment. Call it from a single thread, as some renderers require."""
 
     actions: list[str]
-    """What the actions are called; empty where they are rows of numbers."""
+    """Action names; empty for multi-discrete and continuous actions."""
     steps_per_second: float
-    """Speed at which people would play."""
+    """Real-time playback speed."""
     remark: str
-    """Where there is no picture: why."""
+    """The reason why there is no image; otherwise empty."""
 
     def reset(self, seed: int) -> Scene:
-        """Begin an episode."""
+        """Starts an episode."""
         ...
 
     def step(self, action: Any, *, draws: bool = True) -> Scene:
-        """Play a move. Without `draws` the scene need not have a picture, which may cost more than the move."""
+        """Plays a move. With `draws=False` rendering, which can cost more, may be skipped."""
         ...
 
     def named(self, action: Any) -> str:
-        """What one of the trainer's actions is called."""
+        """Returns the display name of one of the trainer's actions."""
         ...
 
     def close(self) -> None:
-        """Free what the environment holds."""
+        """Releases the environment's resources."""
         ...
 
 
 class GymStage:
-    """A Gymnasium environment with what its `render()` shows: a picture or a text, or else the observation."""
+    """Shows a Gymnasium environment's `render()` image or text, or else its observation."""
 
     def __init__(self, config: GymConfig, spec: EnvSpec) -> None:
-        """Raises ValueError if the environment cannot be made."""
+        """Raises ValueError if the environment cannot be created."""
         from muzero.envs.gym_row import make_row  # needs gymnasium
 
         self._env = make_row(config)
@@ -79,54 +82,57 @@ class GymStage:
         modes = [mode for mode in ("rgb_array", "ansi") if mode in known]
         given = config.kwargs.get("render_mode")  # `human` opens a window and returns nothing
         mode = given if given in modes else next(iter(modes), None)
-        self.remark = (
-            "" if mode else "It has no render() for pictures: this is what the agent sees."
-        )
+        self.remark = "" if mode else "It has no render() for images: this is what the agent sees."
         if mode is not None and mode != given:
             self._env.close()
             try:
                 self._env = make_row(replace(config, kwargs={**config.kwargs, "render_mode": mode}))
-            except ValueError as error:  # many constructors do not take what their metadata say
+            except ValueError as error:  # many constructors reject their declared modes
                 self._env = make_row(config)
-                mode, self.remark = None, f"There is no picture: {error}"
+                mode, self.remark = None, f"There is no image: {error}"
         self.steps_per_second = float(metadata.get("render_fps") or 5) / (config.action_repeat or 1)
         self._draws = mode is not None
         self._id, self._has_drawn = config.id, False
-        # The environment's own limit is its own to keep: in steps of the trainer it is known only where all actions are repeated.
+        # The environment enforces its own limit, which can be converted to agent steps only if
+        # every action is repeated.
         self._limit, self._num_steps = config.max_episode_steps, 0
         names = getattr(self._env.unwrapped, "get_action_meanings", None)
         count = 0 if self._env.actions.form.is_row else self._env.num_actions
-        own = map(self._env.actions.to_env, range(count))  # the trainer counts them from 0
+        own = map(self._env.actions.to_env, range(count))  # the trainer's actions start at 0
         self.actions = (
-            list(names()) if names and count else [f"action {_told(each)}" for each in own]
+            list(names()) if names and count else [f"action {_format_action(each)}" for each in own]
         )
 
     def reset(self, seed: int) -> Scene:
-        """See `Stage`."""
+        """Starts an episode."""
         self._num_steps, self._seed = 0, seed
         frame, info = self._env.reset(seed=seed)
         return self._scene(frame, info)
 
     def named(self, action: Any) -> str:
-        """See `Stage`; of a row the environment's own numbers."""
-        return self.actions[action] if self.actions else _told(self._env.actions.to_env(action))
+        """Returns the action's name; for a vector action, its values in the environment's units."""
+        return (
+            self.actions[action]
+            if self.actions
+            else _format_action(self._env.actions.to_env(action))
+        )
 
     def step(self, action: Any, *, draws: bool = True) -> Scene:
-        """See `Stage`."""
+        """Plays a move, and renders the result if `draws` is set."""
         self._num_steps += 1
         frame, score, terminated, truncated, info = self._env.step(action)
         is_over = terminated or truncated or self._num_steps == self._limit
         return replace(self._scene(frame, info, draws=draws), score=score, is_over=is_over)
 
     def close(self) -> None:
-        """See `Stage`."""
+        """Closes the environment."""
         self._env.close()
 
     def _scene(self, frame: npt.NDArray[Any], info: dict[str, Any], *, draws: bool = True) -> Scene:
         if not np.isfinite(frame).all():
             raise ValueError(
-                f"{self._id}: {self._env.frames.non_finite(frame)} at step {self._num_steps} of the episode with seed "
-                f"{self._seed}; observations must be finite"
+                f"{self._id}: {self._env.frames.non_finite(frame)} at step {self._num_steps} of "
+                f"the episode with seed {self._seed}; observations must be finite"
             )
         return Scene(
             frame=frame,
@@ -146,11 +152,11 @@ class GymStage:
             try:
                 shown: Any = self._env.render()
             except DependencyNotInstalled as error:
-                self._draws, self.remark = False, f"There is no picture: {error}"
+                self._draws, self.remark = False, f"There is no image: {error}"
             except Exception as error:
                 if self._has_drawn:
                     raise
-                _cannot_draw[self._id] = f"{error}{_way_to_draw(error)}"
+                _cannot_draw[self._id] = f"{error}{_rendering_advice(error)}"
                 raise RuntimeError(_cannot_draw[self._id]) from error
             else:
                 self._has_drawn = True
@@ -162,26 +168,29 @@ class GymStage:
 
 
 def _draw_without_display() -> None:
-    """Have MuJoCo draw by EGL on a machine without a display: Gymnasium takes GLFW there, which cannot."""
+    """Makes MuJoCo use EGL if there is no display; Gymnasium's default, GLFW, needs one."""
     has_display = os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY")
     if sys.platform == "linux" and not has_display:
         os.environ.setdefault("MUJOCO_GL", "egl")
 
 
-def _way_to_draw(error: Exception) -> str:
-    """What to do where that is not enough: DeepMind's Control Suite has looked for a display before."""
+def _rendering_advice(error: Exception) -> str:
+    """Returns advice for OpenGL errors. DeepMind Control picks its backend before EGL is set."""
     if re.search("egl|opengl", str(error), re.IGNORECASE) is None:
         return ""
-    return " (without a display MuJoCo draws if it is started with MUJOCO_GL=egl or MUJOCO_GL=osmesa and the machine has that library)"
+    return (
+        " (without a display MuJoCo can render if it is started with MUJOCO_GL=egl or "
+        "MUJOCO_GL=osmesa and the machine has that library)"
+    )
 
 
 class AtariStage:
-    """An Atari game: the agent's gray and small frames, and the same game played beside it in colour."""
+    """An Atari game with the agent's small gray frames, and a color copy played in lockstep."""
 
     remark = ""
 
     def __init__(self, config: AtariConfig, spec: EnvSpec) -> None:
-        """Raises ValueError for a setting that is wrong."""
+        """Raises ValueError for an invalid setting."""
         from muzero.envs.atari import AtariEnv  # needs ale-py
 
         whole = replace(config, episodic_life=False)
@@ -192,26 +201,26 @@ class AtariStage:
         self._picture = np.zeros((210, 210, 3), np.uint8)
 
     def reset(self, seed: int) -> Scene:
-        """See `Stage`."""
+        """Starts a game."""
         return self._scene(self._env.reset(seed), self._coloured.reset(seed))
 
     def named(self, action: int) -> str:
-        """See `Stage`."""
+        """Returns the action's name."""
         return self.actions[action]
 
     def step(self, action: int, *, draws: bool = True) -> Scene:
-        """See `Stage`."""
+        """Plays a move. The result is always rendered."""
         move = np.array([action])
         return self._scene(self._env.step(move), self._coloured.step(move))
 
     def close(self) -> None:
-        """See `Stage`."""
+        """Frees both emulators."""
         self._env.close()
         self._coloured.close()
 
     def _scene(self, step: TimeStep, coloured: TimeStep) -> Scene:
         is_over = bool(step.terminated[0] or step.truncated[0])
-        if not is_over:  # the frame behind an end is the next game's
+        if not is_over:  # the frame after the end belongs to the next game
             self._picture = np.ascontiguousarray(coloured.frame[0].transpose(1, 2, 0))
         return Scene(
             frame=step.frame[0],
@@ -223,17 +232,17 @@ class AtariStage:
         )
 
 
-def _told(action: Any) -> str:
-    """An action of an environment, short enough for a caption."""
+def _format_action(action: Any) -> str:
+    """Formats an environment's action compactly for a caption."""
     if isinstance(action, dict):
-        return ", ".join(f"{name} {_told(part)}" for name, part in action.items())
+        return ", ".join(f"{name} {_format_action(part)}" for name, part in action.items())
     if isinstance(action, tuple):
-        return ", ".join(map(_told, action))
+        return ", ".join(map(_format_action, action))
     return " ".join(f"{number:.3g}" for number in np.ravel(action).tolist())
 
 
 def make_stage(config: EnvConfig, spec: EnvSpec) -> Stage:
-    """The environment of `config`, ready to be reset; raises ValueError if it cannot be had."""
+    """Creates the rendering environment. Raises ValueError if that is not possible."""
     if isinstance(config, GymConfig):
         return GymStage(config, spec)
     assert isinstance(config, AtariConfig), f"{config.kind} is played, not watched"
@@ -241,14 +250,15 @@ def make_stage(config: EnvConfig, spec: EnvSpec) -> Stage:
 
 
 def as_image(array: npt.NDArray[Any]) -> Image:
-    """`[H, W, 3]` of what `render()` gave: gray pictures and those with transparency too.
+    """Converts a grayscale, RGB or RGBA result of `render()` to `[H, W, 3]`.
 
-    Raises ValueError if it is no picture.
+    Raises ValueError if the array is not an image.
     """
     if array.ndim == 2:
         array = np.repeat(array[:, :, None], 3, axis=2)
     if array.ndim != 3 or array.shape[2] not in (3, 4):
         raise ValueError(
-            f"render() gave an array of the shape {array.shape}; a picture is [height, width, 3] with numbers from 0 to 255"
+            f"render() gave an array of the shape {array.shape}; a picture is [height, width, 3] "
+            "with numbers from 0 to 255"
         )
     return np.ascontiguousarray(array[:, :, :3].astype(np.uint8))

@@ -1,6 +1,6 @@
-"""Positions that can be copied and played on from: the rules of a game as a search needs them.
+"""Interfaces for searching with the true game rules: copyable states and a simulator.
 
-Letters: `n` states, `A` actions, `*F` shape of one frame.
+Shapes: `n` states, `A` actions, `*F` shape of one frame.
 """
 
 from collections.abc import Sequence
@@ -12,63 +12,66 @@ import numpy.typing as npt
 from muzero.envs.base import BatchedEnv, BoolArray, EnvSpec, FloatArray
 
 State = Any
-"""A position as the rules of its game hold it, such as a `pyspiel.State`."""
+"""A simulator state, such as a `pyspiel.State`."""
 
 
 @runtime_checkable
 class StatesEnv(Protocol):
-    """A `BatchedEnv` whose positions can be copied and played on from: what `search.dynamics=rules` needs."""
+    """A `BatchedEnv` that exposes copyable states, as `search.dynamics=rules` requires."""
 
     def states(self, rows: Sequence[int]) -> list[State]:
-        """States of `rows`, those to be played now; the environment goes on to change them, so copy what is kept."""
+        """Returns the live states of the games at the indices `rows`; copy any that you keep."""
         ...
 
 
 def states_of(env: BatchedEnv, rows: Sequence[int]) -> list[State] | None:
-    """States of `rows` (see `StatesEnv`), or None if the environment has none to copy."""
+    """Returns `env.states(rows)`, or None if the environment has no copyable states."""
     return env.states(rows) if isinstance(env, StatesEnv) else None
 
 
 class Moves(NamedTuple):
-    """What `n` moves led to."""
+    """The results of `n` moves."""
 
     states: list[State | None]
     """`[n]` new states; None where the game is over."""
     reward: FloatArray
-    """`[n]` reward of the move, seen by its mover."""
+    """`[n]` reward of the move, for the player who made it."""
     turn: npt.NDArray[np.int8]
-    """`[n]` 1 if the mover is to move again, -1 if the other player is, 0 if the game is over."""
+    """`[n]` 1 if the same player moves next, -1 if the opponent does, 0 if the game is over."""
 
 
 class GameRules(Protocol):
-    """The rules of a game without chance, for states that the caller holds."""
+    """Simulator of a deterministic game, operating on states that the caller owns."""
 
     spec: EnvSpec
 
     def copy(self, state: State) -> State:
-        """A state that goes its own way."""
+        """Returns an independent copy of `state`."""
         ...
 
     def is_over(self, state: State) -> bool:
-        """Whether the game has ended at `state`; the other methods, `copy` apart, take states where it has not."""
+        """Returns whether `state` is terminal. Only this method and `copy` accept such states."""
         ...
 
     def play(self, states: Sequence[State], actions: Sequence[int]) -> Moves:
-        """Play `actions[n]` (all legal) from `states[n]`, which stay as they are."""
+        """Plays the legal `actions[n]` from `states[n]`, without modifying the states."""
         ...
 
     def legal(self, states: Sequence[State]) -> BoolArray:
-        """`[n, A]` legal actions."""
+        """Returns the `[n, A]` legal action masks."""
         ...
 
     def frames(self, states: Sequence[State]) -> npt.NDArray[Any]:
-        """`[n, *F]` frames, those that the environment shows."""
+        """Returns the `[n, *F]` frames, the same as the environment's."""
         ...
 
     def history(self, state: State) -> list[int]:
-        """The actions that led to `state`, all at least 0."""
+        """Returns the actions that led to `state`, all non-negative."""
         ...
 
     def playout(self, state: State, rng: np.random.Generator, discount: float = 1.0) -> float:
-        """Play uniformly random moves to the end: the sum of rewards, discounted per move, seen by who moves at `state`."""
+        """Plays uniformly random moves to the end of the game.
+
+        Returns the sum of rewards, discounted per move, for the player to move at `state`.
+        """
         ...

@@ -1,6 +1,6 @@
-"""Symmetries of boards: turning a board and its actions together leaves the game as it was.
+"""Board symmetries: joint transforms of a board and its actions that leave the game unchanged.
 
-Letters: `G` symmetries, `C` cells of the board, `D` channels of a frame, `A` actions.
+Shapes: `G` symmetries, `C` cells of the board, `D` channels of a frame, `A` actions.
 """
 
 from collections.abc import Sequence
@@ -15,48 +15,48 @@ IndexArray = npt.NDArray[np.int64]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Symmetries:
-    """Permutations that belong together; number 0 is the identity."""
+    """Matching permutations of cells, actions and channels. Symmetry 0 is the identity."""
 
     cells: IndexArray
-    """`[G, C]` cell `i` of the turned board shows cell `cells[g, i]` of the board, cells counted row by row."""
+    """`[G, C]`: transformed cell `i` is original cell `cells[g, i]`, in row-major order."""
     actions: IndexArray
-    """`[G, A]` action `a` becomes `actions[g, a]` on the turned board."""
+    """`[G, A]`: action `a` becomes `actions[g, a]` on the transformed board."""
     channels: IndexArray | None = None
-    """`[G, D]` channel `d` of the turned frame is channel `channels[g, d]` of the frame; None if all channels stay."""
+    """`[G, D]`: transformed channel `d` is original channel `channels[g, d]`; None if unchanged."""
 
     def __len__(self) -> int:
         return len(self.cells)
 
     def subset(self, numbers: Sequence[int]) -> "Symmetries":
-        """Only the symmetries of these `numbers`, of which the first must be 0."""
+        """Returns the symmetries at the indices `numbers`, the first of which must be 0."""
         which = list(numbers)
         channels = None if self.channels is None else self.channels[which]
         return Symmetries(self.cells[which], self.actions[which], channels)
 
     def turn(self, frames: npt.NDArray[np.generic], number: int) -> npt.NDArray[np.generic]:
-        """`[..., D, H, W]` frames turned by symmetry `number`."""
+        """Applies symmetry `number` to frames of shape `[..., D, H, W]`."""
         board = frames if self.channels is None else frames[..., self.channels[number], :, :]
         return board.reshape(*board.shape[:-2], -1)[..., self.cells[number]].reshape(board.shape)
 
 
 def dihedral(height: int, width: int, num_actions: int) -> Symmetries:
-    """Rotations and reflections of a board whose first actions are its cells, row by row; further ones (pass) stay.
+    """Returns the rotations and reflections of a board: eight if square, otherwise four.
 
-    Eight for a square, four for a rectangle.
+    The first actions are the cells in row-major order. Any further actions (pass) are unchanged.
     """
     cells = _turned_rectangle(height, width)
     return Symmetries(cells, _actions_of_cells(cells, num_actions))
 
 
 def half_turn(height: int, width: int, num_actions: int) -> Symmetries:
-    """Identity and rotation by 180 degrees, otherwise as `dihedral`."""
+    """Returns the identity and the 180-degree rotation, with actions as in `dihedral`."""
     board = np.arange(height * width)
     cells = np.stack([board, board[::-1]])
     return Symmetries(cells, _actions_of_cells(cells, num_actions))
 
 
 def mirror_columns(height: int, width: int) -> Symmetries:
-    """Identity and left-right reflection of a board whose actions are its columns."""
+    """Returns the identity and left-right reflection of a board whose actions are columns."""
     board = np.arange(height * width).reshape(height, width)
     columns = np.arange(width)
     return Symmetries(
@@ -66,9 +66,10 @@ def mirror_columns(height: int, width: int) -> Symmetries:
 
 
 def triangle(side: int, num_actions: int) -> Symmetries:
-    """The six symmetries of a triangle of hexagons, the half `row + column < side` of a `side` x `side` square.
+    """Returns the six symmetries of a triangular board of hexagons.
 
-    Actions are cells, as in `dihedral`; cells outside of the triangle stay.
+    The board is the half `row + column < side` of a `side` x `side` square. Actions are cells, as
+    in `dihedral`. Cells outside the triangle are unchanged.
     """
     row, column = np.divmod(np.arange(side * side), side)
     axes = np.stack([row, column, side - 1 - row - column])
@@ -77,10 +78,10 @@ def triangle(side: int, num_actions: int) -> Symmetries:
 
 
 def hexagon(radius: int, num_actions: int) -> Symmetries:
-    """The twelve symmetries of a hexagon of hexagons with `radius` cells along each edge.
+    """Returns the twelve symmetries of a hexagonal board with `radius` cells along each edge.
 
-    It is the band `|row - column| < radius` of a square with `2 radius - 1` rows. Actions are cells, as in `dihedral`;
-    cells outside of the hexagon stay.
+    The board is the band `|row - column| < radius` of a square with `2 radius - 1` rows. Actions
+    are cells, as in `dihedral`. Cells outside the hexagon are unchanged.
     """
     side = 2 * radius - 1
     row, column = np.divmod(np.arange(side * side), side)
@@ -91,14 +92,15 @@ def hexagon(radius: int, num_actions: int) -> Symmetries:
 
 
 def edges_of_boxes(rows: int, columns: int) -> Symmetries:
-    """Rotations and reflections of `rows` x `columns` boxes whose actions are their edges.
+    """Returns the rotations and reflections of `rows` x `columns` boxes whose actions are edges.
 
-    Actions: the horizontal edges row by row, then the vertical ones. Cells: for every dot, row by row, the edge to its right, the
-    edge below and the box between the two; cells of which there is no edge or box (at the last dots) stay.
+    The actions are the horizontal edges in row-major order, then the vertical ones. Each dot, in
+    row-major order, has three cells: the edge to its right, the edge below it and the box between
+    them. Cells without an edge or box (at the last dots) are unchanged.
     """
-    height, width = 2 * rows + 1, 2 * columns + 1  # dots, edges and boxes between each other
+    height, width = 2 * rows + 1, 2 * columns + 1  # dots, edges and boxes interleaved
     lattice = np.arange(height * width).reshape(height, width)
-    # Dot, edge to the right, edge below, box: the four places of each dot, beyond the last ones nothing (-1).
+    # Each dot has four lattice points: dot, right edge, lower edge, box; -1 beyond the board.
     padded = np.pad(lattice, ((0, 1), (0, 1)), constant_values=-1)
     right, below, box = padded[0::2, 1::2], padded[1::2, 0::2], padded[1::2, 1::2]
     place_of_cell = np.stack([right, below, box], axis=-1).reshape(-1)
@@ -111,19 +113,20 @@ def edges_of_boxes(rows: int, columns: int) -> Symmetries:
     cells[:, exists] = cell_at[turned[:, place_of_cell[exists]]]
     action_at = np.zeros(lattice.size, np.int64)
     action_at[place_of_action] = np.arange(place_of_action.size)
-    # Actions go where the board's places go, which is the inverse of where the turned board takes them from.
+    # Actions need the destination of each lattice point: the inverse of the source permutation.
     return Symmetries(cells, action_at[np.argsort(turned, axis=1)[:, place_of_action]])
 
 
 def mirrored_steps(height: int, width: int, directions: Sequence[int], kinds: int) -> Symmetries:
-    """Identity and left-right reflection of a board whose actions are (row, column, direction, kind), the last fastest.
+    """Returns the identity and left-right reflection of a board whose actions are steps.
 
-    `directions[d]` is the mirror image of direction `d`; `kinds` stay as they are.
+    An action is (row, column, direction, kind), with the last varying fastest. `directions[d]` is
+    the mirror image of direction `d`. Kinds are unchanged.
     """
     board = np.arange(height * width).reshape(height, width)
     actions = np.arange(board.size * len(directions) * kinds)
     by_part = actions.reshape(height, width, len(directions), kinds)
-    # The reflection is its own inverse, so it does not matter which way it is read.
+    # The reflection is its own inverse, so source and destination permutations are equal.
     mirrored = by_part[:, ::-1][:, :, list(directions)]
     return Symmetries(
         np.stack([board.reshape(-1), board[:, ::-1].reshape(-1)]),
@@ -132,15 +135,16 @@ def mirrored_steps(height: int, width: int, directions: Sequence[int], kinds: in
 
 
 def slides(height: int, width: int, steps: Sequence[tuple[int, int]]) -> Symmetries:
-    """Rotations and reflections of a board whose actions are directions; action `a` goes by `steps[a]`, rows then columns.
+    """Returns the rotations and reflections of a board whose actions are directions.
 
-    Eight for a square, four for a rectangle.
+    Action `a` moves by `steps[a]`, given as (rows, columns). There are eight symmetries for a
+    square and four for a rectangle.
     """
     cells = _turned_rectangle(height, width)
     actions = np.zeros((len(cells), len(steps)), np.int64)
     for number, place in enumerate(np.argsort(cells, axis=1)):
         for action, (down, right) in enumerate(steps):
-            # Any two cells that lie so to each other; they cannot be in the first row or column of a step back.
+            # Any two cells with this offset; a backward step cannot start in row or column 0.
             start = (max(-down, 0), max(-right, 0))
             ends = (start, (start[0] + down, start[1] + right))
             (top, left), (bottom, end) = (divmod(int(place[r * width + c]), width) for r, c in ends)
@@ -149,7 +153,7 @@ def slides(height: int, width: int, steps: Sequence[tuple[int, int]]) -> Symmetr
 
 
 def _turned_rectangle(height: int, width: int) -> IndexArray:
-    """`[8 or 4, height * width]` rotations and reflections, as `Symmetries.cells`."""
+    """Returns the `[8 or 4, height * width]` rotations and reflections, as `Symmetries.cells`."""
     board = np.arange(height * width).reshape(height, width)
     turns = range(4) if height == width else (0, 2)
     turned = [np.rot90(side, turn) for side in (board, board[:, ::-1]) for turn in turns]
@@ -159,7 +163,10 @@ def _turned_rectangle(height: int, width: int) -> IndexArray:
 def _turned_axes(
     axes: IndexArray, inside: npt.NDArray[np.bool_], signs: tuple[int, ...]
 ) -> IndexArray:
-    """`[G, C]` the cells under every order of the three `axes[3, C]` and every sign; cells that are not `inside` stay."""
+    """Returns `[G, C]` cell permutations for every order and sign of `axes[3, C]`.
+
+    Cells that are not `inside` are unchanged.
+    """
     number = {tuple(axes[:, cell]): cell for cell in np.flatnonzero(inside).tolist()}
     turned = []
     for sign in signs:
@@ -171,7 +178,7 @@ def _turned_axes(
 
 
 def _actions_of_cells(cells: IndexArray, num_actions: int) -> IndexArray:
-    """`[G, num_actions]` where the first actions are the cells; further ones stay."""
+    """Returns `[G, num_actions]` permutations; actions beyond the cells are unchanged."""
     actions = np.tile(np.arange(num_actions), (len(cells), 1))
     actions[:, : cells.shape[1]] = np.argsort(cells, axis=1)
     return actions

@@ -1,6 +1,6 @@
-"""Random-policy probe: measures what an environment does not declare, such as the size of its rewards.
+"""Random-policy probe, which measures what an environment does not declare, such as reward size.
 
-Letters: `B` games played at once, `T` steps.
+Shapes: `B` games played at once, `T` steps.
 """
 
 import math
@@ -17,7 +17,7 @@ from muzero.envs.stacking import FrameStack
 NUM_ROWS = 16
 NUM_MOVES = 2_048
 RARE_CHANCE = 0.02
-"""Chance in a smaller fraction of moves is not worth learning: it may be a time limit that observations do not show."""
+"""Randomness in a smaller fraction of moves is ignored: it may be an unobserved time limit."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,22 +27,22 @@ class Trial:
     rewards: npt.NDArray[np.float64] = field(repr=False)
     """`[T, B]` reward of each move, for its mover."""
     onward: npt.NDArray[np.float64] = field(repr=False)
-    """`[T, B]` sign of the following return: 0 at the end of an episode, -1 if the other player moves next."""
+    """`[T, B]` sign of the following return: 0 at an episode end, -1 if the opponent moves next."""
     discount: float
     longest: int
     """Most moves in one episode."""
     num_ends: int
     """Episodes that terminated; truncated ones do not count."""
     stochastic: bool
-    """Whether a discrete action had different outcomes at the same observation; stacked frames are not compared."""
+    """Whether a discrete action had different outcomes at one observation; False with stacking."""
     num_aliased: int
     """Positions whose observation had been seen before with different legal actions."""
     moments: Moments | None
-    """Of the frames, if `env.normalize_observations` asks for them."""
+    """Frame statistics, if `env.normalize_observations` is set."""
 
     @property
     def num_steps(self) -> int:
-        """Moves of all games."""
+        """Total moves of all games."""
         return self.rewards.size
 
     @property
@@ -62,7 +62,7 @@ class Trial:
 
     @property
     def largest_return(self) -> float:
-        """Largest absolute discounted return from any position to the end of its episode or of the probe."""
+        """Largest absolute discounted return from any position to the end of episode or probe."""
         following, largest = np.zeros(self.rewards.shape[1]), 0.0
         for reward, sign in zip(self.rewards[::-1], self.onward[::-1], strict=True):
             following = reward + self.discount * sign * following
@@ -157,8 +157,9 @@ def omitted_state(config: EnvConfig, trial: Trial) -> str | None:
         "Add the missing state to the observation" if own else "Use a game whose tensor is complete"
     )
     return (
-        f"{config.name}: observations omit part of the state. In {trial.num_aliased:,} of {trial.num_steps:,} random "
-        "positions, an observation that had been seen before had different legal actions. The network cannot tell such "
-        f"positions apart, which limits how well it can play. {fix}, or raise env.num_stacked_frames if recent frames "
-        "reveal that state"
+        f"{config.name}: observations omit part of the state. In {trial.num_aliased:,} of "
+        f"{trial.num_steps:,} random positions, an observation that had been seen before had "
+        "different legal actions. The network cannot tell such positions apart, which limits how "
+        f"well it can play. {fix}, or raise env.num_stacked_frames if recent frames reveal that "
+        "state"
     )

@@ -1,4 +1,4 @@
-"""What the trainer puts around Gymnasium's environments, in training as in Python."""
+"""Gymnasium wrappers that are applied both in training and in the Python API."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -14,13 +14,13 @@ Info = dict[str, Any]
 
 
 def with_masks(env: AnyEnv) -> AnyEnv:
-    """`env`, whose `info` also has the legal actions if it tells them by a method `action_masks()` alone."""
+    """Wraps `env` so that `info` has the action mask, if it has an `action_masks()` method."""
     is_needed = env.has_wrapper_attr("action_masks") and not isinstance(env, RepeatedActions)
     return MaskInInfo(env) if is_needed else env
 
 
 def repeated(env: AnyEnv, times: int | None) -> AnyEnv:
-    """`env`, which plays each action `times` times; once where that is None, still to be chosen."""
+    """Wraps `env` to repeat each action `times` times; None (not chosen yet) means once."""
     return env if times in (None, 1) else RepeatedActions(with_masks(env), times)
 
 
@@ -30,12 +30,12 @@ class MaskInInfo(gymnasium.Wrapper[Any, Any, Any, Any]):
     def reset(
         self, *, seed: int | None = None, options: dict[str, Any] | None = None
     ) -> tuple[Any, Info]:
-        """See `gymnasium.Env`."""
+        """Resets the environment and adds the mask to `info`."""
         observation, info = self.env.reset(seed=seed, options=options)
         return observation, self._with_mask(info)
 
     def step(self, action: Any) -> tuple[Any, Any, bool, bool, Info]:
-        """See `gymnasium.Env`."""
+        """Steps the environment and adds the mask to `info`, unless the episode ended."""
         observation, reward, terminated, truncated, info = self.env.step(action)
         if terminated or truncated:
             return observation, reward, terminated, truncated, info
@@ -45,7 +45,7 @@ class MaskInInfo(gymnasium.Wrapper[Any, Any, Any, Any]):
         if MASK in info:
             return info
         mask = self.env.get_wrapper_attr("action_masks")()
-        # One for each choice stays as it is: they may be of different lengths.
+        # Per-choice masks stay nested, because their lengths may differ.
         is_nested = isinstance(mask, tuple | list) and not all(map(np.isscalar, mask))
         if not (is_nested or isinstance(mask, Mapping)):
             mask = np.asarray(mask)
@@ -53,9 +53,9 @@ class MaskInInfo(gymnasium.Wrapper[Any, Any, Any, Any]):
 
 
 class RepeatedActions(gymnasium.Wrapper[Any, Any, Any, Any]):
-    """Plays each action several times, until the episode ends or the action is no longer legal; rewards are summed.
+    """Repeats each action and sums the rewards; stops at an episode end or an illegal action.
 
-    An action of several parts is played once wherever the environment masks any.
+    An action with several parts is played only once whenever the environment provides a mask.
     """
 
     def __init__(self, env: AnyEnv, times: int) -> None:
@@ -63,7 +63,7 @@ class RepeatedActions(gymnasium.Wrapper[Any, Any, Any, Any]):
         self.times = times
 
     def step(self, action: Any) -> tuple[Any, Any, bool, bool, Info]:
-        """See `gymnasium.Env`."""
+        """Plays `action` up to `times` times."""
         total: Any = 0.0
         for _ in range(self.times):
             observation, reward, terminated, truncated, info = self.env.step(action)

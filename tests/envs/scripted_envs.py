@@ -1,4 +1,4 @@
-"""Gymnasium environments whose answers tests choose, and what tests do with any environment."""
+"""Scriptable Gymnasium environments, and helpers for environment tests."""
 
 import gymnasium
 import numpy as np
@@ -8,7 +8,7 @@ from muzero.config.environments import GymConfig
 
 
 class Scripted(gymnasium.Env):
-    """Counts its steps; every answer can be replaced."""
+    """Counts its steps; every return value can be overridden."""
 
     def __init__(self, length=6, space=None, actions=None, **answers):
         self.length = length
@@ -66,7 +66,7 @@ class TwoPlayers(Scripted):
 
 
 def register():
-    """Makes the classes known to gymnasium; again does no harm."""
+    """Registers the classes with Gymnasium. Safe to call repeatedly."""
     for name, kind in (("Scripted-v0", Scripted), ("TwoPlayers-v0", TwoPlayers)):
         if name not in gymnasium.registry:
             gymnasium.register(name, kind)
@@ -77,7 +77,7 @@ def config(id="Scripted-v0", *, settings=None, **kwargs):
 
 
 def made(kind, *, kwargs=None, **settings):
-    """Settings of an environment that `kind` makes, a class or a function."""
+    """Returns the config of an environment created by `kind`, a class or a function."""
     name = f"{kind.__name__}-v0"
     gymnasium.registry.pop(name, None)
     gymnasium.register(name, kind)

@@ -1,4 +1,4 @@
-"""`env.action_repeat`: one step of the trainer is several of the environment."""
+"""`env.action_repeat`: one agent step is several environment steps."""
 
 import gymnasium
 import numpy as np
@@ -12,7 +12,7 @@ from muzero.envs.stage import make_stage
 
 
 class Counter(gymnasium.Env):
-    """Rewards are the numbers of its steps; ends at step 10. From step 5 on action 1 is forbidden."""
+    """Rewards each step with its number and ends at step 10. Action 1 is illegal from step 5."""
 
     observation_space = spaces.Box(0, 10, (1,), np.float32)
     action_space = spaces.Discrete(2, start=3)
@@ -63,20 +63,20 @@ def test_an_action_is_not_repeated_once_it_is_illegal():
     assert step.legal.tolist() == [[True, False]]
 
 
-def test_limits_count_steps_of_the_trainer():
+def test_time_limit_counts_agent_steps():
     assert make_spec(config()).max_episode_steps == 50
     assert make_spec(config(action_repeat=4)).max_episode_steps == 13
 
 
-def test_the_limit_in_python_counts_steps_of_the_trainer_too():
+def test_time_limit_of_make_env_counts_agent_steps():
     env = muzero.make_env("Counter-v0", "env.action_repeat=4", "env.max_episode_steps=2")
     env.reset(seed=0)
     steps = [env.step(3) for _ in range(2)]
     assert [(step[1], step[3]) for step in steps] == [(1 + 2 + 3 + 4, False), (5 + 6 + 7 + 8, True)]
 
 
-def test_a_higher_limit_than_the_environments_own_extends_no_episode():
-    env = muzero.make_env("TwoChoices-v0", "env.max_episode_steps=100")  # its own is 8
+def test_higher_time_limit_does_not_extend_episodes():
+    env = muzero.make_env("TwoChoices-v0", "env.max_episode_steps=100")  # its own limit is 8
     env.reset(seed=0)
     assert [env.step([0, 0])[3] for _ in range(8)] == [False] * 7 + [True]
 
@@ -98,13 +98,13 @@ class TwoChoices(Counter):
         return [True, False, True], [True, False]
 
 
-def test_masks_of_several_choices_go_with_repeated_actions():
+def test_per_choice_masks_work_with_action_repeat():
     settings = GymConfig(name="two", id="TwoChoices-v0", action_repeat=4)
     legal = GymEnv(settings, 1).reset(0).legal
     assert legal.tolist() == [[True, False, False, False, True, False]]
 
 
-def test_a_watched_episode_goes_on_where_masks_keep_actions_from_being_repeated():
+def test_rendered_episode_continues_when_masks_prevent_repeats():
     settings = GymConfig(name="two", id="TwoChoices-v0", action_repeat=4)
     stage = make_stage(settings, make_spec(settings))
     stage.reset(0)

@@ -1,4 +1,4 @@
-"""The form of an action: what is legal, what is random, and how much replay keeps of it."""
+"""Action types: legality, random sampling and the size of policy targets."""
 
 import numpy as np
 import pytest
@@ -17,7 +17,7 @@ def spec(actions: ActionSpec, num_actions: int) -> EnvSpec:
     )
 
 
-def test_random_moves_are_legal_and_spread_over_all_that_is() -> None:
+def test_random_moves_cover_exactly_the_legal_actions() -> None:
     rng = np.random.default_rng(0)
     legal = np.tile([True, False, True, True, False], (4_000, 1))
     moves = CHOICES.random_moves(legal, rng)
@@ -37,12 +37,12 @@ def test_random_moves_are_legal_and_spread_over_all_that_is() -> None:
         (BOX, np.array([[0, 1], [-1, 0.5], [1.01, 0], [0, -2]]), [True, True, False, False]),
     ],
 )
-def test_illegal_actions_are_found(form: ActionSpec, actions, valid) -> None:
+def test_illegal_actions_are_detected(form: ActionSpec, actions, valid) -> None:
     legal = np.tile([True, False, True, False, True], (4, 1))
     assert form.is_valid(legal, np.asarray(actions)).tolist() == valid
 
 
-def test_the_first_and_the_likeliest_action_are_legal() -> None:
+def test_first_legal_and_most_likely_actions_are_legal() -> None:
     legal = np.array([[False, True, True, False, True]])
     assert PLAIN.first_legal(legal).tolist() == [1]
     assert CHOICES.first_legal(legal).tolist() == [[1, 1]]
@@ -53,19 +53,19 @@ def test_the_first_and_the_likeliest_action_are_legal() -> None:
     np.testing.assert_allclose(middle, [[0, 1]], atol=1e-6)
 
 
-def test_a_target_has_the_actions_beside_their_weights() -> None:
+def test_target_holds_sampled_actions_and_weights() -> None:
     assert PLAIN.target_size(7) == 7
     assert BOX.sampled(20).target_size(4) == 20 * (1 + 2)
 
 
-def test_what_is_no_form_of_an_action_is_refused() -> None:
+def test_invalid_action_spec_is_rejected() -> None:
     with pytest.raises(ValueError, match="not both"):
         ActionSpec(choices=(2,), num_coordinates=1)
     with pytest.raises(ValueError, match="num_actions is 3"):
         spec(BOX, 3)
 
 
-def test_environments_refuse_actions_of_another_form() -> None:
+def test_environments_reject_actions_of_the_wrong_type() -> None:
     legal = np.ones((2, 4), np.bool_)
     with pytest.raises(ValueError, match="2 rows of 2 numbers, they are of shape"):
         check_actions(spec(BOX, 4), legal, np.zeros(2, np.int32))

@@ -21,7 +21,7 @@ def play(env, num_steps, seed):
 
 
 def spy(env):
-    """Frame counters of the emulators, one array per call of ale-py's `step`."""
+    """Records the emulators' frame counters, one array per call of ale-py's `step`."""
     counters, step = [], env._env.step
 
     def noting(actions):
@@ -121,7 +121,7 @@ def test_a_lost_life_ends_the_episode_but_not_the_game():
 
 @pytest.mark.parametrize("reseed_steps", [pytest.param(5_000, marks=pytest.mark.slow), 150])
 def test_restores_bit_for_bit(reseed_steps, monkeypatch):
-    """Also over the starts of games, with and without a new seed."""
+    """Also across game starts, with and without reseeding."""
     monkeypatch.setattr("muzero.envs.atari._RESEED_STEPS", reseed_steps)
     settings = config(repeat_action_probability=0.25, max_episode_steps=190)
     env = make_env(settings, 3)
@@ -139,29 +139,29 @@ def test_restores_bit_for_bit(reseed_steps, monkeypatch):
     assert_same(expected, play(other, 60, 1))
 
 
-def test_long_games_are_not_played_again(monkeypatch):
+def test_long_games_are_not_replayed(monkeypatch):
     monkeypatch.setattr("muzero.envs.atari._LONGEST_REPLAY", 20)
     env = make_env(config("pong"), 2)
     env.reset(0)
     play(env, 20, 0)
     env.restore(env.state())
     play(env, 1, 0)
-    with pytest.raises(ValueError, match="pong: 21 moves would have to be played again"):
+    with pytest.raises(ValueError, match="pong: 21 moves would have to be replayed"):
         env.restore(env.state())
 
 
-def test_a_state_of_other_settings_is_refused():
+def test_state_saved_with_other_settings_is_rejected():
     env = make_env(config("pong"), 2)
     env.reset(0)
     play(env, 30, 0)
-    with pytest.raises(ValueError, match="pong: the saved games came out otherwise"):
+    with pytest.raises(ValueError, match="pong: the saved games turned out differently"):
         make_env(config("pong", frame_skip=3), 2).restore(env.state())
     with pytest.raises(ValueError, match="2 games, this environment has 1"):
         make_env(config("pong"), 1).restore(env.state())
 
 
 @pytest.mark.parametrize(("game", "near"), [("Pong", "pong"), ("space_invader", "space_invaders")])
-def test_an_unknown_game_is_told_with_what_is_like_it(game, near):
+def test_unknown_game_gets_a_suggestion(game, near):
     message = f"env.game={game} is not a game of ale-py; did you mean .*{near}"
     with pytest.raises(ValueError, match=message):
         make_env(config(game), 1)

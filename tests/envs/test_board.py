@@ -1,4 +1,4 @@
-"""Boards are read from what OpenSpiel shows, so they are checked by random games: where a move points, something appears."""
+"""Board parsing, checked in random games: a piece appears on the cell that a move points to."""
 
 import pyspiel
 import pytest
@@ -20,7 +20,7 @@ MOVED = ["breakthrough(rows=5,columns=5)", "checkers", "clobber", "lines_of_acti
 
 
 @pytest.mark.parametrize(("name", "style"), PLACED)
-def test_a_stone_appears_where_the_move_points_and_belongs_to_its_player(name, style):
+def test_stone_appears_on_the_target_cell_with_its_owner(name, style):
     game = pyspiel.load_game(name)
     reader, tried = BoardReader(game), 0
     for state, action in random_game(game, seed=1, most=80):
@@ -41,7 +41,7 @@ def test_a_stone_appears_where_the_move_points_and_belongs_to_its_player(name, s
 
 
 @pytest.mark.parametrize("name", MOVED)
-def test_a_piece_goes_from_the_first_cell_to_the_last(name):
+def test_piece_moves_from_the_first_cell_to_the_last(name):
     game = pyspiel.load_game(name)
     reader, tried = BoardReader(game), 0
     for state, action in random_game(game, seed=2, most=40):
@@ -57,7 +57,7 @@ def test_a_piece_goes_from_the_first_cell_to_the_last(name):
 
 
 @pytest.mark.parametrize("name", ["chess", "antichess"])
-def test_chess_is_read_from_its_position_and_moves_point_at_their_target(name):
+def test_chess_board_and_move_targets_are_parsed(name):
     game = pyspiel.load_game(name)
     reader = BoardReader(game)
     state = game.new_initial_state()
@@ -74,7 +74,7 @@ def test_chess_is_read_from_its_position_and_moves_point_at_their_target(name):
     "name",
     ["nine_mens_morris", "dots_and_boxes", "ultimate_tic_tac_toe", "y(board_size=4)", "shogi"],
 )
-def test_a_game_that_cannot_be_drawn_is_shown_as_text(name):
+def test_game_without_a_grid_is_shown_as_text(name):
     game = pyspiel.load_game(name)
     reader = BoardReader(game)
     board = reader.read(game.new_initial_state())
@@ -95,7 +95,7 @@ def test_as_text_has_labels_and_pieces():
     ]
 
 
-def test_numbers_are_cells_too():
+def test_numeric_tokens_are_parsed_as_cells():
     game = pyspiel.load_game("2048")
     state = game.new_initial_state()
     while state.is_chance_node():

@@ -1,4 +1,4 @@
-"""The checker finds every kind of fault, planted into a correct environment."""
+"""The checker detects each kind of fault injected into a correct environment."""
 
 import dataclasses
 import logging
@@ -52,7 +52,7 @@ def problems(monkeypatch, spoil, game="connect_four", **kwargs):
 
 
 def change(**changes):
-    """A `spoil` that sets fields, values may depend on the step and on who moved (None after a reset)."""
+    """Returns a `spoil` that sets fields; values may depend on the step and mover (None at reset)."""
 
     def spoil(env, step, mover):
         return dataclasses.replace(
@@ -85,13 +85,13 @@ def test_openspiel_has_no_problem(game):
     )
 
 
-def test_games_that_were_just_cut_are_restored_as_well():
-    """Every game is cut by the step at which the check saves them."""
+def test_just_truncated_games_are_restored():
+    """Every game is truncated by the step at which the checker saves it."""
     config = OpenSpielConfig(game="connect_four", name="short", max_episode_steps=5)
     assert check_env(config, num_steps=50) == []
 
 
-def test_the_planted_environment_is_correct_without_a_fault(monkeypatch):
+def test_wrapper_without_an_injected_fault_passes(monkeypatch):
     assert problems(monkeypatch, unchanged) == []
 
 
@@ -140,7 +140,7 @@ def test_the_planted_environment_is_correct_without_a_fault(monkeypatch):
         ),
     ],
 )
-def test_faults_of_time_steps_are_told(monkeypatch, changes, problem):
+def test_time_step_faults_are_reported(monkeypatch, changes, problem):
     found = problems(monkeypatch, change(**changes))
     assert [line for line in found if re.search(problem, line)], found
 
@@ -150,20 +150,20 @@ def test_faults_of_time_steps_are_told(monkeypatch, changes, problem):
     [
         (
             lambda frame: np.repeat(frame[:1], len(frame), axis=0),
-            "all rows play the same game though other seeds give other games",
+            "all environments of a batch play the same game, although different seeds give different games",
         ),
         (
             lambda frame: np.ascontiguousarray(frame[::-1]),
-            "row 0 depends on the other rows of its batch",
+            "environment 0 depends on the other environments of its batch",
         ),
     ],
 )
-def test_rows_that_are_not_games_of_their_own_are_told(monkeypatch, spoil, problem):
+def test_dependent_batch_elements_are_reported(monkeypatch, spoil, problem):
     found = problems(monkeypatch, change(frame=lambda step, _: spoil(step.frame)), game="2048")
     assert f"2048: {problem}" in found
 
 
-def test_an_environment_that_writes_to_returned_arrays_is_told(monkeypatch):
+def test_writing_to_returned_arrays_is_reported(monkeypatch):
     shared = np.zeros((4, 4, 6, 7), np.bool_)
 
     def spoil(env, step, mover):
@@ -178,7 +178,7 @@ def test_an_environment_that_writes_to_returned_arrays_is_told(monkeypatch):
     )
 
 
-def test_too_long_episodes_are_told(monkeypatch):
+def test_overlong_episodes_are_reported(monkeypatch):
     env = OpenSpielEnv(OpenSpielConfig(game="connect_four", name="x"), 4)
     env.spec = dataclasses.replace(env.spec, max_episode_steps=5)
     monkeypatch.setattr(check, "make_env", lambda config, size: env)
@@ -187,19 +187,19 @@ def test_too_long_episodes_are_told(monkeypatch):
     )
 
 
-def test_a_state_that_is_not_json_is_told(monkeypatch):
+def test_non_json_state_is_reported(monkeypatch):
     assert any(
         "cannot be written as JSON" in line
         for line in problems(monkeypatch, unchanged, state={"x": np.zeros(2)})
     )
 
 
-def test_a_state_that_restores_other_positions_is_told(monkeypatch):
+def test_restoring_different_positions_is_reported(monkeypatch):
     found = problems(monkeypatch, unchanged, restores=False)
-    assert found == ["connect_four: a restored state shows other positions than were saved"]
+    assert found == ["connect_four: a restored state shows different positions than were saved"]
 
 
-def test_a_state_that_forgets_generators_is_told(monkeypatch):
+def test_state_without_generators_is_reported(monkeypatch):
     def spoil(env, step, mover):
         env.env._rngs = (
             [np.random.default_rng() for _ in range(env.batch_size)]
@@ -209,10 +209,12 @@ def test_a_state_that_forgets_generators_is_told(monkeypatch):
         return step
 
     found = problems(monkeypatch, spoil, game="2048")
-    assert "2048: games that go on from a restored state differ from those that were saved" in found
+    assert (
+        "2048: games that continue from a restored state differ from those that were saved" in found
+    )
 
 
-def test_what_cannot_be_made_is_the_only_problem():
+def test_creation_failure_is_the_only_reported_problem():
     (problem,) = check_env(OpenSpielConfig(game="connect4", name="x"))
     assert "did you mean connect_four" in problem
     (problem,) = check_env(GymConfig(id="Pendulums-v1", name="x"))
@@ -220,24 +222,24 @@ def test_what_cannot_be_made_is_the_only_problem():
 
 
 @pytest.mark.parametrize("vectorization", ["sync", "async"])
-def test_continuous_actions_are_played_and_repeated(vectorization):
+def test_continuous_actions_are_played_reproducibly(vectorization):
     config = GymConfig(id="Pendulum-v1", name="x", vectorization=vectorization)
     assert check_env(config, num_steps=220, batch_size=2) == []
 
 
-def test_a_spec_that_contradicts_itself_is_refused():
+def test_inconsistent_spec_is_rejected():
     spec = OpenSpielEnv(OpenSpielConfig(game="connect_four", name="own"), 1).spec
     assert dataclasses.replace(spec, action_factors=(7,)).action_factors == (7,)
     with pytest.raises(ValueError, match=r"own: action_factors=\(2, 3\) make 6 actions, and num_"):
         dataclasses.replace(spec, action_factors=(2, 3))
     for channels in ((0, 0), (-1,), (99,)):
-        with pytest.raises(ValueError, match=r"chance_channels=\(.*\) must be different places"):
+        with pytest.raises(ValueError, match=r"chance_channels=\(.*\) must be distinct indices"):
             dataclasses.replace(spec, chance_channels=channels)
     stacked = dataclasses.replace(spec, num_stacked_frames=3, chance_channels=(0, 2))
     assert stacked.newest_chance_channels == (2 * 4, 2 * 4 + 2)
 
 
-def test_restarts_that_the_settings_allow_are_told_and_no_problem(capsys, monkeypatch):
+def test_allowed_restarts_are_logged_but_not_a_problem(capsys, monkeypatch):
     class Simulator(gymnasium.Env):
         observation_space = gymnasium.spaces.Box(0, 9, (1,), np.float32)
         action_space = gymnasium.spaces.Discrete(2)
@@ -264,7 +266,7 @@ def test_restarts_that_the_settings_allow_are_told_and_no_problem(capsys, monkey
 
 
 @pytest.mark.parametrize(("high", "is_told"), [(1.0, True), (4.0, False), (np.inf, False)])
-def test_numbers_far_outside_of_their_bounds_are_told(high, is_told):
-    space = gymnasium.spaces.Box(0, high, (3,), np.float32)  # steps are counted, up to 5 are seen
+def test_observations_far_out_of_bounds_are_reported(high, is_told):
+    space = gymnasium.spaces.Box(0, high, (3,), np.float32)  # observations count steps, up to 5
     found = check_env(made(Scripted, kwargs={"space": space}), num_steps=40, batch_size=2)
     assert ["by 4 times their range" in problem for problem in found] == [True] * is_told

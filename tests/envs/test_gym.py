@@ -68,7 +68,7 @@ def test_cartpole_restores_bit_for_bit(settings):
         GymEnv(config("CartPole-v1"), 1).restore(saved)
 
 
-def test_processes_give_the_same_games_as_one_process():
+def test_async_and_sync_give_the_same_games():
     sync = GymEnv(config("CartPole-v1", settings={"max_episode_steps": 15}), 2)
     several = GymEnv(
         config("CartPole-v1", settings={"max_episode_steps": 15, "vectorization": "async"}), 2
@@ -84,7 +84,7 @@ def test_processes_give_the_same_games_as_one_process():
         several.close()
 
 
-def test_rows_and_episodes_have_seeds_of_their_own():
+def test_each_environment_and_episode_has_its_own_seed():
     env = GymEnv(config(length=6), 3)
     first = env.reset(0)
     starts = np.array([step.frame[:, 0] for step in [first, *play(env, first, 24, 0)]])
@@ -92,7 +92,7 @@ def test_rows_and_episodes_have_seeds_of_their_own():
     assert not np.isin(env.reset(1).frame[:, 0], starts).any()
 
 
-def test_an_environment_that_does_not_repeat_itself_is_named():
+def test_nondeterministic_environment_is_reported():
     class Drifting(Scripted):
         total = 0.0
 
@@ -104,7 +104,8 @@ def test_an_environment_that_does_not_repeat_itself_is_named():
     env = GymEnv(config("Drifting-v0"), 2)
     play(env, env.reset(0), 4, 0)
     with pytest.raises(
-        ValueError, match=r"Drifting-v0: a replayed episode came to another observation.*np_random"
+        ValueError,
+        match=r"Drifting-v0: a replayed episode reached a different observation.*np_random",
     ):
         env.restore(env.state())
     assert any(
@@ -121,19 +122,19 @@ def test_rewards_are_scaled_and_scores_are_not():
 
 
 @pytest.mark.parametrize("reward", [1, np.float64(1), np.array([1.0]), np.array(1), True])
-def test_rewards_of_any_numeric_type_become_numbers(reward):
+def test_rewards_of_any_numeric_type_are_converted(reward):
     env = GymEnv(config(reward=reward), 1)
     assert play(env, env.reset(0), 1, 0)[0].reward.tolist() == [1.0]
 
 
 @pytest.mark.parametrize("reward", [np.array([1.0, 2.0]), "one", None])
-def test_other_rewards_are_refused_by_name(reward):
+def test_non_numeric_rewards_are_rejected(reward):
     env = GymEnv(config(reward=reward), 1)
     with pytest.raises(ValueError, match=r"Scripted-v0: a reward is .*, it must be one number"):
         play(env, env.reset(0), 1, 0)
 
 
-def test_observations_that_are_not_finite_are_refused_by_name():
+def test_non_finite_observations_are_rejected():
     with pytest.raises(ValueError, match="Scripted-v0: an observation holds a value that is not"):
         GymEnv(config(observation=np.full(3, np.nan, np.float32)), 1).reset(0)
 
@@ -149,7 +150,7 @@ def test_observations_that_are_not_finite_are_refused_by_name():
         ({"space": spaces.Box(0, 1, (2, 2, 2, 2))}, "flat or"),
     ],
 )
-def test_unsupported_spaces_are_refused_with_the_reason(kwargs, message):
+def test_unsupported_spaces_are_rejected_with_the_reason(kwargs, message):
     with pytest.raises(ValueError, match=message):
         make_spec(config(**kwargs))
 
@@ -162,24 +163,24 @@ def test_unsupported_spaces_are_refused_with_the_reason(kwargs, message):
         ("CartPole-v1", {"gravitas": 3}, "unexpected keyword argument 'gravitas'"),
     ],
 )
-def test_unknown_ids_and_arguments_are_told(id, kwargs, message):
+def test_unknown_ids_and_arguments_are_reported(id, kwargs, message):
     with pytest.raises(ValueError, match=message):
         make_spec(config(id, **kwargs))
 
 
-def test_wrong_bounds_are_refused():
+def test_invalid_return_bounds_are_rejected():
     with pytest.raises(ValueError, match=r"env.return_bounds=\[1, 0\] must be \[lowest, highest\]"):
         make_spec(config(settings={"return_bounds": [1, 0]}))
 
 
-def test_rewards_that_are_not_finite_are_refused_by_name():
+def test_non_finite_rewards_are_rejected():
     env = GymEnv(config(reward=float("nan")), 1)
     env.reset(0)
     with pytest.raises(ValueError, match="Scripted-v0: a reward is not finite"):
         env.step(np.array([0]))
 
 
-def test_endless_episodes_neither_fill_the_memory_nor_are_played_again(monkeypatch):
+def test_endless_episodes_use_bounded_memory_and_are_not_replayed(monkeypatch):
     monkeypatch.setattr(gym, "_LONGEST_REPLAY", 20)
     env = GymEnv(config(length=10**9), 2)
     play(env, env.reset(0), 20, 0)

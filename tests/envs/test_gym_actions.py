@@ -1,4 +1,4 @@
-"""Action spaces of Gymnasium as the trainer sees them, and its actions as the environment gets them."""
+"""Conversion between Gymnasium action spaces and the trainer's actions."""
 
 from itertools import product
 
@@ -24,25 +24,25 @@ def test_a_box_is_scaled_to_its_bounds() -> None:
     assert top.dtype == np.float32 and actions.space.contains(top)
 
 
-def test_few_combinations_of_choices_are_numbered() -> None:
+def test_few_combinations_become_discrete_actions() -> None:
     actions = GymActions("x", spaces.MultiDiscrete([3, 2]))
     assert (actions.form, actions.num_actions, actions.factors) == (PLAIN, 6, ())
     made = [tuple(actions.to_env(number).tolist()) for number in range(6)]
     assert made == list(product(range(3), range(2)))
 
 
-def test_networks_share_what_they_learn_of_a_choice_where_it_pays() -> None:
+def test_actions_are_factored_above_a_threshold() -> None:
     assert GymActions("x", spaces.MultiDiscrete([8, 9])).factors == (8, 9)
 
 
-def test_many_combinations_are_rows_of_choices() -> None:
+def test_many_combinations_stay_multi_discrete() -> None:
     space = spaces.MultiDiscrete([11] * 6, start=[5] * 6)
     actions = GymActions("x", space)
     assert actions.form.choices == (11,) * 6 and actions.num_actions == 66
     assert actions.to_env(np.arange(6)).tolist() == [5, 6, 7, 8, 9, 10]
 
 
-def test_choices_and_numbers_are_mixed_by_cutting_the_numbers() -> None:
+def test_mixed_spaces_discretize_continuous_dimensions() -> None:
     actions = GymActions("x", HYBRID)
     assert actions.num_actions == 3 * DEFAULT_BINS
     made = [actions.to_env(number) for number in range(actions.num_actions)]
@@ -52,7 +52,7 @@ def test_choices_and_numbers_are_mixed_by_cutting_the_numbers() -> None:
     assert gas == {round(2 * i / (DEFAULT_BINS - 1), 3) for i in range(DEFAULT_BINS)}
 
 
-def test_whole_numbers_in_a_box_are_choices() -> None:
+def test_integer_box_is_treated_as_choices() -> None:
     actions = GymActions("x", spaces.Box(-1, 2, (2,), np.int64))
     assert actions.num_actions == 16
     assert actions.to_env(0).tolist() == [-1, -1] and actions.to_env(15).tolist() == [2, 2]
@@ -69,14 +69,14 @@ def test_whole_numbers_in_a_box_are_choices() -> None:
     ],
     ids=str,
 )
-def test_every_action_of_ours_is_one_of_the_environment(space) -> None:
+def test_every_converted_action_is_in_the_action_space(space) -> None:
     actions = GymActions("x", space)
     own = actions.own_space
     own.seed(0)
     assert all(space.contains(actions.to_env(own.sample())) for _ in range(50))
 
 
-def test_masks_may_be_given_by_choice() -> None:
+def test_masks_may_be_given_per_choice() -> None:
     parts = (np.array([1, 0, 1], np.int8), np.array([0, 1], np.int8))
     few = GymActions("x", spaces.MultiDiscrete([3, 2]))
     assert few.legal(parts, "mask").tolist() == [False, True, False, False, False, True]
@@ -94,6 +94,6 @@ def test_masks_may_be_given_by_choice() -> None:
         (spaces.Text(3), "must be made of Discrete, MultiDiscrete, MultiBinary and Box"),
     ],
 )
-def test_what_cannot_be_learned_is_refused_with_a_way_out(space, message) -> None:
+def test_unsupported_action_space_is_rejected_with_a_fix(space, message) -> None:
     with pytest.raises(ValueError, match=message):
         GymActions("x", space)

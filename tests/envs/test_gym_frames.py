@@ -1,4 +1,4 @@
-"""Observations of all spaces as frames: scaled by their bounds, whatever their dtype."""
+"""Observations of every space become frames, scaled by their bounds regardless of dtype."""
 
 from typing import Any
 
@@ -21,7 +21,7 @@ def frames(space: gymnasium.Space[Any], **settings: Any) -> GymFrames:
 
 
 def seen(space: gymnasium.Space[Any], observation: Any, to_play: int = 0, **settings: Any) -> Any:
-    """What the network sees of an observation."""
+    """Returns an observation as the network sees it."""
     made = frames(space, **settings)
     frame = made.frame(observation, to_play).astype(made.frame_dtype)
     assert frame.shape == made.frame_shape
@@ -39,15 +39,15 @@ def seen(space: gymnasium.Space[Any], observation: Any, to_play: int = 0, **sett
         (100, 120, [100, 105, 120], [0, 0.25, 1]),
     ],
 )
-def test_the_space_decides_and_not_the_dtype(dtype, low, high, observation, expected):
+def test_scaling_depends_on_the_space_not_the_dtype(dtype, low, high, observation, expected):
     space = spaces.Box(low, high, (3,), dtype)
     np.testing.assert_allclose(seen(space, np.array(observation, dtype)), expected, atol=1e-6)
-    # The player's plane is as large as what lies beside it.
+    # The player's plane has the same scale as the other planes.
     beside = seen(space, np.array(observation, dtype), 1, num_players=2)
     np.testing.assert_allclose(beside, [*expected, 1], atol=1e-6)
 
 
-def test_each_number_has_bounds_of_its_own():
+def test_each_element_is_scaled_by_its_own_bounds():
     space = spaces.Box(
         np.array([-1000, -np.inf, 0, -1, 0], np.float32),
         np.array([500, np.inf, 0.01, 1, np.iinfo(np.int32).max], np.float32),
@@ -66,7 +66,7 @@ def test_boxes_of_few_dimensions_become_boards_or_features(space, frame_shape):
     np.testing.assert_allclose(seen(space, observation).ravel(), observation.ravel(), rtol=1e-6)
 
 
-def test_boards_and_pictures_in_bytes_stay_bytes():
+def test_uint8_boards_and_images_stay_uint8():
     assert frames(spaces.Box(0, 255, (4, 84, 84), np.uint8)).frame_dtype == np.uint8
     assert frames(spaces.Box(0, 3, (8, 8), np.uint8)).frame_dtype == np.uint8
 
@@ -91,7 +91,7 @@ def test_boards_and_pictures_in_bytes_stay_bytes():
         ((2, 6, 7), "detect", (2, 6, 7)),
     ],
 )
-def test_where_channels_are_is_told_or_asked(dtype, shape, channels, frame_shape):
+def test_channel_layout_is_detected_or_configured(dtype, shape, channels, frame_shape):
     space = spaces.Box(0, 1, shape, dtype)
     made = frames(space, channels=channels)
     observation = space.sample()
@@ -103,7 +103,7 @@ def test_where_channels_are_is_told_or_asked(dtype, shape, channels, frame_shape
     assert "set env.channels=" in note
 
 
-def test_runs_from_before_see_what_they_learned_to_see():
+def test_older_runs_keep_their_preprocessing():
     before = {"preprocessing": "dtype"}
     board = np.ones(3, np.uint8)
     np.testing.assert_allclose(seen(spaces.Box(0, 1, (3,), np.uint8), board, **before), 1 / 255)
@@ -138,12 +138,12 @@ def test_all_other_spaces_become_features(space, observation, expected):
 
 
 @pytest.mark.parametrize("space", [spaces.Tuple(()), spaces.Box(0, 1, (0,))])
-def test_spaces_without_numbers_are_refused(space):
+def test_unsupported_observation_spaces_are_rejected(space):
     with pytest.raises(ValueError, match="which holds no number"):
         frames(space)
 
 
-def test_a_picture_alone_in_a_dict_stays_a_picture_and_its_mask_is_no_feature():
+def test_single_image_in_a_dict_keeps_its_shape_and_drops_the_mask():
     space = spaces.Dict(board=spaces.Box(0, 1, (2, 3, 3)), action_mask=spaces.MultiBinary(9))
     board = np.ones((2, 3, 3), np.float32)
     made = frames(space)
@@ -161,7 +161,7 @@ def test_a_picture_alone_in_a_dict_stays_a_picture_and_its_mask_is_no_feature():
         (spaces.Box(0, 255, (2, 2, 3), np.uint8), np.zeros((2, 2, 3)), "of dtype float64, its"),
     ],
 )
-def test_observations_outside_of_these_spaces_are_refused(space, observation, message):
+def test_observations_outside_their_space_are_rejected(space, observation, message):
     with pytest.raises(ValueError, match="own: an observation.*" + message):
         frames(space).frame(observation)
 
@@ -175,13 +175,13 @@ def test_observations_outside_of_these_spaces_are_refused(space, observation, me
         ("CliffWalking-v1", {}, 48),
     ],
 )
-def test_gymnasiums_own_games_just_work(id, kwargs, features):
+def test_builtin_gymnasium_environments_work(id, kwargs, features):
     own = config(id, **kwargs)
     assert make_spec(own).frame_shape == (features,)
     assert check_env(own, num_steps=60, batch_size=2) == []
 
 
-def test_bounds_that_observations_never_come_near_are_told():
+def test_bounds_far_wider_than_the_observations_are_reported():
     space = spaces.Box(0, 255, (7, 7, 3), np.uint8)
     dim = config(space=space, observation=np.full((7, 7, 3), 10, np.uint8))
     (problem,) = check_env(dim, num_steps=30)

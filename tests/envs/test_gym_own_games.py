@@ -1,4 +1,4 @@
-"""Games of one's own: two players, masks, and the examples of the documentation."""
+"""Custom environments: two players, masks, and the examples in the documentation."""
 
 import re
 from pathlib import Path
@@ -15,7 +15,7 @@ register()
 DOCS = Path(__file__).parents[2] / "docs" / "environments.md"
 
 
-def test_two_players_masks_and_the_plane_of_the_player():
+def test_two_player_game_has_masks_and_a_player_plane():
     settings = {"num_players": 2}
     env = GymEnv(config("TwoPlayers-v0", settings=settings), 2)
     assert env.spec.turn_order == "alternating" and env.spec.frame_shape == (4,)
@@ -32,7 +32,7 @@ def test_two_players_masks_and_the_plane_of_the_player():
         env.step(np.array([2, 0]))
 
 
-def test_repeated_turns_are_found_out():
+def test_repeated_turns_are_detected():
     twice = config("TwoPlayers-v0", settings={"num_players": 2}, pattern=(0, 0, 1))
     assert make_spec(twice).turn_order == "repeated"
 
@@ -51,7 +51,7 @@ def test_repeated_turns_are_found_out():
         ({}, {"action_mask": [0, 0, 0]}, "allows no action though the episode goes on"),
     ],
 )
-def test_wrong_infos_are_told(settings, info, message):
+def test_invalid_info_is_reported(settings, info, message):
     assert [
         line for line in check_env(config(settings=settings, info=info)) if re.search(message, line)
     ]

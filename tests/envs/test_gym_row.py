@@ -1,4 +1,4 @@
-"""What environments of one's own do, and how the trainer answers: masks by method, old returns, cuts, errors."""
+"""Custom environments: mask methods, the old Gym API, truncation and errors."""
 
 import logging
 from typing import Any
@@ -15,7 +15,7 @@ from tests.envs.scripted_envs import Scripted, made, play
 
 
 class Cards(Scripted):
-    """Every card once; an illegal one raises."""
+    """Each card can be played once; an illegal one raises."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -59,7 +59,7 @@ def test_masks_are_taken_from_the_observation() -> None:
     assert make_spec(shown).frame_shape == (3,)
 
 
-def test_a_mask_that_comes_at_the_reset_alone_is_told(caplog: pytest.LogCaptureFixture) -> None:
+def test_mask_given_only_at_reset_is_reported(caplog: pytest.LogCaptureFixture) -> None:
     class Forgetful(Scripted):
         def reset(self, **kwargs: Any) -> Any:
             return super().reset(**kwargs)[0], {"action_mask": [1, 0, 0]}
@@ -71,7 +71,7 @@ def test_a_mask_that_comes_at_the_reset_alone_is_told(caplog: pytest.LogCaptureF
     assert check_env(made(Forgetful)) == [told]
 
 
-def test_a_wrong_mask_of_a_method_is_told() -> None:
+def test_invalid_mask_from_a_method_is_reported() -> None:
     class Wrong(Cards):
         def action_masks(self) -> Any:
             return [1, 1]
@@ -94,15 +94,15 @@ def old(name: str, **methods: Any) -> Any:
     ],
 )
 @pytest.mark.parametrize("limit", [None, 50])
-def test_old_gyms_answers_are_told_in_one_sentence(kind: Any, limit: int | None) -> None:
+def test_old_gym_api_is_reported_in_one_sentence(kind: Any, limit: int | None) -> None:
     own = made(kind)
-    gymnasium.spec(own.id).max_episode_steps = limit  # its wrapper unpacks the answers before us
+    gymnasium.spec(own.id).max_episode_steps = limit  # its wrapper unpacks the results first
     (problem,) = check_env(own)
     assert problem.startswith(f"{own.id} answers as old gym's environments do: reset(seed=None")
 
 
 class Cut(Scripted):
-    """A game of two that is cut after four moves, and tells who is next only if `tells`."""
+    """A two-player game that is truncated after four moves; reports `to_play` then if `tells`."""
 
     def __init__(self, tells: bool = True) -> None:
         super().__init__(length=3, truncates=True)
@@ -117,7 +117,7 @@ class Cut(Scripted):
         return observation, reward, terminated, truncated, info
 
 
-def test_the_player_behind_a_cut_has_to_be_told() -> None:
+def test_to_play_is_required_at_truncation() -> None:
     own = made(Cut, num_players=2)
     env = GymEnv(own, 1)
     cut = play(env, env.reset(0), 3, 0)[-1]
@@ -128,14 +128,14 @@ def test_the_player_behind_a_cut_has_to_be_told() -> None:
     assert 'needs info["to_play"] (0 or 1) at every reset and step, also where a game is cut' in (
         problem
     )
-    own.turn_order = "repeated"  # no games are played to find out, so the first cut has to tell
+    own.turn_order = "repeated"  # skips the probe, so the first truncation must raise
     env = GymEnv(own, 1)
     with pytest.raises(ValueError, match="also where a game is cut"):
         play(env, env.reset(0), 3, 0)
 
 
 class Simulator(Scripted):
-    """Breaks at its third step for the first `faults` times."""
+    """Raises at its third step, the first `faults` times."""
 
     faults = 0
 
@@ -149,7 +149,7 @@ class Simulator(Scripted):
         return super().step(action)
 
 
-def test_an_error_of_the_environment_is_told_with_seed_step_and_action() -> None:
+def test_environment_error_names_seed_step_and_action() -> None:
     env = GymEnv(made(Simulator), 1)
     Simulator.faults = 1
     with pytest.raises(
@@ -160,7 +160,7 @@ def test_an_error_of_the_environment_is_told_with_seed_step_and_action() -> None
         play(env, env.reset(0), 3, 0)
 
 
-def test_a_simulator_that_dies_may_begin_anew(caplog: pytest.LogCaptureFixture) -> None:
+def test_crashed_simulator_can_restart(caplog: pytest.LogCaptureFixture) -> None:
     env = GymEnv(made(Simulator, max_restarts=2), 1)
     Simulator.faults = 2
     with caplog.at_level(logging.WARNING):
@@ -177,7 +177,7 @@ def test_a_simulator_that_dies_may_begin_anew(caplog: pytest.LogCaptureFixture) 
         play(env, env.reset(0), 3, 0)
 
 
-def test_errors_of_constructors_are_told() -> None:
+def test_constructor_errors_are_reported() -> None:
     class Broken(Scripted):
         def __init__(self) -> None:
             raise FileNotFoundError("no map")
@@ -187,7 +187,7 @@ def test_errors_of_constructors_are_told() -> None:
 
 
 @pytest.mark.parametrize("missing", ["action_space", "observation_space"])
-def test_a_class_without_its_spaces_is_told(missing: str) -> None:
+def test_missing_spaces_are_reported(missing: str) -> None:
     class Bare(Scripted):
         def __init__(self) -> None:
             super().__init__()
@@ -204,6 +204,6 @@ def test_a_class_without_its_spaces_is_told(missing: str) -> None:
         ("tests.envs.scripted_envs:Mislaid-v0", r"scripted_envs has to register it: gymnasium.reg"),
     ],
 )
-def test_what_is_not_registered_is_answered_with_how_to(name: str, told: str) -> None:
+def test_unregistered_id_error_explains_registration(name: str, told: str) -> None:
     with pytest.raises(ValueError, match=told):
         make_spec(GymConfig(id=name, name="x"))

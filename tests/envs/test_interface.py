@@ -1,4 +1,4 @@
-"""A saved `env.interface` keeps what the network sees and does, or says what has changed."""
+"""A saved `env.interface` preserves the network's inputs and outputs, or reports the change."""
 
 from dataclasses import replace
 
@@ -24,7 +24,7 @@ def ordered(**parts):
 
 
 def changed(before, after, **settings):
-    """The config of a run that was started with the arguments `before` and now meets `after`."""
+    """Returns the config of a run started with the arguments `before` that now gets `after`."""
     return replace(describe_env(config(settings=settings, **before)), kwargs=after)
 
 

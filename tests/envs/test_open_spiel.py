@@ -20,8 +20,8 @@ def config(game, **settings):
 @pytest.mark.parametrize(
     "game", ["tic_tac_toe", "connect_four", "chess", "amazons", "backgammon", "pig", "2048"]
 )
-def test_agrees_with_openspiel_on_everything(game):
-    """Every row follows a state of its own that is stepped by OpenSpiel alone."""
+def test_matches_openspiel(game):
+    """Each game is compared with a reference state that OpenSpiel steps directly."""
     settings = config(game, frame_shape=[3, 101, 1] if game == "pig" else None)
     env, plain = OpenSpielEnv(settings, 3), load_game(settings)
     step, rng = env.reset(5), np.random.default_rng(1)
@@ -42,7 +42,7 @@ def test_agrees_with_openspiel_on_everything(game):
                 planes = planes[:-1]
             np.testing.assert_array_equal(planes.ravel(), tensor)
             state.apply_action(int(actions[row]))
-            if not state.is_chance_node():  # what chance adds may end the game, or not
+            if not state.is_chance_node():  # the chance outcome may or may not end the game
                 assert after.terminated[row] == state.is_terminal()
                 gained = state.returns()[mover] - returns[row][mover]
                 assert after.reward[row] == after.score[row] == np.float32(gained)
@@ -53,12 +53,12 @@ def test_agrees_with_openspiel_on_everything(game):
 
 
 def serialized(env):
-    """OpenSpiel's own text of each row's state: its actions, one a line."""
+    """Returns OpenSpiel's serialization of each game: one action per line."""
     return ["".join(f"{action}\n" for action in actions) for actions in env.state()["actions"]]
 
 
 def test_rewards_over_chance_nodes_are_counted_once():
-    """In 2048 `State.rewards` repeats itself after the tile that chance adds."""
+    """In 2048, `State.rewards` repeats itself after a tile is spawned."""
     env = OpenSpielEnv(config("2048"), 1)
     total, step, rng = 0.0, env.reset(0), np.random.default_rng(0)
     plain = load_game(config("2048"))
@@ -70,7 +70,7 @@ def test_rewards_over_chance_nodes_are_counted_once():
     assert total == state.returns()[0] > 0
 
 
-def test_chance_draws_follow_their_probabilities():
+def test_chance_outcomes_follow_their_probabilities():
     env = OpenSpielEnv(config("2048"), 400)
     env.reset(0)
     assert not np.array_equal(env.reset(7).frame, env.reset(8).frame)
@@ -98,7 +98,7 @@ def test_truncation_gives_the_final_frame_and_its_player():
     assert step.to_play.tolist() == [0] * 4 and not step.reward.any()
 
 
-def test_an_end_at_the_limit_is_no_truncation():
+def test_termination_at_the_limit_is_not_truncation():
     env = OpenSpielEnv(config("tic_tac_toe", max_episode_steps=5), 2)
     env.reset(0)
     for actions in ([0, 0], [3, 3], [1, 1], [4, 4]):
@@ -126,7 +126,7 @@ def test_restores_bit_for_bit_in_the_middle_of_games(game):
         OpenSpielEnv(config(game), 2).restore(saved)
 
 
-def test_returned_arrays_are_the_callers():
+def test_returned_arrays_are_not_modified_later():
     env = OpenSpielEnv(config("tic_tac_toe"), 2)
     step = env.reset(0)
     step.frame[:] = True
@@ -139,7 +139,7 @@ def test_returned_arrays_are_the_callers():
 @pytest.mark.parametrize(
     ("actions", "message"), [([0, 9], "action 9 is illegal in row 1"), ([4, 0], "in row 0")]
 )
-def test_illegal_actions_are_refused(actions, message):
+def test_illegal_actions_are_rejected(actions, message):
     env = OpenSpielEnv(config("tic_tac_toe"), 2)
     env.reset(0)
     env.step(np.array([4, 4]))
@@ -148,7 +148,7 @@ def test_illegal_actions_are_refused(actions, message):
 
 
 def test_a_second_move_in_a_row_stops_an_alternating_game(monkeypatch):
-    """As if the random games had missed it."""
+    """Simulates a probe that missed the repeated turn."""
     monkeypatch.setattr("muzero.envs.open_spiel_game.NUM_PROBE_GAMES", 0)
     env = OpenSpielEnv(config("amazons"), 2)
     assert env.spec.turn_order == "alternating"
@@ -206,7 +206,7 @@ def test_python_games_are_named_by_their_module():
 @pytest.mark.parametrize(
     "quoted", ["env.game=go(board_size=5, komi=7)", "env.game='go(board_size=5,komi=7)'"]
 )
-def test_parameters_may_stand_in_the_name_as_openspiel_writes_them(quoted):
+def test_parameters_can_be_given_in_the_game_string(quoted):
     config = compose(["env=open_spiel", quoted]).env
     plain = OpenSpielConfig(game="go", name="go", parameters={"board_size": 5, "komi": 7})
     rng = np.random.default_rng(0)

@@ -1,4 +1,4 @@
-"""Our own observations of 2048, backgammon and chess, against what OpenSpiel's states print of themselves."""
+"""Custom features of 2048, backgammon and chess, checked against OpenSpiel's printed states."""
 
 import re
 
@@ -16,7 +16,7 @@ def frames_of(game: str, **changes) -> OpenSpielFrames:
 
 
 def positions(game: pyspiel.Game, seed: int, games: int = 1):
-    """Every position of random games at which somebody is to move, and the state before the newest chance event."""
+    """Yields each decision state of random games, with the state before the last chance event."""
     rng = np.random.default_rng(seed)
     for _ in range(games):
         state = game.new_initial_state()
@@ -46,7 +46,7 @@ def test_tiles_have_one_plane_per_power_of_two() -> None:
     assert largest >= 64
 
 
-def test_the_newest_tile_is_shown_apart_and_alone_is_chances() -> None:
+def test_newest_tile_has_its_own_chance_channels() -> None:
     frames = frames_of("2048")
     assert frames.spec.chance_channels == (12, 13)
     seen = set()
@@ -66,13 +66,13 @@ def test_the_newest_tile_is_shown_apart_and_alone_is_chances() -> None:
 
 
 @pytest.mark.parametrize(("max_tile", "planes"), [(2, 5), (4, 5), (64, 9), (8192, 16)])
-def test_planes_reach_the_largest_tile(max_tile: int, planes: int) -> None:
+def test_planes_cover_the_largest_tile(max_tile: int, planes: int) -> None:
     frames = frames_of("2048", parameters={"max_tile": max_tile})
     assert frames.spec.frame_shape == (planes, 4, 4)
 
 
 def slide(board: np.ndarray, action: int) -> np.ndarray:
-    """2048 written naively: up, right, down, left; each tile merges once."""
+    """Reference 2048 move: up, right, down or left; each tile merges once."""
     turned = np.rot90(board, (1, 2, 3, 0)[action])  # so that tiles slide to the left
     rows = []
     for row in turned.tolist():
@@ -86,8 +86,8 @@ def slide(board: np.ndarray, action: int) -> np.ndarray:
     return np.rot90(np.array(rows), -(1, 2, 3, 0)[action])
 
 
-def test_turned_boards_of_tiles_play_alike() -> None:
-    """Against the rules written down, which are OpenSpiel's: at turned boards turned moves do the turned thing."""
+def test_tile_symmetries_commute_with_moves() -> None:
+    """Under reference rules that match OpenSpiel's, each symmetry commutes with each move."""
     symmetries = frames_of("2048").spec.symmetries
     assert symmetries is not None and len(symmetries) == 8
     assert len({tuple(actions) for actions in symmetries.actions.tolist()}) == 8
@@ -109,7 +109,7 @@ def test_turned_boards_of_tiles_play_alike() -> None:
     assert legal > 100
 
 
-def test_checkers_say_what_the_state_prints() -> None:
+def test_backgammon_features_match_the_printed_state() -> None:
     frames = frames_of("backgammon")
     assert frames.spec.frame_shape == (210,) and frames.spec.turn_order == "repeated"
     assert frames.spec.chance_channels == tuple(range(196, 208))  # the dice
@@ -139,8 +139,8 @@ def test_checkers_say_what_the_state_prints() -> None:
     assert min(seen_extra, seen_bar, seen_off) > 3
 
 
-def test_backgammons_action_factors_are_the_points_of_its_checkers() -> None:
-    """A digit is the same point in every action of a player."""
+def test_backgammon_action_factors_are_checker_points() -> None:
+    """A digit of the action index denotes the same point in every action of a player."""
     game = load_game(OpenSpielConfig(game="backgammon", name="x"))
     factors = frames_of("backgammon").spec.action_factors
     assert (
@@ -155,7 +155,7 @@ def test_backgammons_action_factors_are_the_points_of_its_checkers() -> None:
             checkers = state.spiel_move_to_checker_moves(player, action)
             for digit, checker in zip((first, second), checkers, strict=True):
                 met.setdefault((player, int(digit)), set()).add(checker.pos)
-            # Both dice are told; which of them moves which checker is the flag.
+            # Both dice are given; the flag says which one moves which checker.
             numbers = [checker.num for checker in checkers if checker.pos >= 0]
             if len(numbers) == 2:
                 assert low_first == (numbers[0] < numbers[1])
@@ -166,7 +166,7 @@ def test_backgammons_action_factors_are_the_points_of_its_checkers() -> None:
 
 
 def planes_of_fen(text: str) -> np.ndarray:
-    """`[12, 8, 8]` own pieces, then the other's, from the side of who moves, out of a line that chess programs know."""
+    """Parses FEN into `[12, 8, 8]` planes from the mover's perspective, own pieces first."""
     board, mover, *_ = text.split()
     planes = np.zeros((12, 8, 8), np.bool_)
     for rank, row in zip(range(7, -1, -1), board.split("/"), strict=True):
@@ -179,7 +179,7 @@ def planes_of_fen(text: str) -> np.ndarray:
 
 
 @pytest.mark.parametrize("name", ["chess", "antichess"])
-def test_pieces_are_seen_from_the_movers_side(name: str) -> None:
+def test_pieces_are_encoded_from_the_movers_perspective(name: str) -> None:
     frames = frames_of(name)
     assert frames.spec.frame_shape[1:] == (8, 8) and frames.spec.frame_dtype == np.bool_
     most_idle = 0
@@ -195,7 +195,7 @@ def test_pieces_are_seen_from_the_movers_side(name: str) -> None:
     assert most_idle > 25 or name == "antichess"  # whose games are short
 
 
-def test_a_repeated_position_is_told() -> None:
+def test_repeated_position_is_encoded() -> None:
     frames = frames_of("chess")
     state = load_game(OpenSpielConfig(game="chess", name="x")).new_initial_state()
     seen = [frames.frame(state)[12].any()]
@@ -205,7 +205,7 @@ def test_a_repeated_position_is_told() -> None:
     assert seen == [False, False, False, False, True]
 
 
-def test_antichess_names_moves_by_square_and_way() -> None:
+def test_antichess_action_factors_are_square_and_move() -> None:
     spec = frames_of("antichess").spec
     assert np.prod(spec.action_factors) == spec.num_actions
     ways: dict[int, set[tuple[int, int]]] = {}
@@ -228,21 +228,21 @@ def test_antichess_names_moves_by_square_and_way() -> None:
     [
         (
             {"game": "tic_tac_toe"},
-            "there for 2048, antichess, backgammon, chess only, not for tic_tac_toe",
+            "available for 2048, antichess, backgammon, chess only, not for tic_tac_toe",
         ),
         (
             {"game": "2048", "frame_shape": [1, 4, 4]},
-            r"env\.frame_shape=\[1, 4, 4\] is of OpenSpiel",
+            r"env\.frame_shape=\[1, 4, 4\] applies only to OpenSpiel",
         ),
     ],
 )
-def test_features_that_cannot_be_are_refused(changes: dict, words: str) -> None:
+def test_unavailable_features_are_rejected(changes: dict, words: str) -> None:
     config = OpenSpielConfig(**{"name": "x", "encoding": "features", **changes})
     with pytest.raises(ValueError, match=words):
         OpenSpielFrames(load_game(config), config)
 
 
-def test_the_tensor_of_openspiel_stays_the_default() -> None:
+def test_openspiel_tensor_is_the_default() -> None:
     config = OpenSpielConfig(game="2048", name="x")
     frames = OpenSpielFrames(load_game(config), config)
     assert frames.spec.frame_shape == (16,) and frames.spec.symmetries is None

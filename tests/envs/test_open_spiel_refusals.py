@@ -21,7 +21,7 @@ def make(game, **settings):
         ("quoridor(players=3)", "3 players, one or two are supported"),
     ],
 )
-def test_games_that_do_not_fit_are_refused_with_the_reason(game, reason):
+def test_unsupported_games_are_rejected_with_the_reason(game, reason):
     with pytest.raises(
         ValueError, match=f"{re.escape(game)} cannot be learned by this trainer: .*{reason}"
     ):
@@ -37,10 +37,10 @@ def test_unknown_names_get_a_suggestion(game, suggestion, capfd):
         ValueError, match=f"env.game={game} is not a game of OpenSpiel; did you mean .*{suggestion}"
     ):
         make(game)
-    assert capfd.readouterr().err == ""  # OpenSpiel was not asked, it would print all its games
+    assert capfd.readouterr().err == ""  # OpenSpiel would print all its games
 
 
-def test_unknown_parameters_are_told_with_those_that_exist():
+def test_unknown_parameter_error_lists_the_valid_ones():
     with pytest.raises(
         ValueError, match="go has no size; it has board_size, handicap, komi, max_game_length"
     ):
@@ -48,7 +48,7 @@ def test_unknown_parameters_are_told_with_those_that_exist():
 
 
 @pytest.mark.parametrize("value", ["9", 9.5, True])
-def test_parameters_of_a_wrong_type_are_refused(value):
+def test_parameters_of_the_wrong_type_are_rejected(value):
     with pytest.raises(
         ValueError, match=r"env.parameters.board_size=.* must be of type int \(as its default, 19\)"
     ):
@@ -64,42 +64,42 @@ def test_parameters_of_a_wrong_type_are_refused(value):
         ("go(board_size=5)", "parameters.board_size=9 contradict each other"),
     ],
 )
-def test_parameters_in_the_name_are_checked_as_well(game, message, capfd):
+def test_parameters_in_the_game_string_are_validated(game, message, capfd):
     with pytest.raises(ValueError, match=message):
         make(game, parameters={"board_size": 9})
     assert capfd.readouterr().err == ""
 
 
-def test_a_whole_number_is_accepted_for_a_float():
+def test_integer_is_accepted_for_a_float():
     env = make("go", parameters={"board_size": 5, "komi": 7})
     assert env.spec.frame_shape == (5, 5, 5)
 
 
-def test_values_that_openspiel_refuses_are_told():
-    with pytest.raises(ValueError, match=r"env.game=go refuses env.parameters=\{'board_size': 0\}"):
+def test_values_that_openspiel_rejects_are_reported():
+    with pytest.raises(ValueError, match=r"env.game=go rejects env.parameters=\{'board_size': 0\}"):
         make("go", parameters={"board_size": 0})
 
 
 @pytest.mark.parametrize("shape", [[3, 15, 16], [3, 225], []])
-def test_a_frame_shape_that_does_not_fit_is_refused(shape):
+def test_mismatched_frame_shape_is_rejected(shape):
     with pytest.raises(
         ValueError, match=r"env.frame_shape=.* does not fit gomoku, whose tensor .* \[3, 225\]"
     ):
         make("gomoku", frame_shape=shape)
 
 
-def test_a_turn_order_that_the_game_contradicts_is_refused():
+def test_contradicted_turn_order_is_rejected():
     with pytest.raises(
         ValueError, match=r"env.turn_order=alternating, but in this game a player may move twice"
     ):
         make("amazons", turn_order="alternating")
 
 
-def test_a_game_that_comes_to_a_halt_is_refused():
+def test_game_without_a_legal_action_is_rejected():
     with pytest.raises(ValueError, match=r"hex\(board_size=1\): .* no legal action"):
         make("hex(board_size=1)")
 
 
-def test_a_missing_module_is_told():
+def test_missing_module_is_reported():
     with pytest.raises(ValueError, match="cannot import no_such_module"):
         make("no_such_module:game")

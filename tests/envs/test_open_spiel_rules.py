@@ -1,4 +1,4 @@
-"""Rules for states that the caller holds: they are OpenSpiel's, and the environment's."""
+"""`OpenSpielRules` agrees with OpenSpiel and with the environment."""
 
 import numpy as np
 import pyspiel
@@ -15,8 +15,8 @@ GAMES = {
     "tic_tac_toe": {},
     "connect_four": {},
     "othello": {},
-    "mancala": {},  # a stone in the own store moves again
-    "dots_and_boxes": {},  # so does a box
+    "mancala": {},  # ending in the own store gives another move
+    "dots_and_boxes": {},  # so does closing a box
     "cliff_walking": {"horizon": 12},  # one player, a reward at every step
     "chess": {},
     "open_spiel.python.games:python_tic_tac_toe": {},
@@ -29,7 +29,7 @@ def config(game: str, **settings) -> OpenSpielConfig:
 
 
 @pytest.mark.parametrize("game", GAMES)
-def test_moves_are_those_of_the_environment(game):
+def test_moves_match_the_environment(game):
     settings = config(game)
     env, rules = OpenSpielEnv(settings, 4), make_rules(settings)
     step, rng = env.reset(0), np.random.default_rng(0)
@@ -47,7 +47,7 @@ def test_moves_are_those_of_the_environment(game):
         assert [state is None for state in moves.states] == step.terminated.tolist()
         for row in np.flatnonzero(~step.terminated):
             np.testing.assert_array_equal(rules.frames([moves.states[row]])[0], step.frame[row])
-        assert list(map(str, states)) == before  # a move leaves the state it is made from
+        assert list(map(str, states)) == before  # a move does not modify its source state
         seen.update(moves.turn.tolist())
         gained += float(abs(moves.reward).sum())
     assert rules.spec == env.spec
@@ -56,7 +56,7 @@ def test_moves_are_those_of_the_environment(game):
     assert gained > 0 or game == "chess"
 
 
-def test_an_environment_goes_on_without_the_copies_of_its_states():
+def test_copied_states_are_independent_of_the_environment():
     env, rules = OpenSpielEnv(config("tic_tac_toe"), 3), make_rules(config("tic_tac_toe"))
     env.reset(0)
     env.step(np.array([0, 4, 8]))
@@ -69,7 +69,7 @@ def test_an_environment_goes_on_without_the_copies_of_its_states():
 
 
 def expected_return(state, player, discount):
-    """Of uniformly random play, by all lines."""
+    """Returns the exact expected return of uniformly random play."""
     if state.is_terminal():
         return 0.0
     legal = state.legal_actions()
@@ -90,7 +90,7 @@ def expected_return(state, player, discount):
         ("cliff_walking", [], 0.5),
     ],
 )
-def test_random_games_have_the_expected_return_of_all_lines(game, moves, discount):
+def test_playouts_match_the_exact_expected_return(game, moves, discount):
     settings = config(game, parameters={"horizon": 5} if game == "cliff_walking" else {})
     rules = make_rules(settings)
     state = pyspiel.load_game(game, settings.parameters).new_initial_state()
@@ -106,7 +106,7 @@ def test_random_games_have_the_expected_return_of_all_lines(game, moves, discoun
 
 
 @pytest.mark.parametrize("game", ["pig", "2048", "backgammon"])
-def test_chance_is_refused_with_the_way_out(game):
+def test_chance_games_are_rejected_with_a_fix(game):
     with pytest.raises(ValueError, match=rf"{game}: it has chance events.*dynamics=learned"):
         make_rules(config(game))
 
@@ -114,12 +114,12 @@ def test_chance_is_refused_with_the_way_out(game):
 @pytest.mark.parametrize(
     "settings", [GymConfig(id="CartPole-v1", name="c"), AtariConfig(game="pong", name="pong")]
 )
-def test_environments_without_states_are_refused_with_the_way_out(settings):
+def test_environments_without_states_are_rejected_with_a_fix(settings):
     with pytest.raises(ValueError, match=rf"env.kind is '{settings.kind}'.*dynamics=learned"):
         make_rules(settings)
 
 
-def test_what_has_states_is_seen_from_outside():
+def test_environments_with_states_are_recognized():
     board: BatchedEnv = make_env(config("tic_tac_toe"), 2)
     board.reset(0)
     walk = make_env(GymConfig(id="CartPole-v1", name="c"), 2)

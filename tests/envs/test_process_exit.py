@@ -1,4 +1,4 @@
-"""Environments in a process of their own: how it starts its children, and how it ends."""
+"""Process behavior of environments: starting subprocesses, and exiting cleanly."""
 
 import subprocess
 import sys

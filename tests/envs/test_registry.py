@@ -23,13 +23,13 @@ from muzero.envs import make_env, make_spec
         ),
     ],
 )
-def test_settings_that_were_made_in_python_are_checked_too(config, message):
+def test_configs_built_in_python_are_validated(config, message):
     for make in (make_spec, lambda config: make_env(config, 1)):
         with pytest.raises(ValueError, match=message):
             make(config)
 
 
-def test_a_batch_needs_a_row():
+def test_batch_size_must_be_positive():
     with pytest.raises(ValueError, match="batch_size=0 must be at least 1"):
         make_env(OpenSpielConfig(game="tic_tac_toe", name="x"), 0)
 
@@ -38,7 +38,7 @@ def test_a_batch_needs_a_row():
     "config",
     [OpenSpielConfig(game="connect_four", name="x"), GymConfig(id="CartPole-v1", name="x")],
 )
-def test_make_spec_tells_what_the_environment_has(config):
+def test_make_spec_matches_the_environment(config):
     env = make_env(config, 1)
     assert make_spec(config) == env.spec
     env.close()

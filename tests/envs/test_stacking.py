@@ -16,7 +16,7 @@ def spec(num_stacked_frames, frame_shape=(1, 2, 2), dtype=np.uint8):
 
 
 def frames(*values, shape=(1, 2, 2)):
-    """One constant frame per row."""
+    """Returns one constant frame per environment."""
     return np.stack([np.full(shape, value, np.uint8) for value in values])
 
 
@@ -25,7 +25,7 @@ def channels(stack):
     return stack.observation.reshape(2, -1, 4)[:, :, 0].tolist()
 
 
-def test_oldest_first_and_the_first_frame_repeated():
+def test_stack_is_oldest_first_and_padded_with_the_first_frame():
     stack = FrameStack(spec(3), 2)
     stack.reset_rows(np.array([True, True]), frames(1, 10))
     assert channels(stack) == [[1, 1, 1], [10, 10, 10]]
@@ -45,7 +45,7 @@ def test_channels_of_a_frame_stay_together():
     assert stack.observation.shape == (1, *spec(2, (2, 1, 1)).observation_shape)
 
 
-def test_observations_are_the_callers():
+def test_observation_is_a_copy():
     stack = FrameStack(spec(2), 2)
     held = stack.observation
     stack.push(frames(7, 8))
@@ -54,7 +54,7 @@ def test_observations_are_the_callers():
     assert channels(stack) == [[0, 7], [0, 8]]
 
 
-def test_restores():
+def test_state_round_trips():
     stack, other = FrameStack(spec(3), 2), FrameStack(spec(3), 2)
     for value in range(5):
         stack.push(frames(value, 10 + value))

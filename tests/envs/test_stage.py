@@ -1,4 +1,4 @@
-"""Environments to be watched."""
+"""Rendering environments."""
 
 import os
 from typing import Any
@@ -13,7 +13,7 @@ from tests.envs.scripted_envs import Scripted, made
 
 
 class Undrawn(Scripted):
-    """Whose driver has no display."""
+    """An environment whose renderer has no display."""
 
     metadata = {"render_modes": ["human", "rgb_array"]}  # noqa: RUF012
     asked = 0
@@ -32,8 +32,8 @@ def stage_of(kind: type[Undrawn], **kwargs: Any) -> Stage:
     return make_stage(config, make_spec(config))
 
 
-def test_a_driver_that_cannot_draw_is_asked_once() -> None:
-    """MuJoCo's ends the process when it is asked again on a machine without a display."""
+def test_failing_renderer_is_called_only_once() -> None:
+    """MuJoCo's renderer crashes the process on a second attempt without a display."""
     for _ in range(3):
         stage = stage_of(Undrawn)
         with pytest.raises(RuntimeError, match=r"^no display$"):
@@ -42,7 +42,7 @@ def test_a_driver_that_cannot_draw_is_asked_once() -> None:
     assert Undrawn.asked == 1
 
 
-def test_mujoco_draws_without_a_display_by_egl_unless_told_otherwise(
+def test_mujoco_defaults_to_egl_without_a_display(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     class Mujoco(Undrawn):
@@ -54,7 +54,7 @@ def test_mujoco_draws_without_a_display_by_egl_unless_told_otherwise(
 
     monkeypatch.setattr("sys.platform", "linux")
     for name in ("DISPLAY", "WAYLAND_DISPLAY", "MUJOCO_GL"):
-        monkeypatch.setenv(name, "")  # so that it is put back
+        monkeypatch.setenv(name, "")  # so that it is restored afterwards
         monkeypatch.delenv(name)
     with pytest.raises(RuntimeError, match=r"loaded \(without a display .*MUJOCO_GL=egl or"):
         stage_of(Mujoco).reset(0)
@@ -65,7 +65,7 @@ def test_mujoco_draws_without_a_display_by_egl_unless_told_otherwise(
     assert os.environ["MUJOCO_GL"] == "osmesa"
 
 
-def test_moves_that_nobody_looks_at_are_not_drawn() -> None:
+def test_skipped_frames_are_not_rendered() -> None:
     class Counted(Undrawn):
         drawn = 0
 
@@ -80,7 +80,7 @@ def test_moves_that_nobody_looks_at_are_not_drawn() -> None:
 
 
 @pytest.mark.parametrize("given", [None, "human"])
-def test_a_picture_is_drawn_whatever_mode_a_run_was_trained_in(given: str | None) -> None:
+def test_image_is_rendered_regardless_of_the_training_render_mode(given: str | None) -> None:
     class Drawn(Undrawn):
         def render(self) -> Any:
             return np.full((2, 3, 3), 7) if self.render_mode == "rgb_array" else None
@@ -89,17 +89,17 @@ def test_a_picture_is_drawn_whatever_mode_a_run_was_trained_in(given: str | None
     assert np.asarray(stage.reset(0).picture).tolist() == np.full((2, 3, 3), 7).tolist()
 
 
-def test_a_constructor_without_a_mode_costs_the_picture_alone() -> None:
+def test_constructor_without_render_mode_only_loses_the_image() -> None:
     class Pictureless(Undrawn):
         def __init__(self) -> None:
             super().__init__()
 
     stage = stage_of(Pictureless)
     assert stage.reset(0).picture == "[0. 0. 0.]"
-    assert "There is no picture" in stage.remark and "'render_mode'" in stage.remark
+    assert "There is no image" in stage.remark and "'render_mode'" in stage.remark
 
 
-def test_actions_are_called_by_the_environments_own_numbers() -> None:
+def test_action_names_use_the_environments_indices() -> None:
     class Shop(Undrawn):
         def __init__(self) -> None:
             super().__init__()

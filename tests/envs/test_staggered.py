@@ -1,4 +1,4 @@
-"""`env.staggered`: games of one length that do not end together."""
+"""`env.staggered`: episodes of equal length end at different times."""
 
 import json
 from dataclasses import replace
@@ -21,7 +21,7 @@ CONFIGS = [
 
 
 def cuts(env, now, num_steps):
-    """The steps at which each row is cut."""
+    """Returns the steps at which each environment is truncated."""
     found = [[] for _ in range(env.batch_size)]
     for step in range(1, num_steps + 1):
         now = env.step(env.spec.actions.first_legal(now.legal))
@@ -31,23 +31,23 @@ def cuts(env, now, num_steps):
 
 
 @pytest.mark.parametrize("config", CONFIGS)
-def test_first_episodes_are_cut_at_different_steps_and_later_ones_are_whole(config):
+def test_only_first_episodes_are_truncated_early(config):
     env = make_env(replace(config, staggered=True), 4)
     assert cuts(env, env.reset(0), 40) == [[20, 40], [15, 35], [10, 30], [5, 25]]
-    cuts(env, env.reset(0), 7)  # one row is in its second episode
+    cuts(env, env.reset(0), 7)  # one environment is in its second episode
     saved = json.loads(json.dumps(env.state()))
     expected = [[13, 33], [8, 28], [3, 23], [18, 38]]
     assert cuts(env, env.restore(saved), 40) == expected
     env.close()
 
 
-def test_a_limit_of_the_environments_own_counts_too():
+def test_staggering_uses_the_environments_own_limit():
     env = make_env(GymConfig(id="Pendulum-v1", name="pendulum", staggered=True), 2)
     assert cuts(env, env.reset(0), 300) == [[200], [100, 300]]
     env.close()
 
 
-def test_evaluated_episodes_are_whole():
+def test_evaluation_episodes_are_not_staggered():
     config = compose(["env=gym", "env.id=Pendulum-v1", "env.staggered=true"])
     assert config.env.staggered
     assert not evaluated_env(config).staggered

@@ -1,4 +1,4 @@
-"""A declared symmetry commutes with play: the turned game of turned moves is the game, turned."""
+"""Every declared symmetry commutes with play."""
 
 import numpy as np
 import pytest
@@ -53,7 +53,7 @@ def make(name, parameters, frame_shape=None):
 
 
 def play_turned(game, frames, symmetries: Symmetries, number: int, seed: int) -> None:
-    """A random game and the same game turned, side by side; AssertionError where they are not the same."""
+    """Plays a random game and its transformed copy, and asserts that they correspond."""
     rng = np.random.default_rng(seed)
     cells, actions = symmetries.cells[number], symmetries.actions[number]
     channels = np.arange(frames.spec.frame_shape[0])
@@ -77,7 +77,7 @@ def play_turned(game, frames, symmetries: Symmetries, number: int, seed: int) ->
 
 
 @pytest.mark.parametrize(("name", "parameters", "frame_shape", "count"), GAMES, ids=NAMES)
-def test_turned_moves_make_the_turned_game(name, parameters, frame_shape, count):
+def test_transformed_moves_give_the_transformed_game(name, parameters, frame_shape, count):
     game, frames = make(name, parameters, frame_shape)
     symmetries = frames.spec.symmetries
     assert symmetries is not None and len(symmetries) == count
@@ -94,14 +94,14 @@ def test_permutations_of_small_boards():
     assert dihedral(3, 3, 10).actions[:, 9].tolist() == [9] * 8  # a pass stays a pass
     assert mirror_columns(6, 7).actions[1].tolist() == [6, 5, 4, 3, 2, 1, 0]
     assert half_turn(2, 3, 7).actions[1].tolist() == [5, 4, 3, 2, 1, 0, 6]
-    # One box: edges top, bottom, left, right; a quarter turn moves them round.
+    # One box with edges top, bottom, left, right; a quarter turn cycles them.
     box = edges_of_boxes(1, 1).actions
     assert {tuple(row) for row in box.tolist()} >= {(0, 1, 2, 3), (2, 3, 1, 0), (1, 0, 3, 2)}
     # Corners of a triangle of side 2 are its three cells; cell 3 is outside.
     assert sorted(triangle(2, 4).cells.tolist()) == [
         [0, 1, 2, 3], [0, 2, 1, 3], [1, 0, 2, 3], [1, 2, 0, 3], [2, 0, 1, 3], [2, 1, 0, 3],
     ]  # fmt: skip
-    # A hexagon of radius 2: the centre (4) stays, and so do the two corners of the square that are outside (2, 6).
+    # A hexagon of radius 2: the center (4) and the two outside corners (2, 6) are unchanged.
     assert (hexagon(2, 9).cells[:, [2, 4, 6]] == [2, 4, 6]).all() and len(hexagon(2, 9)) == 12
 
 
@@ -120,8 +120,8 @@ def test_games_and_shapes_without_a_known_symmetry_declare_none(name, parameters
     assert make(name, parameters, frame_shape)[1].spec.symmetries is None
 
 
-def test_the_board_of_a_rectangular_hex_lies_as_it_is_played():
-    """OpenSpiel calls its tensor [channels, columns, rows] though it is laid out in rows."""
+def test_rectangular_hex_shape_matches_its_memory_layout():
+    """OpenSpiel declares [channels, columns, rows], but the tensor is in row-major order."""
     game, frames = make("hex", {"num_rows": 2, "num_cols": 4})
     assert frames.spec.frame_shape == (10, 2, 4)
     state = game.new_initial_state()
