@@ -1,4 +1,4 @@
-"""Checkpoints: written whole or not at all, and read back as they were."""
+"""Checkpoints that are written atomically and verified when they are read."""
 
 from muzero.checkpoint.manager import CheckpointManager
 from muzero.checkpoint.parts import Part

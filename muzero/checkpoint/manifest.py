@@ -1,4 +1,7 @@
-"""MANIFEST.json: what a checkpoint holds. Written last, so a folder without a good one is no checkpoint."""
+"""MANIFEST.json, which lists the contents of a checkpoint.
+
+It is written last, so a directory without a valid manifest is not a checkpoint.
+"""
 
 import hashlib
 import importlib.metadata
@@ -18,19 +21,19 @@ _PACKAGES = ("numpy", "torch", "numba", "safetensors", "zstandard")
 
 
 class UnknownFormatError(Exception):
-    """A sound manifest of a format that this version cannot read."""
+    """The manifest is intact, but this version cannot read its format."""
 
 
 class ManifestFile(NamedTuple):
-    """A file of a part."""
+    """One file of a checkpoint part."""
 
     path: str
-    """Relative to the checkpoint's folder."""
+    """Path relative to the checkpoint directory."""
     digest: FileDigest
     array: str | None
-    """Name of the array that it holds, in a part of arrays."""
+    """Name of the stored array, if the part consists of arrays."""
     raw_bytes: int
-    """Bytes of that array in memory."""
+    """Size of that array in memory."""
 
 
 class ManifestPart(NamedTuple):
@@ -51,7 +54,7 @@ class Manifest(NamedTuple):
     """Versions of the packages that wrote it."""
 
     def encode(self) -> bytes:
-        """Return the file's content; its checksum covers every other field."""
+        """Returns the file's content, with a checksum over all other fields."""
         fields: dict[str, Any] = {
             "format_version": FORMAT_VERSION,
             "step": self.step,
@@ -62,7 +65,7 @@ class Manifest(NamedTuple):
 
 
 def current_versions() -> dict[str, str]:
-    """Return the versions of Python, of muzero and of the packages that decide how a checkpoint is read."""
+    """Returns the versions of Python, muzero and the packages that affect reading checkpoints."""
     versions = {"python": platform.python_version(), "muzero": __version__}
     for package in _PACKAGES:
         try:
@@ -73,7 +76,7 @@ def current_versions() -> dict[str, str]:
 
 
 def read_manifest(folder: Path) -> Manifest:
-    """Parse and check a manifest; DamagedFileError or UnknownFormatError say what is wrong with it."""
+    """Parses and validates a manifest. Raises DamagedFileError or UnknownFormatError."""
     try:
         fields = json.loads((folder / MANIFEST).read_bytes())
     except FileNotFoundError:
@@ -99,7 +102,7 @@ def read_manifest(folder: Path) -> Manifest:
 
 
 def verify_files(folder: Path, manifest: Manifest) -> None:
-    """Compare every file with the manifest; DamagedFileError names the first that differs."""
+    """Verifies all files against the manifest. Raises DamagedFileError at the first mismatch."""
     for part in manifest.parts.values():
         for file in part.files:
             path = folder / file.path
@@ -151,7 +154,7 @@ def _parse_file(fields: dict[str, Any]) -> ManifestFile:
             f"{MANIFEST} names {path!r}, which is not a path inside the checkpoint"
         )
     if type(size) is not int or type(raw_bytes) is not int or min(size, raw_bytes) < 0:
-        raise DamagedFileError(f"{MANIFEST}: {path} has no sensible size")
+        raise DamagedFileError(f"{MANIFEST}: {path} has an invalid size")
     return ManifestFile(path, FileDigest(size, str(digest)), fields.get("array"), raw_bytes)
 
 

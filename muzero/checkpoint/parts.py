@@ -1,7 +1,7 @@
-"""How the parts of a checkpoint become files, and files parts again. No pickle on either side.
+"""Serialization of checkpoint parts, without pickle.
 
-Arrays are one `.npy` file each, streamed through zstd level 1 where a sample of the array shrinks enough to pay
-for it; tensors are one safetensors file; everything else is JSON.
+Each array is one `.npy` file, streamed through zstd level 1 if a sample of it compresses well
+enough. Tensors are stored in one safetensors file, and everything else as JSON.
 """
 
 import io
@@ -29,28 +29,28 @@ KINDS = (ARRAYS, TENSORS, JSON, EMPTY)
 _NAME = re.compile(r"[A-Za-z0-9_][A-Za-z0-9_.\-/]*")
 _SAMPLE_BYTES = 1 << 20
 _WORTHWHILE_RATIO = 0.8
-"""Compressed size of the sample below which zstd's time is repaid by the bytes that are not written."""
+"""Compression ratio of the sample below which the bytes saved are worth zstd's time."""
 
 
 class DamagedFileError(Exception):
-    """A file that is not what the manifest says."""
+    """A file does not match the manifest."""
 
 
 class PlannedFile(NamedTuple):
-    """A file of a part, before it is written."""
+    """A file of a checkpoint part that is yet to be written."""
 
     path: str
-    """Relative to the checkpoint's folder."""
+    """Path relative to the checkpoint directory."""
     chunks: Callable[[], Iterator[bytes | memoryview]]
     estimated_bytes: int
     array: str | None = None
-    """Name of the array that it holds."""
+    """Name of the stored array."""
     raw_bytes: int = 0
-    """Bytes of that array in memory."""
+    """Size of that array in memory."""
 
 
 def check_name(name: str) -> None:
-    """Refuse names that could leave the folder or hide in it."""
+    """Rejects names that could escape the directory or create a hidden file."""
     if not _NAME.fullmatch(name) or ".." in name or "//" in name or name.endswith("/"):
         raise ValueError(
             f"checkpoint name {name!r}: use letters, digits, '_', '-', '.' and '/' between words"
@@ -58,10 +58,10 @@ def check_name(name: str) -> None:
 
 
 def kind_of(name: str, part: Part) -> str:
-    """Tell which kind of part this is; a mixture of kinds is a ValueError."""
+    """Returns the kind of a part. Raises ValueError if it mixes kinds."""
     check_name(name)
     if "/" in name:
-        raise ValueError(f"checkpoint part {name!r}: a part's name has no '/'")
+        raise ValueError(f"checkpoint part {name!r}: a part's name must not contain '/'")
     if not part:
         return EMPTY
     if all(isinstance(value, np.ndarray) for value in part.values()):
@@ -73,7 +73,7 @@ def kind_of(name: str, part: Part) -> str:
 
 
 def plan(name: str, kind: str, part: Part) -> list[PlannedFile]:
-    """List the files that hold a part of this kind."""
+    """Returns the files that will store a part of this kind."""
     if kind == EMPTY:
         return []
     if kind == TENSORS:
@@ -91,7 +91,7 @@ def plan(name: str, kind: str, part: Part) -> list[PlannedFile]:
 
 
 def read_array(path: Path, expected: FileDigest, raw_bytes: int) -> np.ndarray:
-    """Read an array, its file verified while it is read."""
+    """Reads an array and verifies its checksum in the same pass."""
     with path.open("rb") as file:
         source = _HashingReader(file)
         stream: BinaryIO = io.BufferedReader(source, CHUNK_BYTES)
@@ -99,7 +99,7 @@ def read_array(path: Path, expected: FileDigest, raw_bytes: int) -> np.ndarray:
             stream = zstandard.ZstdDecompressor().stream_reader(stream, closefd=False)
         try:
             array = _read_npy(stream, raw_bytes)
-        except Exception as error:  # a damaged npy header lets numpy's tokenizer raise anything
+        except Exception as error:  # numpy may raise anything for a damaged npy header
             raise DamagedFileError(f"{path.name} cannot be read: {error}") from error
         source.drain()
     if (source.size, source.digest.hexdigest()) != expected:
@@ -108,7 +108,7 @@ def read_array(path: Path, expected: FileDigest, raw_bytes: int) -> np.ndarray:
 
 
 def read_bytes(path: Path, expected: FileDigest) -> bytes:
-    """Read a file and verify it."""
+    """Reads a file and verifies its checksum."""
     content = path.read_bytes()
     if (len(content), sha256(content).hexdigest()) != expected:
         raise DamagedFileError(f"{path.name} does not match its checksum")
@@ -116,7 +116,7 @@ def read_bytes(path: Path, expected: FileDigest) -> bytes:
 
 
 def parse_tensors(content: bytes) -> dict[str, torch.Tensor]:
-    """Parse the tensors of a safetensors file, on the CPU."""
+    """Parses a safetensors file into CPU tensors."""
     return safetensors.torch.load(content)
 
 
@@ -124,7 +124,8 @@ def _plan_array(part: str, name: str, array: np.ndarray) -> PlannedFile:
     check_name(name)
     if array.dtype.hasobject:
         raise ValueError(
-            f"checkpoint array {part}/{name}: dtype {array.dtype} holds Python objects, which are not saved"
+            f"checkpoint array {part}/{name}: dtype {array.dtype} holds Python objects, which are "
+            "not saved"
         )
     path = f"{part}/{name.replace('/', '.')}.npy"
     ratio = _sampled_ratio(array)
@@ -140,7 +141,7 @@ def _plan_array(part: str, name: str, array: np.ndarray) -> PlannedFile:
 
 
 def _sampled_ratio(array: np.ndarray) -> float:
-    """Compressed over plain size of slices from all over the array; 1 for small ones, which stay plain."""
+    """Estimates the compression ratio from evenly spaced slices; 1 for small arrays."""
     if array.nbytes < _SAMPLE_BYTES:
         return 1.0
     data = (
@@ -182,7 +183,7 @@ def _tensor_chunks(tensors: Mapping[str, torch.Tensor]) -> Iterator[bytes | memo
     for name, tensor in tensors.items():
         tensor = tensor.detach().to("cpu").contiguous()
         storage = tensor.untyped_storage().data_ptr()
-        # Tied weights are written twice: safetensors refuses tensors that share memory.
+        # Tied weights are written twice, because safetensors rejects tensors that share memory.
         plain[name] = tensor.clone() if storage in storages else tensor
         storages.add(storage)
     yield safetensors.torch.save(plain)
@@ -209,12 +210,12 @@ def _read_npy(stream: BinaryIO, raw_bytes: int) -> np.ndarray:
 
 
 def _check_json(value: Any, where: str) -> None:
-    """Refuse what JSON would change silently (integer keys) or cannot hold (NumPy scalars)."""
+    """Rejects what JSON would silently change (integer keys) or cannot store (NumPy scalars)."""
     if isinstance(value, Mapping):
         for key, item in value.items():
             if type(key) is not str:
                 raise ValueError(
-                    f"checkpoint part {where}: key {key!r} is no string, JSON would change it"
+                    f"checkpoint part {where}: key {key!r} is not a string, so JSON would change it"
                 )
             _check_json(item, f"{where}.{key}")
     elif isinstance(value, list | tuple):
@@ -222,12 +223,13 @@ def _check_json(value: Any, where: str) -> None:
             _check_json(item, f"{where}[{index}]")
     elif type(value) not in (str, int, float, bool, type(None)):
         raise ValueError(
-            f"checkpoint part {where}: {type(value).__name__} is neither JSON nor in a part of arrays or tensors alone"
+            f"checkpoint part {where}: {type(value).__name__} is neither JSON nor in a part that "
+            "holds only arrays or only tensors"
         )
 
 
 class _HashingReader(io.RawIOBase):
-    """A file whose bytes are hashed as they are read."""
+    """A file reader that hashes the bytes it reads."""
 
     def __init__(self, file: BinaryIO):
         self._file = file
@@ -244,7 +246,7 @@ class _HashingReader(io.RawIOBase):
         return count
 
     def drain(self) -> None:
-        """Hash what nobody has read."""
+        """Hashes the rest of the file."""
         while chunk := self._file.read(CHUNK_BYTES):
             self.digest.update(chunk)
             self.size += len(chunk)

@@ -1,4 +1,4 @@
-"""A checkpoint on the disk, as its readers see it."""
+"""Read access to a checkpoint on disk."""
 
 import json
 from pathlib import Path
@@ -21,11 +21,11 @@ from muzero.checkpoint.parts import (
 
 
 class CheckpointError(RuntimeError):
-    """A checkpoint that cannot be written or read, with the reason and the way out."""
+    """A checkpoint cannot be written or read. The message gives the cause and the fix."""
 
 
 class Checkpoint:
-    """A checkpoint on the disk, its manifest checked; parts are read, and verified again, when asked for."""
+    """A checkpoint on disk with a validated manifest. Parts are read and verified on demand."""
 
     def __init__(self, path: Path):
         self.path = path
@@ -50,14 +50,14 @@ class Checkpoint:
         return dict(self._manifest.versions)
 
     def verify(self) -> None:
-        """Compare every file with its checksum; CheckpointError names the first that differs."""
+        """Verifies the checksums of all files. Raises CheckpointError at the first mismatch."""
         try:
             verify_files(self.path, self._manifest)
         except (DamagedFileError, OSError) as error:
             raise CheckpointError(f"checkpoint {self.path}: {error}") from error
 
     def arrays(self, name: str) -> dict[str, np.ndarray]:
-        """Read a part of arrays."""
+        """Reads a part that consists of arrays."""
         files = self._files(name, ARRAYS)
         try:
             return {
@@ -68,17 +68,17 @@ class Checkpoint:
             raise CheckpointError(f"checkpoint {self.path}: {error}") from error
 
     def tensors(self, name: str) -> dict[str, torch.Tensor]:
-        """Read a part of tensors, on the CPU."""
+        """Reads a part that consists of tensors, onto the CPU."""
         content = self._content(name, TENSORS)
         return {} if content is None else parse_tensors(content)
 
     def json(self, name: str) -> dict[str, Any]:
-        """Read a JSON part."""
+        """Reads a JSON part."""
         content = self._content(name, JSON)
         return {} if content is None else json.loads(content)
 
     def part(self, name: str) -> dict[str, Any]:
-        """Read a part of whatever kind."""
+        """Reads a part of any kind."""
         known = self._manifest.parts.get(name)
         kind = EMPTY if known is None else known.kind
         if kind == ARRAYS:

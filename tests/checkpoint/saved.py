@@ -1,4 +1,4 @@
-"""Parts to save, and what looks at a saved checkpoint."""
+"""Sample checkpoint parts, and helpers that inspect saved checkpoints."""
 
 import hashlib
 import json
@@ -59,7 +59,7 @@ def files_of(path: Path) -> list[Path]:
 
 
 def rewrite_manifest(path: Path, change) -> None:
-    """Change a checkpoint's manifest, and give it the checksum that the format prescribes."""
+    """Modifies a checkpoint's manifest and recomputes its checksum."""
     fields = json.loads((path / manifest.MANIFEST).read_bytes())
     del fields["sha256"]
     change(fields)

@@ -1,4 +1,4 @@
-"""Damaged and forged files are found, named and never loaded."""
+"""Damaged and forged files are detected, reported and never loaded."""
 
 import random
 import shutil
@@ -38,7 +38,7 @@ def damage_swap(path: Path, rng: random.Random) -> None:
 @pytest.mark.parametrize(
     "damage", [damage_truncate, damage_bit_flip, damage_remove, damage_extend, damage_swap]
 )
-def test_any_damaged_file_is_found_named_and_skipped(tmp_path, caplog, damage):
+def test_damaged_file_is_detected_reported_and_skipped(tmp_path, caplog, damage):
     manager = CheckpointManager(tmp_path, 2)
     manager.save(1, make_parts(1))
     newest = manager.save(2, make_parts(2))
@@ -58,7 +58,7 @@ def test_any_damaged_file_is_found_named_and_skipped(tmp_path, caplog, damage):
     assert_same(manager.newest_valid(), make_parts(2))
 
 
-def test_damage_after_the_check_is_found_when_a_part_is_read(tmp_path):
+def test_damage_after_verification_is_detected_on_read(tmp_path):
     manager = CheckpointManager(tmp_path, 1)
     rng = random.Random(1)
     path = manager.save(1, make_parts(large=True))
@@ -77,7 +77,7 @@ def test_damage_after_the_check_is_found_when_a_part_is_read(tmp_path):
         readers[part](part)
 
 
-def test_all_damaged_is_no_checkpoint(tmp_path, caplog):
+def test_no_checkpoint_is_found_if_all_are_damaged(tmp_path, caplog):
     manager = CheckpointManager(tmp_path, 2)
     for step in (1, 2):
         (manager.save(step, make_parts()) / manifest.MANIFEST).unlink()
@@ -87,7 +87,7 @@ def test_all_damaged_is_no_checkpoint(tmp_path, caplog):
 
 
 @pytest.mark.parametrize("name", ["../secret", "/etc/passwd", "a/../../b", "a\\b", "", "a\0b", 3])
-def test_a_manifest_cannot_point_outside(tmp_path, name):
+def test_manifest_cannot_point_outside_the_checkpoint(tmp_path, name):
     manager = CheckpointManager(tmp_path, 1)
     path = manager.save(1, {"state": {"a": 1}})
     rewrite_manifest(path, lambda fields: fields["parts"]["state"]["files"][0].update(path=name))
@@ -95,7 +95,7 @@ def test_a_manifest_cannot_point_outside(tmp_path, name):
         manager.load(1)
 
 
-def test_a_link_in_place_of_a_file_is_refused(tmp_path):
+def test_symlink_in_place_of_a_file_is_rejected(tmp_path):
     manager = CheckpointManager(tmp_path / "run", 1)
     path = manager.save(1, {"state": {"a": 1}})
     shutil.move(path / "state.json", tmp_path / "elsewhere.json")
@@ -118,13 +118,13 @@ def test_a_link_in_place_of_a_file_is_refused(tmp_path):
         lambda fields: fields.update(step="1"),
     ],
 )
-def test_a_nonsensical_manifest_counts_as_damaged(tmp_path, change):
+def test_invalid_manifest_counts_as_damaged(tmp_path, change):
     manager = CheckpointManager(tmp_path, 1)
     rewrite_manifest(manager.save(1, {"state": {"a": 1}}), change)
     assert manager.newest_valid() is None
 
 
-def test_a_huge_array_is_not_allocated(tmp_path):
+def test_oversized_array_is_not_allocated(tmp_path):
     manager = CheckpointManager(tmp_path, 1)
     path = manager.save(1, {"replay": {"a": np.zeros(3)}})
     file = path / "replay/a.npy"
@@ -135,7 +135,7 @@ def test_a_huge_array_is_not_allocated(tmp_path):
         checkpoint.Checkpoint(path).arrays("replay")
 
 
-def test_another_format_version_stops_instead_of_falling_back(tmp_path):
+def test_unknown_format_version_raises_instead_of_falling_back(tmp_path):
     manager = CheckpointManager(tmp_path, 2)
     manager.save(1, make_parts())
     rewrite_manifest(manager.save(2, make_parts()), lambda fields: fields.update(format_version=9))

@@ -1,4 +1,4 @@
-"""A kill or a failing disk at any moment of a save leaves a whole checkpoint."""
+"""A kill or disk failure at any point of a save leaves a complete checkpoint."""
 
 import errno
 import itertools
@@ -20,7 +20,7 @@ from tests.checkpoint.saved import assert_same, make_parts
 
 
 class Killed(BaseException):
-    """The process is gone: nothing it calls has an effect any more."""
+    """Simulates process death: later calls have no effect."""
 
 
 class Machine:
@@ -89,7 +89,7 @@ def test_a_kill_at_any_system_call_leaves_the_old_or_the_new_checkpoint(tmp_path
 
 
 @pytest.mark.parametrize("error", [errno.ENOSPC, errno.EIO])
-def test_a_failing_disk_at_any_system_call_loses_nothing_and_says_so(tmp_path, error):
+def test_disk_failure_at_any_system_call_is_reported_and_loses_nothing(tmp_path, error):
     for fails_at in itertools.count(1):
         folder = tmp_path / str(fails_at)
         manager = CheckpointManager(folder, 2)
@@ -127,7 +127,7 @@ def test_space_is_checked_before_anything_is_written(tmp_path, monkeypatch):
 
 
 @pytest.mark.skipif(os.name != "posix" or os.geteuid() != 0, reason="mounting needs root")
-def test_a_disk_that_is_really_full(tmp_path, monkeypatch):
+def test_save_to_a_full_disk(tmp_path, monkeypatch):
     mounted = subprocess.run(
         ["mount", "-t", "tmpfs", "-o", "size=1m", "tmpfs", str(tmp_path)], capture_output=True
     )
@@ -173,7 +173,7 @@ def test_sigkill_while_saving(tmp_path, num_kills):
         )
         with process:
             process.stdout.readline()
-            process.stdout.readline()  # a save begins when the one before is done
+            process.stdout.readline()  # a save starts when the previous one is done
             time.sleep(rng.uniform(0, 0.1))
             process.send_signal(signal.SIGKILL)
         found = CheckpointManager(tmp_path, 2, owner=False).newest_valid()

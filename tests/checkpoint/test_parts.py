@@ -1,4 +1,4 @@
-"""What is saved comes back, in plain files."""
+"""Checkpoint parts survive a round trip through plain files."""
 
 import os
 from pathlib import Path
@@ -11,7 +11,7 @@ from tests.checkpoint.saved import assert_same, files_of, make_parts
 
 
 @pytest.mark.parametrize("large", [False, True])
-def test_what_is_saved_comes_back(tmp_path, large):
+def test_parts_round_trip(tmp_path, large):
     parts = make_parts(large=large)
     path = CheckpointManager(tmp_path, 1).save(12, parts)
     assert path == tmp_path / "step_00000012"
@@ -22,7 +22,7 @@ def test_what_is_saved_comes_back(tmp_path, large):
     assert found.part("learner").keys() == parts["learner"].keys()
 
 
-def test_compresses_only_what_shrinks(tmp_path):
+def test_only_compressible_arrays_are_compressed(tmp_path):
     path = CheckpointManager(tmp_path, 1).save(1, make_parts(large=True))
     assert (path / "replay/planes.npy.zst").stat().st_size < 1_000_000
     assert (path / "replay/noise.npy").stat().st_size >= 3_200_000
@@ -60,7 +60,7 @@ def test_everything_is_synced_before_it_is_renamed_into_place(tmp_path, monkeypa
     assert str(tmp_path) in calls[moved + 1 :]
 
 
-def test_an_empty_folder_has_no_checkpoint(tmp_path):
+def test_empty_directory_has_no_checkpoint(tmp_path):
     assert CheckpointManager(tmp_path / "new", 1).newest_valid() is None
     assert CheckpointManager(tmp_path / "none", 1, owner=False).newest_valid() is None
     with pytest.raises(CheckpointError, match=r"no checkpoint of step 5; it has none"):
@@ -80,7 +80,7 @@ def test_an_empty_folder_has_no_checkpoint(tmp_path):
         ({"a/b": np.zeros(2), "A.b": np.ones(2)}, "differ only"),
     ],
 )
-def test_refuses_what_would_not_come_back(tmp_path, part, message):
+def test_values_that_cannot_round_trip_are_rejected(tmp_path, part, message):
     manager = CheckpointManager(tmp_path, 1)
     with pytest.raises(ValueError, match=message):
         manager.save(1, {"bad": part})
@@ -89,7 +89,7 @@ def test_refuses_what_would_not_come_back(tmp_path, part, message):
     assert list(tmp_path.iterdir()) == []
 
 
-def test_asking_for_the_wrong_part_is_told(tmp_path):
+def test_reading_the_wrong_part_raises(tmp_path):
     manager = CheckpointManager(tmp_path, 1)
     manager.save(1, make_parts())
     found = manager.load(1)

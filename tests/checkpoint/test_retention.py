@@ -1,4 +1,4 @@
-"""Which checkpoints are kept, who may change them, and saves in the background."""
+"""Checkpoint retention, ownership and background saves."""
 
 import errno
 import logging
@@ -33,7 +33,7 @@ def test_retention_keeps_the_newest_the_milestones_and_the_best(tmp_path):
 
 
 def test_a_milestone_is_the_first_of_its_interval(tmp_path):
-    """With a second process learner steps come several at a time, and saves a little late."""
+    """With a second process, learner steps arrive in groups and saves are slightly late."""
     manager = CheckpointManager(tmp_path, 1, keep_interval=40)
     for step in (10, 21, 31, 42, 51, 60, 70, 81, 90, 119, 130, 161):
         manager.save(step, make_parts(step))
@@ -77,7 +77,7 @@ def test_a_good_checkpoint_replaces_a_damaged_one_of_the_same_step(tmp_path):
     assert_same(CheckpointManager(tmp_path, 2).newest_valid(), make_parts(5))
 
 
-def test_going_on_from_an_older_checkpoint(tmp_path):
+def test_resume_from_an_older_checkpoint(tmp_path):
     manager = CheckpointManager(tmp_path, 3)
     for step in (1, 2, 3):
         manager.save(step, make_parts(step))
@@ -119,8 +119,8 @@ def test_readers_change_nothing(tmp_path):
     assert (tmp_path / "step_00000002.tmp").exists()
 
 
-def test_a_reader_finds_what_is_saved_while_it_looks(tmp_path, monkeypatch, caplog):
-    """With one checkpoint kept, the newest may be gone before it is read to its end."""
+def test_reader_finds_a_checkpoint_saved_while_it_reads(tmp_path, monkeypatch, caplog):
+    """If only one checkpoint is kept, it may be deleted while it is being read."""
     writer = CheckpointManager(tmp_path, 1)
     writer.save(1, make_parts())
     verify = checkpoint.Checkpoint.verify
@@ -135,7 +135,7 @@ def test_a_reader_finds_what_is_saved_while_it_looks(tmp_path, monkeypatch, capl
     assert caplog.text == ""
 
 
-def test_foreign_files_are_left_alone(tmp_path):
+def test_unrelated_files_are_not_touched(tmp_path):
     (tmp_path / "notes.tmp").write_text("mine")
     (tmp_path / "step_7").mkdir()
     (tmp_path / "step_00000009").write_text("a file")
