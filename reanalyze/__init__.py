@@ -1,4 +1,4 @@
-"""Reanalyze: stored targets refreshed by new searches with newer weights (MuZero, appendix H)."""
+"""Reanalyze: refreshes stored targets by searching with newer weights (MuZero, appendix H)."""
 
 from muzero.replay.reanalysis import Lease, ReanalyzeWorker, Refreshed
 from reanalyze.refresh import Refresher

@@ -1,6 +1,6 @@
-"""Searches what a batch's targets are made of, just before they are made (EfficientZero's way).
+"""Refreshes the positions of a sampled batch just before its targets are built (EfficientZero).
 
-Letters: `B` samples, `n` positions.
+Shapes: `B` samples, `n` positions.
 """
 
 from collections.abc import Mapping
@@ -16,38 +16,38 @@ from reanalyze.refresh import Refresher
 
 
 class SampleRefresher:
-    """Keeps the targets of each batch as new as the weights that it is given.
+    """Keeps the targets of each batch up to date with the loaded weights.
 
-    What it finds is written to the replay. So a position that comes again before there are newer weights is not searched
-    again, which would make the same targets.
+    Results are written back to the replay buffer. A position that is sampled again before the
+    weights change is not searched again, since the targets would be the same.
 
     Args:
-        refresher: Has room for `reanalyze.batch_size` positions; larger numbers are searched in pieces.
-        worker: Counts what is done.
+        refresher: Must support `reanalyze.batch_size` positions; more are searched in chunks.
+        worker: Counts the work done.
     """
 
     def __init__(
         self, refresher: Refresher, worker: ReanalyzeWorker, config: ReanalyzeConfig
     ) -> None:
         self._refresher, self._worker = refresher, worker
-        self._share, self._piece = config.fresh_fraction, config.batch_size
+        self._fraction, self._chunk_size = config.fresh_fraction, config.batch_size
         self.version = -1
-        """Of the weights that search; -1 before there are any."""
+        """Version of the loaded weights; -1 before the first `load`."""
 
     def load(self, weights: Mapping[str, Tensor], version: int) -> None:
-        """Search with these weights from now on."""
+        """Loads the weights for the following searches."""
         self._refresher.model.load(weights, version)
         self.version = version
 
     def refresh(self, replay: ReplayBuffer, slot: npt.NDArray[np.int64], learner_step: int) -> None:
-        """Bring the targets of the samples `slot[B]` up to date, or of the share of them that is to be fresh."""
-        count = round(self._share * len(slot))
+        """Refreshes the targets of `fresh_fraction` of the samples `slot[B]`."""
+        count = round(self._fraction * len(slot))
         if count < len(slot):
-            # They come in the order of the ring: the first ones would always be of the same part of it.
+            # Samples arrive in buffer order, so the first ones would always cover the same region.
             slot = np.random.default_rng(learner_step).permutation(slot)[:count]
         rows = replay.outdated_rows(slot, self.version)
-        for first in range(0, len(rows), self._piece):
+        for first in range(0, len(rows), self._chunk_size):
             lease = self._worker.take_rows(
-                replay, rows[first : first + self._piece], learner_step=learner_step
+                replay, rows[first : first + self._chunk_size], learner_step=learner_step
             )
             self._worker.give_back(replay, lease, self._refresher.refresh(lease.positions))

@@ -1,4 +1,4 @@
-"""What to refresh next, and how much of it."""
+"""Decides when reanalyze runs and how many positions it refreshes."""
 
 from muzero.config.replay import ReanalyzeConfig
 from muzero.replay.buffer import ReplayBuffer
@@ -7,16 +7,16 @@ from muzero.replay.buffer import ReplayBuffer
 class Schedule:
     """Decides how many positions are due for a refresh.
 
-    The stalest positions are due while the share of fresh targets is below `fresh_fraction`, and as long as
-    reanalyze has not taken more than `max_share` of all positions searched. Both are functions of counters alone, so the
-    decision is the same in every run of one seed.
+    The stalest positions are due while the fraction of fresh targets is below `fresh_fraction` and
+    reanalyze accounts for at most `max_share` of all searched positions. Both conditions depend
+    only on counters, so the decision is reproducible for a given seed.
     """
 
     def __init__(self, config: ReanalyzeConfig) -> None:
         self._config = config
 
     def due(self, replay: ReplayBuffer, *, learner_step: int, refreshed: int, played: int) -> int:
-        """Number of positions to refresh now, at most a batch; 0 if nothing is due.
+        """Returns the number of positions to refresh now: one batch, or 0 if none are due.
 
         Args:
             refreshed: Positions searched by reanalyze so far.

@@ -1,4 +1,4 @@
-"""Reanalyze in a local run: which positions are due, and the samples that are searched before the learner gets them."""
+"""Reanalyze in a local run: leases of stale positions, and refreshing of sampled batches."""
 
 import numpy as np
 import numpy.typing as npt
@@ -12,10 +12,10 @@ from reanalyze import Lease, ReanalyzeWorker, SampleRefresher, Schedule
 
 
 class Refreshing:
-    """Takes leases for the one who gathers, and batches for the learner.
+    """Provides reanalyze leases to the collector and batches to the learner.
 
     Args:
-        timer: Counts the time as that of `reanalyze`.
+        timer: Records the time spent under `reanalyze`.
     """
 
     def __init__(
@@ -33,11 +33,11 @@ class Refreshing:
             self._samples = SampleRefresher(refresher, self.worker, config.reanalyze)
 
     def num_due(self, played: int) -> int:
-        """How many positions are due for a refresh after `played` steps of the environment."""
+        """Returns the number of positions due for a refresh after `played` environment steps."""
         if self.worker is None:
             return 0
         limiter = self._replay.limiter
-        if limiter.ended:  # it goes on as if the games did
+        if limiter.ended:  # continue at the rate that self-play would have had
             sampled = limiter.samples / self._config.samples_per_insert
             played = max(played, self._config.min_size + int(sampled))
         with self._timer.measure("reanalyze"):
@@ -49,7 +49,7 @@ class Refreshing:
             )
 
     def lease(self, played: int, version: int) -> Lease | None:
-        """The positions that are due, for weights of `version`."""
+        """Leases the positions that are due, for a search with weights of `version`."""
         due = self.num_due(played)
         if self.worker is None or due == 0:
             return None
@@ -58,13 +58,13 @@ class Refreshing:
             return self.worker.take(self._replay, due, version=version, learner_step=step)
 
     def sample(self, batch_size: int) -> Batch:
-        """A batch, with targets made anew where `reanalyze.positions` is `sampled`."""
+        """Samples a batch, refreshing its targets first if `reanalyze.positions` is `sampled`."""
         if self._samples is None:
             return self._replay.sample(batch_size)
         return self._replay.sample(batch_size, self._refresh)
 
     def _refresh(self, slot: npt.NDArray[np.int64]) -> None:
-        """Search the positions behind the samples `slot[B]` with the weights of the target network."""
+        """Searches the positions that the targets of `slot[B]` use, with the target network."""
         samples, step = self._samples, self._learner.num_steps_done
         target = self._learner.target
         assert samples is not None and target is not None

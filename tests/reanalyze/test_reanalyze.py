@@ -1,4 +1,4 @@
-"""Reanalyze refreshes the stalest targets, and with the same weights it changes nothing."""
+"""Reanalyze refreshes the stalest targets, and changes nothing if the weights are the same."""
 
 import numpy as np
 import pytest
@@ -31,7 +31,7 @@ def take(worker, replay, count, version):
 
 
 @pytest.mark.parametrize("kind", ["gumbel", "puct"])
-def test_the_same_weights_without_noise_make_the_same_targets(kind):
+def test_same_weights_without_noise_give_the_same_targets(kind):
     builder, replay, selfplay, refresher = make(
         f"search.kind={kind}",
         "search.gumbel_scale=0",
@@ -50,7 +50,7 @@ def test_the_same_weights_without_noise_make_the_same_targets(kind):
         refreshed = refresher.refresh(positions)
         np.testing.assert_array_equal(refreshed.policy, positions.policy)
         np.testing.assert_array_equal(refreshed.root_value, positions.root_value)
-    # Batches of another size sum in another order, so there rounding may differ, and nothing else.
+    # Another batch size changes the summation order, so only rounding may differ.
     few = replay.roots(slots[:3])
     refreshed = refresher.refresh(few)
     np.testing.assert_allclose(refreshed.root_value, few.root_value, atol=2e-6)
@@ -74,11 +74,11 @@ def test_refreshed_targets_replace_the_oldest_and_carry_the_new_version():
     np.testing.assert_allclose(after.policy.sum(axis=1), 1.0, atol=1e-5)
     assert (after.policy[~after.legal] == 0).all()
     assert worker.totals.written == 8
-    # The acting weights' version, which tells the behaviour's age, is not touched.
+    # The version of the acting weights, which gives the behavior's age, is unchanged.
     assert (replay.storage.columns["behaviour_version"][lease.slot] == 0).all()
 
 
-def test_what_was_searched_fast_gets_its_policy_target_by_a_refresh():
+def test_refresh_adds_policy_targets_to_fast_searches():
     builder, replay, selfplay, refresher = make(
         "selfplay.full_search_fraction=0.3",
         "selfplay.fast_simulations=2",
@@ -100,7 +100,7 @@ def test_what_was_searched_fast_gets_its_policy_target_by_a_refresh():
     assert after.has_policy.all()
     np.testing.assert_allclose(after.policy.sum(axis=1), 1.0, atol=1e-5)
     assert (replay.sample(64).policy_mask[:, 0] == 1).all()
-    # The change is told of the policies that there were.
+    # The change is reported only for positions that had a policy.
     changes = [
         0.5 * np.abs(new - old).sum(axis=1).mean()
         for old, new in zip(policies, results, strict=True)
@@ -111,7 +111,7 @@ def test_what_was_searched_fast_gets_its_policy_target_by_a_refresh():
     assert report["reanalyze/value_change"] > 0
 
 
-def test_a_lease_without_any_policy_tells_no_change_of_policies():
+def test_lease_without_policies_reports_no_policy_change():
     builder, replay, selfplay, refresher = make(
         "selfplay.full_search_fraction=0.0001", "selfplay.fast_simulations=2"
     )
@@ -144,7 +144,7 @@ def test_results_for_evicted_positions_are_dropped_and_counted():
     assert (replay.roots(np.arange(40)).target_version == 0).all()
 
 
-def test_the_fresh_fraction_rises_to_the_wish_and_the_share_of_work_is_bounded():
+def test_fresh_fraction_reaches_its_target_within_max_share():
     builder, replay, selfplay, refresher = make("reanalyze.max_target_age=3")
     fill(selfplay, replay, 200)
     schedule = Schedule(builder.config.reanalyze)
@@ -164,7 +164,7 @@ def test_the_fresh_fraction_rises_to_the_wish_and_the_share_of_work_is_bounded()
     assert share <= builder.config.reanalyze.max_share
 
 
-def test_reanalyze_waits_when_its_share_of_the_work_is_used_up():
+def test_reanalyze_pauses_at_max_share():
     _, replay, selfplay, _ = make()
     fill(selfplay, replay, 50)
     schedule = Schedule(ReanalyzeConfig(fresh_fraction=1.0, batch_size=8, max_share=0.5))

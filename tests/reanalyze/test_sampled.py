@@ -1,4 +1,4 @@
-"""`reanalyze.positions=sampled`: a batch's targets are those that the newest target weights would make of its positions."""
+"""`reanalyze.positions=sampled`: batch targets come from the newest target network."""
 
 from pathlib import Path
 
@@ -18,7 +18,7 @@ K = 3
 
 
 def naive_value(game: dict, at: int, td_steps: int, td_lambda: float) -> float:
-    """The lambda return of move `at` of one finished game: every reward by hand, values and rewards seen by who moves."""
+    """Reference lambda return of move `at` of a finished game, for the player to move."""
     length = len(game["reward"])
 
     def n_step(n: int) -> float:
@@ -35,7 +35,7 @@ def naive_value(game: dict, at: int, td_steps: int, td_lambda: float) -> float:
 
 
 @pytest.mark.parametrize(("td_steps", "td_lambda"), [(2, 1.0), (20, 1.0), (3, 0.5)])
-def test_targets_are_those_of_the_newest_weights(td_steps: int, td_lambda: float) -> None:
+def test_targets_come_from_the_newest_weights(td_steps: int, td_lambda: float) -> None:
     builder, replay, selfplay, refresher = make(
         *SAMPLED,
         f"learner.num_unroll_steps={K}",
@@ -70,7 +70,7 @@ def test_targets_are_those_of_the_newest_weights(td_steps: int, td_lambda: float
     assert len(replay.outdated_rows(batch.slot, 9)) == 0
 
 
-def test_only_what_the_targets_need_is_searched_and_only_once() -> None:
+def test_only_needed_positions_are_searched_and_only_once() -> None:
     builder, replay, selfplay, refresher = make(
         *SAMPLED, "learner.num_unroll_steps=1", "targets.td_steps=3", "selfplay.opening_fraction=0"
     )
@@ -89,10 +89,10 @@ def test_only_what_the_targets_need_is_searched_and_only_once() -> None:
     half.load(noisy_weights(builder, 4), 12)
     other = next(s for s in list(replay.storage.segments)[3:] if s.length >= 5).row
     half.refresh(replay, np.array([start, other]), 12)
-    assert worker.totals.searched == 8  # of two samples one
+    assert worker.totals.searched == 8  # one of the two samples
 
 
-def test_a_share_of_the_samples_is_taken_from_the_whole_ring() -> None:
+def test_partial_refresh_covers_the_whole_buffer() -> None:
     builder, replay, selfplay, refresher = make(*SAMPLED, "reanalyze.fresh_fraction=0.5")
     fill(selfplay, replay, 150)
     sampled = SampleRefresher(refresher, ReanalyzeWorker(), builder.config.reanalyze)
@@ -128,9 +128,7 @@ def run(folder: Path, *overrides: str) -> LocalRuntime:
 
 
 @pytest.mark.parametrize("bootstrap", ["search", "target_network"])
-def test_a_run_learns_from_fresh_targets_alone_also_when_resumed(
-    tmp_path: Path, bootstrap: str
-) -> None:
+def test_run_trains_only_on_fresh_targets_also_after_resume(tmp_path: Path, bootstrap: str) -> None:
     options = (f"targets.bootstrap={bootstrap}", "targets.td_lambda=1", "runtime.overlap=false")
     whole = run(tmp_path / "whole", *options)
     whole.train()
@@ -146,7 +144,7 @@ def test_a_run_learns_from_fresh_targets_alone_also_when_resumed(
         assert weight.equal(resumed.learner.acting_weights()[name]), name
 
 
-def test_games_are_played_beside_it(tmp_path: Path) -> None:
+def test_selfplay_runs_concurrently_with_sampled_reanalyze(tmp_path: Path) -> None:
     run(tmp_path / "run", "runtime.overlap=true").train()
     last = read_rows(tmp_path / "run" / "metrics.jsonl")[-1]
     assert last["learner_step"] == 40 and last["reanalyze/fresh_fraction"] == 1.0
