@@ -1,5 +1,6 @@
-# The parts of a run, one option each. A later line wins over an earlier one; an environment also picks the
-# options of other groups that suit it, an experiment is a complete recipe, the command line wins over all.
+# The config groups of a run, with one option each. Later lines override earlier ones. An
+# environment also selects suitable options of other groups, an experiment is a complete recipe, and
+# the command line overrides everything.
 defaults:
   - schema
   - _self_
@@ -22,7 +23,7 @@ defaults:
   - override hydra/job_logging: rich
 
 hydra:
-  output_subdir: null # the run folder holds config.yaml, ours
+  output_subdir: null # the trainer writes its own config.yaml to the run directory
   job: { name: train }
   run:
     dir: ${first:${resume},runs/${folder_name:env.name}/${now:%Y-%m-%d_%H-%M-%S}}

@@ -1,5 +1,5 @@
 # @package _global_
-# Everything small: a whole run in seconds, to see whether it works at all.
+# Smoke test: everything is small, so a whole run takes seconds.
 search:
   num_simulations: 4
   max_num_considered_actions: 4
@@ -12,7 +12,7 @@ selfplay:
 replay:
   capacity: 4_000
   min_size: 64
-  samples_per_insert: 4.0  # games are tried too, whatever the recipe
+  samples_per_insert: 4.0  # so that self-play runs too, whatever the recipe
 
 learner:
   num_steps: 20

@@ -1,6 +1,7 @@
 # @package _global_
-# The sliding tiles; the game is over when max_tile is reached. A return is the sum of all merged tiles, up to ten times
-# max_tile: h(20480) = 162.6, which the value support fits by itself. Sparser atoms do.
+# 2048. The game ends when max_tile is reached. The return is the sum of all merged tiles, up to ten
+# times max_tile: h(20480) = 162.6. The value support adapts to that automatically, and coarser
+# atoms are enough.
 defaults:
   - open_spiel
   - _self_
@@ -15,6 +16,6 @@ env:
 network:
   num_chance_codes: 32
   value_support_size: 129
-  # Of one move: h(3865) = 65 with the largest tile and much besides.
+  # One move earns up to h(3865) = 65: the largest tile and many other merges.
   reward_support_max: 65.0
   reward_support_size: 131

@@ -1,5 +1,5 @@
 # @package _global_
-# Who has lost all pieces wins, and captures are forced: games are short.
+# A player wins by losing all pieces. Captures are forced, so games are short.
 defaults:
   - chess
   - _self_

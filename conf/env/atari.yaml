@@ -1,5 +1,5 @@
 # @package _global_
-# Any game of ale-py (extra `atari`): env=atari env.game=pong
+# Any ale-py game (extra `atari`): env=atari env.game=pong
 defaults:
   - /schema/env/atari@env
   - _self_

@@ -1,5 +1,5 @@
 # @package _global_
-# Needs the extra `box2d`. A walk to the end brings 300, a fall costs 100.
+# Needs the extra `box2d`. Walking to the end earns 300, and a fall costs 100.
 defaults:
   - gym
   - _self_

@@ -1,5 +1,6 @@
 # @package _global_
-# 4,674 possible moves, of which searches look at a sample. The board is shown as its mover sees it.
+# The search samples from the 4,674 possible moves. The board is shown from the perspective of the
+# player to move.
 defaults:
   - open_spiel
   - _self_
@@ -9,5 +10,5 @@ defaults:
 env:
   game: chess
   encoding: features
-  # Random play moves kings about for hundreds of moves.
+  # Random play moves the kings around for hundreds of moves.
   max_episode_steps: 400

@@ -1,5 +1,6 @@
 # @package _global_
-# DeepMind's Control Suite (extra `dmcontrol`): env.id=shimmy:dm_control/walker-walk-v0 and so on. A step brings 0 to 1, an episode has 1,000.
+# The DeepMind Control Suite (extra `dmcontrol`), e.g. env.id=shimmy:dm_control/walker-walk-v0.
+# Each step earns 0 to 1, and an episode has 1,000 steps.
 defaults:
   - gym
   - _self_

@@ -1,5 +1,6 @@
 # @package _global_
-# Other sizes: env.parameters.num_rows=3 env.parameters.num_cols=3 (counted in boxes). Who closes a box moves again.
+# Other sizes, counted in boxes: env.parameters.num_rows=3 env.parameters.num_cols=3.
+# A player who closes a box moves again.
 defaults:
   - open_spiel
   - _self_

@@ -1,5 +1,6 @@
 # @package _global_
-# Other sizes: env.parameters.board_size=19. Two frames, because one does not tell which recapture ko forbids.
+# Other sizes: env.parameters.board_size=19.
+# Two frames are stacked, because one does not show which recapture the ko rule forbids.
 defaults:
   - open_spiel
   - _self_

@@ -1,5 +1,6 @@
 # @package _global_
-# Other sizes: env.parameters.size=15; other lines than five: env.parameters.connect=4. OpenSpiel's tensor is flat, here it is a board.
+# Other sizes: env.parameters.size=15. Other line lengths: env.parameters.connect=4.
+# OpenSpiel's flat tensor is reshaped to a board.
 defaults:
   - open_spiel
   - _self_

@@ -1,8 +1,8 @@
 # @package _global_
 # Any Gymnasium environment: env=gym env.id=Acrobot-v1
-# What is null is chosen by the longest episode and by what random moves bring: how often actions are repeated, the
-# discount, the reward scale and with it the supports (or by env.return_bounds), what counts as a difference in value, and
-# whether chance is learned.
+# Settings that are null are chosen from the longest episode and a random-policy probe: the action
+# repeat, the discount, the reward scale and supports (or from env.return_bounds), the minimum value
+# range of the search, and whether chance is modeled.
 defaults:
   - /schema/env/gym@env
   - _self_
@@ -21,7 +21,7 @@ search:
 
 targets:
   discount: null
-  # With shorter returns, or values from the time of play, long episodes stop getting better.
+  # With shorter returns, or stale values from self-play, learning plateaus in long episodes.
   td_steps: 20
   bootstrap: target_network
 
@@ -30,7 +30,8 @@ replay:
 
 learner:
   learning_rate: 3e-3
-  # Rewards are rare events in many games: at weight 1 values drown them, and decay takes what little is learned of them.
+  # Rewards are rare in many games. At weight 1 the value loss dominates, and weight decay erases
+  # what little the reward head learns.
   reward_loss_weight: 5.0
   weight_decay: 0.0
   average_decay: 0.99

@@ -1,5 +1,5 @@
 # @package _global_
-# Needs the extra `mujoco`. A step brings its speed, up to some 10, less what the motors take.
+# Needs the extra `mujoco`. Each step earns the speed (up to about 10) minus a control cost.
 defaults:
   - gym
   - _self_

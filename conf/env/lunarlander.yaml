@@ -1,5 +1,6 @@
 # @package _global_
-# Needs the extra `box2d`. Rewards of up to 100 are divided by 100: returns of -400 to 320 become -4 to 3.2.
+# Needs the extra `box2d`. Rewards of up to 100 are divided by 100, so returns of -400 to 320 become
+# -4 to 3.2.
 defaults:
   - gym
   - _self_

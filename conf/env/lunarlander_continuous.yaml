@@ -1,5 +1,5 @@
 # @package _global_
-# LunarLander with engines that are throttled; needs the extra `box2d`.
+# LunarLander with continuous throttles. Needs the extra `box2d`.
 defaults:
   - lunarlander
   - _self_

@@ -1,5 +1,5 @@
 # @package _global_
-# Kalah with six pits and four seeds in each. Who ends in the own store moves again.
+# Kalah with six pits of four seeds. A player whose last seed lands in their store moves again.
 defaults:
   - open_spiel
   - _self_

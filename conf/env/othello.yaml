@@ -1,5 +1,5 @@
 # @package _global_
-# OpenSpiel plays othello on 8x8 only.
+# OpenSpiel supports othello on 8x8 only.
 defaults:
   - open_spiel
   - _self_

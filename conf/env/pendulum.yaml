@@ -1,6 +1,6 @@
 # @package _global_
-# Swing a pole up with a torque between -2 and 2. A step costs 0 to 16.3, an episode that ends upright about 150: with these,
-# values are 0 to -11.
+# Swing a pole up with a torque between -2 and 2. A step costs 0 to 16.3, and an episode that ends
+# upright about 150. With these settings, values range from 0 to -11.
 defaults:
   - gym
   - _self_

@@ -1,4 +1,4 @@
-# Two players: pairs of games with the seats changed.
+# Two players: pairs of games with sides swapped.
 opponents: [random]
 games: 100
 max_opening_moves: 4

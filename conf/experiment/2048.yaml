@@ -1,5 +1,6 @@
 # @package _global_
-# 2048 on a laptop's CPU: Stochastic MuZero with learned chance codes (Antonoglou et al., 2022, appendix; smaller).
+# 2048 on a laptop CPU: a smaller version of Stochastic MuZero with learned chance codes (Antonoglou
+# et al., 2022, appendix).
 defaults:
   - override /env: "2048"
   - override /network: mlp_large
@@ -9,7 +10,7 @@ defaults:
   - override /evaluation: episodes
 
 search:
-  # Two edges for each step of the environment: this is as deep as 16 of MuZero's.
+  # Each environment step takes two edges, so this searches as deep as 16 simulations of MuZero.
   num_simulations: 32
 
 selfplay:

@@ -1,5 +1,5 @@
 # @package _global_
-# Antichess: thousands of moves, of which searches look at a sample. About half an hour on two cores.
+# Antichess: the search samples from thousands of moves. About half an hour on two cores.
 defaults:
   - override /env: antichess
   - override /network: mlp_large
@@ -21,20 +21,20 @@ selfplay:
   max_opening_moves: 30
 
 targets:
-  # The outcome hangs on blunders for long: what the searches on the way thought is mixed in.
+  # Blunders decide the outcome for much of training, so intermediate search values are mixed in.
   td_steps: 40
   td_lambda: 0.95
   discount: 0.99
 
 replay:
-  # A position takes 21 kB, nearly all of it its policy of 4864 actions.
+  # A position takes 21 kB, nearly all of it for the policy over 4864 actions.
   capacity: 60_000
   min_size: 5_000
   samples_per_insert: 4.0
 
 learner:
   num_steps: 7_000
-  # A step's time is that of its policies: one of 4864 numbers for each position and unrolled step.
+  # Step time is dominated by the policies: 4864 numbers per position and unroll step.
   batch_size: 128
   num_unroll_steps: 2
   learning_rate: 3e-3

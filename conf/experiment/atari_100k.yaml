@@ -1,6 +1,6 @@
 # @package _global_
-# Atari on 100,000 steps of the game (400,000 frames), for one GPU: what EfficientZero V1 and V2 agree on, and where they
-# differ, in search and value target, V2's way.
+# Atari 100k (100,000 steps, 400,000 frames) for one GPU. Uses the settings that EfficientZero V1
+# and V2 share, and V2's search and value target where they differ.
 # experiment=atari_100k env.game=breakout
 defaults:
   - override /env: atari
@@ -30,21 +30,22 @@ selfplay:
   weights_interval: 100
 
 targets:
-  # 0.997 a frame.
+  # 0.997 per frame.
   discount: 0.988
   td_steps: 5
   bootstrap: target_network
-  # Returns for the newest positions, and for all of them at first; else what the search of this moment says.
+  # n-step returns for the newest positions, and for all early in the run; otherwise fresh search
+  # values.
   search_value_start: 30_000
   search_value_age: 5_000
 
 replay:
-  # All of the run's 100,000 positions, and the context of their segments.
+  # Holds all 100,000 positions of the run, plus the context of their segments.
   capacity: 120_000
   min_size: 2_000
-  # Then 20,000 learner steps more.
+  # Followed by 20,000 more learner steps.
   max_env_steps: 100_000
-  # One learner step for each step of the game.
+  # One learner step per environment step.
   samples_per_insert: 256.0
   priority_exponent: 0.6
   importance_exponent: 0.4
@@ -63,7 +64,7 @@ learner:
   bfloat16: null
 
 reanalyze:
-  # A batch with its unrolled steps in one search.
+  # One search covers a batch and its unroll steps.
   batch_size: 1_536
 
 evaluation:

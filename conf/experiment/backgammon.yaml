@@ -1,5 +1,6 @@
 # @package _global_
-# Backgammon on a laptop's CPU: Stochastic MuZero with learned chance codes (Antonoglou et al., 2022, appendix; smaller).
+# Backgammon on a laptop CPU: a smaller version of Stochastic MuZero with learned chance codes
+# (Antonoglou et al., 2022, appendix).
 defaults:
   - override /env: backgammon
   - override /network: mlp_residual
@@ -9,9 +10,10 @@ defaults:
   - override /evaluation: board
 
 search:
-  # Two edges for each step of the environment: this is as deep as 16 of MuZero's.
+  # Each environment step takes two edges, so this searches as deep as 16 simulations of MuZero.
   num_simulations: 32
-  # Dice move values more than a move does: next to the return's bounds the differences between moves would not count.
+  # Dice change the value more than moves do. Normalized by the return bounds, the differences
+  # between moves would be negligible.
   normalization: siblings
   value_scale: 0.5
 
@@ -19,13 +21,13 @@ selfplay:
   num_games: 64
 
 replay:
-  # A position takes 6.5 kB, nearly all of it its policy of 1352 actions.
+  # A position takes 6.5 kB, nearly all of it for the policy over 1352 actions.
   capacity: 200_000
   min_size: 10_000
   samples_per_insert: 4.0
 
 targets:
-  # The outcome hangs on the dice for long: what the search thought on the way is mixed in.
+  # The outcome depends on many later dice rolls, so intermediate search values are mixed in.
   td_steps: 100
   td_lambda: 0.95
 

@@ -1,5 +1,6 @@
 # @package _global_
-# BipedalWalker: four motors and a gait that has to be found (extra `box2d`). 17 minutes beside another run on two cores.
+# BipedalWalker (extra `box2d`): four motors, and a gait to discover.
+# 17 minutes on two cores shared with another run.
 defaults:
   - lunarlander_continuous
   - override /env: bipedalwalker

@@ -1,5 +1,5 @@
 # @package _global_
-# CartPole on a laptop's CPU.
+# CartPole on a laptop CPU.
 defaults:
   - override /env: cartpole
   - override /network: mlp
@@ -10,7 +10,7 @@ defaults:
 
 search:
   num_simulations: 16
-  # About what one step upright is worth.
+  # About the value of one step upright.
   min_value_range: 0.02
 
 selfplay:
@@ -22,7 +22,8 @@ targets:
   bootstrap: target_network
 
 replay:
-  # Nothing is evicted: a window that has lost every failure is how a perfect agent forgets.
+  # Nothing is evicted: once the buffer holds no failures, a perfect agent forgets how to avoid
+  # them.
   capacity: 500_000
   min_size: 1_000
   samples_per_insert: 8.0

@@ -1,5 +1,5 @@
 # @package _global_
-# Connect four, nearly without mistakes: one to two hours on two cores.
+# Nearly perfect Connect Four. One to two hours on two cores.
 defaults:
   - override /env: connect_four
   - override /network: resnet_deep
@@ -16,18 +16,18 @@ search:
 
 selfplay:
   num_games: 256
-  # Late positions too: most of those that an opponent can bring about never come up in good play.
+  # Cover late positions too: most of those an opponent can reach never occur in good play.
   opening_fraction: 0.3
   max_opening_moves: 28
-  # And the moves beside the main lines, which the policy would never play: some of them win.
+  # Also explore moves off the main lines, which the policy would never play; some of them win.
   fork_fraction: 0.4
   max_fork_moves: 16
 
 targets:
   td_steps: 42
-  # Outcomes are noisy while both sides blunder; what the searches on the way thought is mixed in.
+  # Outcomes are noisy while both sides blunder, so intermediate search values are mixed in.
   td_lambda: 0.97
-  # A win now is worth more than a win later, so that won games are brought home.
+  # An early win is worth more than a late one, so the agent finishes won games.
   discount: 0.99
 
 replay:

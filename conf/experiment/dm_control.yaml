@@ -1,5 +1,5 @@
 # @package _global_
-# A pole to be swung up, of DeepMind's Control Suite (extra `dmcontrol`). Minutes on two cores.
+# Cartpole swing-up from the DeepMind Control Suite (extra `dmcontrol`). Minutes on two cores.
 defaults:
   - pendulum
   - override /env: dm_control
@@ -7,9 +7,9 @@ defaults:
   - _self_
 
 env:
-  # A step of this task lasts a hundredth of a second. Tasks with longer ones want fewer.
+  # A step of this task lasts 0.01 s. Tasks with longer steps need fewer repeats.
   action_repeat: 8
-  # The suite's 1,000 steps, which its environments do not tell and `staggered` has to know.
+  # The suite's limit of 1,000 steps, which `staggered` needs and its environments do not declare.
   max_episode_steps: 125
   staggered: true
 

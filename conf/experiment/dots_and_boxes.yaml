@@ -1,5 +1,6 @@
 # @package _global_
-# Four boxes: small enough to be held against exact play, and who closes a box moves again. Three to ten minutes on one core.
+# Dots and boxes with four boxes, small enough to compare with exact play. A player who closes a box
+# moves again. Three to ten minutes on one core.
 defaults:
   - override /env: dots_and_boxes
   - override /network: mlp_wide

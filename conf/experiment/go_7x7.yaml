@@ -1,5 +1,5 @@
 # @package _global_
-# Go on 7x7. With komi 9 perfect play is believed to end in a draw. A night on two cores.
+# Go on 7x7. With komi 9, perfect play is believed to end in a draw. Overnight on two cores.
 defaults:
   - override /env: go
   - override /network: resnet_medium

@@ -1,5 +1,5 @@
 # @package _global_
-# Five in a row on 7x7; other sizes by env.parameters.size. Ten to fifteen minutes on two cores.
+# Five in a row on 7x7; env.parameters.size sets other sizes. 10 to 15 minutes on two cores.
 defaults:
   - override /env: gomoku
   - override /network: resnet_small

@@ -8,24 +8,24 @@ defaults:
 
 env:
   reward_scale: 0.1
-  # A cheetah that has fallen over stays so: in long episodes it learns to run on its back.
+  # A cheetah that falls over cannot get up, so in long episodes it learns to run on its back.
   max_episode_steps: 200
   staggered: true
 
 network:
-  # Fine bins for the first steps, and room for a gallop.
+  # Fine bins for the first steps, and enough range for a gallop.
   support_transform: true
   value_support_max: 7.0
   reward_support_max: 0.75
   projection_size: 64
-  # Six numbers at once: without it, the policy narrows before it runs.
+  # With six action dimensions, the entropy would otherwise collapse before the agent can run.
   entropy_bonus: 0.5
 
 selfplay:
   segment_length: 25
 
 replay:
-  # A search improves little on its policy, so old searches teach an old policy.
+  # A search improves only slightly on its prior, so old searches teach an old policy.
   capacity: 20_000
   min_size: 5_000
 

@@ -1,5 +1,5 @@
 # @package _global_
-# Hex on 5x5; other sizes by env.parameters.board_size. Ten to fifteen minutes on two cores.
+# Hex on 5x5; env.parameters.board_size sets other sizes. 10 to 15 minutes on two cores.
 defaults:
   - override /env: hex
   - override /network: resnet_small

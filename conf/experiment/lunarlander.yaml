@@ -9,8 +9,8 @@ defaults:
   - override /evaluation: episodes
 
 env:
-  # On the ground, +100 come only after the engines have been quiet for a while: with single moves that are drawn at
-  # random now and then, that is never seen.
+  # The +100 for landing comes only after the engines have been off for a while. Occasional random
+  # single moves would prevent the agent from ever seeing it.
   action_repeat: 4
 
 search:

@@ -1,5 +1,5 @@
 # @package _global_
-# LunarLander with engines that are throttled (extra `box2d`). A few minutes on two cores.
+# LunarLander with continuous throttles (extra `box2d`). A few minutes on two cores.
 defaults:
   - pendulum
   - override /env: lunarlander_continuous

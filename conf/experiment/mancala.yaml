@@ -1,5 +1,6 @@
 # @package _global_
-# Mancala: seeds are counted, not placed, and who ends in the own store moves again. About ten minutes on two cores.
+# Mancala: observations are seed counts, and a player whose last seed lands in their store moves
+# again. About ten minutes on two cores.
 defaults:
   - override /env: mancala
   - override /network: mlp_wide

@@ -1,5 +1,5 @@
 # @package _global_
-# Pendulum: one continuous action, on a laptop's CPU.
+# Pendulum: one continuous action, on a laptop CPU.
 defaults:
   - override /env: pendulum
   - override /network: mlp_smooth
@@ -10,7 +10,7 @@ network:
 search:
   num_simulations: 20
   max_num_considered_actions: 16
-  # Actions differ by far less than positions do, so they are compared with each other alone.
+  # Actions differ far less in value than states do, so they are compared only with each other.
   normalization: siblings
   min_value_range: 0.01
   value_scale: 0.5
@@ -25,7 +25,7 @@ targets:
   bootstrap: target_network
 
 replay:
-  # The whole run: once the first, clumsy games are gone, the agent gets worse.
+  # Holds the whole run: the agent gets worse once its first, poor episodes are evicted.
   capacity: 500_000
   min_size: 2_000
   samples_per_insert: 8.0
@@ -33,9 +33,9 @@ replay:
 learner:
   num_steps: 4_000
   batch_size: 256
-  # Searches look one or two steps ahead, and that is what the dynamics learn.
+  # The search looks one or two steps ahead, so the dynamics are trained for that depth.
   num_unroll_steps: 2
-  # At a constant rate the newest weights now and then lose what was learned.
+  # With a constant learning rate, the newest weights occasionally lose what was learned.
   schedule: cosine
   average_decay: 0.99
   value_loss_weight: 1.0

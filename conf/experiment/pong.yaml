@@ -1,6 +1,6 @@
 # @package _global_
-# Pong from the screen on two CPU cores (extra `atari`): many frames, few and cheap learner steps.
-# Other games: experiment=pong env.game=boxing targets.td_steps=5, since most have more rewards than Pong.
+# Pong from pixels on two CPU cores (extra `atari`): many frames, and few, cheap learner steps.
+# Other games: experiment=pong env.game=boxing targets.td_steps=5, since most have denser rewards.
 defaults:
   - override /env: atari
   - override /network: mlp_pictures
@@ -12,11 +12,12 @@ defaults:
 env:
   game: pong
   screen_size: 64
-  # Pong has no lives. In games that do, a lost one costs little score by itself, and is learned late.
+  # Pong has no lives. In games that do, losing one costs little score and would be learned late.
   episodic_life: true
-  # Rallies that never end would push out of the replay how a point begins, and it would be forgotten.
+  # Endless rallies would evict the starts of points from the buffer, and they would be forgotten.
   max_episode_steps: 2_000
-  # The replay holds a third of such a game. Were all games in the same third, the others would be forgotten.
+  # The buffer holds a third of such a game. If all games were in the same third, the agent would
+  # forget the other two.
   staggered: true
 
 network:
@@ -39,7 +40,7 @@ targets:
   td_steps: 20
 
 replay:
-  # The policy gets better once in each turn of the buffer: a large one of old searches holds it back.
+  # The policy improves once per turnover of the buffer, so a large buffer slows it down.
   capacity: 40_000
   samples_per_insert: 2.0
 
@@ -47,23 +48,25 @@ learner:
   num_steps: 36_000
   batch_size: 128
   learning_rate: 3e-3
-  # The replay holds the last half minute: a learner that hardly moves any more does not follow it, and plays worse.
+  # The buffer holds the last half minute. With a very small learning rate the learner cannot track
+  # it and plays worse.
   final_learning_rate_fraction: 0.1
   warmup_steps: 200
   average_decay: 0.99
   value_loss_weight: 1.0
-  # Points are rare events: at weight 1 values drown them, and decay takes what little is learned of them.
+  # Points are rare. At weight 1 the value loss dominates, and weight decay erases what little the
+  # reward head learns.
   reward_loss_weight: 5.0
   weight_decay: 0.0
 
 runtime:
   overlap: true
-  # With the replay's pictures.
+  # Checkpoints include the buffer's frames.
   checkpoint_interval: 5_000
 
 evaluation:
   interval: 10_000
   games: 10
-  # Without any, an agent may lose every point in the same way.
+  # Without it, an agent may lose every point in the same way.
   noise: null
   max_episode_steps: 27_000

@@ -1,5 +1,5 @@
 # @package _global_
-# Tic-tac-toe from nothing to perfect play on a laptop's CPU.
+# Tic-tac-toe from scratch to perfect play on a laptop CPU.
 defaults:
   - override /env: tictactoe
   - override /network: mlp_wide
@@ -16,14 +16,15 @@ search:
 
 selfplay:
   num_games: 128
-  # Openings decide which positions are ever seen: positions behind a blunder matter as much as the others.
+  # Openings decide which positions are seen, and positions after a blunder matter as much as
+  # others.
   opening_fraction: 0.8
   max_opening_moves: 8
 
 targets:
   td_steps: 9
-  # Below 1 a quick win is worth more than a slow one, which tells a winning move from one that merely keeps the
-  # better side of an opponent who still blunders.
+  # Below 1, a quick win is worth more than a slow one. This distinguishes a winning move from one
+  # that only keeps an advantage against an opponent who still blunders.
   discount: 0.95
 
 replay:

@@ -1,2 +1,2 @@
-folder: runs/${folder_name:env.name}/league # shared by the runs of one game, one per player; league.role says what each is for
+folder: runs/${folder_name:env.name}/league # shared by one run per player; see league.role
 matchmaking: alphastar

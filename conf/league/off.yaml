@@ -1,1 +1,1 @@
-folder: null # self-play against itself alone
+folder: null # plain self-play

@@ -1,1 +1,1 @@
-folder: run # also against copies of its past, kept in the run's folder
+folder: run # also play against past snapshots, stored in the run directory

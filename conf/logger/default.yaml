@@ -1,2 +1,2 @@
-# The schema's values.
+# Uses the schema's defaults.
 {}

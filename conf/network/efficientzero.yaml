@@ -1,4 +1,4 @@
-# Pictures, with rewards told as sums by an LSTM. For GPUs.
+# For images on a GPU. An LSTM predicts cumulative rewards (the value prefix).
 defaults:
   - resnet_atari
   - _self_

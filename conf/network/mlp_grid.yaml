@@ -1,4 +1,4 @@
-# For small grids of objects, such as MinAtar's: a pooled convolution, then fully connected networks.
+# For small object grids, such as MinAtar's: a pooled convolution, then fully connected networks.
 defaults:
   - mlp_smooth_deep
   - _self_

@@ -1,4 +1,4 @@
-# For pictures on a CPU: a few strided convolutions, then fully connected networks for dynamics and searches.
+# For images on a CPU: a few strided convolutions, then fully connected dynamics and prediction.
 defaults:
   - mlp_wide
   - _self_

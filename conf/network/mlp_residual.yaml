@@ -1,4 +1,4 @@
-# For boards as features, where a move changes little: dynamics say what changes.
+# For boards as features, where a move changes little: the dynamics predict a residual.
 defaults:
   - mlp_large
   - _self_

@@ -1,4 +1,5 @@
-# For physics in small steps, where an action changes little: dynamics say what changes.
+# For physics with small time steps, where an action changes little: the dynamics predict a
+# residual.
 defaults:
   - mlp
   - _self_

@@ -1,4 +1,5 @@
-# resnet_small with a deeper representation: a search asks it once per move, the dynamics once per simulation.
+# resnet_small with a deeper representation network. It runs once per move, whereas the dynamics run
+# once per simulation.
 defaults:
   - resnet_small
   - _self_

@@ -1,4 +1,4 @@
-# For boards of middle size, between resnet_small and resnet.
+# For medium-sized boards; between resnet_small and resnet.
 defaults:
   - resnet
   - _self_

@@ -1,4 +1,4 @@
-# The learner's own samples, just before it gets them: for GPUs, which like large batches.
+# Refreshes each batch just before the learner gets it. Suits GPUs, which prefer large batches.
 fresh_fraction: 1.0
 positions: sampled
 prior_weight: 0.5

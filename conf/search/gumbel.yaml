@@ -1,4 +1,4 @@
-# Gumbel MuZero: few simulations are enough, and its own noise explores.
+# Gumbel MuZero: works with few simulations, and explores through its Gumbel noise.
 kind: gumbel
 # Derived from the number of simulations.
 max_num_considered_actions: null

@@ -1,3 +1,3 @@
-# MuZero: PUCT with Dirichlet noise at the root; moves are drawn from the visit counts.
+# MuZero: PUCT with Dirichlet noise at the root; moves are sampled from the visit counts.
 kind: puct
 num_simulations: 50

@@ -1,4 +1,4 @@
-# Sampled MuZero: at every position training looks at some actions that it draws. For thousands of them.
+# Sampled MuZero, for thousands of actions: in training, each node considers a sampled subset.
 defaults:
   - gumbel
   - _self_

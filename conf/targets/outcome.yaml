@@ -1,3 +1,3 @@
-# The final outcome is the value target: board games.
+# The value target is the game's final outcome. For board games.
 discount: 1.0
 td_steps: 1000

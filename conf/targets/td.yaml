@@ -1,3 +1,3 @@
-# n-step returns that end in a value.
+# n-step returns with a bootstrap value.
 discount: 0.997
 td_steps: 10

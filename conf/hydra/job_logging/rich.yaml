@@ -1,4 +1,4 @@
-# The console's handler shares its console with the live display, so neither tears the other.
+# The log handler shares its console with the live display, so neither garbles the other.
 version: 1
 formatters:
   plain:
