@@ -1,4 +1,4 @@
-"""`muzero-export`: a trained agent as a small folder, to keep, ship and play against."""
+"""`muzero-export`: saves a trained agent as a small directory to keep, share and play against."""
 
 import json
 import shutil
@@ -12,18 +12,18 @@ from muzero.config.runs import saved_run
 
 @dataclass(kw_only=True, slots=True)
 class ExportArguments:
-    """Copy a run's agent, without what only training needs, into a folder of its own."""
+    """Copy a run's agent to a new directory, without the data that only training needs."""
 
     run: str = REQUIRED
-    """Run folder, or `latest`."""
+    """Run directory, or `latest`."""
     to: str = REQUIRED
-    """Folder to make: `config.yaml`, one checkpoint that holds the acting weights, and a card, `README.md`; the other commands take it as a run folder."""
+    """Directory to create. It holds `config.yaml`, one checkpoint with the acting weights, and a model card, `README.md`. The other commands accept it as a run directory."""
     licence: str = "apache-2.0"
-    """Licence that the card names, yours to choose, as Hugging Face's hub writes them."""
+    """Licence to state in the model card, as a Hugging Face Hub identifier."""
     checkpoint: str = "newest"
-    """`newest`, or `best`: the one that did best in training's evaluations."""
+    """`newest`, or `best`: the checkpoint with the best evaluation during training."""
     step: int | None = None
-    """Learner step of the checkpoint; null leaves it to `checkpoint`."""
+    """Learner step of the checkpoint; null uses `checkpoint`."""
 
 
 def main() -> None:
@@ -32,12 +32,12 @@ def main() -> None:
 
 
 def export(arguments: ExportArguments, overrides: list[str]) -> None:
-    """Write the folder; the last line is one JSON object with its size and the weights' checksum."""
+    """Writes the directory. The last output line is JSON with its size and weights checksum."""
     from muzero.checkpoint import CheckpointError, CheckpointManager
     from muzero.config.downloaded import MARKER, is_downloaded
     from muzero.config.store import CONFIG_FILE
     from muzero.host.durable import digest_of, replace_file
-    from muzero.report.agent_card import (  # torch takes seconds, and `--help` should not
+    from muzero.report.agent_card import (  # torch is too slow to import for `--help`
         CARD,
         make_card,
     )
@@ -46,7 +46,7 @@ def export(arguments: ExportArguments, overrides: list[str]) -> None:
     check_checkpoint(arguments.checkpoint, arguments.step)
     run_dir, folder = saved_run(arguments.run), Path(arguments.to)
     if folder.exists():
-        raise ValueError(f"to={folder} is there already; name a folder that is not")
+        raise ValueError(f"to={folder} is there already; choose a new directory")
     best = arguments.step is None and arguments.checkpoint == "best"
     weights, step = acting_weights(open_checkpoint(run_dir, arguments.step, best=best))
     card = make_card(run_dir, step, licence=arguments.licence)
@@ -57,10 +57,11 @@ def export(arguments: ExportArguments, overrides: list[str]) -> None:
         replace_file(folder / CARD, card.encode("utf-8"))
         if is_downloaded(run_dir):  # its config is copied, and must stay restricted
             (folder / MARKER).touch()
-        # Last: without it the folder counts as no run. Its first lines say how to make the agent again.
+        # Written last, because it makes the directory a run. Its header says how to retrain the
+        # agent.
         replace_file(folder / CONFIG_FILE, (run_dir / CONFIG_FILE).read_bytes())
     except BaseException as error:
-        shutil.rmtree(folder, ignore_errors=True)  # else the same command would be refused then
+        shutil.rmtree(folder, ignore_errors=True)  # otherwise a retry would be rejected
         if isinstance(error, CheckpointError):
             raise ValueError(str(error)) from error
         raise

@@ -1,4 +1,4 @@
-"""`muzero-inspect`: what is in a run's folder: checkpoints, config, stored games, a search tree."""
+"""`muzero-inspect`: shows a run's checkpoints, config, stored games or a search tree."""
 
 import json
 from dataclasses import dataclass, field
@@ -16,30 +16,30 @@ _SHOWS = ("summary", "report", "config", "checkpoints", "games", "game", "tree",
 
 @dataclass(kw_only=True, slots=True)
 class InspectArguments:
-    """Look into a run's folder, or draw several runs together."""
+    """Inspect a run directory, or plot several runs together."""
 
     run: str | None = None
-    """Run folder, `latest`, or `builtin:connect_four`: an agent that comes with the package."""
+    """Run directory, `latest`, or `builtin:connect_four` (an agent included in the package)."""
     runs: list[str] | None = None
-    """Instead of `run`: runs to be drawn on one page, such as [runs/a,runs/b]; a folder stands for all runs in it. Seeds of the same settings are one curve with a band."""
+    """Instead of `run`: runs to compare on one page, such as [runs/a,runs/b]. A directory selects all runs in it. Seeds of the same settings are plotted as one curve with a band."""
     to: str = "runs/comparison.html"
-    """`runs`: file to write."""
+    """`runs`: output file."""
     show: str = "summary"
-    """`summary`, `report` (rewrites the run's page), `config`, `checkpoints`, `games`, `game` (a stored one), `tree` (a search at a position) or `model` (how accurate the learned model is, and whether search helps)."""
+    """`summary`, `report` (regenerates the HTML report), `config`, `checkpoints`, `games`, `game` (one stored game), `tree` (a search at a position) or `model` (accuracy of the learned model, and whether search helps)."""
     file: str | None = None
-    """`games`, `game`: file of games; null takes the newest of the run's evaluation folder."""
+    """`games`, `game`: file of games; null uses the newest in the run's evaluation directory."""
     index: int = 0
-    """`game`: number of the game in its file."""
+    """`game`: index of the game in its file."""
     moves: list[int] = field(default_factory=list)
-    """`tree`: actions from the initial position, chance's included; its next one is drawn."""
+    """`tree`: actions from the initial position, including chance; pending chance is sampled."""
     step: int | None = None
-    """`tree`, `model`: learner step of the checkpoint; null takes the newest."""
+    """`tree`, `model`: learner step of the checkpoint; null uses the newest."""
     simulations: int | None = None
-    """`tree`: simulations; null takes the run's setting."""
+    """`tree`: number of simulations; null uses the run's setting."""
     format: str = "text"
     """`tree`: `text`, `json` or `dot`; `game` and `games`: `text`, or `sgf` for games of Go."""
     depth: int = 3
-    """`tree`: levels that the text shows."""
+    """`tree`: number of levels to show."""
     games: int = 32
     """`model`: games or episodes played for each number of simulations."""
     steps: int = 200
@@ -52,10 +52,10 @@ def main() -> None:
 
 
 def inspect(arguments: InspectArguments, overrides: list[str]) -> None:
-    """Print what is asked for."""
+    """Prints the view that `show` selects, or writes the comparison of `runs`."""
     if (arguments.run is None) == (arguments.runs is None):
         raise ValueError(
-            "give either run=..., the run to look into, or runs=[...], those to be drawn together"
+            "give either run=..., the run to inspect, or runs=[...], the runs to compare"
         )
     if arguments.runs is not None:
         _compare(arguments.runs, Path(arguments.to))
@@ -142,7 +142,7 @@ def _checkpoints(run_dir: Path) -> None:
         try:
             checkpoint = manager.load(step)
         except CheckpointError as error:
-            if step in manager.steps():  # else a run that goes on has removed it meanwhile
+            if step in manager.steps():  # otherwise a running job has just deleted it
                 print(f"checkpoint {step}: DAMAGED ({error})")
             continue
         size = sum(file.stat().st_size for file in checkpoint.path.rglob("*") if file.is_file())
@@ -223,7 +223,7 @@ def _initial_state(run_dir: Path) -> Any:
     config = load_config(run_dir).env
     if not isinstance(config, OpenSpielConfig):
         raise ValueError(
-            f"{run_dir} is of env.kind={config.kind}; only OpenSpiel's games can be replayed"
+            f"{run_dir} has env.kind={config.kind}; only OpenSpiel's games can be replayed"
         )
     from muzero.envs.open_spiel import load_game
 
@@ -231,7 +231,7 @@ def _initial_state(run_dir: Path) -> Any:
 
 
 def _tree(run_dir: Path, arguments: InspectArguments) -> None:
-    """Search the position behind `moves` and print the tree."""
+    """Searches the position after `moves` and prints the tree."""
     import numpy as np
 
     from mcts import export, run
@@ -265,7 +265,7 @@ def _tree(run_dir: Path, arguments: InspectArguments) -> None:
     search = builder.search(1, agent.settings)
     root = plant_roots(agent.model, player.observations([state]), [state])
     output = run(search, agent.model, root, player.legal([state]))
-    # Deeper moves are imagined and may be illegal in truth; only the root's have names for sure.
+    # Deeper moves come from the model and may be illegal, so only root actions are named.
     names = {action: state.action_to_string(action) for action in state.legal_actions()}
     tree, depth = search.tree, arguments.depth
 

@@ -1,4 +1,4 @@
-"""A run in Python: its metrics, its curves, its agent."""
+"""Python access to a run's metrics, learning curves and agent."""
 
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 
 class Run:
-    """A run's folder, finished or not; it is read anew at each look.
+    """A run directory, finished or still training. Every access reads the current files.
 
     Example:
         >>> run = Run("runs/tictactoe/2030-01-31_12-00-00")
@@ -18,7 +18,7 @@ class Run:
         >>> pandas.DataFrame(run.metrics)
 
     Raises:
-        ValueError: There is no run.
+        ValueError: `folder` is not a run.
     """
 
     def __init__(self, folder: str | Path) -> None:
@@ -28,17 +28,17 @@ class Run:
 
     @property
     def metrics(self) -> "MetricsTable":
-        """What was measured, a column of numbers per metric, by its name; docs/metrics.md says what they mean."""
+        """The logged metrics, one column per name. See docs/metrics.md for their meanings."""
         from muzero.metrics.table import read_table
 
         return read_table(self.folder / "metrics.jsonl")
 
     def plot(self, *metrics: str, x: str = "learner_step") -> "Picture":
-        """The learning curves, which a notebook shows by itself; `run.plot().save("curves.svg")` writes them.
+        """Plots learning curves. Notebooks display them; `.save("curves.svg")` writes a file.
 
         Args:
-            metrics: Names of those to draw, a chart each; none takes those that tell how the run is doing.
-            x: `learner_step`, or `time/elapsed_seconds`.
+            metrics: Metrics to plot, one chart each. By default, the main progress metrics.
+            x: `learner_step` or `time/elapsed_seconds`.
         """
         from muzero.report.charts import Picture
         from muzero.report.curves import X_LABELS, Curve, curves, draw, line_of
@@ -48,20 +48,21 @@ class Run:
             raise ValueError(f"x={x!r} must be one of {', '.join(X_LABELS)}")
         if unknown := [name for name in metrics if name not in table]:
             raise ValueError(
-                f"{self.folder} has no metric {', '.join(unknown)}; it has {', '.join(table) or 'none yet'}"
+                f"{self.folder} has no metric {', '.join(unknown)}; it has "
+                f"{', '.join(table) or 'none yet'}"
             )
         named = [Curve(name, line_of(table, name, x)) for name in metrics]
         return Picture(draw(named or curves(table, x), x))
 
     @property
     def report(self) -> Path:
-        """The run's page, to be opened in a browser; it is made anew here."""
+        """Path of the run's HTML report, which is regenerated on each access."""
         from muzero.report.writer import write_report
 
         return write_report(self.folder)
 
     def agent(self, **options: Any) -> "Agent":
-        """The newest agent, ready to act; `options` are those of `muzero.load_agent`."""
+        """Loads the newest agent. `options` are passed to `muzero.load_agent`."""
         from muzero.runtime.players import load_agent
 
         return load_agent(self.folder, **options)

@@ -1,6 +1,6 @@
-"""An agent: a model and a search that choose moves.
+"""The agent, which chooses moves with a model and a search.
 
-Letters: `B` positions, `A` actions, `*O` the shape of an observation.
+Shapes: `B` positions, `A` actions, `*O` shape of an observation.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 
 
 class BatchedAgent(Protocol):
-    """What a player or an evaluation needs of an agent, such as `Agent`."""
+    """The interface that players and evaluation need from an agent. `Agent` implements it."""
 
     def act(
         self,
@@ -34,66 +34,73 @@ class BatchedAgent(Protocol):
         legal: BoolArray,
         states: Sequence[State] | None = None,
     ) -> ActionArray:
-        """Actions `[B]` (or rows `[B, D]`) for observations `[B, *O]` with legal actions `[B, A]`, and states `[B]` where there are any."""
+        """Returns actions (`[B]` or `[B, D]`) for observations `[B, *O]` and masks `[B, A]`.
+
+        `states` holds the `[B]` simulator states, if the environment has them.
+        """
         ...
 
 
 class Positions(NamedTuple):
-    """`B` positions as an agent searches them."""
+    """`B` positions in the form that the agent searches."""
 
     observation: npt.NDArray[Any]
-    """`[B, *O]`."""
+    """`[B, *O]` observations."""
     legal: BoolArray | None = None
-    """`[B, A]`; None where the positions do not tell."""
+    """`[B, A]` legal action masks; None if the positions do not include them."""
     states: Sequence[State] | None = None
-    """`[B]`, where the game has states that can be copied."""
+    """`[B]` simulator states, if the game has copyable states."""
 
 
 class Translator(Protocol):
-    """Between the positions and actions of an environment itself and the trainer's."""
+    """Adapter between an environment's observations and actions and those of the trainer."""
 
     first_action: int
-    """The environment's number of the trainer's action 0, where it numbers them."""
+    """The environment's index of the trainer's action 0, for discrete actions."""
     unit: float
-    """Reward in the environment for each 1 that training is given."""
+    """Environment reward per unit of training reward."""
 
     def positions(self, given: Any, to_play: Any = None) -> Positions:
-        """`B` positions as the environment gives them, or as observations `[B, *O]`, which stay as they are."""
+        """Converts `B` positions from the environment. Observations `[B, *O]` pass unchanged."""
         ...
 
     def position(self, observation: Any, info: Mapping[str, Any]) -> Positions:
-        """One position, as `reset` and `step` of the environment tell it; its observation is a frame `[1, *F]`.
+        """Converts one result of `reset` or `step`. The observation becomes a frame `[1, *F]`.
 
         Raises:
-            ValueError: It is none of this environment's.
+            ValueError: The position does not belong to this environment.
         """
         ...
 
     def named(self, actions: ActionArray) -> Any:
-        """The environment's own actions for `[B]` or `[B, D]` of the trainer's: an array, or a list where they are of parts."""
+        """Converts the trainer's actions (`[B]` or `[B, D]`) to the environment's.
+
+        Returns an array, or a list for Dict and Tuple actions.
+        """
         ...
 
 
 @dataclass(slots=True)
 class Effort:
-    """What an agent has searched since it was made."""
+    """Search work that an agent has done since it was created."""
 
     searches: int = 0
     """Positions searched; a forced move needs no search."""
     simulations: int = 0
-    """Simulations made there."""
+    """Simulations run in those searches."""
 
 
 class Agent:
-    """Chooses the search's own best action, or one that is nearly as good if the search has noise.
+    """Chooses the search's best action, or a nearly equal one if noise is enabled.
 
-    Holds the arrays of `batch_size` searches; the model must have room for as many rows. Nothing is kept from one call to the
-    next, but for the frames that `choose` has seen, and the generator of the noise (see `reseed`).
+    The agent holds the arrays for `batch_size` searches, and the model must support that batch
+    size. The only state kept between calls is the frames that `choose` has seen and the noise
+    generator (see `reseed`).
 
     Args:
-        settings: Of the search; None plays the network's most likely action without one.
-        actions: What an action is, and how many of them a search looks at if it cannot look at all.
-        make_slots: What the search's slots stand for, given the model.
+        settings: Search settings. None plays the network's most likely action without searching.
+        actions: The action type, including the number of actions to sample per node.
+        make_slots: Given the model, builds the mapping from search candidates to actions.
         noise: Scale of `ChoiceNoise`.
     """
 
@@ -118,13 +125,13 @@ class Agent:
         self.num_actions = num_actions
         self.effort = Effort()
         self.translator: Translator | None = None
-        """Lets the agent speak the language of an environment; None keeps to the trainer's."""
+        """Adapter for the environment's observations and actions; None uses the trainer's."""
         self.env_config: EnvConfig | None = None
         """The environment that the agent was trained in; set by `load_agent`."""
         self.read_masks: Callable[[Any], BoolArray] | None = None
-        """Converts a batch of the environment's own action masks to `[B, A]`, where the two differ."""
+        """Converts a batch of the environment's action masks to `[B, A]`, if they differ."""
         self.frames = Frames()
-        """What `choose` has seen of this episode, as far as the next observation needs it."""
+        """The frames of this episode that `choose` needs for the next stacked observation."""
         self._search = (
             None
             if settings is None
@@ -138,12 +145,13 @@ class Agent:
         self._actions, self._slots = actions, make_slots(model)
 
     def make_env(self, *, render_mode: str | None = None) -> "gymnasium.Env[Any, Any]":
-        """Creates the environment as the agent was trained in it: arguments, action repeat, time limit.
+        """Creates the environment with the arguments, action repeat and time limit of training.
 
-        Its observations and `info` go to `choose` as they are; the agent scales and normalizes them.
+        Pass its observations and `info` to `choose` unchanged; the agent scales and normalizes
+        them.
 
         Args:
-            render_mode: Passed to a Gymnasium environment; the others have one mode only.
+            render_mode: Passed to a Gymnasium environment; the others have only one mode.
 
         Raises:
             ValueError: The environment cannot be created, or no longer fits the agent.
@@ -151,32 +159,34 @@ class Agent:
         from muzero.envs.single import make_single  # needs gymnasium
 
         if self.env_config is None:
-            raise ValueError("this agent knows no environment: take one from muzero.load_agent")
+            raise ValueError("this agent has no environment: load one with muzero.load_agent")
         return make_single(self.env_config, render_mode)
 
     def reseed(self, seed: int) -> None:
-        """Begin the noise anew, so that the same games come out the same."""
+        """Reseeds the noise, so that games can be reproduced."""
         self._noise.reseed(seed)
 
     def choose(self, observation: Any, info: Mapping[str, Any] | None = None) -> Choice:
-        """The move at one position, and what the search saw.
+        """Chooses the move for one position, and returns it with the search statistics.
 
-        Where observations are stacked frames (Atari), the agent keeps them: show it every position, and call `reset` when an episode begins.
+        With frame stacking (Atari), the agent keeps the recent frames: pass it every position, and
+        call `reset` at the start of each episode.
 
         Example:
             >>> observation, info = env.reset(seed=1)
             >>> env.step(agent.choose(observation, info).action)
 
         Args:
-            observation: As the environment's `reset` and `step` return it, no batch; or a state of OpenSpiel's.
-            info: What they return beside it; it may have the legal actions and the player to move.
+            observation: One unbatched observation from `reset` or `step`, or an OpenSpiel state.
+            info: The accompanying `info`, which may hold the action mask and the player to move.
 
         Raises:
-            ValueError: That is no position of the agent's environment, or one without a legal action.
+            ValueError: The position is not from the agent's environment or has no legal action.
         """
         if self.translator is None:
             raise ValueError(
-                "this agent knows no environment: take one from muzero.load_agent, or call act with a batch"
+                "this agent has no environment: load one with muzero.load_agent, or call act with "
+                "a batch"
             )
         seen = self.translator.position(observation, info or {})
         legal = seen.legal
@@ -205,7 +215,7 @@ class Agent:
                 rows=self._slots.rows_of(self._search.tree),
                 named=self.translator.named,
             )
-        # Without a search a slot is an action.
+        # Without a search, candidate indices are the actions themselves.
         actions = slots if tree is None else self._slots.first_row(slots)
         names = [_key(action) for action in self.translator.named(actions)] if len(slots) else []
         return Choice(
@@ -217,7 +227,7 @@ class Agent:
         )
 
     def reset(self) -> None:
-        """An episode begins: `choose` forgets the frames that it has seen."""
+        """Clears the frames that `choose` has seen. Call it at the start of an episode."""
         self.frames.forget()
 
     def act(
@@ -228,15 +238,15 @@ class Agent:
         *,
         to_play: Any = None,
     ) -> ActionArray:
-        """Actions `[B]` (or rows `[B, D]`) for observations `[B, *O]` with legal actions `[B, A]`; any `B`.
+        """Returns actions (`[B]` or `[B, D]`) for observations `[B, *O]`, for any `B`.
 
-        With a translator, as from `load_agent`, observations may also be as the environment gives them (OpenSpiel's are its states), and
-        actions are its own.
+        An agent with an adapter, such as one from `load_agent`, also accepts the environment's own
+        observations (states for OpenSpiel) and returns the environment's actions.
 
         Args:
-            legal: None takes those that the positions tell, or else all.
-            states: Such as `pyspiel.State`s, for an agent that searches with the rules (`search.dynamics=rules`).
-            to_play: `[B]` players to move, where the environment's own observations are of a game of two.
+            legal: `[B, A]` action masks. None uses those in the positions, or else allows all.
+            states: Simulator states such as `pyspiel.State`, for `search.dynamics=rules`.
+            to_play: `[B]` players to move, for raw observations of a two-player game.
         """
         observation, legal, states = self._read(observation, legal, states, to_play)
         actions = self._actions.first_legal(legal)
@@ -256,9 +266,10 @@ class Agent:
         *,
         to_play: Any = None,
     ) -> tuple[ActionArray, FloatArray]:
-        """Actions `[B]` as `act` gives them, and values `[B]` of the positions, seen by the player to move.
+        """Returns the actions of `act` and the `[B]` values for the player to move.
 
-        A value is the search's, or the network's where there is no search; forced moves are searched too.
+        Values come from the search, or from the network if there is no search. Forced moves are
+        searched too.
         """
         observation, legal, states = self._read(observation, legal, states, to_play)
         actions, values = self._actions.zeros(len(legal)), np.zeros(len(legal), np.float32)
@@ -271,13 +282,16 @@ class Agent:
     def policies(
         self, observation: npt.NDArray[Any], legal: BoolArray, states: Sequence[State] | None = None
     ) -> tuple[FloatArray, FloatArray]:
-        """Policies `[B, A]` of the network and of its search, `B` up to `batch_size`; both are 0 where not legal.
+        """Returns the `[B, A]` policies of the network and the search, for `B <= batch_size`.
 
-        The search's is what self-play would make a target of, were there no noise. Raises ValueError if the agent does not
-        search.
+        Both are 0 for illegal actions. The search policy is the target that self-play would store
+        if it used no noise.
+
+        Raises:
+            ValueError: The agent does not search.
         """
         if self._search is None:
-            raise ValueError("an agent that plays by its network alone has no policy of a search")
+            raise ValueError("an agent that plays without a search has no search policy")
         observation, legal, states = self._read(observation, legal, states, None)
         root = plant_roots(self.model, observation, states)
         network = _softmax(root.prior_logits, legal)
@@ -290,19 +304,19 @@ class Agent:
         states: Sequence[State] | None,
         to_play: Any,
     ) -> tuple[npt.NDArray[Any], BoolArray, Sequence[State] | None]:
-        """Observations, legal actions and states as the search takes them."""
-        told = Positions(given)
+        """Returns the observations, masks and states in the form that the search takes."""
+        parsed = Positions(given)
         if self.translator is not None:
-            told = self.translator.positions(given, to_play)
+            parsed = self.translator.positions(given, to_play)
         if legal is None:
-            legal = told.legal
+            legal = parsed.legal
         elif self.read_masks is not None:
             legal = self.read_masks(legal)
         if legal is None:
-            legal = np.ones((len(told.observation), self.num_actions), np.bool_)
-        # Environments give masks of numbers, and a batch of them is a list.
+            legal = np.ones((len(parsed.observation), self.num_actions), np.bool_)
+        # Environments return numeric masks, and a batch of them may be a list.
         legal = np.asarray(legal, np.bool_)
-        return told.observation, legal, told.states if states is None else states
+        return parsed.observation, legal, parsed.states if states is None else states
 
     def _named(self, actions: ActionArray) -> Any:
         return actions if self.translator is None else self.translator.named(actions)
@@ -312,7 +326,8 @@ class Agent:
     ) -> tuple[ActionArray, FloatArray]:
         if not legal.any(axis=1).all():
             raise ValueError(
-                "a position without a legal action cannot be played; the environment's `legal` is all False"
+                "a position without a legal action cannot be played; the environment's `legal` is "
+                "all False"
             )
         root = plant_roots(self.model, observation, states)
         if self._search is None:
@@ -331,15 +346,15 @@ class Agent:
 
 
 def _single(actions: Any) -> Any:
-    """The only one of `actions`; whole numbers as Python has them."""
+    """Returns the only element of `actions`, with integers converted to `int`."""
     (action,) = actions
-    if isinstance(action, np.floating):  # of a Box without axes, which holds arrays alone
+    if isinstance(action, np.floating):  # a 0-dimensional Box accepts only arrays
         return np.asarray(action)
     return int(action) if isinstance(action, np.integer) else action
 
 
 def _key(action: Any) -> Any:
-    """An action as the key of a dictionary: its number, or its numbers as a tuple."""
+    """Converts an action to a dictionary key: a number or a tuple of numbers."""
     if isinstance(action, dict):
         return tuple((name, _key(part)) for name, part in action.items())
     if isinstance(action, tuple):
@@ -349,7 +364,7 @@ def _key(action: Any) -> Any:
 
 
 def _softmax(logits: FloatArray, legal: BoolArray) -> FloatArray:
-    """Probabilities `[B, A]`, 0 where not legal."""
+    """Returns probabilities `[B, A]` that are 0 for illegal actions."""
     logits = np.where(legal, logits, -np.inf)
     weights = np.exp(logits - logits.max(axis=1, keepdims=True))
     return weights / weights.sum(axis=1, keepdims=True)

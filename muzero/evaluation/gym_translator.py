@@ -1,6 +1,7 @@
-"""For agents that are used in Python: the observations and actions of Gymnasium's and Atari's environments, and the trainer's.
+"""Gymnasium and Atari adapters for agents that are used from Python.
 
-Letters: `B` positions, `*O` shape of an observation as the network sees it.
+They convert the environment's observations and actions to and from the trainer's. Shapes: `B`
+positions, `*O` shape of an observation as the network sees it.
 """
 
 from collections.abc import Mapping, Sequence
@@ -20,7 +21,7 @@ from muzero.evaluation.agent import Positions
 
 
 class GymTranslator:
-    """Reads observations as the environment gives them, and knows its numbers of actions."""
+    """Converts a Gymnasium environment's observations, masks and actions."""
 
     def __init__(self, config: GymConfig):
         """Raises ValueError as `make_env` does."""
@@ -41,21 +42,22 @@ class GymTranslator:
             self._own_shape = (stacked,) * (stacked > 1) + self._frames.box_shape
 
     def positions(self, given: Any, to_play: Any = None) -> Positions:
-        """`B` observations as the environment gives them, or `[B, *O]`, which stay as they are.
+        """Converts `B` observations from the environment. Observations `[B, *O]` pass unchanged.
 
         Args:
-            given: Observations in a sequence, an array, or as gymnasium's vector environments batch them. With stacked frames each is
-                a sequence of the newest ones, oldest first, as from gymnasium.wrappers.FrameStackObservation.
-            to_play: `[B]` players to move in a game of two; `[B, frames]` with stacked frames.
+            given: A sequence, an array, or a batch from a Gymnasium vector environment. With frame
+                stacking, each element is a sequence of recent observations, oldest first, as from
+                gymnasium.wrappers.FrameStackObservation.
+            to_play: `[B]` players to move in a two-player game; `[B, frames]` with stacking.
         """
         if isinstance(given, dict) or (
             isinstance(given, tuple) and isinstance(self._space, spaces.Tuple)
         ):
             try:
                 given = list(iterate(batch_space(self._space, 1), given))
-            except (TypeError, ValueError) as error:  # its parts are not of one length
+            except (TypeError, ValueError) as error:  # its parts differ in length
                 raise ValueError(
-                    "this is no batch of observations: put one into a list, or ask choose, which takes one"
+                    "got no batch of observations: put one into a list, or pass it to choose"
                 ) from error
         if not any(isinstance(item, dict | tuple) for item in given):
             given = np.asarray(given)
@@ -75,23 +77,25 @@ class GymTranslator:
                     for shape in (self._own_shape, self._shape)
                 )
                 raise ValueError(
-                    f"observations are of the shape {list(given.shape)}; give [{own}] as the environment does, or [{seen}] as the network "
-                    f"sees them{hint}"
+                    f"observations are of the shape {list(given.shape)}; give [{own}] as the "
+                    f"environment does, or [{seen}] as the network sees them{hint}"
                 )
         if self._two_players and to_play is None:
             raise ValueError(
-                "in a game of two an observation does not tell who is to move: give to_play, info['to_play'] of each position"
+                "in a two-player game an observation does not show who is to move: give to_play, "
+                "the info['to_play'] of each position"
             )
         count, stacked = len(given), self._num_stacked
         players = np.zeros((count, stacked), np.int32)
         if to_play is not None:
-            told = np.asarray(to_play)
-            if told.size != players.size or not np.isin(told, (0, 1)).all():
+            players_given = np.asarray(to_play)
+            if players_given.size != players.size or not np.isin(players_given, (0, 1)).all():
                 each = "each position" if stacked == 1 else f"each of a position's {stacked} frames"
                 raise ValueError(
-                    f"to_play={to_play} must have the player to move, 0 or 1, for {each}; there are {count} positions"
+                    f"to_play={to_play} must have the player to move, 0 or 1, for {each}; there "
+                    f"are {count} positions"
                 )
-            players[:] = told.reshape(count, stacked)
+            players[:] = players_given.reshape(count, stacked)
         newest = [self._newest(row) for row in given]
         rows = [
             np.concatenate(
@@ -106,7 +110,7 @@ class GymTranslator:
         return Positions(observation, self._legal([frames[-1] for frames in newest]))
 
     def masks(self, given: Any) -> BoolArray:
-        """Returns the `[B, A]` legal actions of `B` masks as the environment gives them."""
+        """Converts `B` masks from the environment to `[B, A]` legal actions."""
         if self._actions.form.num_coordinates:
             return np.asarray(given, np.bool_)
         legal = [self._actions.legal(mask, "legal") for mask in given]
@@ -122,28 +126,29 @@ class GymTranslator:
             raise ValueError(f"{self._name}: {self._frames.non_finite(frame)}; it must be finite")
 
     def _newest(self, given: Any) -> Sequence[Any]:
-        """The environment's observations that one of a batch is made of, oldest first."""
+        """Splits one batch element into the observations it stacks, oldest first."""
         if self._num_stacked == 1:
             return [given]
-        # gymnasium stacks the parts of a Dict, each by itself.
+        # Gymnasium stacks each part of a Dict separately.
         if isinstance(given, Mapping):
             return list(iterate(batch_space(self._space, 1), given))
         return given
 
     def _legal(self, observations: Sequence[Any]) -> BoolArray | None:
-        """`[B, A]` legal actions, where the observations themselves have masks."""
+        """Returns the `[B, A]` legal actions, if the observations contain masks."""
         if not all(isinstance(given, Mapping) and MASK in given for given in observations):
             return None
         legal = np.stack([self._actions.legal(given[MASK], MASK) for given in observations])
-        # Where an episode is over nothing is legal, and vector environments still want an action, which they ignore.
+        # After an episode ends nothing is legal, but vector environments still need an action,
+        # which they ignore.
         return legal | ~legal.any(axis=1, keepdims=True)
 
     def position(self, observation: Any, info: Mapping[str, Any]) -> Positions:
-        """See `Translator`."""
+        """Converts one result of `reset` or `step`. The observation becomes a frame `[1, *F]`."""
         if self._two_players and "to_play" not in info:
             raise ValueError(
-                f"{self._name} is a game of two, where an observation does not tell who is to move: give the info that reset and step "
-                "return beside it, with its to_play"
+                f"{self._name} is a two-player game, where an observation does not show who is to "
+                "move: give the info that reset and step return, with its to_play"
             )
         player = info.get("to_play", 0)
         if self._two_players and player not in (0, 1):
@@ -157,7 +162,7 @@ class GymTranslator:
         return Positions(frame[None], self._actions.legal(mask, MASK)[None])
 
     def named(self, actions: ActionArray) -> Any:
-        """See `Translator`."""
+        """Converts the trainer's actions to an array, or a list for Dict and Tuple actions."""
         space = self._actions.space
         if isinstance(space, spaces.Discrete):
             return actions + self.first_action
@@ -166,7 +171,7 @@ class GymTranslator:
 
 
 class AtariTranslator:
-    """Takes an Atari game's frames, gray and small as `muzero.make_env` gives them."""
+    """Accepts the preprocessed Atari frames that `muzero.make_env` returns."""
 
     first_action, unit = 0, 1.0
 
@@ -174,25 +179,26 @@ class AtariTranslator:
         self._spec = spec
 
     def positions(self, given: Any, to_play: Any = None) -> Positions:
-        """Observations `[B, *O]`, in an array or a sequence; raises ValueError for others."""
+        """Accepts observations `[B, *O]` as an array or a sequence; else raises ValueError."""
         given, shape = np.asarray(given), self._spec.observation_shape
         if given.shape[1:] != shape:
             raise ValueError(
-                f"{self._spec.name}: observations are [positions, {', '.join(map(str, shape))}], stacked frames with the newest "
-                f"last; these are {list(given.shape)}"
+                f"{self._spec.name}: observations are [positions, {', '.join(map(str, shape))}], "
+                f"stacked frames with the newest last; these are {list(given.shape)}"
             )
         return Positions(given)
 
     def position(self, observation: Any, info: Mapping[str, Any]) -> Positions:
-        """See `Translator`."""
+        """Converts one uint8 frame to `[1, *F]`; raises ValueError for anything else."""
         frame, shape = np.asarray(observation), self._spec.frame_shape
         if frame.dtype != np.uint8 or frame.shape not in (shape, shape[1:]):
             raise ValueError(
-                f"{self._spec.name}: an observation is one frame, uint8 {list(shape)}, as muzero.make_env('atari', "
-                f"'env.game={self._spec.name}') gives it; this is {frame.dtype} {list(frame.shape)}"
+                f"{self._spec.name}: an observation is one frame, uint8 {list(shape)}, as "
+                f"muzero.make_env('atari', 'env.game={self._spec.name}') gives it; this is "
+                f"{frame.dtype} {list(frame.shape)}"
             )
         return Positions(frame.reshape(1, *shape))
 
     def named(self, actions: ActionArray) -> ActionArray:
-        """They are the game's numbers."""
+        """Returns `actions` unchanged, since the game uses the same indices."""
         return actions

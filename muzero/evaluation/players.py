@@ -1,7 +1,8 @@
-"""Players of OpenSpiel games, asked for many games at once.
+"""Players for OpenSpiel games, which choose moves for many games at once.
 
-A player keeps nothing between two moves: what it draws hangs on the game's seed and the number of the move alone. So a game is
-the same whether it is played by itself or among others, and whatever was played before.
+Players keep no state between moves, and their randomness depends only on the game's seed and the
+move number. A game is therefore the same whether it is played alone or in a batch, and regardless
+of earlier games.
 """
 
 import functools
@@ -22,19 +23,19 @@ from muzero.envs.open_spiel_game import load_game
 from muzero.evaluation.agent import BatchedAgent, Positions
 from muzero.evaluation.exact import TOLERANCE, ExactValues, check_kind
 
-# Streams of one game must differ; 0 is not used, since a seed sequence ignores trailing zeros.
+# The random streams of one game must differ. 0 is unused: SeedSequence ignores trailing zeros.
 _PLAYER_STREAM, _EVALUATOR_STREAM = 1, 2
 _MAX_TREE_MEGABYTES = 1_000
 _UCT_C = 2.0
 
 
-class _DrawingPlayer:
-    """Any of the moves that it takes for good ones, all alike."""
+class _SamplingPlayer:
+    """Base class for players that choose uniformly among the moves they consider good."""
 
     num_frames = 1
 
     def select(self, states: Sequence[pyspiel.State], seeds: Sequence[int]) -> list[int]:
-        """See `Player`."""
+        """Returns one action for each state, using that game's seed."""
         chosen = []
         for state, seed in zip(states, seeds, strict=True):
             actions = self._good_moves(state, seed)
@@ -46,16 +47,16 @@ class _DrawingPlayer:
         raise NotImplementedError
 
 
-class RandomPlayer(_DrawingPlayer):
-    """Any legal move, all alike."""
+class RandomPlayer(_SamplingPlayer):
+    """Plays a uniformly random legal move."""
 
     def _good_moves(self, state: pyspiel.State, seed: int) -> list[int]:
         actions: list[int] = state.legal_actions()
         return actions
 
 
-class PerfectPlayer(_DrawingPlayer):
-    """Any of the best moves, all alike."""
+class PerfectPlayer(_SamplingPlayer):
+    """Plays a uniformly random optimal move."""
 
     def __init__(self, solution: ExactValues) -> None:
         self.solution = solution
@@ -64,8 +65,8 @@ class PerfectPlayer(_DrawingPlayer):
         return self.solution.optimal_actions(state)
 
 
-class RolloutPlayer(_DrawingPlayer):
-    """OpenSpiel's UCT with random rollouts and proven wins and losses backed up; a new tree for every move."""
+class RolloutPlayer(_SamplingPlayer):
+    """OpenSpiel's UCT with random rollouts and MCTS-Solver, with a new tree for every move."""
 
     def __init__(self, num_simulations: int) -> None:
         if num_simulations < 1:
@@ -87,21 +88,24 @@ class RolloutPlayer(_DrawingPlayer):
         return [int(bot.step(state))]
 
 
-class AlphaBetaPlayer(_DrawingPlayer):
-    """OpenSpiel's alpha-beta search, which sees `depth` moves ahead and knows nothing of what lies beyond.
+class AlphaBetaPlayer(_SamplingPlayer):
+    """OpenSpiel's alpha-beta search to `depth` moves, without an evaluation heuristic.
 
-    Of moves that come to the same it takes one that wins sooner or loses later, else any of them, all alike.
+    Among equally good moves it prefers faster wins and slower losses, then chooses uniformly.
     """
 
     def __init__(self, game: pyspiel.Game, depth: int) -> None:
-        """Raises ValueError if the game has chance, hidden information, or not two players with opposite interests."""
+        """Raises ValueError unless the game suits alpha-beta search.
+
+        It must be two-player, zero-sum and deterministic, with perfect information.
+        """
         if depth < 1:
             raise ValueError(f"alphabeta:{depth} must see at least 1 move ahead")
         check_kind(game, "alphabeta")
         self.game, self.depth = game, depth
 
     def _good_moves(self, state: pyspiel.State, seed: int) -> list[int]:
-        """Actions of the highest value at full depth, of these the highest one move shallower, and so on."""
+        """Returns the best actions at full depth, breaking ties at each shallower depth."""
         player, actions = state.current_player(), state.legal_actions()
         for ahead in range(self.depth, 0, -1):
             if len(actions) == 1:
@@ -122,7 +126,7 @@ class AlphaBetaPlayer(_DrawingPlayer):
 
 
 class AgentPlayer:
-    """An agent as a player: turns states into stacked observations and asks for all of them at once."""
+    """Adapts an agent to `Player`: converts states to observations and acts on the batch."""
 
     def __init__(self, agent: BatchedAgent, frames: OpenSpielFrames) -> None:
         self.agent = agent
@@ -130,17 +134,17 @@ class AgentPlayer:
         self._frames = frames
 
     def select(self, states: Sequence[pyspiel.State], seeds: Sequence[int]) -> list[int]:
-        """See `Player`; the seeds are not used, an agent draws nothing."""
+        """Returns the agent's action for each state. The seeds are not used."""
         if not states:
             return []
         return self.agent.act(self.observations(states), self.legal(states), states).tolist()
 
     def legal(self, states: Sequence[pyspiel.State]) -> BoolArray:
-        """`[B, A]` legal actions."""
+        """Returns the `[B, A]` legal action masks."""
         return self._frames.legal(states)
 
     def observations(self, states: Sequence[pyspiel.State]) -> npt.NDArray[Any]:
-        """Stacked observations `[B, *O]`, oldest frame first; the first frame of a game stands in for those before it."""
+        """Returns stacked observations `[B, *O]`, oldest first, padded with the first frame."""
         if self.num_frames == 1:
             return self._frames.frames(states)
         past = [
@@ -151,7 +155,7 @@ class AgentPlayer:
 
 
 class StatesTranslator:
-    """Lets an agent be asked about OpenSpiel's states themselves."""
+    """Adapter that lets an agent accept OpenSpiel states directly."""
 
     first_action, unit = 0, 1.0
 
@@ -164,14 +168,14 @@ class StatesTranslator:
 
     @functools.cached_property
     def _player(self) -> AgentPlayer:
-        # Only when it is needed: some things about a game are found out by playing it.
+        # Created lazily, because some properties of a game are measured by playing it.
         return AgentPlayer(self._agent, OpenSpielFrames(self._game, self._config))
 
     def positions(self, given: Any, to_play: Any = None) -> Positions:
-        """Of states, or of observations `[B, *O]`; either tell who is to move.
+        """Converts states, or passes observations `[B, *O]` on. Both include the player to move.
 
         Raises:
-            ValueError: A state is another game's, or no player is to move there.
+            ValueError: A state belongs to another game or has no player to move.
         """
         if isinstance(given, np.ndarray) or not all(
             isinstance(state, pyspiel.State) for state in given
@@ -181,12 +185,13 @@ class StatesTranslator:
         return Positions(self._player.observations(given), self._player.legal(given), given)
 
     def position(self, observation: Any, info: Mapping[str, Any]) -> Positions:
-        """See `Translator`; all that counts is the state, which `info` has if the observation is none."""
+        """Converts one position, given as a state in `observation` or in `info["state"]`."""
         state = observation if isinstance(observation, pyspiel.State) else info.get("state")
         if not isinstance(state, pyspiel.State):
             raise ValueError(
-                f"{self._config.name}: give the info that reset and step of muzero.make_env's games return beside the observation, "
-                "with its state, or a pyspiel.State in place of the observation"
+                f"{self._config.name}: give the info that reset and step of muzero.make_env's "
+                "games return with the observation, with its state, or a pyspiel.State in place "
+                "of the observation"
             )
         return self.positions([state])
 
@@ -201,7 +206,7 @@ class StatesTranslator:
             raise ValueError("it is chance's move; play it first, as muzero.make_env's games do")
 
     def named(self, actions: ActionArray) -> ActionArray:
-        """They are OpenSpiel's numbers."""
+        """Returns `actions` unchanged, since OpenSpiel uses the same indices."""
         return actions
 
 
@@ -210,9 +215,9 @@ def _rules(game: pyspiel.Game) -> tuple[str, dict[str, Any]]:
 
 
 def recent_positions(state: pyspiel.State, count: int) -> list[pyspiel.State]:
-    """The newest `count` positions of a game at which somebody had to move, oldest first, by replaying it.
+    """Replays a game and returns its last `count` decision states, oldest first.
 
-    A game with fewer positions repeats its first.
+    If there are fewer, the first one is repeated.
     """
     past = state.get_game().new_initial_state()
     kept: deque[pyspiel.State] = deque(maxlen=count)
@@ -225,7 +230,7 @@ def recent_positions(state: pyspiel.State, count: int) -> list[pyspiel.State]:
 
 
 def _move_seed(seed: int, state: pyspiel.State, stream: int) -> int:
-    """A 31-bit seed for OpenSpiel's own generators."""
+    """Returns a 31-bit seed for OpenSpiel's random generators."""
     return int(
         np.random.SeedSequence([seed, state.move_number(), stream]).generate_state(1)[0] >> 1
     )

@@ -1,6 +1,7 @@
-"""What the slots of a search stand for: all actions of a position, or some that were sampled there.
+"""Maps the candidate actions ("slots") of a search to actions: all of them, or a sampled subset.
 
-Letters: `B` rows, `N` nodes, `K` slots, `A` actions or numbers of a policy, `D` numbers of an action, `T` numbers of a policy target.
+Shapes: `B` batch size, `N` nodes, `K` candidates, `A` policy outputs, `D` action dimensions, `T`
+size of a policy target.
 """
 
 import numpy as np
@@ -25,14 +26,14 @@ from mcts.tree import Tree
 from muzero.envs.actions import ActionArray, ActionSpec
 
 _WIDE_TEMPERATURE = 2.0
-"""Of the wider policy over categories; in a box it has three times the deviation."""
+"""Temperature of the wider discrete policy. The continuous one triples the standard deviation."""
 
 
 class Slots:
-    """Stands between a search over slots and whoever wants actions: here, with a slot for each action.
+    """Maps a search's candidate indices to actions. This base class has one candidate per action.
 
     Args:
-        model: To search with.
+        model: The model to search with.
     """
 
     def __init__(self, model: Model) -> None:
@@ -41,31 +42,31 @@ class Slots:
     def roots(
         self, root: RootOutput, legal: BoolArray, rng: np.random.Generator | None
     ) -> SampledRoots:
-        """The slots of roots with policies `[B, A]` and legal actions `[B, A]`.
+        """Returns the roots over candidates, given policies `[B, A]` and masks `[B, A]`.
 
-        Without a generator equal positions get equal actions.
+        Without `rng`, equal positions get equal candidates.
         """
         return SampledRoots(root, legal)
 
     def actions(self, slots: npt.NDArray[np.integer]) -> ActionArray:
-        """The actions `[B]` or `[B, D]` that slots `[B]` of the roots stand for."""
+        """Returns the actions (`[B]` or `[B, D]`) of the root candidates `slots` `[B]`."""
         return slots
 
     def first_row(self, slots: npt.NDArray[np.integer]) -> ActionArray:
-        """Like `actions`, for any number of slots of the first root."""
+        """Like `actions`, for any number of candidates of the first root."""
         return slots
 
     def rows_of(self, tree: Tree) -> ActionArray | None:
-        """`[N, D]` the actions that led to the nodes of the first tree, where they are rows of numbers."""
+        """Returns the `[N, D]` actions that lead to the first tree's nodes; None if discrete."""
         return None
 
     def target(self, output: SearchOutput) -> FloatArray:
-        """The policy target `[B, T]` of a finished search, as replay stores it: a probability for each action."""
+        """Returns the policy target `[B, T]` to store: one probability per action."""
         return output.policy
 
 
 class EveryAction(Slots):
-    """A slot for each action."""
+    """One candidate per action."""
 
 
 class _RootSampledModel(SampledModel):
@@ -83,10 +84,10 @@ class _RootSampledModel(SampledModel):
 
 
 class SampledActions(Slots):
-    """A slot for each of `K` actions that are drawn at every position (Sampled MuZero).
+    """`K` candidate actions that are sampled at every node (Sampled MuZero).
 
-    The target of rows is `K` weights and then the `K` actions that they are of; plain actions have one with a probability for
-    each, as any other search makes it.
+    For multi-discrete and continuous actions, the policy target is `K` weights followed by their
+    `K` actions. For discrete actions it has one probability per action, as in any other search.
     """
 
     model: SampledModel
@@ -115,7 +116,7 @@ class SampledActions(Slots):
     def roots(
         self, root: RootOutput, legal: BoolArray, rng: np.random.Generator | None
     ) -> SampledRoots:
-        """See `Slots`."""
+        """Samples the candidates of the roots. Without `rng`, all roots use one fixed key."""
         num_rows = len(legal)
         if rng is None:
             keys = np.repeat(draw_keys(np.random.default_rng(0), 1), num_rows)
@@ -124,16 +125,16 @@ class SampledActions(Slots):
         return self.model.roots(root, keys, None if self._spec.num_coordinates else legal)
 
     def actions(self, slots: npt.NDArray[np.integer]) -> ActionArray:
-        """See `Slots`."""
+        """Returns the sampled actions of the root candidates `slots` `[B]`."""
         return self.model.actions_of(slots)
 
     def first_row(self, slots: npt.NDArray[np.integer]) -> ActionArray:
-        """See `Slots`."""
+        """Returns the sampled actions of any number of candidates of the first root."""
         actions: ActionArray = self.model.actions[0, ROOT_INDEX, slots]
         return actions
 
     def rows_of(self, tree: Tree) -> ActionArray | None:
-        """See `Slots`."""
+        """Returns the `[N, D]` actions that lead to the first tree's nodes; None if discrete."""
         if not self._spec.is_row:
             return None
         parents, slots = tree.parents[0], tree.actions[0]
@@ -141,19 +142,22 @@ class SampledActions(Slots):
         return rows
 
     def target(self, output: SearchOutput) -> FloatArray:
-        """See `Slots`."""
+        """Returns the policy target `[B, T]` in the layout described for this class."""
         actions, weights = self.model.target(output)
         if self._spec.is_row:
             rows = actions.reshape(len(weights), -1).astype(np.float32)
             return np.concatenate((weights.astype(np.float32), rows), axis=1)
         policy = np.zeros((len(weights), self._num_actions), np.float32)
-        # A slot without an action repeats the first one, with no weight.
+        # An unused candidate repeats the first action, with zero weight.
         np.add.at(policy, (np.arange(len(weights))[:, None], actions), weights)
         return policy
 
 
 def make_sampler(actions: ActionSpec, num_actions: int, wide_share: float) -> ActionSampler:
-    """What draws `actions.num_samples` actions; `wide_share` of them come from a wider policy than the network's."""
+    """Returns a sampler of `actions.num_samples` actions.
+
+    The fraction `wide_share` of them comes from a wider policy than the network's.
+    """
     count = actions.num_samples
     if actions.num_coordinates:
         ones = np.ones(actions.num_coordinates)

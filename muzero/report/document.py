@@ -1,4 +1,4 @@
-"""The page: everything in one file, so that it can be kept, sent and opened anywhere."""
+"""The report as a self-contained HTML file that can be archived, shared and opened offline."""
 
 import json
 from html import escape
@@ -12,30 +12,34 @@ _NAMES = {LEARNER_STEP: "learner steps", SECONDS: "time"}
 
 
 def document(title: str, body: str, data: Any = None) -> str:
-    """A whole page; `data` is what its script shows."""
+    """Returns a complete page. `data` is embedded as JSON for its script."""
     own = files("muzero.report") / "page"
     style, script = (
         (own / name).read_text(encoding="utf-8") for name in ("report.css", "report.js")
     )
-    # A text of a game may hold what ends a script.
+    # The text of a game may contain "</script>".
     held = json.dumps(data, separators=(",", ":")).replace("</", "<\\/")
     return (
-        f'<!doctype html><html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width, initial-scale=1">'
+        '<!doctype html><html lang="en"><head><meta charset="utf-8">'
+        '<meta name="viewport" content="width=device-width, initial-scale=1">'
         f"<title>{escape(title)}</title><style>{style}</style></head><body><main><h1>{escape(title)}</h1>{body}</main>"
-        f'<script type="application/json" id="data">{held}</script><script>{script}</script></body></html>\n'
+        f'<script type="application/json" id="data">{held}</script>'
+        f"<script>{script}</script></body></html>\n"
     )
 
 
 def learning_curves(drawn: dict[str, list[str]]) -> str:
-    """Charts over learner steps and over time, of which one set is shown."""
+    """Returns the charts over learner steps and over time, with buttons to switch between them."""
     if not any(drawn.values()):
         return ""
     buttons = "".join(
-        f'<button data-axis="{x}" aria-pressed="{str(x == LEARNER_STEP).lower()}">{_NAMES[x]}</button>'
+        f'<button data-axis="{x}" '
+        f'aria-pressed="{str(x == LEARNER_STEP).lower()}">{_NAMES[x]}</button>'
         for x in drawn
     )
     sets = "".join(
-        f'<div class=charts data-over="{x}"{"" if x == LEARNER_STEP else " hidden"}>{"".join(charts)}</div>'
+        f'<div class=charts data-over="{x}"{"" if x == LEARNER_STEP else " hidden"}>'
+        f"{''.join(charts)}</div>"
         for x, charts in drawn.items()
     )
     return section("Learning curves", f"<p class=choice>over {buttons}</p>{sets}")

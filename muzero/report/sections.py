@@ -1,4 +1,4 @@
-"""The parts of the report that are texts and tables."""
+"""The text and table sections of the report."""
 
 import re
 from collections.abc import Sequence
@@ -17,12 +17,12 @@ _WAIT = re.compile(r"learner/wait_(\w+)_fraction")
 _TIMES = {
     "selfplay": "self-play",
     "learner": "learning",
-    "sampling": "choosing what to learn from",
+    "sampling": "replay sampling",
     "replay": "storing games",
     "reanalyze": "reanalyze",
     "evaluation": "evaluation",
-    "checkpoint": "saving",
-    "gatekeeping": "matches for newer weights",
+    "checkpoint": "checkpointing",
+    "gatekeeping": "gatekeeping matches",
     "waiting for limiter": "waiting for self-play",
     "waiting for assembly": "waiting for batches",
     "waiting for transfer": "waiting for the device",
@@ -30,36 +30,39 @@ _TIMES = {
 
 
 def section(title: str, content: str) -> str:
-    """A part of the page; nothing without content."""
+    """Returns a section of the page, or an empty string if there is no content."""
     return f"<section><h2>{escape(title)}</h2>{content}</section>" if content else ""
 
 
 def table(header: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
-    """Rows below their header; texts are escaped."""
+    """Returns an HTML table with escaped cells, or an empty string if there are no rows."""
     if not rows:
         return ""
     head = "".join(f"<th>{escape(cell)}</th>" for cell in header)
     body = "".join(
         "<tr>" + "".join(f"<td>{escape(cell)}</td>" for cell in row) + "</tr>" for row in rows
     )
-    return f'<div class="wide"><table><thead><tr>{head}</tr></thead><tbody>{body}</tbody></table></div>'
+    return (
+        f'<div class="wide"><table><thead><tr>{head}</tr></thead>'
+        f"<tbody>{body}</tbody></table></div>"
+    )
 
 
 def facts(newest: Row, num_steps: int | None) -> str:
-    """How far the run is, in a line."""
+    """Returns one line on the run's progress."""
     step = _value(newest, "learner_step")
     of = "" if num_steps is None else f" of {num_steps:,} ({step / max(num_steps, 1):.0%})"
-    told = [
+    parts = [
         f"{step:,.0f}{of} learner steps",
         f"{_value(newest, 'env_steps'):,.0f} moves",
         f"{_value(newest, 'selfplay/games'):,.0f} games",
         f"{timedelta(seconds=round(_value(newest, 'time/elapsed_seconds')))} of training",
     ]
-    return f"<p>{', '.join(told)}</p>"
+    return f"<p>{', '.join(parts)}</p>"
 
 
 def results(newest: Row) -> str:
-    """The newest evaluation: a line for each opponent, or the scores of the episodes."""
+    """Returns the newest evaluation: one row per opponent, or the episode scores."""
     tables = result_tables(newest)
     shown = "".join(table(*each) for each in tables)
     if not shown:
@@ -74,12 +77,12 @@ def results(newest: Row) -> str:
     if "evaluation/losing_lines" in newest:
         notes.append(f"{_value(newest, 'evaluation/losing_lines'):,.0f} losing lines")
     if "against" in tables[0].header:
-        notes.append("in brackets 95 % intervals")
+        notes.append("95 % intervals in brackets")
     return f"{shown}<p class=faint>{', '.join(notes)}.</p>"
 
 
 def times(columns: MetricsTable) -> str:
-    """Shares of the whole run's time, the largest first: of this process, or of a fleet's learner."""
+    """Returns the time breakdown of this process or of a fleet's learner, largest first."""
     ends = columns.get("time/elapsed_seconds", np.empty(0))
     seconds = np.diff(ends, prepend=0.0)
     for pattern in (_SHARE, _WAIT):
@@ -96,10 +99,10 @@ def times(columns: MetricsTable) -> str:
         shares = {f"waiting for {cause}": share for cause, share in shares.items()}
         shares["learning"] = max(0.0, 1.0 - sum(shares.values()))
     else:
-        shares["all else"] = max(0.0, 1.0 - sum(shares.values()))
+        shares["other"] = max(0.0, 1.0 - sum(shares.values()))
     bars = [
-        f"<div class=bar><span>{escape(_TIMES.get(name, name))}</span><i style='width:{share * 60:.1f}%'></i>"
-        f"<b>{share:.1%}</b></div>"
+        f"<div class=bar><span>{escape(_TIMES.get(name, name))}</span><i "
+        f"style='width:{share * 60:.1f}%'></i><b>{share:.1%}</b></div>"
         for name, share in sorted(shares.items(), key=lambda item: -item[1])
         if share >= 0.0005
     ]
@@ -107,14 +110,14 @@ def times(columns: MetricsTable) -> str:
 
 
 def settings(found: Settings | None) -> str:
-    """The command, and what it changed in the recipe."""
+    """Returns the command and the settings that differ from the recipe."""
     if found is None:
         return ""
     commands = "\n".join(found.commands)
     shown = f"<pre>{escape(commands)}</pre>" if commands else ""
     if found.differences:
         rows = [list(difference) for difference in found.differences]
-        shown += table(["setting", found.recipe or "by itself", "this run"], rows)
+        shown += table(["setting", found.recipe or "default", "this run"], rows)
     return shown
 
 

@@ -17,21 +17,22 @@ from muzero.report.league import HEADER, league_of
 from muzero.report.settings import Settings, settings_of
 
 REPORT = "report.html"
-_MOST_OF_THE_TIME = 0.02
+_MAX_TIME_FRACTION = 0.02
 _STEPPER = (
-    "<div id=stepper><p id=which class=faint></p><div class=row><select id=games aria-label='Game'></select><button id=back>Back</button>"
-    "<button id=on>Next</button><button id=play>Play</button><span id=told aria-live=polite></span></div><div id=shown></div></div>"
+    "<div id=stepper><p id=which class=faint></p><div class=row><select id=games "
+    "aria-label='Game'></select><button id=back>Back</button><button id=on>Next</button><button "
+    "id=play>Play</button><span id=told aria-live=polite></span></div><div id=shown></div></div>"
 )
 
 
 class ReportWriter:
-    """A writer of metrics (see `muzero.metrics.writers`) that makes the report anew with each evaluation.
+    """Metrics writer (see `muzero.metrics.writers`) that updates the report after evaluations.
 
-    A report that takes long, of a run with many short evaluations, waits until it is a small part of the time; the last one is written in
-    any case.
+    Updates are postponed as needed to keep them a small fraction of the run time, which matters for
+    runs with many short evaluations. The final report is always written.
 
     Args:
-        run_dir: Whose `metrics.jsonl` has the first row already that is written here.
+        run_dir: Its `metrics.jsonl` must already contain the first record passed to `write`.
     """
 
     def __init__(self, run_dir: Path, clock: Callable[[], float] = time.monotonic) -> None:
@@ -41,7 +42,7 @@ class ReportWriter:
         self._next = -float("inf")
 
     def write(self, row: Mapping[str, float], learner_step: int) -> None:
-        """Take the newest row."""
+        """Adds a log record, and updates the report if it is due."""
         if self._has_read:
             self._history.add({"learner_step": learner_step, **row})
         else:
@@ -52,7 +53,7 @@ class ReportWriter:
             self._make()
 
     def close(self) -> None:
-        """Write what is new since the last report."""
+        """Writes the final report."""
         if self._has_read:
             self._make()
 
@@ -65,29 +66,29 @@ class ReportWriter:
         page = make_report(self._run_dir, self._history, self._settings)
         replace_file(self._run_dir / REPORT, page.encode("utf-8", "surrogateescape"))
         now = self._clock()
-        self._is_due, self._next = False, now + (now - start) / _MOST_OF_THE_TIME
+        self._is_due, self._next = False, now + (now - start) / _MAX_TIME_FRACTION
 
 
 def write_report(run_dir: Path) -> Path:
-    """Make the report of a run anew, whether or not it is at work, and return its file."""
+    """Regenerates the report of a running or finished run and returns its path."""
     page = make_report(run_dir, History.of(run_dir), settings_of(run_dir))
     replace_file(run_dir / REPORT, page.encode("utf-8", "surrogateescape"))
     return run_dir / REPORT
 
 
 def make_report(run_dir: Path, history: History, settings: Settings | None) -> str:
-    """The page of a run."""
+    """Returns the HTML of a run's report."""
     newest, table = history.newest, history.table()
     games = games_of(run_dir, int(newest.get("evaluation/learner_step") or 0))
     name = Path(run_dir).absolute()
     body = [
         f"<p class=faint>{escape(str(name))}</p>",
         sections.section(
-            "So far",
+            "Progress",
             sections.facts(newest, settings and settings.num_steps) + sections.results(newest),
         ),
         learning_curves({x: draw(curves(table, x), x) for x in (LEARNER_STEP, SECONDS)}),
-        sections.section("To step through", _STEPPER) if games else "",
+        sections.section("Game viewer", _STEPPER) if games else "",
         sections.section("The learned model", diagnosis_html(run_dir)),
         sections.section("League", sections.table(HEADER, league_of(run_dir))),
         sections.section("Where the time went", sections.times(table)),

@@ -1,6 +1,7 @@
-"""The searches of self-play: in full or fast, with noise or without, from a fresh root or from the tree of the move before.
+"""Self-play searches: full or fast, with or without noise, from a new root or a reused subtree.
 
-Letters: `B` games, `n` of them searched, `A` actions, `K` slots of a search, `T` numbers of a policy target.
+Shapes: `B` games, `n` searched games, `A` actions, `K` candidate actions of a search, `T` size of a
+policy target.
 """
 
 from collections.abc import Callable
@@ -34,70 +35,73 @@ from muzero.inference.slots import EveryAction, Slots
 BoolArray = npt.NDArray[np.bool_]
 RowArray = npt.NDArray[np.intp]
 NO_TREE = -1
-_PREFIX = "tree_"  # of the arrays in a checkpoint
+_PREFIX = "tree_"  # of the array names in a checkpoint
 
 
 class Decision(NamedTuple):
-    """What the searches of `n` positions came to."""
+    """The results of searching `n` positions."""
 
     action: ActionArray
     """`[n]` or `[n, D]` action to play."""
     policy: npt.NDArray[np.floating]
-    """`[n, T]` policy target, see `Slots.target`; 0 where there is none."""
+    """`[n, T]` policy target (see `Slots.target`); 0 where there is none."""
     slot_policy: npt.NDArray[np.floating]
-    """`[n, K]` what the search made of its slots, a fast one too."""
+    """`[n, K]` search policy over the candidate actions, also for fast searches."""
     has_policy: BoolArray
-    """`[n]` whether the search was a full one, and its policy so a target."""
+    """`[n]` whether the search was a full one, whose policy is a training target."""
     root_value: npt.NDArray[np.floating]
-    """`[n]` search value, seen by the player to move."""
+    """`[n]` search value, for the player to move."""
     depth: npt.NDArray[np.floating]
-    """`[n]` mean depth in edges of the simulations."""
+    """`[n]` mean depth of the simulations, in edges."""
     num_simulations: npt.NDArray[np.int32]
-    """`[n]` simulations made."""
+    """`[n]` simulations run."""
 
 
 class CountedModel:
-    """Passes the search's questions on to `model`; one of these for each thread that asks."""
+    """Forwards the search's requests to `model` and counts them. Use one per search thread."""
 
     def __init__(self, model: Model) -> None:
         self._model = model
         self.num_calls = 0
         """Calls since `clear`."""
         self.num_rows = 0
-        """Positions evaluated by them."""
+        """Positions evaluated in those calls."""
 
     def recurrent(self, selection: Selection) -> ModelOutput:
-        """See `mcts.Model`."""
+        """Counts the call and forwards it to the model."""
         self.note(len(selection.row))
         return self._model.recurrent(selection)
 
     def note(self, num_rows: int) -> None:
-        """Count a call of so many rows that was made elsewhere."""
+        """Counts a call with `num_rows` positions."""
         self.num_calls += 1
         self.num_rows += num_rows
 
     def clear(self) -> None:
-        """Count from 0."""
+        """Resets the counts to 0."""
         self.num_calls = self.num_rows = 0
 
 
 class MoveSearcher:
-    """Searches the positions of a move and chooses the actions.
+    """Searches the current positions and chooses the actions.
 
-    Playout caps (KataGo, section 3.1): with probability `full_search_fraction` a position is searched in full, with noise and
-    forced playouts, and its policy is a target; otherwise it is searched fast and without either. Drawn anew for every row
-    and move; full and fast searches share a batch.
+    Playout cap randomization (KataGo, section 3.1): with probability `full_search_fraction` a
+    position gets a full search, with noise and forced playouts, and its policy becomes a target.
+    Otherwise it gets a fast search with neither. This is sampled for every game and move, and full
+    and fast searches share a batch.
 
-    Progressive simulations (MiniZero): `decide` is told how many a full search of this moment makes; a fast one never makes
-    more than that.
+    Progressive simulations (MiniZero): the caller passes the current number of simulations of a
+    full search to `decide`. A fast search never exceeds it.
 
-    With `reuse_subtree` the tree below the move played stays and is searched on. Rows of the search are then those of the
-    games: a row without a position to search gets a single simulation that nobody looks at.
+    With `reuse_subtree`, the subtree below the played move is kept for the next search. The search
+    batch then has one element per game, and a game that needs no search gets a single simulation
+    whose result is ignored.
 
     Args:
-        search: Has room for `B` rows; `settings` are its own. A pair of searches goes with a pair of models.
+        search: Must support `B` games and use `settings`. A `SearchPair` needs a `ModelPair`.
         root_value: `mean`, `policy` or `best`; see `SearchConfig.root_value`.
-        make_slots: What the search's slots stand for, given the model; a pair of searches has a slot for each action.
+        make_slots: Given the model, builds the mapping from search candidates to actions. A
+            `SearchPair` always searches all actions.
     """
 
     def __init__(
@@ -116,19 +120,20 @@ class MoveSearcher:
         self._num_fast = config.fast_simulations
         if self._full_fraction < 1.0 and self._num_fast is None:
             raise ValueError(
-                f"selfplay.full_search_fraction={self._full_fraction:g} needs selfplay.fast_simulations"
+                f"selfplay.full_search_fraction={self._full_fraction:g} needs "
+                "selfplay.fast_simulations"
             )
         self._reuses = config.reuse_subtree
         self._keeps_trees = False
         self.num_simulations_made = 0
-        """By the last `decide`, rows that nobody looks at included."""
+        """Simulations run by the last `decide`, including those whose result was ignored."""
         halves = model.halves if isinstance(model, ModelPair) else (model,)
         self._counted = [CountedModel(half) for half in halves]
         self._slots = make_slots(self._counted[0])
 
     @property
     def network_calls(self) -> tuple[int, int]:
-        """Calls of the network that the last `decide` made, and positions that they evaluated together."""
+        """Network calls made by the last `decide`, and the total positions they evaluated."""
         return (
             sum(model.num_calls for model in self._counted),
             sum(model.num_rows for model in self._counted),
@@ -144,21 +149,23 @@ class MoveSearcher:
         rng: np.random.Generator,
         num_simulations: int,
     ) -> Decision:
-        """Search the positions of `rows` `[n]` of `observation` `[B, *O]` and `legal` `[B, A]`; at least one.
+        """Searches the games at the indices `rows` `[n]`, of which there must be at least one.
 
         Args:
-            states_of: The game states of rows, if the model plays the rules.
-            temperature: `[n]` of the visit counts that the actions are drawn from.
-            num_simulations: Of a full search, at least 1 and at most those that the search has room for.
+            observation: `[B, *O]` observations of all games.
+            legal: `[B, A]` legal action masks of all games.
+            states_of: Returns the simulator states of the given games, if the model uses the rules.
+            temperature: `[n]` temperature for sampling actions from the visit counts.
+            num_simulations: Simulations of a full search, from 1 to the search's capacity.
         """
-        # Kept trees stand in their games' rows; without them those that need no search are left out.
+        # Reused trees stay at their game's index. Otherwise, skip games that need no search.
         batch = np.arange(len(legal)) if self._reuses else rows
         if len(batch) < len(legal):
             observation, legal = observation[batch], legal[batch]
         self._count_roots(len(batch))
         root = plant_roots(self.model, observation, states_of(batch))
-        is_looked_at = np.isin(batch, rows) if self._reuses else np.ones(len(batch), np.bool_)
-        is_full, options = self._caps(is_looked_at, num_simulations, rng)
+        is_needed = np.isin(batch, rows) if self._reuses else np.ones(len(batch), np.bool_)
+        is_full, options = self._caps(is_needed, num_simulations, rng)
         root, legal = self._slots.roots(root, legal, rng)
         noise = draw_noise(self._settings, legal, rng)
         if self._keeps_trees:
@@ -170,7 +177,7 @@ class MoveSearcher:
                 **{field.name: getattr(output, field.name)[rows] for field in fields(output)}
             )
             is_full, legal = is_full[rows], legal[rows]
-        # What was visited because it was forced to be is not played for it either.
+        # Forced playouts must not make an action more likely to be played, either.
         weights = output.policy if self._settings.forced_playouts > 0 else None
         slot = select_actions(output, legal, temperature, rng, weights=weights)
         policy = self._slots.target(output)
@@ -188,7 +195,10 @@ class MoveSearcher:
         )
 
     def follow(self, action: npt.NDArray[np.integer], goes_on: BoolArray) -> None:
-        """After `decide`: `action` `[B]` was played; rows where not `goes_on` `[B]` begin with a fresh tree."""
+        """Keeps the subtrees below the played `action` `[B]` where `goes_on` `[B]` is set.
+
+        Call it after `decide`. The other games start from a new root.
+        """
         if not self._reuses:
             return
         kept = self.search.keep_subtrees(np.where(goes_on, action, NO_TREE).astype(np.int32))
@@ -196,11 +206,11 @@ class MoveSearcher:
         self._keeps_trees = True
 
     def forget(self) -> None:
-        """Begin the next searches with fresh trees: all rows stand at other positions."""
+        """Discards all kept trees, for when the games have jumped to other positions."""
         self._keeps_trees = False
 
     def state(self) -> tuple[dict[str, npt.NDArray[Any]], dict[str, Any] | None]:
-        """Arrays and JSON of the trees that the next searches begin with; empty and None if they begin afresh."""
+        """Returns the arrays and JSON of the kept trees; empty and None if there are none."""
         if not self._keeps_trees:
             return {}, None
         arrays = self.search.kept_state()
@@ -215,10 +225,10 @@ class MoveSearcher:
         observation: npt.NDArray[Any],
         states_of: Callable[[RowArray], list[State] | None],
     ) -> None:
-        """Continue from `state` at the positions `observation` `[B, *O]`; see `decide`.
+        """Restores the result of `state` at the positions `observation` `[B, *O]`.
 
-        Trees of other settings of the search, or with hidden states of another device's or precision's form, are left: the
-        next searches then begin afresh.
+        Trees saved with different search settings, or with latent states in the format of another
+        device or precision, are discarded. The next searches then start from new roots.
         """
         self._keeps_trees = self._reuses and meta == self._tree_kind()
         if not self._keeps_trees:
@@ -253,7 +263,7 @@ class MoveSearcher:
         return run(self.search, self._slots.model, root, legal, noise, **options)
 
     def _count_roots(self, num_rows: int) -> None:
-        """Begin a new count with the call, or one for each half, that evaluates the roots."""
+        """Resets the counts, then counts the root evaluation (one call per half if pipelined)."""
         first = num_rows if len(self._counted) == 1 else split_rows(num_rows)
         for model, rows in zip(self._counted, (first, num_rows - first), strict=False):
             model.clear()
@@ -261,7 +271,7 @@ class MoveSearcher:
                 model.note(rows)
 
     def _tree_kind(self) -> dict[str, Any]:
-        """What saved trees must have in common with those of this search."""
+        """Returns the properties that saved trees must share with this search."""
         settings = self._settings
         return {
             "kind": settings.kind,
@@ -270,15 +280,15 @@ class MoveSearcher:
         }
 
     def _caps(
-        self, is_looked_at: BoolArray, num_full: int, rng: np.random.Generator
+        self, is_needed: BoolArray, num_full: int, rng: np.random.Generator
     ) -> tuple[BoolArray, dict[str, Any]]:
-        """Which rows of the batch are searched in full, and what `Search.begin` is told of it."""
-        count = len(is_looked_at)
+        """Samples which games get a full search; also returns the options for `Search.begin`."""
+        count = len(is_needed)
         is_full = np.ones(count, np.bool_)
         if self._full_fraction < 1.0:
             is_full = rng.random(count) < self._full_fraction
-        if is_full.all() and is_looked_at.all() and num_full == self._settings.num_simulations:
+        if is_full.all() and is_needed.all() and num_full == self._settings.num_simulations:
             return is_full, {}
         num_simulations = np.where(is_full, num_full, min(self._num_fast or 1, num_full))
-        num_simulations[~is_looked_at] = 1
+        num_simulations[~is_needed] = 1
         return is_full, {"num_simulations": num_simulations, "explored": is_full}

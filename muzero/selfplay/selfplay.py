@@ -1,6 +1,6 @@
-"""Self-play: `B` games in lock step, each move searched with the current weights, segments out.
+"""Self-play: plays `B` games in lockstep with the current weights and emits segments.
 
-Letters: `B` games, `A` actions.
+Shapes: `B` games, `A` actions.
 """
 
 from bisect import bisect_right
@@ -31,24 +31,24 @@ from muzero.selfplay.searching import Decision, MoveSearcher
 from muzero.selfplay.tally import Tally, Totals
 
 BEGUN_ANEW = "%s begins new episodes, since its unfinished ones cannot be continued: %s"
-"""What is told of a resumed run: who plays, and why; see `SelfPlay.restore`."""
+"""Log format for a failed `SelfPlay.restore`; the arguments are the actor and the reason."""
 
 
 class SelfPlay:
-    """Plays `B` games in lock step and records them.
+    """Plays `B` games in lockstep and records them.
 
-    Opening moves (see `Openings`) are played without a search; their rows are left out of the search batch (see
-    `MoveSearcher`), so they cost nothing.
+    Opening moves (see `Openings`) are played without a search. Those games are left out of the
+    search batch (see `MoveSearcher`), so they cost nothing.
 
     Example:
         >>> segments = selfplay.play(learner_step=0)   # one move in every game
 
     Args:
-        search: Has room for `B` rows; its settings carry noise and number of simulations.
+        search: Must support `B` games. Its settings define the noise and the simulation count.
         root_value: `mean`, `policy` or `best`; see `SearchConfig.root_value`.
-        make_slots: See `MoveSearcher`.
-        head, tail: Context of a segment, see `Recorder`.
-        opponents: Who else plays, in a league; by default the model plays both sides of every game.
+        make_slots: Given the model, builds the mapping from search candidates to actions.
+        head, tail: Context positions before and after a segment; see `Recorder`.
+        opponents: League opponents. By default the model plays both sides of every game.
     """
 
     def __init__(
@@ -81,7 +81,7 @@ class SelfPlay:
         self._begin(int(env_seed.generate_state(1)[0]))
 
     def _begin(self, seed: int) -> None:
-        """Begin an episode in every row."""
+        """Starts a new episode in every game."""
         env, config = self.env, self._config
         spec, actions = env.spec, env.spec.actions
         if actions.is_row:
@@ -102,28 +102,28 @@ class SelfPlay:
         everyone = np.ones(env.batch_size, np.bool_)
         self._stack.reset_rows(everyone, self._time_step.frame)
         self.openings = Openings(env.batch_size, config)
-        """Which games are still played without a search."""
+        """Tracks which games are still in their opening and need no search."""
         self._exploration = Exploration(env.batch_size, config.exploration, actions)
         self._ladder = EpsilonLadder(env.batch_size, config.epsilon, actions)
         self.moves = np.zeros(env.batch_size, np.int64)
-        """`[B]` of the running episodes."""
-        self._scores = np.zeros(env.batch_size, np.float64)  # of player 0
+        """`[B]` moves played in the current episodes."""
+        self._scores = np.zeros(env.batch_size, np.float64)  # for player 0
         self.openings.draw(everyone, self._rng)
         self._exploration.draw(everyone, self._rng)
         self._opponents.seat(everyone)
 
     @property
     def observation(self) -> npt.NDArray[Any]:
-        """`[B, *O]` observations of the positions to be played now."""
+        """`[B, *O]` observations of the current positions."""
         return self._stack.observation
 
     @property
     def legal(self) -> npt.NDArray[np.bool_]:
-        """`[B, A]` legal actions of the positions to be played now."""
+        """`[B, A]` legal action masks of the current positions."""
         return self._time_step.legal
 
     def play(self, learner_step: int) -> list[Segment]:
-        """Make one move in every game; returns the segments that are complete."""
+        """Plays one move in every game and returns the completed segments."""
         self._opponents.exchange(self.model.version)
         step, observation = self._time_step, self._stack.observation
         is_opening = self.openings.running
@@ -165,7 +165,7 @@ class SelfPlay:
     def _decide(
         self, rows: npt.NDArray[np.intp], observation: npt.NDArray[Any], learner_step: int
     ) -> Decision:
-        """Search the positions of `rows`, each for whoever is to move there."""
+        """Searches the games at the indices `rows`, each with the model of the player to move."""
         legal = self._time_step.legal
         num_simulations = simulations_at(self._config, learner_step, self._settings.num_simulations)
 
@@ -190,7 +190,7 @@ class SelfPlay:
     def _explore(
         self, rows: npt.NDArray[np.intp], decision: Decision
     ) -> tuple[ActionArray, npt.NDArray[np.floating] | float]:
-        """Actions `[n]` of which some are random, and `Segment.behaviour` of them."""
+        """Replaces some actions `[n]` with random ones; also returns `Segment.behaviour`."""
         legal, chosen, chances = self._time_step.legal[rows], decision.action, decision.policy
         for explorer in (self._exploration, self._ladder):
             chances = explorer.mix(rows, chances, legal)
@@ -201,7 +201,7 @@ class SelfPlay:
         return chosen, np.where(decision.has_policy, made, UNKNOWN)
 
     def _states(self, rows: npt.NDArray[np.integer]) -> list[State] | None:
-        """States of `rows`, where the model plays the rules."""
+        """Returns the simulator states of the games `rows`, if the model uses the rules."""
         return (
             states_of(self.env, rows.tolist())
             if isinstance(self._searcher.model, RulesModel)
@@ -209,7 +209,7 @@ class SelfPlay:
         )
 
     def report(self) -> dict[str, float]:
-        """Means since the last report, under the names of the metrics reference."""
+        """Returns the totals, and the means since the last report, by metric name."""
         totals = {
             "selfplay/games": self.totals.games,
             "selfplay/env_steps": self.totals.env_steps,
@@ -218,7 +218,7 @@ class SelfPlay:
         return totals | self._tally.report(self.env.spec.num_players) | self._opponents.report()
 
     def state(self) -> tuple[dict[str, npt.NDArray[Any]], dict[str, Any]]:
-        """Arrays and JSON that `restore` continues from, bit for bit."""
+        """Returns the arrays and JSON from which `restore` continues exactly."""
         trees, tree_kind = self._searcher.state()
         arrays = self._recorder.state() | trees
         arrays |= {
@@ -238,14 +238,18 @@ class SelfPlay:
         return arrays, meta | league
 
     def restore(self, arrays: dict[str, npt.NDArray[Any]], meta: dict[str, Any]) -> str | None:
-        """Continue from `state`; returns why its unfinished episodes cannot be continued and new ones begin, or None."""
+        """Restores the result of `state`.
+
+        Returns:
+            None, or the reason why the unfinished episodes had to be replaced by new ones.
+        """
         self._rng.bit_generator.state = meta["rng"]
         self.totals = Totals(**meta["totals"])
         self._tally.restore(meta["sums"])
         self._opponents.restore(meta)
         try:
             self._restore_episodes(arrays, meta)
-        except Exception as error:  # the environment is the user's, and may have changed in any way
+        except Exception as error:  # the user's environment may have changed in any way
             self._begin(int(self._rng.integers(2**32)))
             self._searcher.forget()
             is_ours = type(error) is ValueError
@@ -260,7 +264,9 @@ class SelfPlay:
         left, most = arrays["opening_left"], Openings.most_moves(self._config)
         longest = int((arrays["moves"] + left)[left > 0].max(initial=0))
         if longest > most:
-            raise ValueError(f"an opening of {longest} moves had begun, and {most} are at most now")
+            raise ValueError(
+                f"an opening of {longest} moves had begun, and at most {most} are allowed now"
+            )
         self._time_step = self.env.restore(meta["env"])
         self._recorder.restore(arrays)
         self._stack.restore(arrays["observation"])
@@ -278,11 +284,11 @@ class SelfPlay:
         after: TimeStep,
         observation: npt.NDArray[Any],
     ) -> list[Segment]:
-        """Record what the moves brought, and move on to the next positions."""
+        """Records the results of the moves and advances to the next positions."""
         ended = after.terminated | after.truncated
         next_to_play, final_value = after.to_play, None
         if after.truncated.any():
-            final_value, next_to_play = self._value_behind_cut(after, observation)
+            final_value, next_to_play = self._value_after_truncation(after, observation)
         segments = self._recorder.outcome(
             reward=after.reward,
             next_to_play=next_to_play,
@@ -306,17 +312,21 @@ class SelfPlay:
         self._time_step = after
         return segments
 
-    def _value_behind_cut(
+    def _value_after_truncation(
         self, after: TimeStep, observation: npt.NDArray[Any]
     ) -> tuple[npt.NDArray[np.float32], npt.NDArray[np.int32]]:
-        """`[B]` network value of the states that were cut off, and who moves there."""
+        """Returns the `[B]` bootstrap values and players to move after truncation."""
         if after.final_frame is None or after.final_to_play is None:
-            raise AssertionError(f"{self.env.spec.name}: truncated rows without their final frame")
-        cut = np.flatnonzero(after.truncated)
+            raise AssertionError(
+                f"{self.env.spec.name}: truncated episodes without their final frame"
+            )
+        truncated_rows = np.flatnonzero(after.truncated)
         channels = self.env.spec.frame_shape[0]
-        behind = np.concatenate([observation[cut][:, channels:], after.final_frame[cut]], axis=1)
+        following = np.concatenate(
+            [observation[truncated_rows][:, channels:], after.final_frame[truncated_rows]], axis=1
+        )
         value = np.zeros(len(after.truncated), np.float32)
-        value[cut] = self.model.values(behind)
+        value[truncated_rows] = self.model.values(following)
         return value, np.where(after.truncated, after.final_to_play, after.to_play)
 
     def _temperature(
@@ -324,7 +334,8 @@ class SelfPlay:
     ) -> npt.NDArray[np.float64]:
         config = self._config
         if self._settings.kind == "gumbel":
-            # Gumbel's own choice is already a sample of the improved policy (Danihelka et al., section 3).
+            # Gumbel's choice is already a sample of the improved policy (Danihelka et al., section
+            # 3).
             return np.zeros(len(rows))
         stage = bisect_right(config.temperature_steps, learner_step)
         temperature = np.full(len(rows), config.temperatures[stage])
@@ -339,10 +350,10 @@ class SelfPlay:
 
 
 def simulations_at(config: SelfPlayConfig, learner_step: int, num_simulations: int) -> int:
-    """Simulations of a full search of self-play at a learner step.
+    """Returns the simulations of a full self-play search at a learner step.
 
     Args:
-        num_simulations: What holds behind the last stage of `selfplay.progressive_simulations`.
+        num_simulations: The number after the last stage of `selfplay.progressive_simulations`.
     """
     stages = (*config.progressive_simulations, num_simulations)
     return stages[bisect_right(config.progressive_steps, learner_step)]

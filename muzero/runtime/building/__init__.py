@@ -1,1 +1,1 @@
-"""What `muzero.runtime.build` needs to make a run's objects from its config."""
+"""Helpers that `muzero.runtime.build` uses to create a run's objects from its config."""

@@ -1,18 +1,18 @@
-"""What torch computes on, and how."""
+"""Device selection and process-wide torch settings."""
 
 import numpy as np
 import torch
 
 
 def configure_torch(num_threads: int) -> None:
-    """Set torch up in this process, before it computes: CPU threads, and denormal numbers as zero.
+    """Sets torch's CPU threads and flushes denormals to zero. Call it before any computation.
 
-    Weight decay and Adam's averages drive the weights of dead units into the denormal range, where an x86 core takes
-    about a hundred cycles per operation; a learner step then takes ten times as long. Threads started later inherit
-    the mode.
+    Weight decay and Adam's moving averages drive the weights of dead units into the denormal range,
+    where an x86 core needs about a hundred cycles per operation and a learner step takes ten times
+    as long. Threads started later inherit the mode.
 
     Raises:
-        ValueError: There is no such number of threads.
+        ValueError: `num_threads` is below 1.
     """
     if num_threads < 1:
         raise ValueError(f"threads={num_threads} must be at least 1")
@@ -24,10 +24,10 @@ def configure_torch(num_threads: int) -> None:
 
 
 def choose_device(name: str) -> torch.device:
-    """The device that `runtime.device` asks for.
+    """Returns the device that `runtime.device` selects.
 
     Raises:
-        ValueError: If there is no such device here.
+        ValueError: The device does not exist on this machine.
     """
     if name == "auto":
         return torch.device("cuda" if torch.cuda.is_available() else "cpu")
@@ -37,11 +37,12 @@ def choose_device(name: str) -> torch.device:
         raise ValueError(f"device {name!r} must be auto, cpu, cuda or cuda:<number>") from error
     if device.type == "cuda" and not torch.cuda.is_available():
         raise ValueError(
-            f"runtime.device={name} needs CUDA, which torch {torch.__version__} does not find on this machine; "
-            "use runtime.device=cpu, or auto to take what is there"
+            f"runtime.device={name} needs CUDA, which torch {torch.__version__} does not find on "
+            "this machine; use runtime.device=cpu, or auto to use what is available"
         )
     if device.type == "cuda" and (device.index or 0) >= (count := torch.cuda.device_count()):
         raise ValueError(
-            f"runtime.device={name}: this machine shows {count} GPU(s), counted from 0; take cuda:{count - 1}, or a lower number"
+            f"runtime.device={name}: this machine shows {count} GPU(s), counted from 0; take "
+            f"cuda:{count - 1}, or a lower number"
         )
     return device

@@ -1,4 +1,4 @@
-"""What a run's network is made for."""
+"""Derives the network's specification from the environment."""
 
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
@@ -6,16 +6,16 @@ from muzero.network.base import NetworkSpec
 
 
 def network_spec(config: Config, spec: EnvSpec) -> NetworkSpec:
-    """What the network has to know of the environment.
+    """Returns the properties of the environment that the network is built from.
 
     Raises:
-        ValueError: If the game needs a turn head and the config refuses it.
+        ValueError: The game needs a turn head and the config disables it.
     """
     needs_turn_head = spec.turn_order == "repeated"
     if needs_turn_head and config.network.turn_head is False:
         raise ValueError(
-            f"network.turn_head=false cannot play {spec.name}: a player may move twice in a row there, so the "
-            "network has to predict who moves next; set it to null or true"
+            f"network.turn_head=false cannot play {spec.name}: a player may move twice in a row "
+            "there, so the network has to predict who moves next; set it to null or true"
         )
     return NetworkSpec(
         observation_shape=spec.observation_shape,

@@ -15,11 +15,11 @@ logger = logging.getLogger(__name__)
 MOVES_PER_WARMUP_MOVE = 4
 """Limits the probe relative to `replay.min_size`."""
 LONG_PROBE = 8
-"""Factor by which the probe grows to finish long episodes, and for each action repeat that it tries."""
+"""Factor by which the probe grows to finish long episodes, and for each action repeat tried."""
 LONGEST_EPISODE = 50_000
 """Steps after which the probe gives up on an episode, whatever its time limit."""
 BUDGET_FRACTION = 0.1
-"""Of `replay.max_env_steps`, for all probing together."""
+"""Fraction of `replay.max_env_steps` that all probing together may use."""
 RESET_CHECK_MOVES = 8
 
 
@@ -39,14 +39,14 @@ class Probe:
         self._trials: dict[int, Trial] = {}
 
     def trial(self, env: EnvConfig, discount: float = 1.0) -> Trial:
-        """Returns the results of random play in `env`, over whole episodes where that is affordable."""
+        """Returns the results of random play in `env`, over whole episodes if affordable."""
         repeat = _repeat(env)
         if repeat not in self._trials:
             self._trials[repeat] = self._whole_episodes(env)
         return replace(self._trials[repeat], discount=discount)
 
     def report(self, env: EnvConfig) -> None:
-        """Logs the faults that random play shows in the environment, and the steps that it took."""
+        """Logs the problems that random play revealed, and the number of steps it used."""
         if isinstance(env, OpenSpielConfig):  # cheap, although no setting depends on it
             if self._budget is None:
                 trial = self._play(env, self._num_moves, self._num_rows)
@@ -81,20 +81,21 @@ class Probe:
         )
         each, rows, unit = LONG_PROBE * self._num_moves, self._num_rows, max(repeats)
         if self._budget is not None:
-            # One share is kept for the probe with the chosen repeat.
+            # Reserve an equal part for the probe with the chosen repeat.
             each, rows = min(each, self._left // (len(repeats) + 1)) // unit * unit, 1
-        # A multiple of every repeat: otherwise rounding lets only some of them reach a fixed horizon.
+        # A multiple of every repeat, or rounding would let only some reach a fixed horizon.
         length = -(-max(each // rows, limit, 1) // unit) * unit
         if self._budget is not None and length > each:
             logger.info(
-                "%s: random moves found no reward, and replay.max_env_steps is too small to try repeated actions; "
-                "set env.action_repeat if single actions have too little effect",
+                "%s: random moves found no reward, and replay.max_env_steps is too small to try "
+                "repeated actions; set env.action_repeat if single actions have too little effect",
                 env.name,
             )
             return {}
         rows = max(1, min(rows, each // length))
         logger.info(  # a slow simulator takes minutes
-            "%s: random moves found no reward; trying repeated actions for about %s steps (env.action_repeat=1 skips this)",
+            "%s: random moves found no reward; trying repeated actions for about %s steps "
+            "(env.action_repeat=1 skips this)",
             env.name,
             f"{len(repeats) * rows * length:,}",
         )

@@ -1,4 +1,4 @@
-"""The replay that a run's config asks for. Nothing here needs torch: a shard of a fleet does without it."""
+"""Creates a run's replay buffer. Avoids importing torch, which replay shards do not load."""
 
 import numpy as np
 
@@ -10,10 +10,10 @@ from muzero.replay.buffer import ReplayBuffer
 def make_replay(
     config: Config, spec: EnvSpec, *, insert_quantum: int, seed: np.random.SeedSequence
 ) -> ReplayBuffer:
-    """An empty buffer.
+    """Returns an empty replay buffer.
 
     Args:
-        insert_quantum: Most positions inserted at once.
+        insert_quantum: Maximum number of positions inserted at once.
     """
     return ReplayBuffer(
         spec,

@@ -1,4 +1,4 @@
-"""Which searches look at all actions, and which at a sample of them."""
+"""Decides which searches consider all actions and which sample a subset."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -9,11 +9,11 @@ from muzero.envs.base import EnvSpec
 from muzero.inference.slots import EveryAction, SampledActions, Slots
 
 DEFAULT_SAMPLES = 20
-"""Actions that a search draws at a position where nobody can look at all."""
+"""Default number of actions sampled per node for multi-discrete and continuous actions."""
 
 
 def with_samples(spec: EnvSpec, search: SearchConfig) -> EnvSpec:
-    """`spec` with the number of actions that a search draws at a position, if it does not look at all."""
+    """Returns `spec` with the number of actions to sample per node, if the search samples."""
     number = search.num_sampled_actions
     if number is None:
         number = DEFAULT_SAMPLES if spec.actions.is_row else 0
@@ -21,9 +21,9 @@ def with_samples(spec: EnvSpec, search: SearchConfig) -> EnvSpec:
 
 
 def num_samples(spec: EnvSpec, *, trains: bool) -> int:
-    """Actions that a search draws at a position; 0 where it looks at all.
+    """Returns the number of actions sampled per node; 0 if the search considers all.
 
-    Numbered actions are sampled in training alone, if at all: agents that play look at every one.
+    Discrete actions are sampled only in training, if at all. Evaluation considers all of them.
     """
     return spec.actions.num_samples if trains or spec.actions.is_row else 0
 
@@ -39,7 +39,7 @@ def with_known_depth(settings: SearchSettings, spec: EnvSpec) -> SearchSettings:
 def slots_maker(
     spec: EnvSpec, search: SearchConfig, settings: SearchSettings, batch_size: int, *, trains: bool
 ) -> Callable[[Model], Slots]:
-    """What the slots of such a search stand for, given its model."""
+    """Returns a function that builds the candidate-to-action mapping for a model."""
     if num_samples(spec, trains=trains) == 0:
         return EveryAction
 

@@ -1,6 +1,7 @@
-"""Action repeat, discount, reward scale, supports and chance codes that fit the environment, where the settings leave them open.
+"""Chooses unset action repeat, discount, reward scale, supports and chance codes automatically.
 
-A network learns values best when they are about 1 and the support's atoms are finer than what moves are worth.
+A network learns values best when they are of order 1 and the support's atoms are finer than the
+value differences between moves.
 """
 
 import logging
@@ -22,26 +23,26 @@ from muzero.runtime.building.probe import Probe
 logger = logging.getLogger(__name__)
 
 SHORTEST_VIEW, LONGEST_VIEW = 10.0, 100.0
-"""Steps."""
+"""Limits of the effective horizon, in steps."""
 LEAST_REACH = 10.0
-"""How far values reach at least, in returns of random play: what nobody has found yet may be worth more."""
+"""Minimum value range, in random-play returns: undiscovered behavior may earn much more."""
 LONGER = 10
-"""An agent's episodes may last so many times as long as those of random play."""
+"""Factor by which an agent's episodes may be longer than those of random play."""
 UNSEEN_REACH = 100.0
-"""How far they reach where random play earns nothing."""
+"""Value range if random play earns no reward."""
 FINEST_PLAIN = 4.0
-"""Values of up to so much are not transformed; with chance codes, of up to `LARGEST_PLAIN`."""
+"""Values up to this size are not transformed. With chance codes the limit is `LARGEST_PLAIN`."""
 REPEATS = (1, 2, 4, 8, 16, 32)
-"""Action repeats to compare where single actions lead nowhere; 1 is the control."""
+"""Action repeats to compare if single actions find nothing; 1 is the control."""
 ENOUGH_ENDS = 0.5
-"""Of the ends that the best number finds: with so many a smaller one is taken, which steers more finely."""
+"""A smaller repeat, which gives finer control, needs this fraction of the best's terminations."""
 FINEST_RANGE, WIDEST_RANGE = 0.02, 0.2
-"""Of values, that a search stretches to [0, 1] at least; between them it is a share of the largest reward."""
+"""Limits of `search.min_value_range`. Between them it is a fraction of the largest reward."""
 RANGE_SHARE = 0.25
 ATOMS_PER_UNIT = 8
 TRANSFORMED_ATOMS_PER_UNIT = 16
 NUM_CODES = 32
-"""For chance (Stochastic MuZero, appendix)."""
+"""Default number of chance codes (Stochastic MuZero, appendix)."""
 
 
 def fit_action_repeat(config: Config, probe: Probe | None = None) -> tuple[Config, str | None]:
@@ -63,25 +64,26 @@ def fit_action_repeat(config: Config, probe: Probe | None = None) -> tuple[Confi
             times = next(number for number in REPEATS if ends[number] >= ENOUGH_ENDS * most)
         if times > 1:
             reason = (
-                f"random moves ended {ends[1]} episodes, and {ends[times]} in as many steps when each was played {times} "
-                f"times in a row: env.action_repeat={times}"
+                f"random moves ended {ends[1]} episodes, and {ends[times]} in as many steps when "
+                f"each was played {times} times in a row: env.action_repeat={times}"
             )
     return replace(config, env=replace(env, action_repeat=times)), reason
 
 
 def fit_normalization(config: Config, probe: Probe | None = None) -> tuple[Config, str | None]:
-    """Returns `config` with the statistics for `env.normalize_observations`, and a message about them."""
+    """Returns `config` with the statistics for `env.normalize_observations`, and a log message."""
     env = config.env
     if not isinstance(env, GymConfig) or not env.normalize_observations:
         return config, None
-    from muzero.envs.gym_row import make_row  # other games need no Gymnasium
+    from muzero.envs.gym_row import make_row  # Gymnasium is imported only here
 
     with make_row(env) as row:
         selected = row.frames.normalizable
     if not selected.any():
         return (
             config,
-            "env.normalize_observations has no effect: all observations are discrete, bool or uint8",
+            "env.normalize_observations has no effect: all observations are discrete, bool or "
+            "uint8",
         )
     moments = (probe or Probe(config)).trial(env).moments
     assert moments is not None
@@ -92,19 +94,25 @@ def fit_normalization(config: Config, probe: Probe | None = None) -> tuple[Confi
 
 
 def fit_discount(config: Config, max_episode_steps: int | None) -> Config:
-    """`config` with a discount per step whose view, 1 / (1 - discount), is half of the longest episode; the same if it has one.
+    """Returns `config` with a discount, unless it already has one.
 
-    With a longer view moves that lead to the aim hardly differ in value from detours, and a greedy agent walks in circles.
+    The effective horizon, 1 / (1 - discount), is set to half of the longest episode. With a longer
+    horizon, direct moves and detours have almost the same value, and a greedy agent walks in
+    circles.
     """
     if config.targets.discount is not None:
         return config
-    view = LONGEST_VIEW if max_episode_steps is None else max_episode_steps / 2
-    discount = 1.0 - 1.0 / min(max(view, SHORTEST_VIEW), LONGEST_VIEW)
+    horizon = LONGEST_VIEW if max_episode_steps is None else max_episode_steps / 2
+    discount = 1.0 - 1.0 / min(max(horizon, SHORTEST_VIEW), LONGEST_VIEW)
     return replace(config, targets=replace(config.targets, discount=round(discount, 3)))
 
 
 def fit_scales(config: Config, probe: Probe | None = None) -> tuple[Config, str | None]:
-    """`config` with what it leaves open of chance codes, reward scale, supports and `search.min_value_range`, and a sentence on why, or None."""
+    """Chooses unset chance codes, reward scale, supports and `search.min_value_range`.
+
+    Returns:
+        The completed config, and a message that explains the choices (None if there were none).
+    """
     env = config.env
     if not isinstance(env, GymConfig):
         return config, None
@@ -119,17 +127,18 @@ def fit_scales(config: Config, probe: Probe | None = None) -> tuple[Config, str 
         learned = _with_codes(config)
         obstacles = _obstacles(learned) if trial.stochastic else []
         if obstacles:
-            chosen.append(f"what chance does is not learned, since {obstacles[0]}")
+            chosen.append(f"chance outcomes are not learned, since {obstacles[0]}")
         env = replace(env, stochastic=trial.stochastic and not obstacles)
         config = replace(learned if env.stochastic else config, env=env)
     if env.stochastic:
         number = config.network.num_chance_codes
-        chosen.append(f"what chance does is learned as network.num_chance_codes={number}")
+        chosen.append(f"chance outcomes are learned as network.num_chance_codes={number}")
     if scale is None:
         if trial.finished == 0.0:
             logger.warning(
-                "%s: no episode ended within %s random moves, so the reward scale and the supports do not account for "
-                "rewards that come later. If there are any, set env.return_bounds=[lowest,highest] or env.reward_scale",
+                "%s: no episode ended within %s random moves, so the reward scale and the "
+                "supports do not account for rewards that come later. If there are any, set "
+                "env.return_bounds=[lowest,highest] or env.reward_scale",
                 env.name,
                 f"{trial.longest:,}",
             )
@@ -137,44 +146,49 @@ def fit_scales(config: Config, probe: Probe | None = None) -> tuple[Config, str 
         chosen.append(f"rewards are multiplied by env.reward_scale={scale:g}")
         chosen.append(f"values may reach {reach:.3g}")
     if config.search.min_value_range is None:
-        # Noise of a network's values is small beside a rare large reward, not beside the many small ones of a long episode.
+        # The network's value noise is small compared with a rare large reward, but not with the
+        # many small rewards of a long episode.
         part = RANGE_SHARE * trial.largest_reward * scale
         smallest = _round(min(max(part, FINEST_RANGE), WIDEST_RANGE))
         config = replace(config, search=replace(config.search, min_value_range=smallest))
-        chosen.append(f"differences in value count from search.min_value_range={smallest:g} on")
+        chosen.append(f"values are normalized with search.min_value_range={smallest:g}")
     if not chosen:
         return config, None
     return config, (
-        f"{trial.num_steps:,} random moves brought rewards of up to {trial.largest_reward:g} and returns of up to "
-        f"{trial.largest_return:.3g}: {'; '.join(chosen)}"
+        f"{trial.num_steps:,} random moves gave rewards of up to {trial.largest_reward:g} and "
+        f"returns of up to {trial.largest_return:.3g}: {'; '.join(chosen)}"
     )
 
 
 def _with_codes(config: Config) -> Config:
-    """`config` with chance codes, if it has none."""
+    """Returns `config` with the default number of chance codes, if it has none."""
     number = config.network.num_chance_codes or NUM_CODES
     return replace(config, network=replace(config.network, num_chance_codes=number))
 
 
 def _obstacles(config: Config) -> list[str]:
-    """What keeps a run with chance codes from beginning."""
+    """Returns the problems that would prevent a run with chance codes."""
     spec = network_spec(config, make_spec(config.env))
     return [*problems(config), *network_problems(config.network, spec)]
 
 
 def _scaled(config: Config, env: GymConfig, trial: Trial) -> tuple[Config, float, float]:
-    """`config` with a reward scale, and supports where it has none; the scale, and the largest return to be ready for."""
+    """Chooses the reward scale and any unset supports.
+
+    Returns:
+        The config, the scale, and the largest return that the supports must cover.
+    """
     furthest = max(map(abs, env.return_bounds or [math.inf]))
     is_known = 0.0 < furthest < math.inf
     unit = trial.largest_return or (furthest if is_known else 1.0)
     scale = _round(1.0 / unit)
-    reach = furthest * scale if is_known else _reach(trial, config.targets.gamma)
+    reach = furthest * scale if is_known else _largest_return(trial, config.targets.gamma)
     config = replace(config, env=replace(env, reward_scale=scale))
     network = config.network
     if network.value_support_max is None and network.reward_support_max is None:
         is_transformed = network.support_transform
         if is_transformed is None:
-            # Values are means over what chance does, and means of squashed returns come out too low.
+            # Values are expectations over chance, and the mean of transformed returns is too low.
             has_chance = config.network.num_chance_codes > 0
             is_transformed = reach > (LARGEST_PLAIN if has_chance else FINEST_PLAIN)
         # Rounded up, since the scale is rounded too.
@@ -194,8 +208,8 @@ def _scaled(config: Config, env: GymConfig, trial: Trial) -> tuple[Config, float
     return config, scale, reach * unit
 
 
-def _reach(trial: Trial, discount: float) -> float:
-    """Largest return to be ready for, in returns of random play: its rewards for as long as an agent may last."""
+def _largest_return(trial: Trial, discount: float) -> float:
+    """Estimates the largest return, in random-play returns, if its rewards lasted much longer."""
     if trial.largest_return == 0.0:
         return UNSEEN_REACH
     horizon = min(1.0 / max(1.0 - discount, 1e-3), LONGER * trial.longest)
@@ -203,5 +217,5 @@ def _reach(trial: Trial, discount: float) -> float:
 
 
 def _round(scale: float) -> float:
-    """To two digits, so that people can read it."""
+    """Rounds to two significant digits, for readability."""
     return float(f"{scale:.1e}")

@@ -1,4 +1,4 @@
-"""The search's own record from the settings of a config."""
+"""Builds `mcts.SearchSettings` from a run's config."""
 
 from dataclasses import fields
 
@@ -6,7 +6,7 @@ from mcts import SearchSettings
 from muzero.config.schema import SearchConfig
 
 MOST_SIMULATIONS = 65_535
-"""As many as a tree of float32 can number."""
+"""The most nodes that a float32 tree can index."""
 MOST_CONSIDERED = 16
 """Upper limit of the derived number of root actions under Gumbel (Danihelka et al., 2022)."""
 
@@ -19,18 +19,22 @@ def search_settings(
     forced_playouts: float = 0.0,
     stop_early: bool = False,
 ) -> SearchSettings:
-    """The search's own record, with a role's number of simulations if it sets one, and chance nodes if the network has codes.
+    """Returns the search settings for one role, with chance nodes if the network has codes.
 
-    Forced playouts explore and early stops leave policies unfinished: the one is for self-play, the other for evaluation.
+    Args:
+        num_simulations: The role's number of simulations; None uses `search.num_simulations`.
+        forced_playouts: Adds exploration, so it is for self-play only.
+        stop_early: Leaves policies unfinished, so it is for evaluation only.
 
     Raises:
-        ValueError: There are more than `MOST_SIMULATIONS`.
+        ValueError: There are more than `MOST_SIMULATIONS` simulations.
     """
     if num_simulations is None:
         num_simulations = search.num_simulations
     if num_simulations > MOST_SIMULATIONS:
         raise ValueError(
-            f"{num_simulations:,} simulations a move are asked for: give {MOST_SIMULATIONS:,} or fewer"
+            f"{num_simulations:,} simulations a move are asked for: give {MOST_SIMULATIONS:,} or "
+            "fewer"
         )
     names = [field.name for field in fields(SearchSettings)]
     shared = {name: getattr(search, name) for name in names if hasattr(search, name)}

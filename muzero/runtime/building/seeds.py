@@ -1,4 +1,4 @@
-"""Where each role of a run has its randomness from."""
+"""Derives the seed of each role from the run's seed."""
 
 from enum import IntEnum
 
@@ -8,7 +8,7 @@ from muzero.config.schema import Config
 
 
 class Role(IntEnum):
-    """Branches of a run's seed; a role's number never changes, so adding one leaves the others' randomness alone."""
+    """Branches of a run's seed. The numbers never change, so a new role affects no other role."""
 
     NETWORK = 0
     SELFPLAY = 1
@@ -21,10 +21,10 @@ class Role(IntEnum):
 
 
 def role_seed(config: Config, role: Role, *branch: int) -> np.random.SeedSequence:
-    """The seed of a role: all are branches of the run's one seed. A fleet's roles branch on, by index and incarnation."""
+    """Returns a role's branch of the run's seed. Fleet roles add their index and incarnation."""
     return np.random.SeedSequence(config.seed, spawn_key=(int(role), *branch))
 
 
 def role_number(config: Config, role: Role, *branch: int) -> int:
-    """The seed of a role as one number, for those who take no sequence."""
+    """Returns a role's seed as an integer, for code that does not accept a SeedSequence."""
     return int(role_seed(config, role, *branch).generate_state(1)[0])
