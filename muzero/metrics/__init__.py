@@ -1,4 +1,4 @@
-"""Metrics of a run: collected between two rows, reduced once, and written by one logger."""
+"""Run metrics: collected over a logging interval, reduced once, and written by one logger."""
 
 from muzero.metrics.file import Row, read_rows
 from muzero.metrics.logger import (

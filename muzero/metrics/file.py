@@ -1,4 +1,4 @@
-"""`metrics.jsonl`: one JSON object per line, whole again after any kill."""
+"""`metrics.jsonl`: one JSON log record per line, repaired after the process is killed."""
 
 import json
 import logging
@@ -13,11 +13,11 @@ from muzero.host.durable import replace_file
 logger = logging.getLogger(__name__)
 
 Row = dict[str, float | int | None]
-"""Metric names and numbers; null where a number was not finite."""
+"""A log record: values by metric name, with null for values that were not finite."""
 
 
 class MetricsFile:
-    """Rows appended to a file and flushed; what a kill has torn is repaired when the file is opened."""
+    """Appends log records to a file, unbuffered. Partial lines are dropped when it is opened."""
 
     def __init__(self, path: Path):
         self.path = path
@@ -28,7 +28,7 @@ class MetricsFile:
             logger.warning("%s: dropped %d torn line(s)", path, torn)
 
     def append(self, row: Mapping[str, Any]) -> None:
-        """Add a row. A full disk costs the row and a warning, not the run."""
+        """Appends a record. On a full disk it is dropped with a warning, and the run continues."""
         line = json.dumps(row, allow_nan=False).encode() + b"\n"
         start = self._file.tell()
         try:
@@ -37,7 +37,9 @@ class MetricsFile:
                 raise OSError(f"only {written} of {len(line)} bytes were written")
         except OSError as error:
             if not self._failing:
-                logger.warning("%s: rows are lost until this is over: %s", self.path, error)
+                logger.warning(
+                    "%s: log records are dropped until writing works again: %s", self.path, error
+                )
             self._failing = True
             self._file.truncate(start)
             self._file.seek(start)
@@ -46,18 +48,18 @@ class MetricsFile:
         self.num_rows += 1
 
     def keep(self, keeps: Callable[[int, Row], bool]) -> None:
-        """Keep the rows for which `keeps(index, row)` holds and drop the others."""
+        """Keeps only the records for which `keeps(index, row)` is true."""
         self._file.close()
         self._filter(keeps)
 
     def close(self) -> None:
-        """Close the file."""
+        """Closes the file."""
         self._file.close()
 
     def _filter(self, keeps: Callable[[int, Row], bool]) -> int:
-        """Drop torn lines and rows that are not to be kept, and open the file; returns how many lines were dropped.
+        """Drops partial lines and unwanted records, opens the file, and returns the drop count.
 
-        The file is read as a stream: a long run's is larger than it may take of the memory.
+        The file is streamed, because that of a long run may be too large to hold in memory.
         """
         dropped: set[int] = set()
         self.num_rows, index, is_whole = 0, 0, True
@@ -74,13 +76,13 @@ class MetricsFile:
                 file.seek(0)
                 kept = (line for number, line in enumerate(file) if number not in dropped)
                 replace_file(self.path, (line.rstrip(b"\r\n") + b"\n" for line in kept))
-        # Unbuffered, so that a kill tears at most the line that is being written.
+        # Unbuffered, so that a kill damages at most the line being written.
         self._file = self.path.open("ab", buffering=0)
         return len(dropped)
 
 
 def iterate_rows(path: Path) -> Iterator[Row]:
-    """The rows of a metrics file one by one, a torn last line left out."""
+    """Yields the records of a metrics file, skipping partial lines."""
     with path.open("rb") as file:
         for line in file:
             if (row := _parse(line)) is not None:
@@ -88,21 +90,21 @@ def iterate_rows(path: Path) -> Iterator[Row]:
 
 
 def read_rows(path: Path) -> list[Row]:
-    """Read the rows of a metrics file, a torn last line left out."""
+    """Reads the records of a metrics file, skipping partial lines."""
     return list(iterate_rows(path))
 
 
 def newest_row(path: Path) -> Row | None:
-    """The last row of a metrics file; None if there is none yet. No others are held in memory."""
+    """Returns the last record of a metrics file without loading the rest; None if it has none."""
     if not path.is_file():
         return None
-    with path.open("rb") as file:  # of the last lines one may be torn
+    with path.open("rb") as file:  # the last line may be partial
         rows = [row for line in deque(file, maxlen=2) if (row := _parse(line)) is not None]
     return rows[-1] if rows else None
 
 
 def finite_or_none(value: float) -> float | int | None:
-    """Return the plain Python number, or None for what JSON cannot hold."""
+    """Returns a plain Python number, or None for NaN and infinity, which JSON cannot store."""
     number = value if isinstance(value, int) else float(value)
     return number if math.isfinite(number) else None
 

@@ -1,8 +1,8 @@
-"""Formats scores and values for people; their scale depends on the environment."""
+"""Formats scores and values for display. Their scale depends on the environment."""
 
 
 def format_score(value: float, decimals: int = 2, sign: str = "") -> str:
-    """Formats a number with fixed decimals, or with three significant digits if it is too small for them.
+    """Formats a number with fixed decimals, or three significant digits if it is too small.
 
     Example:
         >>> format_score(21.5), format_score(0.0008), format_score(0.0)

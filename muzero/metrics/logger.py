@@ -1,4 +1,4 @@
-"""Metrics of a run: values are collected between two rows, reduced once, and written by one logger."""
+"""The metrics logger, which reduces the values of each logging interval to one log record."""
 
 import time
 from collections.abc import Callable, Mapping
@@ -29,34 +29,34 @@ TIMING_SUFFIXES = ("_per_second", "_seconds", "/seconds", "_time_fraction")
 
 
 def is_timing(name: str) -> bool:
-    """Tell whether a metric depends on the clock or the machine, not only on the seed and the settings."""
+    """Returns whether a metric depends on the clock or machine, not only on seed and settings."""
     return name.startswith(TIMING_PREFIXES) or name.endswith(TIMING_SUFFIXES)
 
 
 def strip_timing(row: Mapping[str, Any]) -> dict[str, Any]:
-    """Return what two runs of one seed have in common: the row without clock and machine."""
+    """Returns the record without timing metrics, which is equal for runs with the same seed."""
     return {name: value for name, value in row.items() if not is_timing(name)}
 
 
 class Reduction(Protocol):
-    """Collects the values of one metric between two rows."""
+    """Accumulates the values of one metric over a logging interval."""
 
     kind: ClassVar[str]
 
     def take(self, elapsed_seconds: float) -> float | None:
-        """Return the value for the row, None for none, and begin the next interval."""
+        """Returns the value to log (None to omit it) and starts the next interval."""
 
 
 @dataclass(slots=True)
 class Mean:
-    """Weighted mean of the values since the last row; left out of a row without any."""
+    """Weighted mean over the interval; omitted if there were no values."""
 
     kind: ClassVar[str] = "mean"
     total: float = 0.0
     weight: float = 0.0
 
     def take(self, elapsed_seconds: float) -> float | None:
-        """Return the mean."""
+        """Returns the mean."""
         mean = self.total / self.weight if self.weight else None
         self.total = self.weight = 0.0
         return mean
@@ -64,51 +64,51 @@ class Mean:
 
 @dataclass(slots=True)
 class Maximum:
-    """Largest value since the last row; left out of a row without any."""
+    """Maximum over the interval; omitted if there were no values."""
 
     kind: ClassVar[str] = "maximum"
     largest: float | None = None
 
     def take(self, elapsed_seconds: float) -> float | None:
-        """Return the largest value."""
+        """Returns the maximum."""
         largest, self.largest = self.largest, None
         return largest
 
 
 @dataclass(slots=True)
 class Last:
-    """The newest value since the last row; left out of a row without any."""
+    """Most recent value in the interval; omitted if there were no values."""
 
     kind: ClassVar[str] = "last"
     newest: float | None = None
 
     def take(self, elapsed_seconds: float) -> float | None:
-        """Return the newest value."""
+        """Returns the most recent value."""
         newest, self.newest = self.newest, None
         return newest
 
 
 @dataclass(slots=True)
 class Total:
-    """Sum since the start of the run, resumed runs included."""
+    """Sum since the start of the run, across resumes."""
 
     kind: ClassVar[str] = "total"
     total: float = 0
 
     def take(self, elapsed_seconds: float) -> float | None:
-        """Return the sum so far."""
+        """Returns the sum so far."""
         return self.total
 
 
 @dataclass(slots=True)
 class Rate:
-    """Amount per second of wall time since the last row."""
+    """Amount per second of wall time over the interval."""
 
     kind: ClassVar[str] = "rate"
     amount: float = 0.0
 
     def take(self, elapsed_seconds: float) -> float | None:
-        """Return the rate; None for an interval of no length."""
+        """Returns the rate; None for an interval of zero length."""
         amount, self.amount = self.amount, 0.0
         return amount / elapsed_seconds if elapsed_seconds > 0 else None
 
@@ -124,9 +124,9 @@ _R = TypeVar("_R", Mean, Maximum, Last, Total, Rate)
 
 
 class MetricsLogger:
-    """Collects metrics by name and writes one row at a time, to `metrics.jsonl` and the optional writers.
+    """Collects metrics by name and writes log records to `metrics.jsonl` and optional writers.
 
-    A name belongs to one reduction, the one it was first used with. Not to be shared between threads.
+    Each name keeps the reduction it was first used with. The logger is not thread-safe.
     """
 
     def __init__(
@@ -146,41 +146,41 @@ class MetricsLogger:
         self._start = self._last = clock()
 
     def mean(self, name: str, value: float, weight: float = 1.0) -> None:
-        """Add a value to the mean over the interval between two rows."""
+        """Adds a value to the mean over the current interval."""
         reduction = self._get(name, Mean)
         reduction.total += float(value) * weight
         reduction.weight += weight
 
     def maximum(self, name: str, value: float) -> None:
-        """Keep the largest value of the interval."""
+        """Keeps the largest value of the interval."""
         reduction = self._get(name, Maximum)
         value = float(value)
         reduction.largest = value if reduction.largest is None else max(reduction.largest, value)
 
     def last(self, name: str, value: float) -> None:
-        """Keep the newest value of the interval."""
+        """Keeps the most recent value of the interval."""
         self._get(name, Last).newest = value
 
     def total(self, name: str, amount: float = 1) -> None:
-        """Add to a sum that runs from the start of the run."""
+        """Adds to a sum over the whole run."""
         self._get(name, Total).total += amount
 
     def rate(self, name: str, amount: float) -> None:
-        """Add to an amount that is written per second of wall time."""
+        """Adds to an amount that is logged per second of wall time."""
         self._get(name, Rate).amount += float(amount)
 
     def means(self, values: Mapping[str, float], weight: float = 1.0) -> None:
-        """Add many values to their means."""
+        """Calls `mean` for each value."""
         for name, value in values.items():
             self.mean(name, value, weight)
 
     def lasts(self, values: Mapping[str, float]) -> None:
-        """Keep many newest values."""
+        """Calls `last` for each value."""
         for name, value in values.items():
             self.last(name, value)
 
     def write(self, learner_step: int, env_steps: int) -> Row:
-        """Reduce everything to a row, write it, and return it."""
+        """Reduces all metrics to a log record, writes it and returns it."""
         now = self._clock()
         elapsed, self._last = now - self._last, now
         values: Row = {}
@@ -199,15 +199,15 @@ class MetricsLogger:
 
     @property
     def shows_images(self) -> bool:
-        """Whether `image` does anything: TensorBoard is on."""
+        """Whether `image` has an effect, that is, whether TensorBoard is enabled."""
         return self._writers.shows_images
 
     def image(self, name: str, image: npt.NDArray[np.uint8], learner_step: int) -> None:
-        """Write a picture `[H, W, 3]` at once, if TensorBoard is on."""
+        """Writes an image `[H, W, 3]` immediately, if TensorBoard is enabled."""
         self._writers.write_image(name, image, learner_step, self._first_step)
 
     def state(self) -> dict[str, Any]:
-        """Return what a checkpoint needs, as JSON: sums, the unfinished interval, the length of the file."""
+        """Returns the JSON state to checkpoint: sums, the open interval and the record count."""
         return {
             "num_rows": self._file.num_rows,
             "nonfinite": self._nonfinite,
@@ -219,7 +219,7 @@ class MetricsLogger:
         }
 
     def restore(self, state: Mapping[str, Any], learner_step: int) -> None:
-        """Go on from a checkpoint: rows that were written after it are dropped from the file."""
+        """Resumes from a checkpoint, dropping the records that were written after it."""
         self.rewind(learner_step, state["num_rows"])
         kinds = {reduction.kind: reduction for reduction in _REDUCTIONS}
         self._reductions = {
@@ -228,14 +228,17 @@ class MetricsLogger:
         }
         for reduction in self._reductions.values():
             if isinstance(reduction, Rate):
-                # The rest of its interval's wall time is gone with the process that counted it.
+                # The interval's wall time was lost with the process that measured it.
                 reduction.amount = 0.0
         self._nonfinite = state["nonfinite"]
         self._earlier_seconds = state["elapsed_seconds"]
         self._start = self._last = self._clock()
 
     def rewind(self, learner_step: int, num_rows: int | None = None) -> None:
-        """Drop rows beyond a learner step, and beyond the first `num_rows`; a run that starts over drops all."""
+        """Drops the records after a learner step and those beyond the first `num_rows`.
+
+        A run that restarts from scratch drops all of them.
+        """
 
         def keeps(index: int, row: Row) -> bool:
             step = row.get("learner_step")
@@ -246,7 +249,7 @@ class MetricsLogger:
         self._first_step = learner_step + 1
 
     def close(self) -> None:
-        """Close the file and the writers."""
+        """Closes the file and the writers."""
         self._file.close()
         self._writers.close()
 

@@ -1,4 +1,4 @@
-"""Pictures as PNG files, for TensorBoard, the report and the page."""
+"""A minimal PNG encoder for TensorBoard, the report and the play page."""
 
 import struct
 import zlib
@@ -8,10 +8,10 @@ import numpy.typing as npt
 
 
 def encode_png(image: npt.NDArray[np.uint8]) -> bytes:
-    """A PNG file of a picture `[H, W, 3]`; so small a format needs no library.
+    """Encodes a uint8 image `[H, W, 3]` as PNG, without an imaging library.
 
     Raises:
-        ValueError: If the array is no such picture.
+        ValueError: The array is empty or has another shape or dtype.
     """
     if image.ndim != 3 or image.shape[2] != 3 or image.dtype != np.uint8 or image.size == 0:
         raise ValueError(f"a picture is uint8 [H, W, 3]; this is {image.dtype} {image.shape}")
@@ -21,9 +21,9 @@ def encode_png(image: npt.NDArray[np.uint8]) -> bytes:
         check = zlib.crc32(kind + content)
         return struct.pack(">I", len(content)) + kind + content + struct.pack(">I", check)
 
-    # Every line begins with the number of its filter; 0 is none.
+    # Each scanline starts with its filter type; 0 means no filter.
     lines = np.concatenate([np.zeros((height, 1), np.uint8), image.reshape(height, -1)], axis=1)
-    # 8 bits per colour, red, green and blue, not interlaced
+    # 8 bits per channel, RGB, not interlaced.
     header = struct.pack(">IIBBBBB", width, height, 8, 2, 0, 0, 0)
     return (
         b"\x89PNG\r\n\x1a\n"

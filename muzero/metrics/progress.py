@@ -1,4 +1,4 @@
-"""The training display: a live panel on a terminal, plain lines in a pipe, one console shared with the log."""
+"""The training display: a live panel on a terminal, or plain lines in a pipe."""
 
 import time
 from collections.abc import Callable, Mapping
@@ -25,23 +25,25 @@ Values = dict[str, float]
 
 @cache
 def shared_console() -> Console:
-    """Return the one console of this process; a second one would tear the live display."""
+    """Returns the process's only console; a second one would garble the live display."""
     return Console()
 
 
 def rich_handler(level: int | str = 0) -> RichHandler:
-    """Make the log handler that prints above the live display.
+    """Creates the log handler that prints above the live display.
 
-    For hydra: `handlers: {console: {(): muzero.metrics.progress.rich_handler}}` in a `job_logging` config.
+    In a Hydra `job_logging` config: `handlers: {console: {():
+    muzero.metrics.progress.rich_handler}}`.
     """
     return RichHandler(level, console=shared_console(), show_path=False, omit_repeated_times=False)
 
 
 class Progress:
-    """Shows how a run is doing; knows metrics by name and does without those that are missing.
+    """Displays a run's progress from named metrics, omitting any that are missing.
 
-    `total_steps` are learner steps. `update` may be called as often as convenient: it draws a few times per second,
-    or prints a short line of what is new, at most one every `progress_interval_seconds`.
+    `total_steps` counts learner steps. `update` can be called at any rate: the live panel is
+    redrawn a few times per second, and plain mode prints at most one line every
+    `progress_interval_seconds`.
     """
 
     def __init__(
@@ -56,7 +58,8 @@ class Progress:
             raise ValueError(f"logger.progress={config.progress}: use {', '.join(MODES)}")
         if config.progress_interval_seconds < 0:
             raise ValueError(
-                f"logger.progress_interval_seconds={config.progress_interval_seconds}: use 0 or more"
+                f"logger.progress_interval_seconds={config.progress_interval_seconds}: use 0 or "
+                "more"
             )
         self._console = console or shared_console()
         automatic = "live" if self._console.is_terminal else "plain"
@@ -65,7 +68,7 @@ class Progress:
             1 / _FRAMES_PER_SECOND if self.mode == "live" else config.progress_interval_seconds
         )
         self.total_steps = total_steps
-        """Learner steps of the whole run, which a run for a time only guesses."""
+        """Learner steps of the whole run; an estimate if the run has a time limit."""
         self._title = title
         self._clock = clock
         self._values: Values = {}
@@ -73,7 +76,7 @@ class Progress:
         self._shown_at: float | None = None
         self._entered_at = clock()
         self._has_row = self._unseen = False
-        self._told: Values = {}  # by the last plain line
+        self._printed: Values = {}  # values at the last plain line
         self._live: Live | None = None
 
     def __enter__(self) -> Self:
@@ -93,12 +96,12 @@ class Progress:
             self._live = None
 
     def update(self, row: Mapping[str, float | None], force: bool = False) -> None:
-        """Take in newer values (null clears one) and show them if it is time, or if `force` says so."""
+        """Updates the values (None clears one) and displays them if due or if `force` is set."""
         self._has_row = True
         self._take(row, force=force)
 
     def tick(self, learner_step: int, env_steps: int) -> None:
-        """Until the first `update`: show how far the run is, if that takes longer than a line's time."""
+        """Displays the step counts while the first `update` takes longer than one interval."""
         since = self._entered_at if self._shown_at is None else self._shown_at
         if not self._has_row and self._clock() - since >= self._interval:
             self._take({"learner_step": learner_step, "env_steps": env_steps}, force=True)
@@ -117,7 +120,7 @@ class Progress:
             self._show(now)
 
     def message(self, text: str) -> None:
-        """Print a line above the display."""
+        """Prints a line above the display."""
         if self.mode != "none":
             self._console.print(text, markup=False, emoji=False, highlight=False, soft_wrap=True)
 
@@ -129,12 +132,12 @@ class Progress:
         self._shown_at, self._unseen = now, False
         if self._live is not None:
             self._live.refresh()
-        elif self.mode == "plain" and self._values != self._told:
+        elif self.mode == "plain" and self._values != self._printed:
             self.message(self._line())
-            self._told = dict(self._values)
+            self._printed = dict(self._values)
 
     def _line(self) -> str:
-        """What matters most, and an evaluation once."""
+        """Formats the main metrics as one line. Each evaluation is shown only once."""
         values, texts = self._values, dict(_sections(self._values))
         parts = [
             self._steps_text(),
@@ -143,7 +146,7 @@ class Progress:
             _number(values, "learner/skipped_steps", "{:,.0f} steps skipped", hide_zero=True),
             _number(values, "selfplay/score", "score {:.4g}"),
         ]
-        if texts.get("evaluation") != dict(_sections(self._told)).get("evaluation"):
+        if texts.get("evaluation") != dict(_sections(self._printed)).get("evaluation"):
             parts.append(f"evaluation: {texts['evaluation']}" if "evaluation" in texts else None)
         return " | ".join(filter(None, parts))
 
@@ -167,7 +170,7 @@ class Progress:
         return text if seconds is None else f"{text}, {timedelta(seconds=round(seconds))} left"
 
     def _remaining_seconds(self, step: float) -> float | None:
-        """Extrapolate from the mean pace of this process, pauses for evaluation and checkpoints included."""
+        """Extrapolates from this process's mean speed, including evaluations and checkpoints."""
         if self._began is None:
             return None
         began_at, first_step = self._began
@@ -178,7 +181,7 @@ class Progress:
 
 
 def _sections(values: Values) -> list[tuple[str, str]]:
-    """Texts of what is known, by heading."""
+    """Returns the heading and text of each section that has data."""
     sections = {
         "speed": [
             _number(values, "selfplay/env_steps_per_second", "{:,.0f} env steps/s", hide_zero=True),
@@ -234,7 +237,7 @@ def _bytes(value: float) -> str:
 
 
 def _ratio(values: Values) -> str | None:
-    """Tell samples per insert, against the target."""
+    """Formats the replay ratio and its target."""
     ratio, target = (values.get(f"replay/samples_per_insert{end}") for end in ("", "_target"))
     if ratio is None:
         return None
@@ -242,7 +245,7 @@ def _ratio(values: Values) -> str | None:
 
 
 def _ages(values: Values) -> str | None:
-    """How many learner steps old the data and its targets are."""
+    """Formats the age of the data and of its targets, in learner steps."""
     ages = [
         f"{kind} {values[name]:,.0f}"
         for kind in ("behaviour", "target")
@@ -252,7 +255,7 @@ def _ages(values: Values) -> str | None:
 
 
 def _wait(values: Values) -> str | None:
-    """Tell the share of time that the learner waits, and what for."""
+    """Formats the fraction of time that the learner waits, and the main cause."""
     share = values.get("learner/wait_fraction")
     if share is None:
         return None
@@ -267,7 +270,7 @@ def _wait(values: Values) -> str | None:
 
 
 def _evaluation(values: Values) -> list[str | None]:
-    """Tell the newest evaluation: one text per opponent, then scores."""
+    """Formats the newest evaluation: one text per opponent, then the scores."""
     prefix, suffix = "evaluation/", "/win_rate"
     opponents = [
         name.removeprefix(prefix).removesuffix(suffix)

@@ -1,4 +1,4 @@
-"""Where the time of a thread goes, and what the learner waits for."""
+"""Measures where a thread's time goes, and what the learner waits for."""
 
 import time
 from collections import defaultdict
@@ -7,10 +7,10 @@ from contextlib import contextmanager
 
 
 class Stopwatch:
-    """Splits the wall time of one thread over labels.
+    """Attributes the wall time of one thread to labels.
 
-    A label that is measured inside another is taken off the outer one, so that the fractions never sum to more
-    than 1. Not to be shared between threads.
+    Time under a nested label is subtracted from the outer one, so the fractions never sum to more
+    than 1. The stopwatch is not thread-safe.
     """
 
     def __init__(self, clock: Callable[[], float] = time.monotonic):
@@ -23,7 +23,7 @@ class Stopwatch:
 
     @contextmanager
     def measure(self, label: str) -> Iterator[None]:
-        """Count the time inside the `with` block for `label`."""
+        """Attributes the time inside the `with` block to `label`."""
         self._charge()
         self._labels.append(label)
         try:
@@ -33,13 +33,13 @@ class Stopwatch:
             self._labels.pop()
 
     def fractions(self) -> dict[str, float]:
-        """Return the share of wall time per label since the last call, and begin a new window."""
+        """Returns each label's fraction of the wall time since the last call."""
         self._charge()
         elapsed = self._last - self._window_start
         fractions = {
             label: seconds / elapsed if elapsed else 0.0 for label, seconds in self._window.items()
         }
-        # A label once seen is reported from then on, so that columns do not come and go.
+        # Keep reporting every label seen so far, so that the set of metrics stays stable.
         self._window.update(dict.fromkeys(self._window, 0.0))
         self._window_start = self._last
         return fractions
@@ -53,11 +53,11 @@ class Stopwatch:
 
 
 def time_metrics(fractions: dict[str, float]) -> dict[str, float]:
-    """Name the shares of the roles: `{"selfplay": 0.6}` gives `time/selfplay_fraction`."""
+    """Converts fractions to metrics: `{"selfplay": 0.6}` gives `time/selfplay_fraction`."""
     return {f"time/{role}_fraction": fraction for role, fraction in fractions.items()}
 
 
 def wait_metrics(fractions: dict[str, float]) -> dict[str, float]:
-    """Name the shares of what the learner waits for: `learner/wait_<cause>_fraction`, and their sum."""
+    """Converts wait fractions to `learner/wait_<cause>_fraction` metrics and their sum."""
     metrics = {f"learner/wait_{cause}_fraction": fraction for cause, fraction in fractions.items()}
     return {"learner/wait_fraction": sum(fractions.values()), **metrics}

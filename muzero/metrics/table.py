@@ -1,6 +1,6 @@
 """A run's metrics as columns.
 
-Letters: `n` rows.
+Shapes: `n` log records.
 """
 
 from array import array
@@ -14,19 +14,20 @@ from muzero.metrics.file import Row, iterate_rows
 
 
 class MetricsTable(dict[str, npt.NDArray[np.float64]]):
-    """Columns `[n]` by the metrics' names, NaN where a row has none; `pandas.DataFrame` takes it as it is."""
+    """Columns `[n]` by metric name, with NaN for missing values. `pandas.DataFrame` accepts it."""
 
     @property
     def num_rows(self) -> int:
-        """How many rows there are."""
+        """Number of log records."""
         return len(next(iter(self.values()), ()))
 
     def measured(
         self, name: str, x: str = "learner_step"
     ) -> tuple[npt.NDArray[np.float64], npt.NDArray[np.float64]]:
-        """What stands for a metric on the x axis, and its values, where it has any; empty for an unknown one.
+        """Returns the x and y values where a metric was logged; empty for an unknown metric.
 
-        An evaluation's outcome stands at the learner step that was evaluated, which may be behind the row's own.
+        Evaluation results are placed at the evaluated learner step, which may be earlier than the
+        step of their record.
         """
         values = self.get(name, np.empty(0))
         (rows,) = np.nonzero(np.isfinite(values))
@@ -41,12 +42,12 @@ class MetricsTable(dict[str, npt.NDArray[np.float64]]):
 
 
 def read_table(path: Path) -> MetricsTable:
-    """The rows of a metrics file; an empty table if there is none yet."""
+    """Reads a metrics file; returns an empty table if it does not exist yet."""
     return make_table(iterate_rows(path)) if path.is_file() else MetricsTable()
 
 
 def make_table(rows: Iterable[Row]) -> MetricsTable:
-    """Rows as columns. Numbers alone are held, so that a long run's file may be larger than the memory."""
+    """Converts records to columns. Only numbers are kept, so the file may exceed the memory."""
     columns: dict[str, array[float]] = {}
     number = 0
     for number, row in enumerate(rows, 1):

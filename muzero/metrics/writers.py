@@ -1,4 +1,4 @@
-"""Where rows of metrics go besides `metrics.jsonl`. A writer that fails is switched off; the run goes on."""
+"""Metric writers in addition to `metrics.jsonl`. One that fails is disabled; the run continues."""
 
 import importlib.util
 import logging
@@ -20,23 +20,23 @@ from muzero.metrics.png import encode_png
 
 logger = logging.getLogger(__name__)
 
-_IMAGES = "tensorboard"  # the writer that takes pictures
+_IMAGES = "tensorboard"  # the writer that accepts images
 _REPORT = "report"
 _WANDB_ID = "wandb_id.txt"
 
 
 class Writer(Protocol):
-    """Takes rows of finite numbers, in order of learner steps."""
+    """Receives log records of finite numbers, in order of learner steps."""
 
     def write(self, row: Mapping[str, float], learner_step: int) -> None:
-        """Pass a row on."""
+        """Writes a record."""
 
     def close(self) -> None:
-        """Flush and close."""
+        """Flushes and closes the writer."""
 
 
 class TensorBoardWriter:
-    """TensorBoard scalars, through tensorboard's own record format: no thread, and TensorFlow is never loaded."""
+    """Writes TensorBoard event files directly, without a thread and without loading TensorFlow."""
 
     def __init__(self, folder: Path, first_step: int):
         from tensorboard.compat.proto import event_pb2, summary_pb2
@@ -44,23 +44,23 @@ class TensorBoardWriter:
 
         self._event, self._summary = event_pb2.Event, summary_pb2.Summary
         folder.mkdir(parents=True, exist_ok=True)
-        # TensorBoard merges the files of a folder in order of their names.
+        # TensorBoard merges the files of a directory in name order.
         name = f"events.out.tfevents.{time.time_ns() // 1000}.{socket.gethostname()}.{os.getpid()}"
         self._file = (folder / name).open("xb")
         self._records = RecordWriter(self._file)
         self._write(file_version="brain.Event:2")
         if first_step > 0:
-            # Tells TensorBoard to forget what a killed run wrote beyond its last checkpoint.
+            # Makes TensorBoard discard what a killed run wrote after its last checkpoint.
             start = event_pb2.SessionLog(status=event_pb2.SessionLog.START)
             self._write(step=first_step, session_log=start)
 
     def write(self, row: Mapping[str, float], learner_step: int) -> None:
-        """Write one scalar per name."""
+        """Writes one scalar per name."""
         scalars = [self._summary.Value(tag=name, simple_value=value) for name, value in row.items()]
         self._write(step=learner_step, summary=self._summary(value=scalars))
 
     def write_image(self, name: str, image: npt.NDArray[np.uint8], learner_step: int) -> None:
-        """Write a picture `[H, W, 3]`."""
+        """Writes an image `[H, W, 3]`."""
         height, width, _ = image.shape
         picture = self._summary.Image(
             height=height, width=width, colorspace=3, encoded_image_string=encode_png(image)
@@ -69,7 +69,7 @@ class TensorBoardWriter:
         self._write(step=learner_step, summary=self._summary(value=[value]))
 
     def close(self) -> None:
-        """Close the event file."""
+        """Closes the event file."""
         self._file.close()
 
     def _write(self, **fields: object) -> None:
@@ -79,7 +79,7 @@ class TensorBoardWriter:
 
 
 class WandbWriter:
-    """Logs metrics and the run's settings to Weights & Biases. A resumed run continues its W&B run."""
+    """Logs metrics and settings to Weights & Biases. A resumed run continues its W&B run."""
 
     def __init__(self, run_dir: Path, config: LoggerConfig, first_step: int = 0):
         import wandb
@@ -104,7 +104,7 @@ class WandbWriter:
         self._run.log({**row, "learner_step": learner_step})
 
     def close(self) -> None:
-        """Finish the run."""
+        """Finishes the W&B run."""
         self._run.finish()
 
 
@@ -127,7 +127,7 @@ def _settings(run_dir: Path) -> dict[str, Any]:
 
 
 class Writers:
-    """The run's report and the optional writers that it asks for, opened with the first row."""
+    """The report writer and the configured optional writers, opened at the first record."""
 
     def __init__(self, run_dir: Path, config: LoggerConfig):
         self._run_dir = run_dir
@@ -149,11 +149,11 @@ class Writers:
 
     @property
     def shows_images(self) -> bool:
-        """Whether there is a writer that takes pictures: TensorBoard's, unless it failed."""
+        """Whether the only image writer, TensorBoard's, is enabled and has not failed."""
         return _IMAGES in (self._wanted if self._open is None else self._open)
 
     def write(self, row: Mapping[str, float], learner_step: int, first_step: int) -> None:
-        """Pass a row on; `first_step` is the learner step from which this process writes."""
+        """Writes a record. `first_step` is the first learner step that this process logs."""
         for name, writer in list(self._opened(first_step).items()):
             try:
                 writer.write(row, learner_step)
@@ -163,7 +163,7 @@ class Writers:
     def write_image(
         self, name: str, image: npt.NDArray[np.uint8], learner_step: int, first_step: int
     ) -> None:
-        """Pass a picture `[H, W, 3]` to the writer that takes them, if there is one; see `write`."""
+        """Writes an image `[H, W, 3]` if TensorBoard is enabled. `first_step` is as in `write`."""
         writer = self._opened(first_step).get(_IMAGES)
         if writer is None:
             return
@@ -174,7 +174,7 @@ class Writers:
             self._switch_off(_IMAGES, error)
 
     def close(self) -> None:
-        """Close all writers."""
+        """Closes all writers."""
         for name, writer in list((self._open or {}).items()):
             try:
                 writer.close()
@@ -183,7 +183,7 @@ class Writers:
         self._open = {}
 
     def _opened(self, first_step: int) -> dict[str, Writer]:
-        """The writers, opened if they are not yet."""
+        """Returns the writers, opening them on first use."""
         if self._open is None:
             self._open = {}
             for name in self._wanted:
@@ -195,7 +195,7 @@ class Writers:
 
     def _make(self, name: str, first_step: int) -> Writer:
         if name == _REPORT:
-            from muzero.report.writer import ReportWriter  # knows environments, and rows do without
+            from muzero.report.writer import ReportWriter  # imports the environments
 
             return ReportWriter(self._run_dir)
         if name == "wandb":
@@ -203,7 +203,7 @@ class Writers:
         return TensorBoardWriter(self._run_dir / "tensorboard", first_step)
 
     def _switch_off(self, name: str, error: Exception) -> None:
-        # Third-party code may raise anything, and none of it is worth a training run.
+        # Third-party code may raise anything, and that must not end a training run.
         logger.warning("%s is switched off, training goes on: %r", name, error)
         if self._open:
             self._open.pop(name, None)
