@@ -1,4 +1,4 @@
-"""Several learners of one run (`learner.replicas`): the first in the runtime's own process, the others beside it."""
+"""Data-parallel learners (`learner.replicas`); the first one runs in the runtime's process."""
 
 from muzero.runtime.replicas.base import Finished, Replicas
 from muzero.runtime.replicas.make import make_replicas

@@ -1,4 +1,4 @@
-"""What a runtime asks of its learner, be it one or several."""
+"""The runtime's interface to its learner, whether there is one replica or several."""
 
 from typing import Any, NamedTuple
 
@@ -9,67 +9,71 @@ from muzero.runtime.replicas.members import Members
 
 
 class Finished(NamedTuple):
-    """A learner step that is done."""
+    """A completed learner step."""
 
     batch: Batch
-    """What it learned from."""
+    """The batch that it trained on."""
     report: LearnerReport
     origin: Any
-    """As it was given to `learn`."""
+    """The value that was passed to `learn`."""
 
 
 class Replicas:
-    """A learner by itself. With others beside it, `learner` counts the steps of all, and its weights are those that act and are saved."""
+    """A single learner, and the base class for several.
+
+    With several replicas, `learner` counts the steps of all, and its weights are the ones that act
+    and are saved.
+    """
 
     def __init__(self, learner: Learner) -> None:
         self.learner = learner
 
     @property
     def wants_batch(self) -> bool:
-        """Whether there is a step to make besides those that are being made."""
+        """Whether any steps remain beyond those in progress."""
         return True
 
     def prepare(self, batch: Batch) -> Inputs | None:
-        """See `Learner.prepare`."""
+        """Converts a batch to learner inputs ahead of `learn`; see `Learner.prepare`."""
         return self.learner.prepare(batch)
 
     def learn(
         self, batch: Batch, inputs: Inputs | None = None, origin: Any = None
     ) -> list[Finished]:
-        """Have a batch learned from; returns the steps that have been finished meanwhile, which may be those of earlier batches.
+        """Submits a batch and returns the steps finished meanwhile, possibly for earlier batches.
 
         Raises:
-            TrainingDiverged: See `Learner`.
+            TrainingDiverged: As `Learner` does.
         """
         return [Finished(batch, self.learner.step(batch, inputs), origin)]
 
     def settle(self) -> list[Finished]:
-        """Wait for the steps that are being made."""
+        """Waits for the steps in progress and returns them."""
         return []
 
     def report(self) -> dict[str, float]:
-        """Metrics of the replicas; none of a single learner."""
+        """Returns the metrics of the replicas; empty for a single learner."""
         return {}
 
     def close(self) -> None:
-        """End the others' processes."""
+        """Stops the processes of the other replicas."""
 
 
 class Several(Replicas):
-    """A learner with `members` beside it."""
+    """A learner with the additional replicas `members`."""
 
     def __init__(self, learner: Learner, members: Members) -> None:
         super().__init__(learner)
         self._members = members
 
     def prepare(self, batch: Batch) -> Inputs | None:
-        """Nothing: only `learn` knows who gets the batch, or which share of it."""
+        """Returns None: only `learn` knows which replica gets the batch, or which part of it."""
         return None
 
     def report(self) -> dict[str, float]:
-        """See `Replicas`."""
+        """Returns the number of live replicas."""
         return {"learner/replicas": 1.0 + len(self._members.present)}
 
     def close(self) -> None:
-        """See `Replicas`."""
+        """Stops the processes of the other replicas."""
         self._members.close()

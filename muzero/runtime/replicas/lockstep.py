@@ -1,4 +1,4 @@
-"""All-reduce: all replicas make each step together, each from its share of the batch."""
+"""All-reduce: all replicas take each step together, each on its part of the batch."""
 
 import logging
 from dataclasses import fields, replace
@@ -22,12 +22,13 @@ _MOST_TRIES = 3
 
 
 class Lockstep(Several):
-    """Learns as a single learner of the same batches would, but for the last bits of sums.
+    """Trains like a single learner on the same batches, up to floating-point summation order.
 
-    Batch norms are the exception: while training, each share is normalised by its own statistics.
+    BatchNorm is the exception: in training, each part of the batch is normalized with its own
+    statistics.
 
-    A replica that dies or hangs costs the others nothing but its share of one step: they form another group, and its successor joins them
-    as a copy of the first learner.
+    If a replica dies or hangs, only its part of one step is lost. The others form a new process
+    group, and its replacement joins as a copy of the first learner.
 
     Args:
         host: This machine's address, for process groups.
@@ -37,12 +38,12 @@ class Lockstep(Several):
         super().__init__(learner, members)
         self._host = host
         self._meeting_place = MeetingPlace(host)
-        self._group: list[Member] | None = None  # None if another one has to be formed
+        self._group: list[Member] | None = None  # None if a new group must be formed
 
     def learn(
         self, batch: Batch, inputs: Inputs | None = None, origin: Any = None
     ) -> list[Finished]:
-        """See `Replicas`."""
+        """Splits the batch over the replicas and takes one synchronized step."""
         self._members.admit()
         if self._group != self._members.present:
             self._form()
@@ -78,20 +79,21 @@ class Lockstep(Several):
         return [Finished(take_rows(batch, rows), _joined(parts), origin)]
 
     def _form(self) -> None:
-        """Form a process group of the replicas that are there, all of them copies of the first learner."""
-        self.learner.synchronization = Alone()  # ends the last group
+        """Forms a process group of the live replicas, all as copies of the first learner."""
+        self.learner.synchronization = Alone()  # closes the previous group
         num_tries = 0
         while num_tries < _MOST_TRIES:
             members = list(self._members.present)
             if not self._members.begin(members, self.learner):
-                continue  # with those that are left
+                continue  # retry with the remaining replicas
             if not members or self._join(members):
                 self._group = members
                 return
             num_tries += self._members.present == members  # a lost replica explains the failure
         raise RuntimeError(
-            f"the replicas of the learner do not reach each other at {self._host}, tried {_MOST_TRIES} times; "
-            "train with learner.replicas=1 or learner.sync=gossip, which need no connections among them"
+            f"the replicas of the learner do not reach each other at {self._host}, tried "
+            f"{_MOST_TRIES} times; train with learner.replicas=1 or learner.sync=gossip, which "
+            "need no connections among them"
         )
 
     def _join(self, members: list[Member]) -> bool:
@@ -117,7 +119,7 @@ class Lockstep(Several):
 
 
 def take_rows(batch: Batch, rows: Rows) -> Batch:
-    """Some of a batch's samples."""
+    """Returns the samples of `batch` at the indices `rows`."""
     if len(rows) == len(batch.slot):
         return batch
     arrays = {field.name: getattr(batch, field.name) for field in fields(batch)}
@@ -127,7 +129,7 @@ def take_rows(batch: Batch, rows: Rows) -> Batch:
 
 
 def _joined(parts: list[tuple[Rows, LearnerReport]]) -> LearnerReport:
-    """The report of a step whose samples were shared out."""
+    """Merges the replicas' reports of one step, weighted by their sample counts."""
     reports = [report for _, report in parts]
     weights = np.array([len(rows) for rows, _ in parts], np.float64)
     weights /= weights.sum()

@@ -1,4 +1,4 @@
-"""Gossip and asynchronous gradients: every replica makes steps of its own, and nobody waits for another."""
+"""Gossip and asynchronous gradients: each replica steps independently, without waiting."""
 
 import time
 from abc import ABC, abstractmethod
@@ -19,11 +19,11 @@ class _Task(NamedTuple):
     batch: Batch
     origin: Any
     step: int
-    """Learner step at which it was given out."""
+    """Learner step at which the batch was assigned."""
 
 
 class Loose(Several, ABC):
-    """Gives each batch to the free replica that has had the fewest; the first learner works in between.
+    """Assigns each batch to the idle replica with the fewest so far, including the first learner.
 
     The batch of a replica that dies or hangs is dropped.
     """
@@ -36,14 +36,14 @@ class Loose(Several, ABC):
 
     @property
     def wants_batch(self) -> bool:
-        """See `Replicas`."""
+        """Whether any steps remain beyond those in progress."""
         num_out = sum(member.task is not None for member in self._members.present)
         return self.learner.num_steps_done + num_out < self.learner.last_step
 
     def learn(
         self, batch: Batch, inputs: Inputs | None = None, origin: Any = None
     ) -> list[Finished]:
-        """See `Replicas`."""
+        """Assigns the batch to a replica and returns the steps finished meanwhile."""
         self._admit()
         finished = self._collect(waits=False)
         free = [member for member in self._members.present if member.task is None]
@@ -61,7 +61,7 @@ class Loose(Several, ABC):
         return [*finished, Finished(batch, report, origin)]
 
     def settle(self) -> list[Finished]:
-        """See `Replicas`."""
+        """Waits for the steps in progress and returns them."""
         return self._collect(waits=True)
 
     def _admit(self) -> None:
@@ -75,7 +75,7 @@ class Loose(Several, ABC):
             self._begun = list(self._members.present)
 
     def _collect(self, *, waits: bool) -> list[Finished]:
-        """Take the answers that are there, or wait for all."""
+        """Collects the results that are ready, or all of them with `waits`."""
         finished = []
         for member in list(self._members.present):
             task: _Task | None = member.task
@@ -90,25 +90,26 @@ class Loose(Several, ABC):
 
     @abstractmethod
     def _welcome(self, member: Member) -> None:
-        """A member has begun as a copy of the first learner."""
+        """Called after a replica has started as a copy of the first learner."""
 
     @abstractmethod
     def _give(self, member: Member, task: _Task) -> None:
-        """Have a member learn from a batch."""
+        """Sends a batch to a replica."""
 
     @abstractmethod
     def _take(self, member: Member, task: _Task, answer: Any) -> LearnerReport | None:
-        """Make a learner step of a member's answer; None if it is of no use."""
+        """Turns a replica's response into a learner step; returns None if it is discarded."""
 
     @abstractmethod
     def _step(self, batch: Batch) -> LearnerReport:
-        """A step of the first learner."""
+        """Takes a step on the first learner."""
 
 
 class GossipReplicas(Loose):
-    """Every replica has weights and an optimiser of its own, and takes the mean with a peer's weights behind each step (GALA).
+    """Gossip averaging (GALA): after each step, a replica averages its weights with a peer's.
 
-    Peers change around a directed graph of those that are present. Weights that a peer has sent once are not taken in twice.
+    Each replica has its own weights and optimizer. Peers rotate through a directed graph of the
+    live replicas, and the same weights from a peer are never averaged in twice.
     """
 
     def __init__(self, learner: Learner, members: Members) -> None:
@@ -116,23 +117,23 @@ class GossipReplicas(Loose):
         self._gossip = Gossip()
         learner.synchronization = self._gossip
         self._weights: dict[int, Vector] = {}  # newest by rank
-        self._news: dict[int, set[int]] = {}  # by rank: whose weights it has not seen yet
+        self._unseen: dict[int, set[int]] = {}  # by rank: peers whose weights it has not seen
         self._turns: dict[int, int] = {}
 
     def report(self) -> dict[str, float]:
-        """See `Replicas`."""
+        """Adds the spread of the replicas' weights to the metrics."""
         weights = [self._weights[m.rank] for m in self._members.present if m.rank in self._weights]
         own = to_vector(self.learner.shared)
         return super().report() | {"learner/replica_spread": spread([own, *weights])}
 
     def _welcome(self, member: Member) -> None:
-        """See `Loose`; what its predecessor has sent is old."""
+        """Discards the outdated weights that the replica's predecessor sent."""
         self._weights.pop(member.rank, None)
-        for news in self._news.values():
+        for news in self._unseen.values():
             news.discard(member.rank)
 
     def _give(self, member: Member, task: _Task) -> None:
-        theirs = self._heard_by(member.rank)
+        theirs = self._peer_weights(member.rank)
         last_step = self.learner.last_step
         self._members.ask(member, "gossip", task.batch, theirs, task.step, last_step)
 
@@ -143,7 +144,7 @@ class GossipReplicas(Loose):
         return report
 
     def _step(self, batch: Batch) -> LearnerReport:
-        self._gossip.received = self._heard_by(0)
+        self._gossip.received = self._peer_weights(0)
         report = self.learner.step(batch)
         self._note(0, to_vector(self.learner.shared))
         return report
@@ -151,14 +152,14 @@ class GossipReplicas(Loose):
     def _note(self, rank: int, weights: Vector) -> None:
         self._weights[rank] = weights
         for other in [0, *(member.rank for member in self._members.present)]:
-            self._news.setdefault(other, set()).add(rank)
+            self._unseen.setdefault(other, set()).add(rank)
 
-    def _heard_by(self, rank: int) -> Vector | None:
-        """Weights of the replica's peer of this turn; None if it has seen them."""
+    def _peer_weights(self, rank: int) -> Vector | None:
+        """Returns the weights of the replica's current peer; None if it has already seen them."""
         turn = self._turns.get(rank, 0)
         self._turns[rank] = turn + 1
         peer = in_peer(rank, turn, [0, *(member.rank for member in self._members.present)])
-        news = self._news.setdefault(rank, set())
+        news = self._unseen.setdefault(rank, set())
         if peer is None or peer not in news:
             return None
         news.remove(peer)
@@ -166,9 +167,10 @@ class GossipReplicas(Loose):
 
 
 class AsynchronousReplicas(Loose):
-    """All replicas compute gradients of the first learner's weights, which applies them as they come (A3C).
+    """Asynchronous gradients (A3C): the first learner applies each replica's as they arrive.
 
-    Gradients of weights that are more than `learner.max_gradient_lag` steps old are dropped.
+    Replicas compute gradients at the first learner's weights. Those of weights more than
+    `learner.max_gradient_lag` steps old are dropped.
     """
 
     def __init__(self, learner: Learner, members: Members) -> None:
@@ -177,7 +179,7 @@ class AsynchronousReplicas(Loose):
         self._num_dropped = 0
 
     def report(self) -> dict[str, float]:
-        """See `Replicas`."""
+        """Adds the mean gradient lag and the number of dropped gradients to the metrics."""
         lags, self._lags = self._lags, []
         return super().report() | {
             "learner/gradient_lag": sum(lags) / max(1, len(lags)),
@@ -185,7 +187,7 @@ class AsynchronousReplicas(Loose):
         }
 
     def _welcome(self, member: Member) -> None:
-        """See `Loose`; it gets the weights with every batch."""
+        """Does nothing, since replicas receive the weights with every batch."""
 
     def _give(self, member: Member, task: _Task) -> None:
         weights, last_step = to_vector(self.learner.shared), self.learner.last_step

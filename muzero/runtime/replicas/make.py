@@ -1,4 +1,4 @@
-"""The learner that a config asks for: one or several."""
+"""Creates the learner replicas that a config specifies."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -24,15 +24,15 @@ def make_replicas(
     *,
     host: str = LOOPBACK,
 ) -> Replicas:
-    """`learner` and the replicas that `learner.replicas` asks for, which begin as its copies.
+    """Returns `learner` with the replicas of `learner.replicas`, which start as its copies.
 
     Args:
-        make: Starts the replica of a rank, of which nobody waits to be ready; None starts processes on this machine, and the first
-            step waits for them.
+        make: Starts the replica of a rank; training does not wait for it to be ready. None starts
+            local processes, which the first step waits for.
         host: This machine's address, for the other replicas.
 
     Raises:
-        ValueError: There are GPUs on this machine, but not one for each.
+        ValueError: The learner is on a GPU, and there are fewer GPUs than replicas.
     """
     count = config.learner.replicas
     if count == 1:
@@ -60,10 +60,10 @@ def make_replicas(
 
 
 def replica_devices(first: torch.device, count: int) -> list[str]:
-    """Where each replica computes: on the CPU, or on the GPUs from the first learner's on.
+    """Returns each replica's device: the CPU, or consecutive GPUs from the first learner's.
 
     Raises:
-        ValueError: There are not so many.
+        ValueError: There are not enough GPUs.
     """
     if first.type != "cuda":
         return [first.type] * count
@@ -71,7 +71,7 @@ def replica_devices(first: torch.device, count: int) -> list[str]:
     present = torch.cuda.device_count() - index
     if count > present:
         raise ValueError(
-            f"learner.replicas={count}, but from {first} on this machine shows {present} GPU(s), and each replica needs one; "
-            "lower it, or train on the CPU with runtime.device=cpu"
+            f"learner.replicas={count}, but from {first} on this machine shows {present} GPU(s), "
+            "and each replica needs one; lower it, or train on the CPU with runtime.device=cpu"
         )
     return [f"cuda:{index + rank}" for rank in range(count)]

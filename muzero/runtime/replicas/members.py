@@ -1,4 +1,4 @@
-"""The replicas beside the first one: made, asked, missed, made anew."""
+"""Manages the replicas other than the first: startup, requests, failures and restarts."""
 
 import logging
 import time
@@ -16,32 +16,32 @@ _LONGEST_DELAY = 60.0
 
 
 class Place(Protocol):
-    """Where a replica works: see `Child`."""
+    """The process or actor that hosts a replica; see `Child`."""
 
     def send(self, name: str, *arguments: Any) -> None:
-        """Sends a request. Raises RuntimeError if the replica is gone or does not accept it in time."""
+        """Sends a request. Raises RuntimeError if the replica is gone or times out."""
 
     def wait(self, seconds: float | None = None) -> bool:
-        """Wait for an answer; returns whether `receive` would have one, or raise, without waiting."""
+        """Waits for a response; returns whether `receive` would return or raise immediately."""
 
     def receive(self) -> Any:
-        """The next answer. Raises ValueError for a mistake of the user's, RuntimeError for everything else."""
+        """Returns the next response. Raises ValueError for user errors, else RuntimeError."""
 
     def close(self, *, at_once: bool = False) -> None:
-        """End it."""
+        """Stops the replica."""
 
 
 @dataclass(slots=True, eq=False)
 class Member:
-    """A replica that works."""
+    """A running replica."""
 
     rank: int
-    """From 1; the first learner has 0."""
+    """Starts at 1; the first learner has rank 0."""
     place: Place
     num_batches: int = 0
-    """That it has been given."""
+    """Number of batches assigned to it."""
     task: Any = None
-    """What it works at; None if it is idle."""
+    """Its current task; None if it is idle."""
     asked_at: float = 0.0
     """Time of its latest request."""
     is_warm: bool = False
@@ -49,12 +49,12 @@ class Member:
 
 
 class Members:
-    """Keeps the replicas beside the first one at their number; one that is lost is made anew after a back-off.
+    """Maintains the number of additional replicas, restarting lost ones after a back-off.
 
     Args:
-        make: Starts the replica of a rank; its first answer says that it is ready.
-        count: Replicas, the first learner not counted.
-        waits: The first `admit` waits until all are ready.
+        make: Starts the replica of a rank. Its first response signals that it is ready.
+        count: Number of replicas, excluding the first learner.
+        waits: Whether the first `admit` waits until all are ready.
         timeout_seconds: How long a replica may keep the others waiting.
     """
 
@@ -70,32 +70,33 @@ class Members:
         self._make, self._waits, self._clock = make, waits, clock
         self.timeout_seconds = timeout_seconds
         self.present: list[Member] = []
-        """Those that work, by rank."""
-        self._coming: dict[int, Place] = {}
-        self._absent: dict[int, float] = {}  # when each is to be made again
+        """The running replicas, sorted by rank."""
+        self._starting: dict[int, Place] = {}
+        self._absent: dict[int, float] = {}  # restart time by rank
         self._failures = dict.fromkeys(range(1, count + 1), 0)
         try:
             for rank in self._failures:
-                self._coming[rank] = make(rank)
+                self._starting[rank] = make(rank)
         except BaseException:
             self.close()
             raise
 
     def admit(self) -> None:
-        """Take in who is ready; they have untrained weights until they `begin`.
+        """Adds the replicas that are ready. Their weights are untrained until `begin`.
 
         Raises:
-            ValueError: A replica cannot be set up, for a reason that is the user's.
+            ValueError: A replica cannot start because of a user error.
         """
         now = self._clock()
         for rank in [rank for rank, due in self._absent.items() if now >= due]:
             del self._absent[rank]
-            self._coming[rank] = self._make(rank)
+            self._starting[rank] = self._make(rank)
         deadline = now + (START_SECONDS if self._waits else 0.0)
-        ready = [rank for rank, place in self._coming.items() if place.wait(self._left(deadline))]
-        if self._waits and (late := sorted(self._coming.keys() - ready)):
+        ready = [rank for rank, place in self._starting.items() if place.wait(self._left(deadline))]
+        if self._waits and (late := sorted(self._starting.keys() - ready)):
             logger.warning(
-                "replicas %s of the learner have not started after %g s; training begins without them",
+                "replicas %s of the learner have not started after %g s; training begins without "
+                "them",
                 late,
                 START_SECONDS,
             )
@@ -104,14 +105,14 @@ class Members:
         self.present = sorted([*self.present, *admitted], key=lambda member: member.rank)
 
     def begin(self, members: list[Member], learner: Learner) -> bool:
-        """Make members copies of `learner`; returns whether all of them are still there."""
+        """Copies `learner` to `members` and returns whether all of them are still alive."""
         tensors, meta = learner.state()
         arrays = to_arrays(tensors)
         asked = [member for member in members if self.ask(member, "begin", arrays, meta)]
         return sum(answer is not None for answer in self.answers(asked)) == len(members)
 
     def ask(self, member: Member, name: str, *arguments: Any) -> bool:
-        """Ask a member for something; False if it is lost."""
+        """Sends a request to a replica; returns False if it is lost."""
         try:
             member.place.send(name, *arguments)
         except RuntimeError as error:
@@ -121,10 +122,10 @@ class Members:
         return True
 
     def answers(self, members: list[Member], *, of_step: bool = False) -> list[Any | None]:
-        """Waits for several members at once; the answer of one that is lost is None.
+        """Waits for the responses of several replicas; a lost replica's response is None.
 
         Args:
-            of_step: Whether they were asked for a learner step.
+            of_step: Whether the request was a learner step.
         """
         start = self._clock()
         return [
@@ -137,7 +138,7 @@ class Members:
         return member.place.wait(0.0) or self._clock() >= self._deadline(member, step_seconds)
 
     def result(self, member: Member, step_seconds: float) -> Any | None:
-        """Waits for a learner step that a member makes by itself; returns None if it is lost.
+        """Waits for a replica's independent learner step; returns None if it is lost.
 
         Args:
             step_seconds: How long such a step takes; the timeout is added to it.
@@ -158,8 +159,8 @@ class Members:
             if member.place.wait(self._left(deadline)):
                 return member.place.receive()
             reason = (
-                f"no answer after {self._clock() - member.asked_at:.0f} s (if it is only slow, raise "
-                "runtime.replica_timeout_seconds, and in a fleet runtime.watchdog_seconds)"
+                f"no answer after {self._clock() - member.asked_at:.0f} s (if it is only slow, "
+                "raise runtime.replica_timeout_seconds, and in a fleet runtime.watchdog_seconds)"
             )
         except RuntimeError as error:
             reason = str(error)
@@ -167,38 +168,38 @@ class Members:
         return None
 
     def lose(self, member: Member, reason: str) -> None:
-        """Do without a member until another one has taken its place."""
+        """Removes a replica and schedules its restart."""
         if member not in self.present:
             return
         member.place.close(at_once=True)
         self.present = [other for other in self.present if other is not member]
-        self._miss(member.rank, reason)
+        self._schedule_restart(member.rank, reason)
 
     def close(self) -> None:
-        """End all."""
-        places = [*self._coming.values(), *(member.place for member in self.present)]
-        self._coming, self.present = {}, []
+        """Stops all replicas."""
+        places = [*self._starting.values(), *(member.place for member in self.present)]
+        self._starting, self.present = {}, []
         for place in places:
-            place.close(at_once=True)  # what they have is in the first learner, or meant to be lost
+            place.close(at_once=True)  # only the first learner's state is kept
 
     def _admit(self, rank: int) -> Member | None:
-        place = self._coming.pop(rank)
+        place = self._starting.pop(rank)
         try:
             place.receive()
         except RuntimeError as error:
             place.close(at_once=True)
-            self._miss(rank, str(error))
+            self._schedule_restart(rank, str(error))
             return None
         if self._failures[rank]:
             logger.info("replica %d of the learner is back", rank)
         return Member(rank, place)
 
-    def _miss(self, rank: int, reason: str) -> None:
+    def _schedule_restart(self, rank: int, reason: str) -> None:
         delay = min(_LONGEST_DELAY, 2.0 ** self._failures[rank])
         self._failures[rank] += 1
         self._absent[rank] = self._clock() + delay
         logger.warning(
-            "replica %d of the learner is lost, and the others go on: %s; another one is made in %g s",
+            "replica %d of the learner is lost, and the others go on: %s; it restarts in %g s",
             rank,
             reason,
             delay,

@@ -1,4 +1,4 @@
-"""What a replica's own process does, one call at a time."""
+"""The request handlers that run in a replica's process, one call at a time."""
 
 import logging
 from typing import Any
@@ -25,7 +25,7 @@ logger = logging.getLogger(__name__)
 
 
 class Replica:
-    """A learner that does what the first one asks.
+    """A learner that executes the first learner's requests.
 
     Args:
         host: This machine's address, for process groups.
@@ -35,12 +35,12 @@ class Replica:
         self._learner, self._host = learner, host
 
     def begin(self, tensors: Arrays, meta: dict[str, Any]) -> bool:
-        """Become a copy of the first learner."""
+        """Loads the first learner's state."""
         self._learner.restore(to_tensors(tensors), meta)
         return True
 
     def join(self, meeting: Meeting, rank: int, size: int, seconds: float) -> bool:
-        """Forms a process group whose timeout is `seconds`; returns False if the others do not join."""
+        """Joins a process group with the timeout `seconds`; returns False if that fails."""
         try:
             group = join_group(
                 meeting, rank, size, self._learner.device, host=self._host, seconds=seconds
@@ -54,7 +54,7 @@ class Replica:
     def share(
         self, batch: Batch, share: float, step: int, last_step: int
     ) -> tuple[LearnerReport, bool]:
-        """Make learner step `step` together, of this part of the batch; also returns whether the others were there."""
+        """Takes all-reduce step `step` on part of a batch; also returns whether it synchronized."""
         synchronization = self._learner.synchronization
         assert isinstance(synchronization, AllReduce)
         synchronization.share = share
@@ -64,7 +64,7 @@ class Replica:
     def gossip(
         self, batch: Batch, theirs: Vector | None, step: int, last_step: int
     ) -> tuple[LearnerReport, Vector]:
-        """Make a step of one's own and take in a peer's weights; returns the weights after that."""
+        """Takes a local step, averages with a peer's weights, and returns the new weights too."""
         synchronization = Gossip()
         synchronization.received = theirs
         self._learner.synchronization = synchronization
@@ -74,7 +74,7 @@ class Replica:
     def differentiate(
         self, batch: Batch, weights: Vector, step: int, last_step: int
     ) -> tuple[LearnerReport, Arrays, Vector]:
-        """Gradients of a batch at `weights`, and the norms' statistics behind it."""
+        """Returns the gradients at `weights`, and the normalization statistics after the batch."""
         learner = self._learner
         write_vector(learner.shared, torch.tensor(weights).to(learner.device))
         learner.keep_up(step, last_step)
@@ -84,5 +84,5 @@ class Replica:
 
 
 def service(config: Config) -> Replica:
-    """See `Child`."""
+    """Creates the object that serves requests in a replica's process; see `Child`."""
     return Replica(Builder.of(config).learner())
