@@ -1,4 +1,4 @@
-"""The evaluation command: matches and episodes, rated positions, ladders, Atari's games, films."""
+"""The evaluation command: matches, episodes, solved positions, Elo ladders, Atari and videos."""
 
 from muzero.evaluate.command import EvaluateArguments, describe, evaluate, main
 

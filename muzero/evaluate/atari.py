@@ -1,4 +1,4 @@
-"""`muzero-evaluate atari`: runs on Atari's games, in human-normalised scores and beside published agents."""
+"""`muzero-evaluate atari`: human-normalised Atari scores, compared with published agents."""
 
 import json
 from dataclasses import asdict, dataclass
@@ -12,33 +12,33 @@ from muzero.config.runs import saved_run
 from muzero.evaluation.aggregate import STATISTICS, FloatArray, stratified_interval
 from muzero.evaluation.atari_scores import human_normalised, published_agents
 
-_SEED = 1  # training's own evaluations use none
+_SEED = 1  # not used by evaluations during training
 _STATISTIC_NAMES = {"iqm": "IQM", "optimality_gap": "optimality gap"}
 
 
 @dataclass(kw_only=True, slots=True)
 class AtariArguments:
-    """Score runs on Atari's games: raw, human-normalised, and as the usual figures over all games, with 95 % intervals."""
+    """Score Atari runs: raw, human-normalised and aggregated over games, with 95 % intervals."""
 
     runs: list[str] = REQUIRED
-    """Run folders, several of a game being its seeds."""
+    """Run directories. Several runs of one game count as its seeds."""
     checkpoint: str = "newest"
-    """`newest`, or `best`: the one that did best in training's evaluations. Published figures are of the newest."""
+    """`newest`, or `best`: the checkpoint with the best evaluation during training. Published results use the newest."""
     games: int = 100
-    """Whole games that each run plays."""
+    """Complete games that each run plays."""
     simulations: int | None = None
-    """Simulations per move; null takes the run's setting, 0 plays by the network alone."""
+    """Simulations per move; null uses the run's setting, and 0 plays without search."""
     to: str = "runs/atari"
-    """Folder for `scores.json`, whose runs are not played again, and, with the extra `plots`, `profiles.png`."""
+    """Directory for `scores.json`, which caches the runs already scored, and for `profiles.png` (extra `plots`)."""
     resamples: int = 10_000
-    """Of the bootstrap."""
+    """Number of bootstrap resamples."""
     threads: int = 1
     """CPU threads of torch."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RunScore:
-    """What a run has scored, and how it was asked."""
+    """A run's score and the settings it was evaluated with."""
 
     run: str
     game: str
@@ -51,8 +51,8 @@ class RunScore:
 
 
 def evaluate_atari(arguments: AtariArguments, overrides: list[str]) -> None:
-    """Play, print and write; the last line is one JSON object."""
-    # torch takes seconds, and `--help` should not
+    """Plays the games and prints and saves the scores. The last output line is JSON."""
+    # torch is too slow to import for `--help`.
     from muzero.runtime.building.devices import configure_torch
 
     check_checkpoint(arguments.checkpoint, None)
@@ -76,7 +76,8 @@ def evaluate_atari(arguments: AtariArguments, overrides: list[str]) -> None:
     rng = np.random.default_rng(_SEED)
     figures = {}
     print(
-        f"human-normalised over {len(by_game)} of 57 games (runs: {len(found)}), in brackets 95 % intervals:"
+        f"human-normalised over {len(by_game)} of 57 games (runs: {len(found)}), in brackets 95 % "
+        "intervals:"
     )
     for name, statistic in STATISTICS.items():
         low, high = stratified_interval(
@@ -87,7 +88,8 @@ def evaluate_atari(arguments: AtariArguments, overrides: list[str]) -> None:
             "interval": [float(low), float(high)],
         }
         print(
-            f"  {_STATISTIC_NAMES.get(name, name)} {figures[name]['value']:.3f} [{low:.3f}, {high:.3f}]"
+            f"  {_STATISTIC_NAMES.get(name, name)} {figures[name]['value']:.3f} [{low:.3f}, "
+            f"{high:.3f}]"
         )
     if max(map(len, normalised)) == 1:
         print("  with one run of each game, intervals have no width: train more seeds")
@@ -110,7 +112,7 @@ def evaluate_atari(arguments: AtariArguments, overrides: list[str]) -> None:
 
 
 def as_table(by_game: dict[str, list[RunScore]]) -> str:
-    """A line for each game: its runs' mean score, the same normalised, and what others score."""
+    """Formats one line per game: mean score, normalised score and published scores."""
     others = [agent for agent in published_agents() if agent.scores is not None]
     header = ["game", "runs", "score", "normalised", *(agent.name for agent in others)]
     lines = [header]
@@ -131,7 +133,10 @@ def as_table(by_game: dict[str, list[RunScore]]) -> str:
 
 
 def published_figures(games: list[str]) -> dict[str, dict[str, object]]:
-    """Mean and median of each published agent over those of `games` that it has scores of; else what it states for all 26."""
+    """Returns each published agent's mean and median over those `games` it has scores for.
+
+    An agent without per-game scores gets its published results over all 26 games.
+    """
     figures: dict[str, dict[str, object]] = {}
     for agent in published_agents():
         known = [game for game in games if agent.scores is not None and game in agent.scores]
@@ -142,12 +147,12 @@ def published_figures(games: list[str]) -> dict[str, dict[str, object]]:
             scores = [human_normalised(game, agent.scores[game]) for game in known]
             mean, median = float(np.mean(scores)), float(np.median(scores))
             where = f"{len(known)} of these games"
-        told = [
+        parts = [
             f"{name} {value:.3f}"
             for name, value in (("mean", mean), ("median", median))
             if value is not None
         ]
-        text = f"{agent.name}: {', '.join(told)} over {where} ({agent.source})"
+        text = f"{agent.name}: {', '.join(parts)} over {where} ({agent.source})"
         figures[agent.name] = {
             "mean": mean,
             "median": median,
@@ -159,7 +164,7 @@ def published_figures(games: list[str]) -> dict[str, dict[str, object]]:
 
 
 def _scores(arguments: AtariArguments, overrides: list[str], file: Path) -> list[RunScore]:
-    """Of all runs; those that `file` does not know yet are played, and written there one by one."""
+    """Returns the scores of all runs. Those not yet in `file` are played and added one by one."""
     from muzero.config.environments import AtariConfig
     from muzero.config.validate import check_for_playing
     from muzero.host.durable import replace_file
@@ -173,20 +178,21 @@ def _scores(arguments: AtariArguments, overrides: list[str], file: Path) -> list
             known = [RunScore(**entry) for entry in json.loads(file.read_text("utf-8"))]
         except (TypeError, ValueError) as error:
             raise ValueError(
-                f"{file} holds no scores of runs ({error}): remove it, or name another folder by to=..."
+                f"{file} holds no scores of runs ({error}): remove it, or name another folder by "
+                "to=..."
             ) from error
-    # `latest` and a folder of runs stand for other runs as time goes on.
+    # `latest` and a directory of runs refer to different runs over time, so resolve them.
     folders = {run: saved_run(run).resolve() for run in arguments.runs}
     if len(set(folders.values())) < len(folders):
-        told = ", ".join(f"{run} is {folder}" for run, folder in folders.items())
-        raise ValueError(f"runs names a run twice: {told}")
+        parts = ", ".join(f"{run} is {folder}" for run, folder in folders.items())
+        raise ValueError(f"runs names a run twice: {parts}")
     configs = {run: load_config_for_inference(folder, overrides) for run, folder in folders.items()}
     for run, config in configs.items():
         if not isinstance(config.env, AtariConfig):
             raise ValueError(
                 f"runs: {run} is a run of {config.env.name}, which is no game of Atari"
             )
-        human_normalised(config.env.game, 0.0)  # refuses games without reference
+        human_normalised(config.env.game, 0.0)  # rejects games without reference scores
         config.evaluation.games = arguments.games
         if arguments.simulations is not None:
             config.evaluation.num_simulations = arguments.simulations
@@ -220,13 +226,14 @@ def _scores(arguments: AtariArguments, overrides: list[str], file: Path) -> list
 
 
 def _draw(path: Path, scores: list[FloatArray], rng: np.random.Generator) -> str | None:
-    """Performance profiles of the runs and the published agents; None, and a hint, without matplotlib."""
+    """Plots the performance profiles. Without matplotlib, prints a hint and returns None."""
     from muzero.evaluation.ladder import can_draw
     from muzero.evaluation.profiles import write_profiles
 
     if not can_draw():
         print(
-            "no profiles.png, since matplotlib is not installed: pip install 'muzero-trainer[plots]'"
+            "no profiles.png, since matplotlib is not installed: pip install "
+            "'muzero-trainer[plots]'"
         )
         return None
     write_profiles(path, scores, rng)

@@ -1,4 +1,4 @@
-"""`muzero-evaluate`: how strong is a run's agent?"""
+"""`muzero-evaluate`: measures the strength of a run's agent."""
 
 import json
 import sys
@@ -18,37 +18,37 @@ if TYPE_CHECKING:
 
     from muzero.runtime.build import Builder
 
-_FRESH_SEED = 1  # for a checkpoint that training's own evaluations have picked
+_FRESH_SEED = 1  # for a checkpoint that was selected by evaluations during training
 
 
 @dataclass(kw_only=True, slots=True)
 class EvaluateArguments:
-    """Play a run's agent against an opponent, or through episodes, and report; `muzero-evaluate ladder run=...` rates checkpoints."""
+    """Evaluate a run's agent in matches or episodes. `muzero-evaluate ladder` rates checkpoints."""
 
     run: str = REQUIRED
-    """Run folder, `latest`, or `builtin:connect_four`: an agent that comes with the package."""
+    """Run directory, `latest`, or `builtin:connect_four` (an agent included in the package)."""
     checkpoint: str = "newest"
-    """`newest`, or `best`: the one that did best in training's evaluations, here evaluated on games that those have not seen."""
+    """`newest`, or `best`: the checkpoint with the best evaluation during training, which is then evaluated on different games."""
     step: int | None = None
-    """Learner step of the checkpoint; null leaves it to `checkpoint`."""
+    """Learner step of the checkpoint; null uses `checkpoint`."""
     seeds: list[int] | None = None
-    """Evaluate with each of these seeds, none of which training uses, and show all and mean, min, max, such as [1,2,3]; null takes training's own (with `checkpoint=best`: [1])."""
+    """Evaluation seeds that training does not use, such as [1,2,3]. Shows each result and their mean, min and max. null uses training's seed (with `checkpoint=best`: [1])."""
     opponent: str | None = None
-    """`random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, or another run (a folder, or `builtin:connect_four`); null takes the run's own list."""
+    """`random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, or another run (a directory, or `builtin:connect_four`); null uses the run's opponents."""
     games: int | None = None
-    """Games per opponent, or episodes; null takes the run's `evaluation.games`."""
+    """Games per opponent, or episodes; null uses the run's `evaluation.games`."""
     simulations: int | None = None
-    """Simulations per move; null takes the run's setting, 0 plays by the network alone."""
+    """Simulations per move; null uses the run's setting, and 0 plays without search."""
     exhaustive: bool | None = None
-    """Small games: all positions and all replies; null does it where the run's config does."""
+    """For small games, evaluate all positions and all replies; null uses the run's setting."""
     positions: Any = None
-    """File of connect four positions with exact scores, a list [a.txt,b.txt], or `builtin`: the agent's mistakes there instead of games (extra `solver`)."""
+    """File of connect four positions with exact scores, a list [a.txt,b.txt], or `builtin`. Measures the agent's mistakes at these positions instead of playing games (extra `solver`)."""
     video: str | None = None
-    """File ending in .gif or .webp: play one episode and animate it there, the search's value and action beside it (Atari and Gymnasium; extra `plots`)."""
+    """File ending in .gif or .webp. Plays one episode and saves it as an animation that shows the search's value and action (Atari and Gymnasium; extra `plots`)."""
     processes: int | None = None
-    """`positions`: processes that search side by side; null takes one per core."""
+    """`positions`: number of parallel search processes; null uses one per core."""
     baselines: bool = False
-    """Also play by the trained network alone, and with the same search on the untrained network: what is due to which."""
+    """Also evaluate the trained network without search, and the same search with an untrained network, to separate their contributions."""
     threads: int = 1
     """CPU threads of torch."""
 
@@ -61,7 +61,7 @@ def main() -> None:
         )
     elif sys.argv[1:2] == ["atari"]:
         with answered():
-            # torch takes seconds, and the others' `--help` should not
+            # torch is too slow to import for the other commands' `--help`.
             from muzero.evaluate.atari import AtariArguments, evaluate_atari
 
         run_command(
@@ -72,8 +72,8 @@ def main() -> None:
 
 
 def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
-    """Evaluate and print; each report is a line of text, the last line one JSON object."""
-    # torch takes seconds to import, and `--help` should not
+    """Evaluates the agent and prints one line per report. The last output line is JSON."""
+    # torch is too slow to import for `--help`.
     from muzero.config.validate import check_for_playing
     from muzero.runtime.build import Builder
     from muzero.runtime.building.devices import configure_torch
@@ -96,7 +96,7 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
     builder = Builder.of(config)
     if arguments.positions is not None and (unfit := _unfit_for_positions(arguments)):
         raise ValueError(f"{', '.join(unfit)}: without a meaning with positions=...; leave out")
-    _refuse_unfit(arguments, overrides, builder)
+    _reject_unsupported(arguments, overrides, builder)
     best = arguments.step is None and arguments.checkpoint == "best"
     weights, version = acting_weights(open_checkpoint(run_dir, arguments.step, best=best), builder)
     simulations = evaluation.num_simulations
@@ -104,7 +104,8 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
         simulations = config.search.num_simulations
     most = "at most " if evaluation.stop_early else ""
     print(
-        f"{builder.spec.name}, learner step {version}, {most}{simulations} simulations per move; run {run_dir}"
+        f"{builder.spec.name}, learner step {version}, {most}{simulations} simulations per move; "
+        f"run {run_dir}"
     )
     print(conditions(config.env))
     if arguments.positions is not None:
@@ -144,14 +145,17 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
     print(json.dumps(final))
 
 
-def _refuse_unfit(arguments: EvaluateArguments, overrides: list[str], builder: "Builder") -> None:
-    """Refuse an evaluation that was asked for and cannot be had; what the run's own config has of it is only told."""
+def _reject_unsupported(
+    arguments: EvaluateArguments, overrides: list[str], builder: "Builder"
+) -> None:
+    """Rejects unsupported evaluation arguments; those from the run's config only print a note."""
     from muzero.runtime.evaluating.evaluator import unfit_settings
 
     spec, unfit = builder.spec, unfit_settings(builder)
     if arguments.opponent is not None and spec.num_players == 1:
         raise ValueError(
-            f"opponent={arguments.opponent}: {spec.name} has one player, whose episodes are evaluated; leave it out"
+            f"opponent={arguments.opponent}: {spec.name} has one player, whose episodes are "
+            "evaluated; leave it out"
         )
     if unfit is None:
         return
@@ -163,14 +167,14 @@ def _refuse_unfit(arguments: EvaluateArguments, overrides: list[str], builder: "
 
 
 def _unfit_for_positions(arguments: EvaluateArguments) -> list[str]:
-    """Settings that were given but are for games."""
+    """Returns the given arguments that apply only to games."""
     plain = EvaluateArguments()
     names = ("seeds", "opponent", "games", "exhaustive", "baselines", "video")
     return [name for name in names if getattr(arguments, name) != getattr(plain, name)]
 
 
 def _seeds(arguments: EvaluateArguments) -> list[int] | None:
-    """The fresh seeds to evaluate with; None for training's own."""
+    """Returns the new seeds to evaluate with; None means the seed used during training."""
     check_checkpoint(arguments.checkpoint, arguments.step)
     seeds = arguments.seeds
     if seeds is None:
@@ -189,10 +193,10 @@ def _evaluated(
     *,
     folder: Path | None = None,
 ) -> dict[str, Any]:
-    """Evaluate with every seed and print the reports, each as a line; returns them as one JSON object.
+    """Evaluates with every seed, prints one line per report, and returns them as JSON data.
 
     Raises:
-        ValueError: If fewer games differ than the config asks for.
+        ValueError: There are fewer distinct games than the config requires.
     """
     from muzero.runtime.evaluating.evaluator import (
         RunEvaluator,
@@ -237,7 +241,7 @@ def _spread(values: list[float]) -> dict[str, float]:
 
 
 def describe(report: dict[str, Any]) -> str:
-    """A report as a line of text."""
+    """Formats a report as one line of text."""
     if "episodes" in report:
         from muzero.metrics.formatting import format_score  # `--help` needs no NumPy
 
@@ -254,18 +258,18 @@ def describe(report: dict[str, Any]) -> str:
     )
     line = (
         f"against {report['opponent']}: {results} of {report['games']} different games "
-        f"({report['duplicate_games']} duplicates left out), in brackets the shares' 95 % intervals"
+        f"({report['duplicate_games']} duplicates left out), in brackets the rates' 95 % intervals"
     )
     if "losing_lines" in report:
         line += (
-            f"; optimal moves {report['optimal_move_rate']:.4f} of {report['positions']} positions, "
-            f"{report['losing_lines']} losing lines of {report['lines']}"
+            f"; optimal moves {report['optimal_move_rate']:.4f} of {report['positions']} "
+            f"positions, {report['losing_lines']} losing lines of {report['lines']}"
         )
     return line
 
 
 def conditions(env: Any) -> str:
-    """The environment's settings, since they decide what a score means."""
+    """Formats the environment's settings, which determine what a score means."""
     from dataclasses import asdict
 
     settings = {name: value for name, value in asdict(env).items() if name != "interface"}

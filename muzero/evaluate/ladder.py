@@ -9,26 +9,26 @@ from muzero.config.runs import results_folder, run_folder
 
 @dataclass(kw_only=True, slots=True)
 class LadderArguments:
-    """Play a run's checkpoints against each other and against fixed players, and rate them all."""
+    """Rate a run's checkpoints and fixed players by playing them against each other."""
 
     run: str = REQUIRED
-    """Run folder; `evaluation/elo.csv` and, with the extra `plots`, `evaluation/elo.png` are written there."""
+    """Run directory. `evaluation/elo.csv` and, with the extra `plots`, `evaluation/elo.png` are written there."""
     checkpoints: int = 8
-    """Checkpoints that play, spread evenly over the steps (`runtime.checkpoint_keep_interval` keeps some of all of training)."""
+    """Number of checkpoints to rate, spread evenly over the steps (`runtime.checkpoint_keep_interval` keeps checkpoints from all of training)."""
     players: list[str] = field(default_factory=lambda: ["random", "rollout:100"])
-    """Fixed players: `random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, or other runs (folders, or `builtin:connect_four`)."""
+    """Fixed players: `random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, or other runs (directories, or `builtin:connect_four`)."""
     anchor: str = "random"
-    """Who is rated 0: one of `players`, or a checkpoint, such as `"step 2000"`."""
+    """The player rated 0: one of `players`, or a checkpoint such as `"step 2000"`."""
     games: int = 40
-    """Games of every pair that meets, seats swapped; a checkpoint meets the next two, a fixed player three checkpoints."""
+    """Games per pairing, with sides swapped. Each checkpoint plays the next two, and each fixed player plays three checkpoints."""
     simulations: int | None = None
-    """Simulations per move of the checkpoints; null takes the run's setting, 0 plays by the network alone."""
+    """Simulations per move of the checkpoints; null uses the run's setting, and 0 plays without search."""
     threads: int = 1
     """CPU threads of torch."""
 
 
 def ladder(arguments: LadderArguments, overrides: list[str]) -> None:
-    """Play, rate, print and write; the last line is one JSON object."""
+    """Plays the ladder and prints and saves the ratings. The last output line is JSON."""
     from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn
 
     from muzero.config.validate import check_for_playing
@@ -37,7 +37,7 @@ def ladder(arguments: LadderArguments, overrides: list[str]) -> None:
     from muzero.runtime.building.devices import configure_torch
     from muzero.runtime.evaluating.ladder import play_ladder
 
-    # Imported here: torch takes seconds, and `--help` should not.
+    # Imported here because torch is too slow to import for `--help`.
     from muzero.runtime.players import load_config_for_inference
 
     for name in ("checkpoints", "games"):
@@ -85,7 +85,8 @@ def ladder(arguments: LadderArguments, overrides: list[str]) -> None:
             print(f"wrote {table} and {picture}")
         else:
             print(
-                f"wrote {table}; no elo.png, since matplotlib is not installed: pip install 'muzero-trainer[plots]'"
+                f"wrote {table}; no elo.png, since matplotlib is not installed: pip install "
+                "'muzero-trainer[plots]'"
             )
     except OSError as error:
         drawn = False

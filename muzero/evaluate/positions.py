@@ -1,4 +1,4 @@
-"""`muzero-evaluate run=... positions=...`: a run's agent at connect four positions with exact scores."""
+"""`muzero-evaluate run=... positions=...`: grades an agent at solved connect four positions."""
 
 import json
 from pathlib import Path
@@ -11,10 +11,10 @@ if TYPE_CHECKING:
 
 
 def position_files(positions: Any) -> list[Path]:
-    """The files that `positions=FILE` or `positions=[FILE,FILE]` names; `builtin` stands for those of the package.
+    """Returns the files for `positions=FILE`, `positions=[FILE,FILE]` or `positions=builtin`.
 
     Raises:
-        ValueError: For anything else.
+        ValueError: The argument has none of these forms.
     """
     if positions == "builtin":
         from muzero.evaluation.positions import BUILTIN, STAGES
@@ -23,7 +23,8 @@ def position_files(positions: Any) -> list[Path]:
     names = positions if isinstance(positions, list) else [positions]
     if not names or not all(isinstance(name, str) and name for name in names):
         raise ValueError(
-            f"positions={positions!r} must be a file of connect four positions, or a list such as [a.txt,b.txt], or builtin"
+            f"positions={positions!r} must be a file of connect four positions, or a list such as "
+            "[a.txt,b.txt], or builtin"
         )
     return [Path(name) for name in names]
 
@@ -37,10 +38,12 @@ def evaluate_at_positions(
     num_simulations: int,
     processes: int | None,
 ) -> None:
-    """Grade and print: for each file a line for the network alone and one with search; the last line is one JSON object.
+    """Grades the agent and prints the results for each file, without and with search.
+
+    The last output line is JSON.
 
     Raises:
-        ValueError: See `muzero.runtime.evaluating.positions.evaluate_positions`.
+        ValueError: As `muzero.runtime.evaluating.positions.evaluate_positions` does.
     """
     from rich.progress import BarColumn, MofNCompleteColumn, Progress, TimeRemainingColumn
 

@@ -1,4 +1,4 @@
-"""`muzero-evaluate run=... video=FILE`: an episode as an animated picture."""
+"""`muzero-evaluate run=... video=FILE`: records an episode as an animation."""
 
 import json
 from pathlib import Path
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 def film_episode(
     builder: "Builder", weights: "dict[str, Tensor]", version: int, path: Path, *, seed: int
 ) -> None:
-    """Play one episode with these weights and write it; the last line printed is one JSON object."""
+    """Plays one episode with these weights and saves it. The last output line is JSON."""
     from muzero.evaluation.video import check_video, write_video
     from muzero.runtime.evaluating.evaluator import limited_env
 

@@ -1,4 +1,4 @@
-"""Whether training gets anywhere: what an evaluation found beside random moves."""
+"""The no-progress warning, which compares evaluation results with random play."""
 
 from collections.abc import Mapping, Sequence
 from functools import cached_property
@@ -17,40 +17,44 @@ from muzero.runtime.build import Builder
 from muzero.runtime.evaluating.evaluator import limited_env
 
 SHARE = 3
-"""Doubts begin after one of so many parts of the run."""
+"""Warnings start after 1 / `SHARE` of the run."""
 LEAST_STEPS = 500
-"""Nothing is expected of a run before."""
+"""No warning is given before this learner step."""
 _ADVICE = (
-    "it is no better than random moves. First see whether the environment is right, with muzero-check-env and the env "
-    "settings of this run; then take learner.learning_rate=1e-3, and what 'It doesn't learn' in docs/tuning.md names next"
+    "it is no better than random moves. First check the environment with muzero-check-env and the "
+    "env settings of this run; then try learner.learning_rate=1e-3, and see 'If the agent does "
+    "not learn' in docs/tuning.md"
 )
 
 
 class Doubt:
-    """Tells, after a third of the run, of an agent that has learned nothing yet."""
+    """Warns if the agent has learned nothing after a third of the run."""
 
     def __init__(self, builder: Builder) -> None:
         self._builder = builder
 
     def look(self, step: int, reports: Sequence[Mapping[str, Any]]) -> str | None:
-        """What is to be said of the reports on a learner step's weights; None if they are better than random moves."""
+        """Returns a warning if the reports of a learner step are no better than random play."""
         if step < max(LEAST_STEPS, self._builder.config.learner.num_steps / SHARE):
             return None
         for report in reports:
             if "episodes" in report:
                 mean, error = self._random_score
                 if report["mean"] <= mean + error:
-                    return f"learner step {step} scores {report['mean']:.4g}, random moves {mean:.4g}: {_ADVICE}"
+                    return (
+                        f"learner step {step} scores {report['mean']:.4g}, "
+                        f"random moves {mean:.4g}: {_ADVICE}"
+                    )
             elif report["opponent"] == "random" and report["wins"] <= report["losses"]:
                 return (
-                    f"learner step {step} wins {report['wins']} and loses {report['losses']} games against random moves: "
-                    + _ADVICE
+                    f"learner step {step} wins {report['wins']} and loses {report['losses']} "
+                    "games against random moves: " + _ADVICE
                 )
         return None
 
     @cached_property
     def _random_score(self) -> tuple[float, float]:
-        """Mean score of random episodes, as many as are evaluated, and its standard error."""
+        """Mean score and standard error of random play over as many episodes as an evaluation."""
         episodes = self._builder.config.evaluation.games
         env = make_env(limited_env(self._builder), min(episodes, 16))
         try:
@@ -63,7 +67,7 @@ class Doubt:
 
 
 class _RandomAgent:
-    """Any legal move, each as likely."""
+    """Plays uniformly random legal moves."""
 
     def __init__(self, actions: ActionSpec) -> None:
         self._actions, self._rng = actions, np.random.default_rng(0)

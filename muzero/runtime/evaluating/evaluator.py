@@ -1,4 +1,4 @@
-"""Evaluation of a run's weights: the agent against its opponents, or its episodes."""
+"""Evaluates a run's weights in matches against opponents or in single-player episodes."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -21,24 +21,26 @@ from muzero.runtime.building.seeds import Role, role_number, role_seed
 from muzero.runtime.players import agent_player, load_player
 
 PICTURE = "policies/network_and_search"
-"""Name of the pictures in TensorBoard."""
+"""TensorBoard tag of the policy images."""
 STEP_LIMIT = 2_000
-"""Moves after which an evaluated episode is cut where nothing else would end it."""
+"""Moves after which an evaluation episode is truncated if it has no other limit."""
 _MAX_ROWS = 256
-_PICTURE_BRANCH = 2**31 + 1  # of the evaluation's seed; the ladder has 2**31
+_PICTURE_BRANCH = 2**31 + 1  # of the evaluation seed; the ladder uses 2**31
 _RATES = {"wins": "win_rate", "draws": "draw_rate", "losses": "loss_rate"}
 _SCORES = {"mean": "score_mean", "std": "score_std", "min": "score_min", "iqm": "score_iqm"}
 
 
 class RunEvaluator:
-    """Evaluates weights as `EvaluationConfig` says; the same weights and seed give the same report.
+    """Evaluates weights as `EvaluationConfig` specifies.
+
+    Equal weights and seeds give equal reports.
 
     Example:
         >>> reports = RunEvaluator(builder).evaluate(weights, version=100)
         >>> reports[0]["opponent"], reports[0]["losses"]
 
     Raises:
-        ValueError: If an opponent cannot be had for this game.
+        ValueError: An opponent is not supported for this game.
     """
 
     def __init__(self, builder: Builder) -> None:
@@ -65,15 +67,15 @@ class RunEvaluator:
         *,
         fresh_seed: int | None = None,
     ) -> list[dict[str, Any]]:
-        """One report per opponent, or one of the episodes of a single-agent environment, as JSON types.
+        """Returns one JSON report per opponent, or one for the episodes of a single player.
 
-        `simulations_per_move` is the mean over all positions that this evaluation searched, those of forced moves left
-        out.
+        `simulations_per_move` is the mean over all positions searched in this evaluation, excluding
+        forced moves.
 
         Args:
-            folder: Where the games are written, one JSON object a line.
-            fresh_seed: None plays with the seed that all evaluations of a training run share; a number of at least 0 takes a
-                branch of the run's seed that none of them uses.
+            folder: Directory to write the games to, as JSON lines.
+            fresh_seed: None uses the seed that all evaluations during training share. A
+                non-negative number selects a branch of the run's seed that none of them uses.
         """
         self._agent.model.load(weights, version)
         before = replace(self._agent.effort)
@@ -120,26 +122,26 @@ class RunEvaluator:
 
 
 def step_limit(builder: Builder) -> int | None:
-    """Moves after which evaluated episodes are cut though nobody asked for it: the environment has no time limit."""
+    """Returns the fallback episode limit, or None if a time limit is already configured."""
     is_limited = builder.spec.max_episode_steps or builder.config.evaluation.max_episode_steps
     return None if is_limited else STEP_LIMIT
 
 
 def limited_env(builder: Builder) -> EnvConfig:
-    """The settings of the environment in which a run is evaluated, whose episodes end in any case."""
+    """Returns the evaluation environment's settings, with a limit so that episodes always end."""
     config, own_limit = evaluated_env(builder.config), step_limit(builder)
     return config if own_limit is None else replace(config, max_episode_steps=own_limit)
 
 
 def unfit_settings(builder: Builder) -> str | None:
-    """What is asked of an evaluation that cannot be had in this environment, and the way out; None if nothing is."""
+    """Returns an error message if the evaluation settings do not suit the environment, or None."""
     config, spec = builder.config, builder.spec
     if isinstance(config.env, OpenSpielConfig) and spec.num_players == 2:
         return None
     if config.evaluation.exhaustive:
         return (
-            f"evaluation.exhaustive=true needs a two-player game of OpenSpiel's, whose positions can be listed; {spec.name} is "
-            "none: set it to false"
+            "evaluation.exhaustive=true needs a two-player game of OpenSpiel's, whose positions "
+            f"can be listed; {spec.name} is none: set it to false"
         )
     if others := [name for name in config.evaluation.opponents if name != "random"]:
         reason, way_out = "has one player, and no opponents", "[]"
@@ -148,15 +150,18 @@ def unfit_settings(builder: Builder) -> str | None:
                 "can only be played against random moves: all others need a game of OpenSpiel's"
             )
             way_out = "[random]"
-        return f"evaluation.opponents has {', '.join(others)}, but {spec.name} {reason}; take {way_out}"
+        return (
+            f"evaluation.opponents has {', '.join(others)}, but {spec.name} {reason}; "
+            f"take {way_out}"
+        )
     return None
 
 
 def evaluated_env(config: Config) -> EnvConfig:
-    """The settings of the environment in which a run is evaluated."""
+    """Returns the settings of the environment that a run is evaluated in."""
     env = replace(config.env, staggered=False)
     if isinstance(env, AtariConfig):
-        # A score is that of a whole game, whatever ends an episode for the learner.
+        # Scores are for whole games, even if training ends an episode at each lost life.
         env = replace(env, episodic_life=False)
     if config.evaluation.max_episode_steps is not None:
         env = replace(env, max_episode_steps=config.evaluation.max_episode_steps)
@@ -164,7 +169,7 @@ def evaluated_env(config: Config) -> EnvConfig:
 
 
 def make_pictures(builder: Builder) -> PolicyPictures | None:
-    """What draws a run's policies, searched as in self-play; None if the game is not drawn as cells."""
+    """Returns a renderer of policies, searched as in self-play; None if the game has no grid."""
     config = builder.config
     if not isinstance(config.env, OpenSpielConfig):
         return None
@@ -173,7 +178,7 @@ def make_pictures(builder: Builder) -> PolicyPictures | None:
     game = load_game(config.env)
     if not can_draw(game):
         return None
-    # A search that ends early leaves its policy unfinished.
+    # A search that stops early leaves its policy unfinished.
     whole = replace(config, evaluation=replace(config.evaluation, stop_early=False))
     simulations = config.selfplay.num_simulations or config.search.num_simulations
     agent = replace(builder, config=whole).agent(NUM_POSITIONS, simulations)
@@ -182,7 +187,7 @@ def make_pictures(builder: Builder) -> PolicyPictures | None:
 
 
 def as_metrics(reports: Sequence[dict[str, Any]]) -> dict[str, float]:
-    """The scalars of evaluation reports, under the names of the metrics reference."""
+    """Converts evaluation reports to scalar metrics."""
     metrics: dict[str, float] = {}
     opponents = [_metric_name(report.get("opponent", "")) for report in reports]
     for number, report in enumerate(reports):
@@ -192,10 +197,10 @@ def as_metrics(reports: Sequence[dict[str, Any]]) -> dict[str, float]:
             metrics |= {f"evaluation/{name}": report[key] for key, name in _SCORES.items()}
             continue
         opponent = opponents[number]
-        if opponents.count(opponent) > 1:  # runs whose folders have the same name
+        if opponents.count(opponent) > 1:  # runs whose directories have the same name
             opponent = f"{opponent}_{number}"
         for result, name in _RATES.items():
-            if report["games"] > 0:  # else exhaustive play alone was asked for
+            if report["games"] > 0:  # otherwise only exhaustive play was requested
                 metrics[f"evaluation/{opponent}/{name}"] = report[result] / report["games"]
         metrics[f"evaluation/{opponent}/distinct_games"] = report["games"]
         for name in ("optimal_move_rate", "losing_lines"):
@@ -209,7 +214,7 @@ def _metric_name(opponent: object) -> str:
 
 
 def objective(metrics: Mapping[str, float]) -> float | None:
-    """How good an evaluation is, higher is better: mean score, or mean win rate with draws as halves; None without one."""
+    """Returns the mean score, or the mean win rate with draws as half; None if neither exists."""
     if "evaluation/score_mean" in metrics:
         return metrics["evaluation/score_mean"]
     results = {
@@ -222,28 +227,31 @@ def objective(metrics: Mapping[str, float]) -> float | None:
 
 
 def cut_short(report: Mapping[str, Any]) -> str | None:
-    """What is to be known of a report if episodes were cut that nothing else would have ended; None if none was."""
+    """Returns a warning if episodes were truncated at the fallback limit, or None."""
     number = report.get("at_step_limit", 0)
     if "step_limit" not in report or number == 0:
         return None
     return (
-        f"{number} evaluated episodes were cut after {report['step_limit']:,} moves: the environment has no time limit, and "
-        "without noise an agent may repeat itself for ever. evaluation.max_episode_steps=... sets another limit, "
-        "env.max_episode_steps=... of a new run one for training too"
+        f"{number} evaluated episodes were cut after {report['step_limit']:,} moves: the "
+        "environment has no time limit, and without noise an agent may repeat itself for ever. "
+        "evaluation.max_episode_steps=... sets another limit, env.max_episode_steps=... of a new "
+        "run one for training too"
     )
 
 
 def too_few_distinct(reports: Sequence[dict[str, Any]], config: EvaluationConfig) -> str | None:
-    """What is wrong if fewer games differ than `evaluation.min_distinct_games` asks for, and the way out; None if nothing is."""
+    """Returns a message if fewer games differ than `evaluation.min_distinct_games`, or None."""
     wished = config.min_distinct_games
     found = [
-        f"only {report['games']} of {report['games_played']} games against {report['opponent']} differ"
+        f"only {report['games']} of {report['games_played']} games against {report['opponent']} "
+        "differ"
         for report in reports
         if wished is not None and "games_played" in report and report["games"] < wished
     ]
     if not found:
         return None
     return (
-        f"evaluation.min_distinct_games={wished}, but {', '.join(found)}; raise evaluation.max_opening_moves (now "
-        f"{config.max_opening_moves}) or evaluation.games (now {config.games}), or ask for fewer"
+        f"evaluation.min_distinct_games={wished}, but {', '.join(found)}; raise "
+        f"evaluation.max_opening_moves (now {config.max_opening_moves}) or evaluation.games (now "
+        f"{config.games}), or ask for fewer"
     )

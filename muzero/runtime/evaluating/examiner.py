@@ -1,4 +1,7 @@
-"""Who evaluates a run's weights: this process, in turn with training, or one of its own beside it; a fleet has an actor for it."""
+"""The evaluation worker, run in turn with training or concurrently in its own process.
+
+A fleet runs it in a Ray actor.
+"""
 
 from dataclasses import dataclass
 from functools import cached_property
@@ -16,40 +19,40 @@ from muzero.runtime.signals import interruptible
 from muzero.weights import Arrays, to_tensors
 
 NICENESS = 10
-"""Niceness of a local run's evaluation process, which uses the CPU time that training leaves."""
+"""Niceness of a local run's evaluation process, so that it uses only spare CPU time."""
 
 _ADVICE = "what it evaluated stays without a result, and the next evaluation gets another process"
 
 
 @dataclass(frozen=True, slots=True)
 class Evaluated:
-    """What was found out about weights."""
+    """The results of evaluating one set of weights."""
 
     reports: list[dict[str, Any]]
-    """See `RunEvaluator.evaluate`."""
+    """The reports of `RunEvaluator.evaluate`."""
     picture: Image | None
-    """`[H, W, 3]` their policies; None if they were not to be drawn, or the game cannot be."""
+    """`[H, W, 3]` image of the policies; None if not requested or the game has no grid."""
     doubt: str | None = None
-    """See `Doubt`."""
+    """The no-progress warning, if there is one."""
 
 
 class Task(NamedTuple):
     """Weights to evaluate."""
 
     step: int
-    """Learner step that made them."""
+    """Learner step of the weights."""
     weights: Arrays
     folder: Path
-    """Where the games are written."""
+    """Directory to write the games to."""
     draws: bool
-    """Whether a picture is wanted."""
+    """Whether to render the policy image."""
 
 
 class Examiner:
-    """Evaluates weights and draws their policies.
+    """Evaluation worker: evaluates weights and renders their policies.
 
     Raises:
-        ValueError: If an opponent cannot be had for this game.
+        ValueError: An opponent is not supported for this game.
     """
 
     def __init__(self, builder: Builder) -> None:
@@ -57,7 +60,7 @@ class Examiner:
         self._evaluator, self._doubt = RunEvaluator(builder), Doubt(builder)
 
     def evaluate(self, task: Task) -> Evaluated:
-        """See `RunEvaluator`."""
+        """Runs the evaluation, renders the policy image if requested, and checks for progress."""
         weights = to_tensors(task.weights)
         reports = self._evaluator.evaluate(weights, task.step, task.folder)
         pictures = self._pictures if task.draws else None
@@ -70,7 +73,10 @@ class Examiner:
 
 
 class Evaluation:
-    """Evaluates one task at a time: `begin`, then `take` until it gives the outcome. Of those that come meanwhile the newest waits."""
+    """Evaluates one task at a time: call `begin`, then `take` until it returns the result.
+
+    Of the tasks that arrive in the meantime, only the newest is queued.
+    """
 
     def __init__(self) -> None:
         self._working: Task | None = None
@@ -78,23 +84,24 @@ class Evaluation:
 
     @property
     def due(self) -> list[int]:
-        """Learner steps whose outcome has not been taken: the one that is worked at, and one that waits for it."""
+        """Learner steps with pending results: the running task and the queued one."""
         return [task.step for task in (self._working, self._waiting) if task is not None]
 
     def prepare(self) -> None:
-        """Wait until it is able to begin.
+        """Waits until evaluation can start.
 
         Raises:
-            ValueError: An opponent cannot be had for this game.
+            ValueError: An opponent is not supported for this game.
         """
 
     def begin(self, task: Task) -> int | None:
-        """Begin, or wait until the one before is done.
+        """Starts a task, or queues it until the running one is done.
 
-        Returns the learner step of a task that waited already and is given up for this one.
+        Returns:
+            The learner step of a queued task that this one replaced, or None.
 
         Raises:
-            ChildDied: The process is gone; the next task gets another.
+            ChildDied: The process died; the next task starts a new one.
         """
         lost = None if self._waiting is None else self._waiting.step
         self._waiting = task
@@ -102,36 +109,36 @@ class Evaluation:
         return lost
 
     def take(self, *, waits: bool = False) -> tuple[int, Evaluated] | None:
-        """An outcome and its learner step; None if there is none yet, or with `waits`, none is due.
+        """Returns a learner step and its result; None if none is ready (with `waits`: pending).
 
         Raises:
-            StopRequested: The run is to end: what is due stays so.
-            ChildDied: The process is gone, and with it the task that it worked at; the next one gets another.
+            StopRequested: The run must stop. Pending tasks stay pending.
+            ChildDied: The process died and its task is lost; the next task starts a new one.
         """
         raise NotImplementedError
 
     def close(self) -> None:
-        """Free what it holds; what is due is given up."""
+        """Releases resources and abandons pending tasks."""
 
     def _go_on(self) -> None:
-        """Begin the task that waits, if there is nothing else to do."""
+        """Starts the queued task if none is running."""
         if self._working is None and self._waiting is not None:
             self._hand_over(self._waiting)
 
     def _hand_over(self, task: Task) -> None:
-        """Have `task` worked at, which then no longer waits; it goes on waiting if there is nobody yet."""
+        """Starts `task` and removes it from the queue. Without a worker it stays queued."""
         self._working, self._waiting = task, None
 
 
 class EvaluationInTurn(Evaluation):
-    """Evaluates when the outcome is asked for, while all else stands still."""
+    """Evaluates in this process when the result is requested, blocking training."""
 
     def __init__(self, builder: Builder) -> None:
         super().__init__()
         self._examiner = Examiner(builder)
 
     def take(self, *, waits: bool = False) -> tuple[int, Evaluated] | None:
-        """See `Evaluation`."""
+        """Runs the pending task, if there is one, and returns its learner step and result."""
         self._go_on()
         if self._working is None:
             return None
@@ -142,7 +149,7 @@ class EvaluationInTurn(Evaluation):
 
 
 class EvaluationBeside(Evaluation):
-    """Evaluates in a process of its own, which gives way to training for the processor."""
+    """Evaluates concurrently with training, in a process with lower CPU priority."""
 
     def __init__(self, config: Config) -> None:
         super().__init__()
@@ -150,12 +157,12 @@ class EvaluationBeside(Evaluation):
         self.child: Child | None = self._make()
 
     def prepare(self) -> None:
-        """See `Evaluation`."""
+        """Starts the process if necessary and waits until it is ready."""
         self.child = self.child or self._make()
         self.child.get_ready()
 
     def take(self, *, waits: bool = False) -> tuple[int, Evaluated] | None:
-        """See `Evaluation`."""
+        """Returns the running task's step and result if it is ready; `waits` blocks until it is."""
         self._go_on()
         if self._working is None or self.child is None:
             return None
@@ -172,7 +179,7 @@ class EvaluationBeside(Evaluation):
             raise
 
     def close(self) -> None:
-        """See `Evaluation`."""
+        """Stops the process immediately."""
         if self.child is not None:
             self.child.close(at_once=True)
 
@@ -194,5 +201,5 @@ class EvaluationBeside(Evaluation):
 
 
 def service(config: Config) -> Examiner:
-    """What the process beside training does; see `Child`."""
+    """Creates the object that serves requests in the evaluation process; see `Child`."""
     return Examiner(Builder.of(config))

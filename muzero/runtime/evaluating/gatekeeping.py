@@ -1,6 +1,7 @@
-"""Gatekeeping: newer weights become those of self-play only if they win a match against those in use.
+"""Gatekeeping: self-play adopts newer weights only if they win a match against the current ones.
 
-AlphaGo Zero (Silver et al., Nature 550, 2017, Methods, "Evaluator"): 400 games, and the candidate has to win more than 55 %.
+AlphaGo Zero (Silver et al., Nature 550, 2017, Methods, "Evaluator") plays 400 games, and the
+candidate must win more than 55 %.
 """
 
 from dataclasses import dataclass
@@ -16,15 +17,15 @@ _MAX_ROWS = 256
 
 
 class Candidate(NamedTuple):
-    """Weights that the learner has made."""
+    """Weights from the learner."""
 
     version: int
     weights: Any
-    """Tensors by name, or what stands for them, such as a reference into an object store."""
+    """Tensors by name, or a handle to them such as an object store reference."""
 
 
 class Match(NamedTuple):
-    """Two sides that are to play each other."""
+    """The two sides of a match."""
 
     candidate: Candidate
     in_use: Candidate
@@ -32,27 +33,27 @@ class Match(NamedTuple):
 
 @dataclass(slots=True)
 class Candidates:
-    """The weights in use, the candidate that is being judged, and the newest one that waits.
+    """Tracks the weights in use, the candidate being judged, and the newest queued candidate.
 
-    The first weights there are need no match. A candidate that comes while a match is running waits for its end, in the place
-    of any that waited before.
+    The first weights are accepted without a match. A candidate that arrives during a match is
+    queued, replacing any that was queued before.
 
     Example:
-        >>> candidates.note_steps(1990, 2003)  # learner steps: a multiple of the interval has been crossed
+        >>> candidates.note_steps(1990, 2003)  # the learner crossed a multiple of the interval
         >>> candidates.nominate(newest)
-        >>> match = candidates.next_match()  # to be played until `decide` or `interrupt`
+        >>> match = candidates.next_match()  # running until `decide` or `interrupt`
         >>> candidates.decide(is_accepted=True)
     """
 
     interval: int
     """Learner steps between two candidates."""
     in_use: Candidate | None = None
-    """What those who search use; None before the first weights."""
+    """The weights that actors use; None before the first weights."""
     num_accepted: int = 0
     num_rejected: int = 0
     """Matches so far, by outcome."""
     is_due: bool = False
-    """Whether a multiple of the interval has been crossed whose candidate is still to be named."""
+    """Whether a multiple of the interval was crossed and its candidate is not nominated yet."""
     is_playing: bool = False
     """Whether a match is running."""
     _judged: Candidate | None = None
@@ -60,16 +61,16 @@ class Candidates:
 
     @property
     def wants_nomination(self) -> bool:
-        """Whether the newest published weights are to be nominated now."""
+        """Whether the newest published weights should be nominated now."""
         return self.is_due or self.in_use is None
 
     def note_steps(self, before: int, after: int) -> None:
-        """The learner has gone from one step to another."""
+        """Records that the learner advanced from step `before` to step `after`."""
         if after // self.interval > before // self.interval:
             self.is_due = True
 
     def nominate(self, newest: Candidate) -> None:
-        """Take the newest published weights as a candidate; what is no newer than all before is none."""
+        """Queues the newest published weights, unless they are no newer than all earlier ones."""
         if self.in_use is None:
             self.in_use = newest
             return
@@ -79,7 +80,7 @@ class Candidates:
             self._waiting = newest
 
     def next_match(self) -> Match | None:
-        """The match to begin now, one that was interrupted first; None while one is running, or without a candidate."""
+        """Starts the next match, an interrupted one first; None if busy or without a candidate."""
         if self.is_playing or self.in_use is None:
             return None
         if self._judged is None:
@@ -90,7 +91,7 @@ class Candidates:
         return Match(self._judged, self.in_use)
 
     def decide(self, *, is_accepted: bool) -> None:
-        """The match that is running has come to its end."""
+        """Records the result of the running match."""
         assert self._judged is not None and self.is_playing
         if is_accepted:
             self.in_use = self._judged
@@ -100,11 +101,11 @@ class Candidates:
         self._judged, self.is_playing = None, False
 
     def interrupt(self) -> None:
-        """Whoever judged is gone: the match is to be played again."""
+        """Records that the match's worker died, so that the match is played again."""
         self.is_playing = False
 
     def report(self) -> dict[str, float]:
-        """Counters, under the names of the metrics reference."""
+        """Returns the counters, by metric name."""
         if self.in_use is None:
             return {}
         return {
@@ -114,9 +115,10 @@ class Candidates:
         }
 
     def state(self) -> dict[str, Any]:
-        """JSON that `restore` continues from, the weights in use aside.
+        """Returns the JSON state for `restore`, without the weights in use.
 
-        Candidates are not in it: instead of one that was not judged to the end the continued run names its newest weights.
+        Candidates are not saved. If one was still undecided, the resumed run nominates its newest
+        weights instead.
         """
         assert self.in_use is not None
         unjudged = self._judged is not None or self._waiting is not None
@@ -128,44 +130,44 @@ class Candidates:
         }
 
     def restore(self, state: dict[str, Any], weights: Any) -> None:
-        """Continue from `state`, with these weights in use."""
+        """Restores `state`, with `weights` as the weights in use."""
         self.in_use = Candidate(state["version"], weights)
         self.num_accepted, self.num_rejected = state["accepted"], state["rejected"]
         self.is_due = state["is_due"]
 
 
 class Verdict(NamedTuple):
-    """What a match came to."""
+    """The result of a match."""
 
     score: float
-    """Of the candidate: games won, and half of those drawn, as a share in [0, 1] of the games that differ."""
+    """The candidate's fraction of the points in the distinct games; a draw counts as half."""
     is_accepted: bool
     """Whether the score reached `gatekeeping.threshold`."""
     num_games: int
-    """Games that differ, at least one."""
+    """Number of distinct games, at least 1."""
 
 
 def described(match: Match, verdict: Verdict) -> str:
-    """What came of a match, for people."""
+    """Formats the result of a match for the log."""
     outcome = "accepted" if verdict.is_accepted else "rejected"
     return (
-        f"weights {match.candidate.version} {outcome}: {verdict.score:.1%} of the points of {verdict.num_games} games against "
-        f"weights {match.in_use.version}"
+        f"weights {match.candidate.version} {outcome}: {verdict.score:.1%} of the points of "
+        f"{verdict.num_games} games against weights {match.in_use.version}"
     )
 
 
 class Gatekeeper:
     """Plays candidates against the weights that self-play uses.
 
-    A match depends on the run's seed and the candidate's version alone: openings are other ones each time, each played once in
-    each seat, and both sides play without noise.
+    A match depends only on the run's seed and the candidate's version. Each match has different
+    openings, each opening is played once from each side, and neither side uses noise.
 
     Example:
         >>> verdict = gatekeeper.judge(Match(Candidate(2000, newest), Candidate(1000, in_use)))
         >>> verdict.is_accepted, verdict.score
 
     Raises:
-        ValueError: If the game is none of OpenSpiel's for two players.
+        ValueError: The game is not a two-player OpenSpiel game.
     """
 
     def __init__(self, builder: Builder) -> None:
@@ -173,8 +175,8 @@ class Gatekeeper:
         self._config, self._run = config.gatekeeping, config
         if not isinstance(config.env, OpenSpielConfig) or builder.spec.num_players != 2:
             raise ValueError(
-                f"gatekeeping.interval={self._config.interval} needs a game of OpenSpiel for two players, and the run plays "
-                f"{builder.spec.name}; set it to 0"
+                f"gatekeeping.interval={self._config.interval} needs a game of OpenSpiel for two "
+                f"players, and the run plays {builder.spec.name}; set it to 0"
             )
         from muzero.envs.open_spiel import load_game  # other games need no OpenSpiel
 
@@ -187,7 +189,7 @@ class Gatekeeper:
         self._players = [agent_player(builder, agent) for agent in self._agents]
 
     def judge(self, match: Match) -> Verdict:
-        """Play a match between two sides whose weights are tensors."""
+        """Plays a match. The weights of both sides must be tensors."""
         for agent, side in zip(self._agents, match, strict=True):
             agent.model.load(side.weights, side.version)
         games = MatchResult(self._play(match.candidate.version)).distinct()

@@ -1,4 +1,4 @@
-"""A run's checkpoints against each other and against fixed players, rated together."""
+"""Rates a run's checkpoints and fixed players by playing them against each other."""
 
 import logging
 from collections.abc import Callable, Sequence
@@ -24,7 +24,7 @@ from muzero.runtime.players import acting_weights, agent_player, load_player
 logger = logging.getLogger(__name__)
 
 _MAX_ROWS = 256
-_LADDER_BRANCH = 2**31  # of the evaluation's seed; training and `seeds=...` take others
+_LADDER_BRANCH = 2**31  # of the evaluation seed; training and `seeds=...` use others
 
 Report = Callable[[int, int, str], None]
 
@@ -40,29 +40,30 @@ def play_ladder(
     folder: Path,
     on_progress: Report | None = None,
 ) -> Ladder:
-    """Play all pairs of `make_schedule` and count the games that differ.
+    """Plays all pairings of `make_schedule` and counts the distinct games.
 
-    Each pair of players meets in `games` games: openings as in evaluation (`evaluation.max_opening_moves`), each played
-    once in each seat, other openings for every pair.
+    Each pairing has its own openings, sampled as in evaluation (`evaluation.max_opening_moves`),
+    and each opening is played once from each side.
 
     Args:
-        config: The run's; `evaluation` says how its checkpoints play.
-        run_dir: Its folder.
-        max_checkpoints: At most so many, spread evenly over the steps, the oldest and the newest among them.
+        config: The run's config. Its `evaluation` section determines how the checkpoints play.
+        run_dir: The run directory.
+        max_checkpoints: Maximum number of checkpoints, spread evenly from oldest to newest.
         players: Fixed players, as in `evaluation.opponents`.
-        anchor: Who has the rating 0: one of `players`, or a checkpoint by its name, such as `step 2000`.
-        games: Per pair.
-        folder: Where the games are written, a file for each pair.
-        on_progress: Called with pairs done, pairs in all, and the pair that is next.
+        anchor: The player rated 0: one of `players`, or a checkpoint name such as `step 2000`.
+        games: Games per pairing.
+        folder: Directory to write the games to, one file per pairing.
+        on_progress: Called with the pairings done, the total, and the name of the next pairing.
 
     Raises:
-        ValueError: It is no OpenSpiel game of two players, there is no sound checkpoint or no such player, or fewer than two
-            take part.
+        ValueError: The game is not a two-player OpenSpiel game, there is no intact checkpoint, a
+            player is unknown, or there are fewer than two entrants.
     """
     builder = Builder.of(config)
     if not isinstance(config.env, OpenSpielConfig) or builder.spec.num_players != 2:
         raise ValueError(
-            f"a ladder needs a game of OpenSpiel for two players, and the run plays {builder.spec.name}"
+            "a ladder needs a game of OpenSpiel for two players, and the run plays "
+            f"{builder.spec.name}"
         )
     game = load_game(config.env)
     fixed: dict[str, Player] = {name: make_opponent(name, game, load_player) for name in players}
@@ -74,8 +75,8 @@ def play_ladder(
     ladder = Ladder(entrants, anchor)
     seats = [_Seat(builder, checkpoints) for _ in range(2)]
     for old in folder.glob("games_*.jsonl"):
-        with suppress(OSError):  # of a folder that may only be read
-            old.unlink()  # of an earlier ladder, perhaps of other players
+        with suppress(OSError):  # the directory may be read-only
+            old.unlink()  # from an earlier ladder, possibly with other players
     schedule = make_schedule(entrants)
     for number, (first, second) in enumerate(schedule):
         names = entrants[first].name, entrants[second].name
@@ -101,7 +102,7 @@ def play_ladder(
 
 
 class _Seat:
-    """One side of a match, that plays as any of the checkpoints."""
+    """One side of a match, which can load any of the checkpoints."""
 
     def __init__(
         self, builder: Builder, checkpoints: dict[int, tuple[dict[str, Tensor], int]]
@@ -118,7 +119,7 @@ class _Seat:
 
 
 def spread(steps: Sequence[int], count: int) -> list[int]:
-    """At most `count` of the steps, evenly spread by their places, the last one always among them."""
+    """Returns at most `count` steps at evenly spaced indices, always including the last."""
     if count >= len(steps):
         return list(steps)
     if count == 1:
@@ -130,7 +131,7 @@ def spread(steps: Sequence[int], count: int) -> list[int]:
 def _load_checkpoints(
     run_dir: Path, count: int, builder: Builder
 ) -> dict[int, tuple[dict[str, Tensor], int]]:
-    """Step -> weights and version; damaged ones are named in the log and left out."""
+    """Returns the weights and version by step. Damaged checkpoints are logged and skipped."""
     manager = CheckpointManager(run_dir / "checkpoints", owner=False)
     weights: dict[int, tuple[dict[str, Tensor], int]] = {}
     for step in spread(manager.steps(), count):

@@ -1,4 +1,4 @@
-"""The evaluations of a run, local or a fleet's: begun and taken, their outcomes kept, the best checkpoint marked."""
+"""Schedules the evaluations of a run, records their results and marks the best checkpoint."""
 
 import logging
 from collections.abc import Callable, Mapping
@@ -28,10 +28,13 @@ from muzero.weights import Arrays, to_arrays
 
 
 def make_evaluation(builder: Builder) -> Evaluation | None:
-    """Who evaluates for a local run: a process beside training with `runtime.overlap`, else this one; None without evaluations.
+    """Returns the evaluation runner of a local run; None if evaluation is off.
+
+    With `runtime.overlap` it runs in a separate process, and otherwise in this one.
 
     Raises:
-        ValueError: If an opponent cannot be had for this game; of a process beside training `prepare` raises it.
+        ValueError: An opponent is not supported for this game. With a separate process, `prepare`
+            raises this instead.
     """
     if builder.config.evaluation.games == 0:
         return None
@@ -40,14 +43,14 @@ def make_evaluation(builder: Builder) -> Evaluation | None:
 
 
 class Evaluations:
-    """What a run has evaluated and is evaluating.
+    """Tracks the finished and pending evaluations of a run.
 
-    A checkpoint knows the outcomes that were there when it was made, and which were still due. So a resumed run evaluates these
-    anew before any others, and compares with the best there has been.
+    A checkpoint stores the results so far and the steps that were still pending. A resumed run
+    evaluates those steps first, and keeps comparing with the best result of the whole run.
 
     Args:
-        tell: Says something to the user, at a level of the log.
-        evaluation: Who evaluates; None if nothing is to be evaluated.
+        tell: Logs a message to the user at the given log level.
+        evaluation: The evaluation runner; None if evaluation is off.
     """
 
     def __init__(
@@ -63,27 +66,27 @@ class Evaluations:
         self._checkpoints, self._metrics = checkpoints, metrics
         self._evaluation = evaluation
         self.newest_step = -1
-        """Learner step of the newest outcome."""
+        """Learner step of the newest result."""
         self.newest: dict[str, float] = {}
-        """Metrics of the newest outcome."""
+        """Metrics of the newest result."""
         self._best: float | None = None  # objective
         self.is_best = False
-        """Whether the learner's weights of this moment are the best, and yet to be saved."""
+        """Whether the learner's current weights are the best and have not been saved yet."""
         self.has_news = False
-        """Whether there is an outcome that no checkpoint has yet; whoever saves sets it back."""
+        """Whether there is a result that no checkpoint holds yet. The saver resets it."""
 
     @property
     def due(self) -> list[int]:
-        """Learner steps whose outcome is yet to come."""
+        """Learner steps with pending results."""
         return [] if self._evaluation is None else self._evaluation.due
 
     def prepare(self) -> None:
-        """Wait until evaluations can begin."""
+        """Waits until evaluations can start."""
         if self._evaluation is not None:
             self._evaluation.prepare()
 
     def begin(self, step: int, weights: Arrays) -> None:
-        """Have the weights of a learner step evaluated; its checkpoint is kept until the outcome is there."""
+        """Submits a learner step's weights. Its checkpoint is kept until the result arrives."""
         if self._evaluation is None:
             return
         self._tell(f"evaluating learner step {step}", logging.INFO)
@@ -92,7 +95,8 @@ class Evaluations:
             lost = self._evaluation.begin(Task(step, weights, folder, self._metrics.shows_images))
             if lost is not None:
                 self._tell(
-                    f"learner step {lost} is not evaluated: evaluations take longer than evaluation.interval",
+                    f"learner step {lost} is not evaluated: evaluations take longer than "
+                    "evaluation.interval",
                     logging.WARNING,
                 )
         except ChildDied as error:
@@ -102,11 +106,11 @@ class Evaluations:
     def take(
         self, learner_step: int | None = None, *, waits: bool = False
     ) -> dict[str, float] | None:
-        """Metrics of an evaluation that has come to its end; None if none has, or with `waits`, if none is due.
+        """Returns the metrics of a finished evaluation; None if there is none.
 
-        Args:
-            learner_step: The learner's at this moment, whose weights may not have been saved yet; None if all that is evaluated
-                has been saved.
+        With `waits`, blocks until a pending evaluation finishes.        Args:
+            learner_step: The learner's current step, whose weights may not be saved yet. None if
+                all evaluated weights have been saved.
         """
         if self._evaluation is None:
             return None
@@ -117,7 +121,7 @@ class Evaluations:
             self._tell(str(error), logging.WARNING)
         if found is not None:
             self.has_news = True
-            if self._note(*found):
+            if self._record(*found):
                 if found[0] == learner_step:
                     self.is_best = True
                 else:
@@ -126,12 +130,12 @@ class Evaluations:
         return None if found is None else self.newest
 
     def close(self) -> None:
-        """Give up what is due."""
+        """Abandons pending evaluations."""
         if self._evaluation is not None:
             self._evaluation.close()
 
     def state(self) -> dict[str, Any]:
-        """JSON that `restore` continues from."""
+        """Returns the JSON state for `restore`."""
         return {
             "evaluated_step": self.newest_step,
             "evaluation": self.newest,
@@ -140,13 +144,14 @@ class Evaluations:
         }
 
     def restore(self, state: Mapping[str, Any], checkpoint: Checkpoint) -> None:
-        """Continue from the `state` in a checkpoint: what was due begins anew, with the weights that were saved."""
+        """Restores `state` and restarts the pending evaluations from their saved weights."""
         self.newest_step, self.newest = state["evaluated_step"], state["evaluation"]
-        # Older checkpoints of a fleet call it `best`, and still older ones have none.
+        # Older fleet checkpoints call it `best`, and still older ones lack it.
         self._best = state.get("best_objective", state.get("best"))
         due = state.get("evaluations_due")
         if due is None:
-            # Older checkpoints of a fleet do not know what became of their own weights, which may be marked as the best.
+            # Older fleet checkpoints lack the result of their own weights, which may be marked
+            # best.
             best = self._checkpoints.best_step
             due = [] if best is None or best <= self.newest_step else [best]
         for step in due:
@@ -156,8 +161,8 @@ class Evaluations:
             except CheckpointError as error:
                 self._tell(f"learner step {step} is not evaluated: {error}", logging.WARNING)
 
-    def _note(self, step: int, evaluated: Evaluated) -> bool:
-        """Take the outcome of a learner step's weights; returns whether they are the best so far."""
+    def _record(self, step: int, evaluated: Evaluated) -> bool:
+        """Records the result of a learner step and returns whether it is the best so far."""
         self.newest_step = step
         self.newest = as_metrics(evaluated.reports) | {"evaluation/learner_step": float(step)}
         if evaluated.picture is not None:
@@ -176,9 +181,9 @@ class Evaluations:
         return True
 
     def _mark_best(self, step: int) -> None:
-        """Mark the checkpoint of a learner step as the best, if there is one; that it cannot be written is told."""
+        """Marks a step's checkpoint as the best, if it exists. Write errors are only logged."""
         try:
-            self._checkpoints.wait()  # it may be the one that is being written
+            self._checkpoints.wait()  # it may still be being written
         except CheckpointError as error:
             self._tell(str(error), logging.WARNING)
         try:

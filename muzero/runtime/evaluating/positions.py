@@ -1,4 +1,4 @@
-"""A run's agent at connect four positions with exact scores, on all cores."""
+"""Grades a run's agent at connect four positions with exact scores, using all cores."""
 
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
@@ -30,7 +30,7 @@ from muzero.runtime.players import agent_player
 from muzero.weights import Arrays, to_tensors
 
 _ADVICE = "start the evaluation again; processes=1 takes less memory"
-_CHUNK = 100  # of fixed size, so that the answers do not hang on the number of processes
+_CHUNK = 100  # fixed, so that results do not depend on the number of processes
 
 Judged = tuple[ScoreArray, Answers, Answers | None]
 
@@ -45,25 +45,26 @@ def evaluate_positions(
     processes: int | None = None,
     on_progress: Callable[[int, int], None] | None = None,
 ) -> dict[str, Any]:
-    """Grades of the network alone and of the search at every file's positions: `{name: report}`, as JSON types.
+    """Grades the network and the search at each file's positions; returns `{name: report}` JSON.
 
-    A file goes by its name without folders, unless two are called alike. All files are read before anything is searched.
+    A file is identified by its base name, unless two share one. All files are read before the first
+    search.
 
     Args:
-        num_simulations: Per position; 0 asks the network alone.
-        processes: That label and search side by side; None takes one per usable core, or one in all on a GPU.
-        on_progress: Called with positions done and positions in all.
+        num_simulations: Simulations per position; 0 grades only the network.
+        processes: Number of parallel processes. None uses one per usable core, or one on a GPU.
+        on_progress: Called with the positions done and the total.
 
     Raises:
-        ValueError: The run does not play connect four, the extra `solver` is missing, or a file is not as `read_positions`
-            and `label` want it.
+        ValueError: The run does not play connect four, the extra `solver` is missing, or
+            `read_positions` or `label` rejects a file.
     """
     if not isinstance(config.env, OpenSpielConfig) or not is_connect_four(load_game(config.env)):
         raise ValueError(
-            f"positions: the files hold positions of connect four on 6 rows and 7 columns, and the run plays "
-            f"{config.env.name}"
+            "positions: the files hold positions of connect four on 6 rows and 7 columns, and the "
+            f"run plays {config.env.name}"
         )
-    ConnectFourSolver("positions")  # tells at once if it is missing
+    ConnectFourSolver("positions")  # fails early if the solver is missing
     names = [path.name for path in files]
     if len(set(names)) < len(names):
         names = [str(path) for path in files]
@@ -103,7 +104,7 @@ def _joined(parts: Sequence[Answers]) -> Answers:
 
 
 class Judge:
-    """Labels positions and asks an agent with and without its search; one for each process."""
+    """Labels positions and queries an agent with and without search. One per process."""
 
     def __init__(self, config: Config) -> None:
         assert isinstance(config.env, OpenSpielConfig)
@@ -111,7 +112,7 @@ class Judge:
         self._solver = ConnectFourSolver("positions")
 
     def begin(self, weights: Arrays, version: int, num_simulations: int) -> None:
-        """Make the agent; without simulations it has no search."""
+        """Creates the agents: one without search, and one with it if `num_simulations > 0`."""
         self._players, state = [], to_tensors(weights)
         for simulations in (0, num_simulations)[: 1 + (num_simulations > 0)]:
             agent = self._builder.agent(_CHUNK, simulations)
@@ -119,7 +120,7 @@ class Judge:
             self._players.append((agent, agent_player(self._builder, agent)))
 
     def judge(self, positions: Sequence[Position]) -> Judged:
-        """Scores, and what the network and the search say."""
+        """Returns the exact scores, and the moves and values of the network and the search."""
         scores = label(positions, self._solver)
         states = []
         for position in positions:
@@ -140,7 +141,7 @@ def _judge_all(
     chunks: Sequence[Sequence[Position]],
     processes: int,
 ) -> Iterator[Judged]:
-    """What is said of the chunks, in their order, by judges that begin with what is `asked`."""
+    """Yields the results of the chunks in order. `asked` holds the arguments of `Judge.begin`."""
     if processes <= 1:
         alone = Judge(config)
         alone.begin(*asked)
@@ -156,7 +157,7 @@ def _judge_all(
         try:
             return one.ask("judge", positions)
         finally:
-            # Also one that died: a thread that waited for ever would keep this process.
+            # Return dead ones too: a thread that blocked forever would keep this process alive.
             free.put(one)
 
     try:
@@ -174,5 +175,5 @@ def _judge_all(
 
 
 def service(config: Config) -> Judge:
-    """What a process that judges does; see `Child`."""
+    """Creates the object that serves requests in a grading process; see `Child`."""
     return Judge(config)
