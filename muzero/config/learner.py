@@ -65,6 +65,8 @@ class LearnerConfig:
     """Exponential average of the weights that self-play, reanalyze and evaluation use; 0 uses the newest."""
     bfloat16: bool | None = False
     """Compute the networks in bfloat16 (softmax, losses and weights stay float32); null does where that is faster (residual networks on processors with AVX512_BF16; CUDA from Ampere on)."""
+    backend: str = one_of("auto", "torch", default="auto")
+    """`auto` uses fused forward and backward kernels on a CPU; `torch` uses only PyTorch modules and autograd, to check a suspicious result."""
     compile: bool = False
     """Compile the learner's networks with torch.compile."""
     replicas: int = limited(1, AT_LEAST_1)

@@ -84,6 +84,8 @@ class SearchConfig:
     """Self-play searches in two halves, each in a thread of its own with its own copy of the network: for two idle CPU cores, or a GPU."""
     bfloat16: bool | None = False
     """Networks of searches multiply in bfloat16; null does where that is faster (processors with AVX512_BF16; CUDA from Ampere on). Checked by scripts/check_bfloat16.py."""
+    backend: str = one_of("auto", "torch", default="auto")
+    """`auto` uses compiled kernels for the built-in networks on a CPU, and CUDA graphs on a GPU; `torch` calls the network's PyTorch modules, to check a suspicious result."""
     cuda_graph: bool = True
     """On CUDA, a step of the network inside the tree is captured as a graph once and then replayed."""
 

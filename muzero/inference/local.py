@@ -50,6 +50,7 @@ class LocalModel(NetworkModel):
         network: Network to copy. Its current weights are used until `load` is called.
         discount: Discount per step (gamma), in (0, 1].
         bfloat16: Whether to compute and store latents in bfloat16. Heads are decoded in float32.
+        backend: `torch` calls the network's modules; `auto` uses kernels or CUDA graphs if it can.
         cuda_graph: Whether to replay steps as CUDA graphs on a CUDA device.
         num_threads: Number of CPU threads that split each batch. Does not affect results.
         version: Version of the network's current weights.
@@ -64,6 +65,7 @@ class LocalModel(NetworkModel):
         discount: float,
         device: torch.device | str = "cpu",
         bfloat16: bool = False,
+        backend: str = "auto",
         cuda_graph: bool = True,
         num_threads: int = 1,
         version: int = 0,
@@ -78,6 +80,7 @@ class LocalModel(NetworkModel):
             self.device,
             batch_size,
             bfloat16=bfloat16,
+            backend=backend,
             cuda_graph=cuda_graph,
             num_threads=num_threads,
         )
@@ -195,11 +198,15 @@ def make_evaluator(
     bfloat16: bool,
     cuda_graph: bool,
     num_threads: int,
+    backend: str = "auto",
 ) -> Evaluator:
     """Return the fastest available evaluator for `network` on `device`."""
+    if backend not in ("auto", "torch"):
+        raise ValueError(f"search.backend is {backend!r}; it must be auto or torch")
+    cuda_graph = cuda_graph and backend == "auto"
     dtype = torch.bfloat16 if bfloat16 else torch.float32
     compiled: Evaluator | None = None
-    if device.type == "cpu":
+    if device.type == "cpu" and backend == "auto":
         unit = bfloat16_unit() if bfloat16 else "float32"
         if unit is not None:
             compiled = _compiled(network, batch_size, bfloat16, num_threads)
@@ -227,11 +234,12 @@ def _compiled(
         "bfloat16": bfloat16,
         "num_threads": num_threads,
     }
-    if isinstance(network, MLPNetwork):
+    # Exact types: the kernels read the layers directly and would bypass the methods of a subclass.
+    if type(network) is MLPNetwork:
         return FusedMLP(network, **options)
-    if isinstance(network, StochasticMLP):
+    if type(network) is StochasticMLP:
         return FusedStochasticMLP(network, **options)
-    if isinstance(network, ResNetNetwork) and is_fusable(network):
+    if type(network) is ResNetNetwork and is_fusable(network):
         return FusedResNet(network, **options)
     return None
 

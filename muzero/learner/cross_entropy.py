@@ -7,6 +7,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from muzero.network.fused.fusing import allows_kernels
 from muzero.network.fused.kernels import cross_entropy_rows, two_hot_cross_entropy_rows
 from muzero.network.support import Support
 
@@ -56,7 +57,7 @@ def scaled_sum(losses: Tensor, scale: Tensor) -> tuple[Tensor, Tensor]:
 
 def _takes_kernel(logits: Tensor) -> bool:
     small = logits.shape[-1] <= MAX_KERNEL_SIZE
-    return small and logits.is_cpu and not torch.compiler.is_compiling()
+    return small and logits.is_cpu and allows_kernels()
 
 
 class _Kernel(torch.autograd.Function):

@@ -5,6 +5,7 @@ Letters: `B` samples, `K` unrolled steps, `*O` observation shape.
 
 import math
 from collections.abc import Callable, Mapping
+from contextlib import nullcontext
 from typing import Any
 
 import torch
@@ -40,6 +41,7 @@ from muzero.learner.replication import Alone, Synchronization
 from muzero.learner.schedule import learning_rate
 from muzero.learner.target import TargetNetwork
 from muzero.network.base import MuZeroNetwork
+from muzero.network.fused.fusing import torch_alone
 from muzero.network.step_norm import shared_statistics
 from muzero.network.stochastic import StochasticNetwork
 from muzero.replay.batch import Batch
@@ -117,6 +119,7 @@ class Learner:
         """What replicas of the learner may average; the network's own memory."""
         self._weights = loss_weights(config)
         self._compute_loss = torch.compile(compute_loss) if config.compile else compute_loss
+        self._backend = torch_alone if config.backend == "torch" else nullcontext
         self._importance = importance
         self._augment = make_augmentation(self.network, config)
         self._clamp_warning = ClampWarning(self.network)
@@ -292,6 +295,7 @@ class Learner:
                 self.device.type, torch.bfloat16, enabled=self._bfloat16, cache_enabled=False
             ),
             shared_statistics(self.network, len(inputs.observation)),
+            self._backend(),
         ):
             loss = self._compute_loss(self.network, inputs, self._weights)
             if self._contrast is not None:
@@ -301,7 +305,8 @@ class Learner:
                 told |= contrast_metrics
                 loss = loss._replace(total=loss.total + contrast)
         if self.config.action_gradient_weight > 0.0:
-            loss = loss._replace(total=loss.total + self._action_gradient_loss(loss, inputs))
+            with self._backend():
+                loss = loss._replace(total=loss.total + self._action_gradient_loss(loss, inputs))
         loss.total.backward()
         if not self._has_checked_gradients:
             check_gradients(self.network, self.config)

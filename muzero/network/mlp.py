@@ -203,7 +203,9 @@ class MLPNetwork(MLPFunctions):
 
     def unroll(self, observation: Tensor, action: Tensor) -> Unrolled:
         """See `MuZeroNetwork.unroll`; the same numbers, faster where everything is float32 on the CPU."""
-        plain = fuses(self.dynamics_output.weight) and not self.spec.action_factors
+        # The kernels read the layers directly, so they would bypass the methods of a subclass.
+        is_builtin = type(self) is MLPNetwork
+        plain = is_builtin and fuses(self.dynamics_output.weight) and not self.spec.action_factors
         if isinstance(self.dynamics.norms[0], StepNorm1d):
             # A batch of one has no variance; torch says so.
             plain = plain and self.training and len(observation) > 1

@@ -258,6 +258,7 @@ class Builder:
             "discount": self.config.targets.gamma,
             "device": self.device,
             "bfloat16": choose_bfloat16(search.bfloat16, self.device),
+            "backend": search.backend,
             "cuda_graph": search.cuda_graph,
             "num_threads": search.num_threads,
         }

@@ -101,6 +101,8 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
         yield ("search.wide_sample_share",), "search.num_sampled_actions is null"
     if config.runtime.device == "cpu":
         yield ("search.cuda_graph",), "runtime.device is cpu"
+    elif search.backend == "torch":
+        yield ("search.cuda_graph",), "search.backend is torch"
     if isinstance(config.network, MLPConfig) and config.network.global_pooling:
         yield ("network.downsample",), "network.global_pooling is true"
     if not config.replay.prioritized:

@@ -52,7 +52,7 @@ class InferenceServer:
         rule: Batching rule: when a batch starts, and its maximum size.
         observation_dtype: Dtype in which observations are sent. uint8 takes a quarter of the space
             of float32.
-        discount, device, bfloat16, cuda_graph, num_threads, version: As in `LocalModel`.
+        discount, device, bfloat16, backend, cuda_graph, num_threads, version: As in `LocalModel`.
     """
 
     def __init__(
@@ -67,6 +67,7 @@ class InferenceServer:
         observation_dtype: npt.DTypeLike = np.float32,
         device: torch.device | str = "cpu",
         bfloat16: bool = False,
+        backend: str = "auto",
         cuda_graph: bool = True,
         num_threads: int = 1,
         version: int = 0,
@@ -90,6 +91,7 @@ class InferenceServer:
             discount=discount,
             device=device,
             bfloat16=bfloat16,
+            backend=backend,
             cuda_graph=cuda_graph,
             num_threads=num_threads,
             version=version,

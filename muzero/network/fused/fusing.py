@@ -14,7 +14,7 @@ _torch_alone = ContextVar("torch_alone", default=False)
 
 @contextmanager
 def torch_alone() -> Iterator[None]:
-    """Disable the fused kernels in this context. Tests and benchmarks use it as the baseline."""
+    """Disable the fused kernels in this context. `learner.backend=torch` trains in it."""
     token = _torch_alone.set(True)
     try:
         yield
@@ -22,11 +22,16 @@ def torch_alone() -> Iterator[None]:
         _torch_alone.reset(token)
 
 
+def allows_kernels() -> bool:
+    """Return whether kernels may run: neither `torch_alone` nor `torch.compile` is active."""
+    return not torch.compiler.is_compiling() and not _torch_alone.get()
+
+
 def fuses(x: Tensor) -> bool:
     """Return whether the fused kernels apply: float32 on a CPU, without compile or autocast."""
-    if torch.compiler.is_compiling() or torch.is_autocast_enabled("cpu"):
+    if not allows_kernels() or torch.is_autocast_enabled("cpu"):
         return False
-    return x.is_cpu and x.dtype == torch.float32 and not _torch_alone.get()
+    return x.is_cpu and x.dtype == torch.float32
 
 
 def fuses_layer(x: Tensor) -> bool:

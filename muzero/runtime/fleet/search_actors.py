@@ -155,6 +155,7 @@ def _make_server(builder: Builder, clients: int) -> InferenceServer:
         observation_dtype=builder.spec.frame_dtype,
         device=builder.device,
         bfloat16=choose_bfloat16(search.bfloat16, builder.device),
+        backend=search.backend,
         cuda_graph=search.cuda_graph,
         num_threads=search.num_threads,
     )
