@@ -5,9 +5,10 @@ from typing import TYPE_CHECKING, Any
 from muzero.api import Run, make_env, train
 from muzero.host.version import __version__
 
-__all__ = ["Run", "__version__", "load_agent", "make_env", "train"]
+__all__ = ["Run", "__version__", "check_network", "load_agent", "make_env", "train"]
 
 if TYPE_CHECKING:
+    from muzero.inference.network_check import check_network
     from muzero.runtime.players import load_agent
 
 
@@ -17,4 +18,8 @@ def __getattr__(name: str) -> Any:
         from muzero.runtime.players import load_agent
 
         return load_agent
+    if name == "check_network":
+        from muzero.inference.network_check import check_network
+
+        return check_network
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -9,6 +9,8 @@ from muzero.runs import Run
 if TYPE_CHECKING:
     import gymnasium
 
+    from muzero.network import MuZeroNetwork
+
 
 def make_env(env: "str | gymnasium.Env[Any, Any]", *settings: str) -> "gymnasium.Env[Any, Any]":
     """An environment to play in, with Gymnasium's interface: `reset`, `step`, `render`, `close`.
@@ -47,7 +49,7 @@ def make_env(env: "str | gymnasium.Env[Any, Any]", *settings: str) -> "gymnasium
     return make_single(compose([*chosen, *settings]).env)
 
 
-def train(*settings: str) -> Run:
+def train(*settings: str, network: "type[MuZeroNetwork] | None" = None) -> Run:
     """Train an agent, or go on with a run, and return the run when it has come to its end.
 
     Ctrl-C (in a notebook: interrupt) finishes the step and saves; the run is returned then, too.
@@ -59,13 +61,14 @@ def train(*settings: str) -> Run:
 
     Args:
         settings: As `muzero-train` takes them, each a text.
+        network: A custom network class; `network.kwargs.name=value` settings are its arguments.
 
     Raises:
         ValueError: A setting is wrong, or the run cannot begin.
     """
     from muzero.train.from_python import train
 
-    return train(settings)
+    return train(settings, network=network)
 
 
 # `import muzero.train` gives the function as well: what the command's module offers can be had from it.

@@ -13,6 +13,7 @@ from contextlib import contextmanager
 from typing import Any, NoReturn, TypeVar
 
 from muzero.host.garbage import spare_collections
+from muzero.host.user_code import passed_through_user_code
 
 Schema = TypeVar("Schema")
 
@@ -144,8 +145,9 @@ def fail(message: str, status: int = USER_ERROR) -> NoReturn:
 
 
 def shows_traceback(error: ValueError) -> bool:
-    """Whether an error is not the user's (a subclass, such as a decoding error) or the trace is asked for."""
-    return type(error) is not ValueError or os.environ.get("HYDRA_FULL_ERROR") == "1"
+    """Whether an error is more than a wrong setting (a subclass, or raised in custom code) or the trace is asked for."""
+    is_unexpected = type(error) is not ValueError or passed_through_user_code(error)
+    return is_unexpected or os.environ.get("HYDRA_FULL_ERROR") == "1"
 
 
 def check_checkpoint(checkpoint: str, step: int | None) -> None:

@@ -40,6 +40,7 @@ _NAMES_A_RESOURCE = re.compile(
     re.IGNORECASE,
 )
 _BUILTIN_OPPONENT = re.compile(r"random|perfect|(rollout|alphabeta):\d+|builtin:\w+")
+_NAMES_CODE = (("network", "target"),)
 _EXEMPT = (
     ("evaluation", "opponents"),  # filtered instead
     ("league", "folder"),  # likewise
@@ -126,6 +127,11 @@ def _permissions(settings: dict[str, Any]) -> Iterator[tuple[str, str]]:
         key = ".".join(path)
         if path in (("env", "id"), ("env", "game")):
             yield from _environment_permissions(key, text)
+        elif path in _NAMES_CODE:
+            module = re.sub(
+                r"[^\w.]", "_", text.partition(":")[0]
+            )  # it is printed in a shell command
+            yield module or key, f"{key}={text!r} would import the module {module}"
         elif path == ("env", "name"):
             if not text.isprintable():
                 yield key, f"{key}={text!r} contains control characters"

@@ -1,6 +1,7 @@
 """Settings of the networks."""
 
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from typing import Any
 
 from omegaconf import MISSING
 
@@ -13,6 +14,7 @@ from muzero.config.limits import (
     limited_list,
     one_of,
 )
+from muzero.host import user_code
 
 
 @dataclass(kw_only=True, slots=True)
@@ -20,7 +22,7 @@ class NetworkConfig:
     """Settings that every network has."""
 
     kind: str = MISSING
-    """`mlp` or `resnet`."""
+    """`mlp`, `resnet` or `custom`."""
     value_support_max: float | None = limited(None, POSITIVE)
     """The value support spans [-max, max], in transformed units if `support_transform` is on; null fits the environment's return bounds (300 where they are unknown)."""
     value_support_size: int | None = limited(None, Range(3))
@@ -89,3 +91,22 @@ class ResNetConfig(NetworkConfig):
     """Steps after which that sum begins anew."""
     norm: str = one_of("batch", "group", "none", default="batch")
     """`batch` (folded for inference), `group` (no batch statistics) or `none`."""
+
+
+@dataclass(kw_only=True, slots=True)
+class CustomNetworkConfig(NetworkConfig):
+    """A network class of your own; see [extending.md](extending.md)."""
+
+    kind: str = "custom"
+    target: str = MISSING
+    """A subclass of `MuZeroNetwork` as `module:Class`; the module is installed or in the working directory."""
+    kwargs: dict[str, Any] = field(default_factory=dict)
+    """Keyword arguments of the class, such as `network.kwargs.depth=4`."""
+    check: bool = True
+    """Run `muzero.check_network` before training, and stop if it finds a problem."""
+
+    def __getstate__(self) -> Any:
+        return user_code.section_state(self, self.target)
+
+    def __setstate__(self, state: Any) -> None:
+        user_code.restore_section(self, state)

@@ -23,7 +23,7 @@ from muzero.config.limits import (
     limited_list,
     one_of,
 )
-from muzero.config.networks import MLPConfig, NetworkConfig, ResNetConfig
+from muzero.config.networks import CustomNetworkConfig, MLPConfig, NetworkConfig, ResNetConfig
 from muzero.config.replay import ReanalyzeConfig, ReplayConfig, TargetsConfig
 from muzero.config.runtime import RayRuntimeConfig, RuntimeConfig
 
@@ -228,7 +228,11 @@ ENVS: dict[str, type[EnvConfig]] = {
     "gym": GymConfig,
     "atari": AtariConfig,
 }
-NETWORKS: dict[str, type[NetworkConfig]] = {"mlp": MLPConfig, "resnet": ResNetConfig}
+NETWORKS: dict[str, type[NetworkConfig]] = {
+    "mlp": MLPConfig,
+    "resnet": ResNetConfig,
+    "custom": CustomNetworkConfig,
+}
 RUNTIMES: dict[str, type[RuntimeConfig]] = {"local": RuntimeConfig, "ray": RayRuntimeConfig}
 VARIANTS: dict[str, Mapping[str, type[Any]]] = {
     "env": ENVS,

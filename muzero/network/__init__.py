@@ -1,7 +1,24 @@
-"""Representation, dynamics and prediction networks, and how they are built."""
+"""Representation, dynamics and prediction networks, and the parts that custom networks are built from."""
 
-from muzero.network.base import MuZeroNetwork, NetworkOutput, NetworkSpec
+from muzero.network.base import MuZeroNetwork, NetworkOutput, NetworkSpec, Unrolled
+from muzero.network.encoder import EncoderNetwork
 from muzero.network.factory import make_network
+from muzero.network.layers import scale_latent, zero_init
+from muzero.network.row_actions import read_policy
+from muzero.network.step_norm import StepNorm1d, StepNorm2d
 from muzero.network.support import Support
 
-__all__ = ["MuZeroNetwork", "NetworkOutput", "NetworkSpec", "Support", "make_network"]
+__all__ = [
+    "EncoderNetwork",
+    "MuZeroNetwork",
+    "NetworkOutput",
+    "NetworkSpec",
+    "StepNorm1d",
+    "StepNorm2d",
+    "Support",
+    "Unrolled",
+    "make_network",
+    "read_policy",
+    "scale_latent",
+    "zero_init",
+]

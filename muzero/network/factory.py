@@ -8,10 +8,11 @@ from typing import Any
 import torch
 
 from muzero.config.checks.single import field_problems
-from muzero.config.networks import MLPConfig, NetworkConfig, ResNetConfig
+from muzero.config.networks import CustomNetworkConfig, MLPConfig, NetworkConfig, ResNetConfig
 from muzero.config.supports import fit_supports
 from muzero.network.auxiliary import SimSiam
 from muzero.network.base import MuZeroNetwork, NetworkSpec
+from muzero.network.custom import make_custom
 from muzero.network.mlp import MLPNetwork
 from muzero.network.resnet import ResNetNetwork
 from muzero.network.stochastic_mlp import StochasticMLP
@@ -27,13 +28,13 @@ Refuse = Callable[[str, object, str], None]
 def make_network(config: NetworkConfig, spec: NetworkSpec, seed: int) -> MuZeroNetwork:
     """A new network on the CPU, initialised from `seed` alone; torch's global generator is left as it was.
 
-    Value, reward and turn read exactly 0 and the policy is uniform until something has been learned.
+    In built-in networks, value, reward and turn read exactly 0 and the policy is uniform until something has been learned.
     Raises ValueError that names every setting that does not fit.
     """
     problems = network_problems(config, spec)
     if problems:
         raise ValueError("\n".join(problems))
-    assert isinstance(config, MLPConfig | ResNetConfig)
+    assert isinstance(config, MLPConfig | ResNetConfig | CustomNetworkConfig)
     if config.turn_head is not None:
         spec = replace(spec, has_turn_head=config.turn_head)
     with torch.random.fork_rng(devices=[]):
@@ -43,7 +44,7 @@ def make_network(config: NetworkConfig, spec: NetworkSpec, seed: int) -> MuZeroN
         if config.projection_size > 0:
             norm = config.projection_norm
             if norm == "auto":
-                norm = "batch" if config.norm == "batch" else "layer"
+                norm = "batch" if getattr(config, "norm", None) == "batch" else "layer"
             seen = (
                 network.image_shape
                 if isinstance(network, ValuePrefixResNet)
@@ -53,9 +54,13 @@ def make_network(config: NetworkConfig, spec: NetworkSpec, seed: int) -> MuZeroN
     return network
 
 
-def _functions(config: MLPConfig | ResNetConfig, spec: NetworkSpec) -> MuZeroNetwork:
+def _functions(
+    config: MLPConfig | ResNetConfig | CustomNetworkConfig, spec: NetworkSpec
+) -> MuZeroNetwork:
     """Representation, dynamics and prediction, from torch's global generator."""
     value_support, reward_support = supports(config, spec)
+    if isinstance(config, CustomNetworkConfig):
+        return make_custom(config, spec, value_support, reward_support)
     options: dict[str, Any] = {"value_support": value_support, "reward_support": reward_support}
     if config.num_chance_codes > 0:
         options["num_chance_codes"] = config.num_chance_codes
@@ -132,8 +137,14 @@ def network_problems(config: NetworkConfig, spec: NetworkSpec) -> list[str]:
         _check_mlp(config, spec, refuse)
     elif isinstance(config, ResNetConfig):
         _check_resnet(config, spec, refuse)
-    else:
-        refuse("kind", config.kind, "choose mlp or resnet")
+    elif not isinstance(config, CustomNetworkConfig):
+        refuse("kind", config.kind, "choose mlp, resnet or custom")
+    elif config.num_chance_codes > 0:
+        refuse(
+            "num_chance_codes",
+            config.num_chance_codes,
+            "custom networks do not support chance codes: set it to 0, and env.stochastic=false",
+        )
     return problems
 
 

@@ -44,7 +44,11 @@ def settings_of(run_dir: Path) -> Settings | None:
     except ValueError:  # a setting with a line break in it
         given = []
     choices = [setting for setting in given if setting.partition("=")[0] in groups]
-    needed = [setting for setting in given if setting.startswith(("env.game=", "env.id="))]
+    needed = [
+        setting
+        for setting in given
+        if setting.startswith(("env.game=", "env.id=", "network.target="))
+    ]
     config = load_config(run_dir)
     num_steps = config.learner.num_steps if config.runtime.minutes is None else None
     try:

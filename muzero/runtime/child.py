@@ -14,6 +14,7 @@ from typing import Any, NamedTuple, Self
 
 from muzero.config.schema import Config
 from muzero.envs.registered import register, registration
+from muzero.host.user_code import passed_through_user_code
 from muzero.runtime.building.devices import configure_torch
 
 _JOIN_SECONDS = 10.0
@@ -189,7 +190,8 @@ class Failure(NamedTuple):
     @classmethod
     def of(cls, error: Exception) -> Self:
         """The error that is being handled."""
-        is_the_users = type(error) is ValueError  # others, such as decoding errors, are ours
+        # A wrong setting needs no traceback; a decoding error or a fault in custom code does.
+        is_the_users = type(error) is ValueError and not passed_through_user_code(error)
         text = str(error) if is_the_users else f"{type(error).__name__}: {error}"
         return cls(is_the_users, text, traceback.format_exc())
 

@@ -6,6 +6,7 @@ from typing import Any
 from muzero.checkpoint import Checkpoint
 from muzero.config.checks.facts import Facts
 from muzero.config.checks.learning import steps_to_fill
+from muzero.config.networks import CustomNetworkConfig
 from muzero.runtime.build import Builder
 
 logger = logging.getLogger(__name__)
@@ -25,6 +26,12 @@ def check_fit(checkpoint: Checkpoint, builder: Builder) -> None:
     saved = checkpoint.tensors("acting")
     now = {name: tensor.shape for name, tensor in builder.network().state_dict().items()}
     changed = [name for name, shape in now.items() if name in saved and saved[name].shape != shape]
+    network, unfit = builder.config.network, [*changed, *sorted(now.keys() ^ saved.keys())]
+    if unfit and isinstance(network, CustomNetworkConfig):
+        raise ValueError(
+            f"{checkpoint.path}: the saved weights do not fit network.target={network.target} (first difference: "
+            f"{unfit[0]}). The class or the environment has changed; restore it, or start a new run"
+        )
     if not changed:
         return
     spec, name = builder.spec, changed[0]

@@ -6,6 +6,7 @@ import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from pathlib import Path
+from typing import Any
 
 from omegaconf import OmegaConf
 
@@ -24,19 +25,23 @@ from muzero.metrics.progress import rich_handler
 from muzero.runs import Run
 from muzero.train.budget import fit_to_budget
 from muzero.train.preparation import complete, prepare
+from muzero.train.python_objects import bind_to_resumed_run, network_settings
 
 logger = logging.getLogger(__name__)
 
 _FILE_FORMAT = "%(asctime)s %(levelname)s %(name)s: %(message)s"  # the command's
 
 
-def train(settings: Sequence[str]) -> Run:
+def train(settings: Sequence[str], *, network: Any = None) -> Run:
     """See `muzero.train`."""
     _refuse_others(settings)
-    settings = with_recipe(settings)
     given = {name: _value(settings, name) for name in ("resume", "run_dir")}
     if given["resume"]:
-        return _go_on(run_folder(given["resume"]), settings)
+        run_dir = run_folder(given["resume"])
+        config = load_config(run_dir, settings)
+        bind_to_resumed_run(config, network=network)
+        return _go_on(run_dir, config)
+    settings = with_recipe([*network_settings(network, settings), *settings])
     config = compose_unchecked(settings)
     run_dir = Path(given["run_dir"] or _new_folder(config))
     start = FirstStart(run_dir, is_named=bool(given["run_dir"]))
@@ -57,8 +62,7 @@ def train(settings: Sequence[str]) -> Run:
         raise
 
 
-def _go_on(run_dir: Path, settings: Sequence[str]) -> Run:
-    config = load_config(run_dir, settings)
+def _go_on(run_dir: Path, config: Config) -> Run:
     with RunLock(run_dir), _log(run_dir):
         config.resume = str(run_dir)
         check(config)

@@ -51,6 +51,7 @@ def prepare(config: Config) -> "Runtime":
     from muzero.config.store import save_changes
     from muzero.config.validate import check
     from muzero.runtime.build import Builder
+    from muzero.runtime.custom_network import check_custom_network
     from muzero.runtime.evaluating.evaluator import step_limit, unfit_settings
     from muzero.runtime.launch import make_runtime
     from muzero.runtime.memory import GIGABYTE, check_memory
@@ -75,6 +76,7 @@ def prepare(config: Config) -> "Runtime":
         turn_order=spec.turn_order,
         has_action_rows=spec.actions.is_row,
     )
+    check_custom_network(builder)
     logger.info(
         "%s: %s, observation %s; %s network with %s parameters on %s; run folder %s",
         spec.name,

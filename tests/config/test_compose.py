@@ -24,6 +24,8 @@ FROZEN = Path(__file__).with_name("options.txt")
 
 def choose(group: str, option: str) -> list[str]:
     needed = [MANDATORY[option]] if group == "env" and option in MANDATORY else []
+    if (group, option) == ("network", "custom"):
+        needed = ["network.target=my_nets:Net"]
     return [f"{group}={option}", *needed]
 
 
@@ -48,7 +50,8 @@ def test_every_option_composes(number: int) -> None:
         chosen["runtime"] = "local"  # a fleet makes its batches where no network is
     config = compose([part for group, option in chosen.items() for part in choose(group, option)])
     assert isinstance(config, Config)
-    assert config.network.kind == ("mlp" if chosen["network"].startswith("mlp") else "resnet")
+    kind = chosen["network"].partition("_")[0]
+    assert config.network.kind == (kind if kind in ("mlp", "custom") else "resnet")
     is_sampled = chosen["search"] == "sampled"
     assert config.search.kind == ("gumbel" if is_sampled else chosen["search"])
     assert (config.search.num_sampled_actions is not None) == is_sampled

@@ -61,6 +61,27 @@ def test_a_game_in_one_file_is_trained_and_played(tmp_path: Path) -> None:
     assert (tmp_path / "runs" / "own_game-Catch-v0").is_dir()
 
 
+def run_tours(folder: Path, *settings: str) -> tuple[float, float]:
+    """Returns the mean tour lengths of the example's agent and of its baseline."""
+    small = ("selfplay.num_games=4", "learner.batch_size=16", "learner.num_steps=4")
+    small = (*small, "search.num_simulations=2", "evaluation.num_simulations=0")
+    printed = run("custom_network.py", *SMALL, *small, *settings, folder=folder)
+    agent, greedy = re.findall(r"(?:agent|stop) (\d\.\d+)", printed.splitlines()[-1])
+    return float(agent), float(greedy)
+
+
+def test_custom_transformer_is_trained_and_compared(tmp_path: Path) -> None:
+    assert run_tours(tmp_path)[1] == pytest.approx(1.931, abs=1e-3)
+
+
+@pytest.mark.ray
+@pytest.mark.filterwarnings("ignore::ResourceWarning")
+@pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
+@pytest.mark.slow
+def test_custom_transformer_trains_under_ray(tmp_path: Path) -> None:
+    run_tours(tmp_path, "runtime=ray", "reanalyze.fresh_fraction=0.5")
+
+
 def run_notebook(monkeypatch: pytest.MonkeyPatch, folder: Path, *, smoke: bool) -> dict[str, Any]:
     monkeypatch.chdir(folder)
     notebook = json.loads((FOLDER / "tour.ipynb").read_text(encoding="utf-8"))

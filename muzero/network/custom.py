@@ -1,0 +1,49 @@
+"""Builds the network class that `network.target` names."""
+
+import inspect
+from copy import deepcopy
+
+from muzero.config.networks import CustomNetworkConfig
+from muzero.envs.own_objects import load_named
+from muzero.network.base import MuZeroNetwork, NetworkSpec
+from muzero.network.stochastic import StochasticNetwork
+from muzero.network.support import Support
+
+
+def make_custom(
+    config: CustomNetworkConfig, spec: NetworkSpec, value_support: Support, reward_support: Support
+) -> MuZeroNetwork:
+    """Returns `Class(spec, value_support=..., reward_support=..., **config.kwargs)`.
+
+    Raises:
+        ValueError: The class cannot be found, is not a network, or does not take these arguments.
+    """
+    setting = f"network.target={config.target}"
+    target = load_named(config.target, "network.target")
+    if not (isinstance(target, type) and issubclass(target, MuZeroNetwork)):
+        raise ValueError(
+            f"{setting} must be a subclass of muzero.network.MuZeroNetwork; "
+            "to replace only the encoder, subclass muzero.network.EncoderNetwork"
+        )
+    if issubclass(target, StochasticNetwork):
+        raise ValueError(f"{setting}: custom networks with chance codes are not supported")
+    if inspect.isabstract(target):
+        raise ValueError(f"{setting} must define {', '.join(sorted(target.__abstractmethods__))}")
+    supports = {"value_support": value_support, "reward_support": reward_support}
+    signature = inspect.signature(target.__init__)
+    try:
+        signature.bind(None, spec, **supports, **config.kwargs)
+    except TypeError as error:
+        raise ValueError(
+            f"{setting} is called with (spec, value_support=..., reward_support=...) and "
+            f"network.kwargs={config.kwargs}, which its __init__ does not accept: {error}"
+        ) from error
+    network: MuZeroNetwork = target(spec, **supports, **deepcopy(config.kwargs))  # type: ignore[call-arg]
+    if not getattr(network, "latent_shape", None):
+        raise ValueError(
+            f"{setting} must set self.latent_shape to the shape of one latent state, such as (64,)"
+        )
+    network.latent_shape = tuple(network.latent_shape)
+    network.spec = spec
+    network.value_support, network.reward_support = value_support, reward_support
+    return network

@@ -1,0 +1,43 @@
+"""Checks a run's custom network on observations of its environment."""
+
+from contextlib import closing
+from typing import Any
+
+import numpy as np
+import numpy.typing as npt
+
+from muzero.config.networks import CustomNetworkConfig
+from muzero.envs.registry import make_env
+from muzero.envs.stacking import FrameStack
+from muzero.inference.network_check import NUM_OBSERVATIONS, check_network
+from muzero.runtime.build import Builder
+
+
+def check_custom_network(builder: Builder) -> None:
+    """Runs `check_network` if the run has a custom network and `network.check` is on.
+
+    Raises:
+        ValueError: Lists the problems.
+    """
+    config = builder.config.network
+    if not isinstance(config, CustomNetworkConfig) or not config.check:
+        return
+    if problems := check_network(builder.network(), _observations(builder)):
+        listed = "".join(f"\n- {problem}" for problem in problems)
+        raise ValueError(
+            f"network.target={config.target} failed its checks (network.check=false skips them):{listed}"
+        )
+
+
+def _observations(builder: Builder) -> npt.NDArray[Any]:
+    """Returns consecutive observations of random play; random numbers might not be valid inputs."""
+    rng, stack, observations = np.random.default_rng(0), FrameStack(builder.spec, 1), []
+    with closing(make_env(builder.config.env, 1)) as env:
+        now = env.reset(0)
+        stack.reset_rows(np.ones(1, np.bool_), now.frame)
+        for _ in range(NUM_OBSERVATIONS):
+            observations.append(stack.observation)
+            now = env.step(env.spec.actions.random_moves(now.legal, rng))
+            stack.push(now.frame)
+            stack.reset_rows(now.terminated | now.truncated, now.frame)
+    return np.concatenate(observations)
