@@ -2,10 +2,10 @@
 
 from typing import TYPE_CHECKING, Any
 
-from muzero.api import Run, make_env, train
+from muzero.api import Callback, Run, make_env, train
 from muzero.host.version import __version__
 
-__all__ = ["Run", "__version__", "check_network", "load_agent", "make_env", "train"]
+__all__ = ["Callback", "Run", "__version__", "check_network", "load_agent", "make_env", "train"]
 
 if TYPE_CHECKING:
     from muzero.inference.network_check import check_network

@@ -1,10 +1,12 @@
 """What `import muzero` offers beside `load_agent`. Torch and the environments are loaded on first use."""
 
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
 
 # Once, before `muzero.train` becomes the function below: a module is made an attribute of its package when it is first imported.
 import muzero.train as _command
 from muzero.runs import Run
+from muzero.runtime.callbacks import Callback
 
 if TYPE_CHECKING:
     import gymnasium
@@ -49,7 +51,12 @@ def make_env(env: "str | gymnasium.Env[Any, Any]", *settings: str) -> "gymnasium
     return make_single(compose([*chosen, *settings]).env)
 
 
-def train(*settings: str, network: "type[MuZeroNetwork] | None" = None) -> Run:
+def train(
+    *settings: str,
+    env: Callable[..., Any] | None = None,
+    network: "type[MuZeroNetwork] | None" = None,
+    callbacks: Sequence[Callback] = (),
+) -> Run:
     """Train an agent, or go on with a run, and return the run when it has come to its end.
 
     Ctrl-C (in a notebook: interrupt) finishes the step and saves; the run is returned then, too.
@@ -61,14 +68,17 @@ def train(*settings: str, network: "type[MuZeroNetwork] | None" = None) -> Run:
 
     Args:
         settings: As `muzero-train` takes them, each a text.
+        env: A function or class that returns a new Gymnasium or PettingZoo environment at each call;
+            `env.kwargs.name=value` settings are its arguments.
         network: A custom network class; `network.kwargs.name=value` settings are its arguments.
+        callbacks: Are called with the run's metrics, evaluations and checkpoints, and can stop it.
 
     Raises:
         ValueError: A setting is wrong, or the run cannot begin.
     """
     from muzero.train.from_python import train
 
-    return train(settings, network=network)
+    return train(settings, env=env, network=network, callbacks=callbacks)
 
 
 # `import muzero.train` gives the function as well: what the command's module offers can be had from it.

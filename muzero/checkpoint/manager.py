@@ -8,6 +8,7 @@ import logging
 import os
 import re
 import shutil
+from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from functools import partial
 from pathlib import Path
@@ -57,6 +58,9 @@ class CheckpointManager:
         """Steps that may yet be marked best: an evaluation goes on, and their checkpoints are kept until then."""
         self._writer: ThreadPoolExecutor | None = None
         self._pending: Future[None] | None = None
+        self.on_written: Callable[[int, Path], None] = lambda step, path: None
+        """Called by `announce` with each complete checkpoint, before another save can remove it."""
+        self._written: list[int] = []
         if owner:
             self.folder.mkdir(parents=True, exist_ok=True)
             self._recover()
@@ -92,6 +96,13 @@ class CheckpointManager:
         pending, self._pending = self._pending, None
         if pending is not None:
             pending.result()
+        self.announce()
+
+    def announce(self) -> None:
+        """Call `on_written`, in this thread, for the checkpoints completed since the last call."""
+        while self._written:
+            step = self._written.pop(0)
+            self.on_written(step, self._path(step))
 
     @property
     def is_writing(self) -> bool:
@@ -248,6 +259,7 @@ class CheckpointManager:
             ) from error
         self._sound[step] = True
         self._retain(step)
+        self._written.append(step)
 
     def _put_in_place(self, aside: Path, path: Path) -> None:
         replaced = path.with_name(path.name + _REPLACED)

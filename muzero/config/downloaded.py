@@ -40,7 +40,7 @@ _NAMES_A_RESOURCE = re.compile(
     re.IGNORECASE,
 )
 _BUILTIN_OPPONENT = re.compile(r"random|perfect|(rollout|alphabeta):\d+|builtin:\w+")
-_NAMES_CODE = (("network", "target"),)
+_NAMES_CODE = (("network", "target"), ("env", "factory"))
 _EXEMPT = (
     ("evaluation", "opponents"),  # filtered instead
     ("league", "folder"),  # likewise

@@ -6,6 +6,7 @@ from typing import Any
 from omegaconf import MISSING
 
 from muzero.config.limits import AT_LEAST_0, AT_LEAST_1, FINITE, POSITIVE, Range, limited, one_of
+from muzero.host import user_code
 
 
 @dataclass(kw_only=True, slots=True)
@@ -54,6 +55,8 @@ class GymConfig(EnvConfig):
     """Names the run folder."""
     id: str = MISSING
     """Gymnasium id, such as CartPole-v1, `module:Id` for a custom environment, or a two-player PettingZoo game such as `pettingzoo.classic:tictactoe_v3`."""
+    factory: str | None = None
+    """A function or class, as `module:name`, that returns a new environment; `env.id` is then only a label. `muzero.train(env=...)` sets both."""
     kwargs: dict[str, Any] = field(default_factory=dict)
     """Keyword arguments of the environment."""
     vectorization: str = one_of("sync", "async", default="sync")
@@ -82,6 +85,12 @@ class GymConfig(EnvConfig):
     """Whether the same move at the same observation may end differently, so that a new run learns what chance does (`network.num_chance_codes`); null finds out by random moves."""
     max_restarts: int = limited(0, AT_LEAST_0)
     """So many times a game whose environment raises an error begins anew, with a warning; after that the run ends."""
+
+    def __getstate__(self) -> Any:
+        return user_code.section_state(self, self.factory)
+
+    def __setstate__(self, state: Any) -> None:
+        user_code.restore_section(self, state)
 
 
 @dataclass(kw_only=True, slots=True)

@@ -11,6 +11,7 @@ import sys
 import traceback
 import warnings
 from collections.abc import Callable
+from copy import deepcopy
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
@@ -18,6 +19,7 @@ from typing import Any
 import gymnasium
 import numpy as np
 import numpy.typing as npt
+from gymnasium.envs.registration import EnvSpec
 
 from muzero.config.environments import GymConfig
 from muzero.config.shorthand import atari_setting
@@ -29,7 +31,8 @@ from muzero.envs.gym_spaces import SpaceChanges, describe_space
 from muzero.envs.interface import changed_error, changed_warning, reading_interface, saved_interface
 from muzero.envs.minatar import MinAtarAdapter, is_minatar
 from muzero.envs.own_module import import_own
-from muzero.envs.pettingzoo import pettingzoo_spec
+from muzero.envs.own_objects import load_named
+from muzero.envs.pettingzoo import adapted, pettingzoo_spec
 from muzero.envs.plugins import register_plugin
 from muzero.envs.running_statistics import running_statistics
 from muzero.envs.wrappers import repeated
@@ -62,17 +65,9 @@ def make_row(config: GymConfig, index: int = 0) -> "Row":
 
 def make_gym(config: GymConfig) -> gymnasium.Env[Any, Any]:
     """Creates the environment with its action repeat; raises ValueError if that fails."""
-    module, _, _ = config.id.rpartition(":")
-    package = module.partition(".")[0]
-    if package in _EXTRAS and importlib.util.find_spec(package) is None:
-        raise ValueError(
-            f"env.id={config.id} needs a package that is missing: pip install 'muzero-trainer[{_EXTRAS[package]}]'"
-        )
-    if module:
-        import_own(module, f"env.id={config.id}")
-    elif config.id not in gymnasium.registry and (atari := atari_setting(config.id)):
-        raise ValueError(f"env.id={config.id} is a game of Atari: {atari}")
-    register_plugin(config.id)
+    factory = None if config.factory is None else load_named(config.factory, "env.factory")
+    if factory is None:
+        _import_id(config)
     # Many environments draw with pygame, which else takes SIGTERM for itself, and the process cannot be asked to end.
     os.environ.setdefault("SDL_NO_SIGNAL_HANDLERS", "1")
     if sys.platform == "linux" and not {"DISPLAY", "WAYLAND_DISPLAY"} & os.environ.keys():
@@ -80,9 +75,11 @@ def make_gym(config: GymConfig) -> gymnasium.Env[Any, Any]:
         os.environ.setdefault("SDL_VIDEODRIVER", "dummy")
         warnings.filterwarnings("ignore", r"\(\d+\) b'(X11: The DISPLAY|The GLFW library)")
     try:
-        env: gymnasium.Env[Any, Any] = gymnasium.make(
-            pettingzoo_spec(config.id) or config.id, disable_env_checker=True, **config.kwargs
-        )
+        if factory is None:
+            spec = pettingzoo_spec(config.id) or config.id
+            env = gymnasium.make(spec, disable_env_checker=True, **config.kwargs)
+        else:
+            env = _from_factory(factory, config.kwargs)
         if is_minatar(env):
             env = MinAtarAdapter(env)
         return repeated(env, config.action_repeat)
@@ -99,6 +96,30 @@ def make_gym(config: GymConfig) -> gymnasium.Env[Any, Any]:
         raise ValueError(
             f"cannot make env.id={config.id} with env.kwargs={config.kwargs}: {error if known else _described(error)}{hint}"
         ) from error
+
+
+def _import_id(config: GymConfig) -> None:
+    """Imports what registers `env.id`; raises ValueError if that fails."""
+    module, _, _ = config.id.rpartition(":")
+    package = module.partition(".")[0]
+    if package in _EXTRAS and importlib.util.find_spec(package) is None:
+        raise ValueError(
+            f"env.id={config.id} needs a package that is missing: pip install 'muzero-trainer[{_EXTRAS[package]}]'"
+        )
+    if module:
+        import_own(module, f"env.id={config.id}")
+    elif config.id not in gymnasium.registry and (atari := atari_setting(config.id)):
+        raise ValueError(f"env.id={config.id} is a game of Atari: {atari}")
+    register_plugin(config.id)
+
+
+def _from_factory(factory: Callable[..., Any], kwargs: dict[str, Any]) -> gymnasium.Env[Any, Any]:
+    env = adapted(factory(**deepcopy(kwargs)))
+    if not isinstance(env, gymnasium.Env):
+        raise TypeError(f"env.factory returned {type(env).__name__}, which is not a gymnasium.Env")
+    if env.unwrapped.spec is None:  # a TimeLimit wrapper reports its limit only through a spec
+        env.unwrapped.spec = EnvSpec("Custom-v0")
+    return env
 
 
 def _registration(environment_id: str) -> str:

@@ -21,7 +21,7 @@ def registration(config: EnvConfig) -> bytes | None:
     Raises:
         ValueError: It holds what cannot be sent, such as a lock.
     """
-    if not isinstance(config, GymConfig):
+    if not isinstance(config, GymConfig) or config.factory is not None:
         return None
     module, _, environment_id = config.id.rpartition(":")
     if module and module in _RECEIVED:

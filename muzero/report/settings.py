@@ -47,7 +47,7 @@ def settings_of(run_dir: Path) -> Settings | None:
     needed = [
         setting
         for setting in given
-        if setting.startswith(("env.game=", "env.id=", "network.target="))
+        if setting.startswith(("env.game=", "env.id=", "env.factory=", "network.target="))
     ]
     config = load_config(run_dir)
     num_steps = config.learner.num_steps if config.runtime.minutes is None else None

@@ -10,6 +10,7 @@ from muzero.config.command import heed_interrupt
 from muzero.config.schema import Config
 from muzero.metrics import MetricsLogger, Row
 from muzero.metrics.progress import Progress
+from muzero.runtime.callbacks import Callbacks
 from muzero.runtime.evaluating.examiner import Evaluation
 from muzero.runtime.evaluating.outcomes import Evaluations
 from muzero.runtime.signals import GracefulStop
@@ -37,6 +38,7 @@ class Runtime(ABC):
         self.metrics = MetricsLogger(run_dir, config.logger)
         self._progress: Progress | None = None
         self._stop_step: int | None = None
+        self._callbacks = Callbacks()
 
     @property
     @abstractmethod
@@ -57,8 +59,8 @@ class Runtime(ABC):
         """Save and end at about this learner step, as if a signal came then."""
         self._stop_step = learner_step
 
-    def train(self) -> dict[str, float]:
-        """Train until `learner.num_steps`, or until a signal asks for the end; returns the last evaluation's metrics.
+    def train(self, callbacks: Callbacks | None = None) -> dict[str, float]:
+        """Train until `learner.num_steps`, or until a signal or a callback asks for the end; returns the last evaluation's metrics.
 
         Either way the run is saved. A KeyboardInterrupt (second signal) ends at once without saving.
 
@@ -67,6 +69,8 @@ class Runtime(ABC):
             CheckpointError: The last checkpoint cannot be written.
         """
         heed_interrupt()
+        self._callbacks = callbacks or Callbacks()
+        self.checkpoints.on_written = self._callbacks.checkpoint
         config = self.config
         progress = Progress(
             config.logger, total_steps=config.learner.num_steps, title=str(self.run_dir)
@@ -80,6 +84,9 @@ class Runtime(ABC):
                 if self.learner_step > before:
                     self._keep_house(before)
                 progress.tick(self.learner_step, self.totals.env_steps)
+                self.checkpoints.announce()
+                if self._callbacks.stopped_by is not None and self._is_learning:
+                    stop.request(f"{self._callbacks.stopped_by} asked to stop: saving")
                 if self._stop_step is not None and self.learner_step >= self._stop_step:
                     stop.request(f"stopping after learner step {self.learner_step}")
             self._end(stop)
@@ -132,7 +139,8 @@ class Runtime(ABC):
         )
 
     def _show(self, row: Row, *, force: bool) -> None:
-        """Bring the live display up to the newest row."""
+        """Bring the live display and the callbacks up to the newest row."""
+        self._callbacks.log(row)
         if self._progress is not None:
             self._progress.total_steps = self.last_step
             self._progress.update(row, force=force)

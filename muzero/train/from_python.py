@@ -23,25 +23,34 @@ from muzero.config.validate import check
 from muzero.host.log_file import LogFile
 from muzero.metrics.progress import rich_handler
 from muzero.runs import Run
+from muzero.runtime.callbacks import Callback, Callbacks
 from muzero.train.budget import fit_to_budget
 from muzero.train.preparation import complete, prepare
-from muzero.train.python_objects import bind_to_resumed_run, network_settings
+from muzero.train.python_objects import bind_to_resumed_run, env_settings, network_settings
 
 logger = logging.getLogger(__name__)
 
 _FILE_FORMAT = "%(asctime)s %(levelname)s %(name)s: %(message)s"  # the command's
 
 
-def train(settings: Sequence[str], *, network: Any = None) -> Run:
+def train(
+    settings: Sequence[str],
+    *,
+    env: Any = None,
+    network: Any = None,
+    callbacks: Sequence[Callback] = (),
+) -> Run:
     """See `muzero.train`."""
     _refuse_others(settings)
+    listeners = Callbacks(callbacks)
     given = {name: _value(settings, name) for name in ("resume", "run_dir")}
     if given["resume"]:
         run_dir = run_folder(given["resume"])
         config = load_config(run_dir, settings)
-        bind_to_resumed_run(config, network=network)
-        return _go_on(run_dir, config)
-    settings = with_recipe([*network_settings(network, settings), *settings])
+        bind_to_resumed_run(config, env=env, network=network)
+        return _go_on(run_dir, config, listeners)
+    named = [*env_settings(env, settings), *network_settings(network, settings)]
+    settings = with_recipe([*named, *settings])
     config = compose_unchecked(settings)
     run_dir = Path(given["run_dir"] or _new_folder(config))
     start = FirstStart(run_dir, is_named=bool(given["run_dir"]))
@@ -56,23 +65,23 @@ def train(settings: Sequence[str], *, network: Any = None) -> Run:
             config = complete(config)
             start.clear()
             save_config(config, run_dir, header=shlex.join(["muzero-train", *settings]))
-            return _train(config)
+            return _train(config, listeners)
     except BaseException:
         start.take_back()
         raise
 
 
-def _go_on(run_dir: Path, config: Config) -> Run:
+def _go_on(run_dir: Path, config: Config, callbacks: Callbacks) -> Run:
     with RunLock(run_dir), _log(run_dir):
         config.resume = str(run_dir)
         check(config)
-        return _train(config)
+        return _train(config, callbacks)
 
 
-def _train(config: Config) -> Run:
+def _train(config: Config, callbacks: Callbacks) -> Run:
     for warning in warnings(config):
         logger.warning(warning)
-    prepare(config).train()
+    prepare(config).train(callbacks)
     return Run(config.run_dir)
 
 

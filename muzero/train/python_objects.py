@@ -11,6 +11,24 @@ from muzero.host import user_code
 logger = logging.getLogger(__name__)
 
 
+def env_settings(factory: Any, settings: Sequence[str]) -> list[str]:
+    """Returns the settings that select an environment factory for a new run.
+
+    Raises:
+        ValueError: `factory` is not callable, or `settings` name a factory too.
+    """
+    if factory is None:
+        return []
+    if not callable(factory):
+        raise ValueError(
+            f"env= takes a function or class that makes an environment, not {factory!r}: a run needs many "
+            "of them. Write env=lambda: MyEnv(...), or give a registered id as a setting, 'env.id=CartPole-v1'"
+        )
+    _reject_conflicts("env", settings, ("env.factory",))
+    name = _name(factory)
+    return [f"env.id='{name.partition(':')[2]}'", f"env.factory={name}"]
+
+
 def network_settings(network: Any, settings: Sequence[str]) -> list[str]:
     """Returns the settings that select a network class for a new run.
 
@@ -28,12 +46,13 @@ def network_settings(network: Any, settings: Sequence[str]) -> list[str]:
     return ["network=custom", f"network.target={_name(network)}"]
 
 
-def bind_to_resumed_run(config: Config, *, network: Any) -> None:
+def bind_to_resumed_run(config: Config, *, env: Any, network: Any) -> None:
     """Lets the objects given to `muzero.train` stand for the names in a saved config.
 
     Raises:
         ValueError: The run was trained with another one.
     """
+    _bind("env", env, getattr(config.env, "factory", None))
     _bind("network", network, getattr(config.network, "target", None))
 
 
@@ -44,7 +63,7 @@ def _bind(argument: str, target: Any, saved: str | None) -> None:
         user_code.remember(saved, target)
     elif (name := name_of(target)) != saved:
         raise ValueError(
-            f"{argument}= is {name}, but the run was trained with {saved or 'a built-in one'}, "
+            f"{argument}= is {name}, but the run was trained with {saved or 'another one'}, "
             f"which cannot change; leave {argument}= out, or start a new run"
         )
 

@@ -61,6 +61,13 @@ def test_a_game_in_one_file_is_trained_and_played(tmp_path: Path) -> None:
     assert (tmp_path / "runs" / "own_game-Catch-v0").is_dir()
 
 
+def test_callbacks_log_and_archive(tmp_path: Path) -> None:
+    few = ("learner.num_steps=4", "evaluation.games=2", "env.stochastic=false")
+    printed = run("callbacks.py", *SMALL, *few, folder=tmp_path)
+    assert "step 4: score" in printed and "loss at step 4" in printed
+    assert (tmp_path / "archive" / "step_00000004").is_dir()
+
+
 def run_tours(folder: Path, *settings: str) -> tuple[float, float]:
     """Returns the mean tour lengths of the example's agent and of its baseline."""
     small = ("selfplay.num_games=4", "learner.batch_size=16", "learner.num_steps=4")

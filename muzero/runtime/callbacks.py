@@ -1,0 +1,66 @@
+"""Callbacks: user code that observes a training run and can stop it."""
+
+import math
+from collections.abc import Iterable, Mapping
+from pathlib import Path
+
+
+class Callback:
+    """Base class of the `callbacks` of `muzero.train`; override the methods that you need.
+
+    They are called in the process and thread that called `muzero.train`, also with `runtime=ray`.
+    Returning False from `on_log` or `on_evaluation` saves the run and stops it. An exception ends
+    the run without saving.
+    """
+
+    def on_log(self, step: int, metrics: Mapping[str, float]) -> bool | None:
+        """Called with each record of `metrics.jsonl`; values that are not finite are NaN."""
+        return None
+
+    def on_evaluation(self, step: int, metrics: Mapping[str, float]) -> bool | None:
+        """Called with the `evaluation/` metrics of the weights of learner step `step`.
+
+        Training may be past `step`, because evaluations can run concurrently with it.
+        """
+        return None
+
+    def on_checkpoint(self, step: int, path: Path) -> None:
+        """Called when the checkpoint directory `path` is complete; it is kept until this returns."""
+
+
+class Callbacks:
+    """Passes a run's events to its callbacks, in the order in which these were given.
+
+    Raises:
+        ValueError: One of them is not a `Callback`.
+    """
+
+    def __init__(self, callbacks: Iterable[Callback] = ()) -> None:
+        is_list = isinstance(callbacks, Iterable)
+        self._callbacks = list(callbacks) if is_list else []
+        if not is_list or not all(isinstance(callback, Callback) for callback in self._callbacks):
+            raise ValueError(
+                f"callbacks={callbacks!r} must be a list of instances of muzero.Callback"
+            )
+        self._newest: object = None
+        self.stopped_by: str | None = None
+        """Class name of a callback that has asked to stop."""
+
+    def log(self, record: Mapping[str, float | None]) -> None:
+        """Reports a log record and the evaluation in it, unless it is empty or the previous one."""
+        if not self._callbacks or not record or record is self._newest:
+            return
+        self._newest = record
+        metrics = {name: math.nan if value is None else value for name, value in record.items()}
+        evaluation = {name: x for name, x in metrics.items() if name.startswith("evaluation/")}
+        for callback in self._callbacks:
+            answers = [callback.on_log(int(metrics["learner_step"]), dict(metrics))]
+            if (step := evaluation.get("evaluation/learner_step")) is not None:
+                answers.append(callback.on_evaluation(int(step), dict(evaluation)))
+            if any(answer is not None and not answer for answer in answers):
+                self.stopped_by = type(callback).__name__
+
+    def checkpoint(self, step: int, path: Path) -> None:
+        """Reports a complete checkpoint."""
+        for callback in self._callbacks:
+            callback.on_checkpoint(step, path)
