@@ -43,6 +43,8 @@ class LearnerConfig:
     """Weight of the SimSiam consistency loss; needs `network.projection_size`."""
     latent_loss_weight: float = limited(0.0, AT_LEAST_0)
     """Weight of the latent prediction loss (TD-MPC2): the squared distance between each unrolled latent state and the encoding of the real observation, relative to the variance of those encodings."""
+    next_observations: bool = False
+    """Put the observations of the unrolled steps into each batch, for a custom auxiliary loss. The built-in losses that need them do not need this setting."""
     action_gradient_weight: float = limited(0.0, AT_LEAST_0)
     """Continuous actions: weight of a second policy loss, which follows the gradient of the target network's one-step Q-value with respect to the action, with `network.entropy_bonus`."""
     contrastive_loss_weight: float = limited(0.0, AT_LEAST_0)
@@ -81,4 +83,5 @@ class LearnerConfig:
     @property
     def uses_next_observation(self) -> bool:
         """Whether a loss compares unrolled latent states with the observations that followed."""
-        return self.consistency_loss_weight > 0.0 or self.latent_loss_weight > 0.0
+        is_builtin = self.consistency_loss_weight > 0.0 or self.latent_loss_weight > 0.0
+        return self.next_observations or is_builtin

@@ -42,8 +42,7 @@ class LearnerReport:
 def loss_metrics(network: MuZeroNetwork, inputs: Inputs, loss: Loss) -> dict[str, Tensor]:
     """Scalars on the device, by name; masked means, importance weights left out."""
     metrics = {f"{name}_loss": _mean(part.each, part.mask) for name, part in loss.parts.items()}
-    if loss.consistency_spread is not None:
-        metrics["consistency_spread"] = loss.consistency_spread
+    metrics |= loss.metrics
     if "turn" in loss.parts:
         metrics |= _turn_metrics(inputs, loss)
     if "chance" in loss.parts:

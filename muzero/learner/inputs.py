@@ -20,7 +20,7 @@ class Inputs(NamedTuple):
     observation: Tensor
     """`[B, *O]`."""
     next_observation: Tensor | None
-    """`[K * B, *O]`; None where neither a consistency loss nor chance codes need it."""
+    """`[K * B, *O]`; None unless a loss or chance codes need it (`learner.next_observations`)."""
     action: Tensor
     """`[K, B]`, or `[K, B, D]` where actions are rows."""
     reward: Tensor

@@ -15,6 +15,7 @@ from muzero.config.checks.single import field_problems
 from muzero.config.learner import LearnerConfig
 from muzero.learner.action_gradient import action_gradient_loss
 from muzero.learner.augment import make_augmentation
+from muzero.learner.auxiliary import check_auxiliary_losses
 from muzero.learner.averaging import WeightAverage
 from muzero.learner.contrast import make_contrast
 from muzero.learner.diagnostics import (
@@ -118,6 +119,7 @@ class Learner:
         self.shared = [p.detach() for p in self._parameters] + self.statistics
         """What replicas of the learner may average; the network's own memory."""
         self._weights = loss_weights(config)
+        check_auxiliary_losses(network, config, reserved={*self._weights, "contrastive"})
         self._compute_loss = torch.compile(compute_loss) if config.compile else compute_loss
         self._backend = torch_alone if config.backend == "torch" else nullcontext
         self._importance = importance

@@ -99,12 +99,15 @@ class MuZeroNetwork(nn.Module, ABC):
     latent_shape: tuple[int, ...]
     simsiam: SimSiam | None
     """Projection of latents for the consistency loss; None until a network is given one."""
+    auxiliary_losses: nn.ModuleDict
+    """Custom `muzero.learner.AuxiliaryLoss` terms by name; empty in the built-in networks."""
     entropy_bonus: float
     """Weight in the loss of the policy's entropy, which it is rewarded for."""
 
     def __init__(self) -> None:
         super().__init__()
         self.simsiam = None
+        self.auxiliary_losses = nn.ModuleDict()
         self.entropy_bonus = 0.0
 
     @abstractmethod

@@ -68,6 +68,13 @@ def test_callbacks_log_and_archive(tmp_path: Path) -> None:
     assert (tmp_path / "archive" / "step_00000004").is_dir()
 
 
+def test_auxiliary_loss_falls(tmp_path: Path) -> None:
+    few = ("learner.num_steps=25", "evaluation.games=0")
+    printed = run("auxiliary_loss.py", *SMALL, *few, folder=tmp_path)
+    first, last = map(float, re.findall(r"\d+\.\d+", printed.splitlines()[-1]))
+    assert last < first
+
+
 def run_tours(folder: Path, *settings: str) -> tuple[float, float]:
     """Returns the mean tour lengths of the example's agent and of its baseline."""
     small = ("selfplay.num_games=4", "learner.batch_size=16", "learner.num_steps=4")

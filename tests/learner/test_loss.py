@@ -39,6 +39,7 @@ class Answers(nn.Module):
 
     def __init__(self, batch_size: int, num_steps: int, seed: int = 0):
         super().__init__()
+        self.auxiliary_losses = {}
         generator = torch.Generator().manual_seed(seed)
 
         def parameter(*shape: int) -> nn.Parameter:

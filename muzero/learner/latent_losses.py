@@ -1,0 +1,67 @@
+"""Built-in auxiliary losses, which compare unrolled latent states with the observations that followed.
+
+Letters: `B` samples, `K` unrolled steps, `P` width of the projection.
+"""
+
+import torch
+from torch import Tensor
+from torch.nn import functional as F
+
+from muzero.learner.auxiliary import AuxiliaryLoss, AuxiliaryOutput
+from muzero.learner.inputs import Inputs
+from muzero.network.auxiliary import negative_cosine
+from muzero.network.base import MuZeroNetwork, Unrolled
+
+
+class Consistency(AuxiliaryLoss):
+    """EfficientZero's SimSiam loss. Its parameters are `network.simsiam`, which CURL uses too."""
+
+    needs_next_observation = True
+
+    def forward(
+        self, network: MuZeroNetwork, unrolled: Unrolled, inputs: Inputs
+    ) -> AuxiliaryOutput:
+        """Returns the `[K, B]` negative cosines between the two projections, and their `spread`."""
+        assert inputs.next_observation is not None
+        with torch.no_grad():
+            observed = network.represent(inputs.next_observation)
+            target = network.project(observed, with_predictor=False)
+        prediction = network.project(unrolled.latents[1:].flatten(0, 1), with_predictor=True)
+        mask = inputs.observation_mask
+        cosines = negative_cosine(prediction, target).unflatten(0, mask.shape)
+        return AuxiliaryOutput(cosines, mask, {"spread": spread(target, mask.flatten())})
+
+
+class LatentPrediction(AuxiliaryLoss):
+    """TD-MPC2's latent prediction loss."""
+
+    needs_next_observation = True
+
+    def forward(
+        self, network: MuZeroNetwork, unrolled: Unrolled, inputs: Inputs
+    ) -> AuxiliaryOutput:
+        """Returns the `[K, B]` squared errors of unrolled latent states against the real encodings.
+
+        Errors are divided by the variance of the encodings over the batch, so that 1 is the error of
+        predicting their mean, whatever the scale of the latent state.
+        """
+        assert inputs.next_observation is not None
+        with torch.no_grad():
+            target = network.represent(inputs.next_observation).float().flatten(1)
+            variance = (target - target.mean(0)).square().mean() + 1e-6
+        predicted, mask = unrolled.latents[1:].flatten(0, 1).flatten(1), inputs.observation_mask
+        errors = (predicted - target).square().mean(1) / variance
+        return AuxiliaryOutput(errors.unflatten(0, mask.shape), mask)
+
+
+def spread(projections: Tensor, mask: Tensor) -> Tensor:
+    """How far the directions of projections `[N, P]` differ: 1 if they point anywhere, 0 if they are one (SimSiam, section 4.1).
+
+    Args:
+        mask: `[N]`, 0 for those that do not count.
+    """
+    directions = F.normalize(projections.float(), dim=-1)
+    share = (mask / mask.sum().clamp(min=1.0)).unsqueeze(-1)
+    mean = (share * directions).sum(0)
+    deviation = (share * (directions - mean).square()).sum(0).sqrt()
+    return deviation.mean() * directions.shape[-1] ** 0.5
