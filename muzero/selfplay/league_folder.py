@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 
 from torch import Tensor
 
+from muzero.config.literal import command_line
 from muzero.host.durable import create_file, replace_file
 from muzero.selfplay.league import Player
 from muzero.selfplay.payoff import Scores
@@ -147,9 +148,10 @@ class LeagueFolder:
             return
         known = _read_card(path)
         if known is not None and known.run != self._card.run and Path(known.run).is_dir():
+            resume = command_line("muzero-train", resume=known.run)
             raise ValueError(
                 f"league.folder={self._folder} has a player {self.name} already, that of "
-                f"{known.run}: continue it with resume={known.run}, or rename this player "
+                f"{known.run}: continue it with {resume}, or rename this player "
                 "with league.player=... or another seed"
             )
         if known != self._card:  # the card is damaged, or the run has moved
