@@ -1,4 +1,4 @@
-"""All randomness hangs on the run's one seed (peers, rows 42 and 43)."""
+"""All randomness derives from the run's seed."""
 
 import ast
 from pathlib import Path
@@ -70,11 +70,13 @@ def test_the_search_for_global_randomness_finds_it(line: str) -> None:
 HARMLESS = {
     "muzero/envs/open_spiel.py": ["np.random.default_rng"],  # its state is set before it draws
     "muzero/learner/augment.py": ["torch.Generator", "torch.Generator"],  # seeded as it is made
-    # Names and tokens between processes, of which no result depends
+    "muzero/learner/action_gradient.py": ["torch.Generator"],  # likewise
+    # Names and tokens, on which no result depends
+    "muzero/metrics/writers.py": ["secrets"],
     "muzero/config/lock.py": ["uuid.uuid4"],
     "muzero/host/durable.py": ["secrets"],
     "muzero/inference/central/ring.py": ["secrets"],
-    "muzero/runtime/fleet/cluster.py": ["secrets"],
+    "muzero/runtime/fleet/authentication.py": ["secrets"],
     "muzero/runtime/fleet/supervisor.py": ["uuid.uuid4"],
 }
 
