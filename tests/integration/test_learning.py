@@ -1,4 +1,4 @@
-"""The shipped recipes learn within minutes (peers, row 92), to a level that an untrained agent never has."""
+"""The shipped recipes learn within minutes, to a level that an untrained agent never reaches."""
 
 import json
 import subprocess
@@ -45,3 +45,27 @@ def test_tictactoe_leaves_no_losing_line(tmp_path):
     assert last["evaluation/losing_lines"] == 0
     assert last["evaluation/optimal_move_rate"] >= 0.98
     assert last["evaluation/perfect/loss_rate"] <= 0.02
+
+
+def final_score(rows: list[dict]) -> float:
+    return [row["evaluation/score_mean"] for row in rows if "evaluation/score_mean" in row][-1]
+
+
+def test_lunarlander_lands_after_10_000_decisions(tmp_path):
+    rows = train(tmp_path, "experiment=lunarlander_10k", "seed=1", "evaluation.interval=0")
+    assert rows[-1]["env_steps"] == 10_000
+    assert final_score(rows) >= 170.0
+
+
+def test_budget_alone_solves_pendulum(tmp_path):
+    overrides = ("env=gym", "env.id=Pendulum-v1", "replay.max_env_steps=4000", "seed=1")
+    assert final_score(train(tmp_path, *overrides)) >= -300.0
+
+
+def test_reanalyze_with_a_convolutional_encoder_learns_minatar_breakout(tmp_path):
+    pytest.importorskip("minatar")
+    overrides = ("replay.max_env_steps=130_000", "learner.num_steps=3500", "seed=1")
+    rows = train(tmp_path, "experiment=minatar", "env.id=MinAtar/Breakout-v1", *overrides)
+    assert rows[-1]["reanalyze/written"] > 0
+    assert rows[-1]["learner/policy_entropy"] > 0.25  # the policy has not collapsed
+    assert final_score(rows) >= 9.0  # a flattened feature map plateaus below 7
