@@ -6,15 +6,11 @@ import pytest
 
 from muzero.config.store import config_groups
 
-# MuJoCo's own, where a machine has no display to draw an episode for the report.
-_UNDRAWN = pytest.mark.filterwarnings("ignore:Exception ignored in.*(GLContext|MjrContext)")
 _DM_CONTROL = [
-    _UNDRAWN,
     pytest.mark.skipif(find_spec("shimmy") is None, reason="needs the extra `dmcontrol`"),
 ]
 _MARKS = {
     "pong": [pytest.mark.atari],
-    "half_cheetah": [_UNDRAWN],
     "dm_control": _DM_CONTROL,
     "dm_control_100k": _DM_CONTROL,
     "minatar": [

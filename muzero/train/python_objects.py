@@ -22,7 +22,7 @@ def env_settings(factory: Any, settings: Sequence[str]) -> list[str]:
     if not callable(factory):
         raise ValueError(
             f"env= takes a function or class that makes an environment, not {factory!r}: a run needs many "
-            "of them. Write env=lambda: MyEnv(...), or give a registered id as a setting, 'env.id=CartPole-v1'"
+            "of them. Pass the class itself, or give a registered id as a setting, 'env.id=CartPole-v1'"
         )
     _reject_conflicts("env", settings, ("env.factory",))
     name = _name(factory)

@@ -12,6 +12,7 @@ from muzero.config.store import load_config
 from muzero.config.validate import check
 from muzero.envs.registry import make_spec
 from muzero.train import budget
+from tests.typed import run_as_command
 
 CARTPOLE = ("env=gym", "env.id=CartPole-v1")
 
@@ -95,10 +96,12 @@ def test_command_line_and_python_save_the_same_settings(tmp_path):
     ]
     run = muzero.train(*overrides, f"run_dir={tmp_path / 'python'}")
     assert run.metrics["learner_step"][-1] == 2
-    hydra_main(
-        lambda config: None,
-        [*overrides, f"run_dir={tmp_path / 'command'}", "hydra/job_logging=disabled"],
-        adapt=budget.fit_to_budget,
+    run_as_command(
+        lambda: hydra_main(lambda config: None, adapt=budget.fit_to_budget),
+        "muzero-train",
+        *overrides,
+        "run_dir=command",
+        folder=tmp_path,
     )
     python, command = (load_config(tmp_path / name) for name in ("python", "command"))
     assert (command.learner, command.replay) == (python.learner, python.replay)

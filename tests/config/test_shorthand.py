@@ -38,7 +38,7 @@ def test_the_adapter_may_be_left_out() -> None:
         ("env=tic_tac_toe", r"did you mean env=tictactoe\?"),
         ("experiment=conect_four", r"did you mean experiment=connect_four\?"),
         ("experiment=go", "the game alone is env=go, and there are recipes for 2048, "),
-        ("network=big", "there are efficientzero, mlp, mlp_large, "),
+        ("network=big", "there are custom, efficientzero, mlp, "),
         ("hex", "'hex' is neither a choice nor a setting; write experiment=hex"),
         (
             "my_games:Nim-v0",

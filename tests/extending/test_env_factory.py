@@ -76,7 +76,7 @@ def test_pickled_config_carries_a_lambda_to_another_process(forget):
 
 
 def test_wrong_factories_are_explained():
-    with pytest.raises(ValueError, match="env=lambda"):
+    with pytest.raises(ValueError, match="Pass the class itself"):
         muzero.train(env=CartPoleEnv())
     with pytest.raises(ValueError, match="returned int"):
         limit_of(name_of(lambda: 1))

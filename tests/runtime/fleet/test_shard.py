@@ -83,7 +83,7 @@ def test_inserts_are_copied() -> None:
 def test_a_bad_block_is_refused() -> None:
     bad = block(np.random.default_rng(0))
     bad.arrays["reward"][2] = np.nan
-    with pytest.raises(ValueError, match=r"reward of a segment.*is NaN"):
+    with pytest.raises(ValueError, match=r"reward of a segment.*contains NaN"):
         make().insert(Stamp(0, 0, 1), bad)
 
 
