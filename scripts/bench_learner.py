@@ -28,13 +28,13 @@ import numpy as np
 import torch
 from torch.utils.flop_counter import FlopCounterMode
 
+from muzero.accel.training.panel_products import multiply_with_tiles
 from muzero.config.compose import compose
 from muzero.config.environments import AtariConfig
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.inference.precision import bfloat16_unit
 from muzero.learner import Learner
-from muzero.network.fused.panel_products import multiply_with_tiles
 from muzero.replay import ReplayBuffer
 from muzero.replay.augment import SymmetryAugmenter
 from muzero.replay.batch import Batch

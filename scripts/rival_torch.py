@@ -10,9 +10,9 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from muzero.accel.training.fusing import torch_alone
 from muzero.config.learner import LearnerConfig
 from muzero.network.base import MuZeroNetwork
-from muzero.network.fused.fusing import torch_alone
 from muzero.network.step_norm import shared_statistics
 from muzero.network.stochastic import StochasticNetwork
 from muzero.replay.batch import Batch

@@ -13,9 +13,10 @@ import torch
 from torch import Tensor
 
 from mcts.base import ROOT_INDEX, FloatArray, ModelOutput, RootOutput, Selection
+from muzero.accel.cuda_graph import GraphEvaluator
+from muzero.accel.inference.mlp import FusedMLP, FusedStochasticMLP
+from muzero.accel.inference.resnet import FusedResNet, is_fusable
 from muzero.inference.base import NetworkModel, NodeArray, check_sizes
-from muzero.inference.compiled.mlp import FusedMLP, FusedStochasticMLP
-from muzero.inference.compiled.resnet import FusedResNet, is_fusable
 from muzero.inference.evaluators import (
     Answer,
     Evaluator,
@@ -24,7 +25,6 @@ from muzero.inference.evaluators import (
     RowsOfActions,
     StochasticEvaluator,
 )
-from muzero.inference.graph import GraphEvaluator
 from muzero.inference.precision import bfloat16_unit
 from muzero.network.base import MuZeroNetwork
 from muzero.network.mlp import MLPNetwork

@@ -2,7 +2,7 @@
 
 import torch
 
-from muzero.inference.compiled.panels import has_avx512_bf16
+from muzero.accel.inference.panels import has_avx512_bf16
 
 
 def bfloat16_unit() -> str | None:

@@ -7,8 +7,8 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from muzero.network.fused.fusing import allows_kernels
-from muzero.network.fused.kernels import cross_entropy_rows, two_hot_cross_entropy_rows
+from muzero.accel.training.fusing import allows_kernels
+from muzero.accel.training.kernels import cross_entropy_rows, two_hot_cross_entropy_rows
 from muzero.network.support import Support
 
 MAX_KERNEL_SIZE = 64

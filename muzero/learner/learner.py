@@ -11,6 +11,7 @@ from typing import Any
 import torch
 from torch import Tensor
 
+from muzero.accel.training.fusing import torch_alone
 from muzero.config.checks.single import field_problems
 from muzero.config.learner import LearnerConfig
 from muzero.learner.action_gradient import action_gradient_loss
@@ -42,7 +43,6 @@ from muzero.learner.replication import Alone, Synchronization
 from muzero.learner.schedule import learning_rate
 from muzero.learner.target import TargetNetwork
 from muzero.network.base import MuZeroNetwork
-from muzero.network.fused.fusing import torch_alone
 from muzero.network.step_norm import shared_statistics
 from muzero.network.stochastic import StochasticNetwork
 from muzero.replay.batch import Batch

@@ -7,11 +7,11 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from muzero.accel.training.convolution import convolve
+from muzero.accel.training.fusing import fuses_layer
+from muzero.accel.training.kernels import MIN_LATENT_RANGE
+from muzero.accel.training.scaling import FusedScaling
 from muzero.network.factored import choices_of
-from muzero.network.fused.convolution import convolve
-from muzero.network.fused.fusing import fuses_layer
-from muzero.network.fused.kernels import MIN_LATENT_RANGE
-from muzero.network.fused.scaling import FusedScaling
 from muzero.network.step_norm import StepNorm2d, norm_relu
 
 MAX_ONE_HOT_ACTIONS = 64

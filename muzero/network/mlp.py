@@ -8,11 +8,11 @@ from typing import Any
 import torch
 from torch import Tensor, nn
 
+from muzero.accel.training.fusing import fuses
+from muzero.accel.training.trunk import FusedTrunk
+from muzero.accel.training.unroll import FusedUnroll
 from muzero.network.base import MuZeroNetwork, NetworkSpec, Unrolled
 from muzero.network.factored import FactoredRows, action_outputs, action_rows, init_rows, scale_rows
-from muzero.network.fused.fusing import fuses
-from muzero.network.fused.trunk import FusedTrunk
-from muzero.network.fused.unroll import FusedUnroll
 from muzero.network.layers import folded, norm_scale, scale_latent, zero_init
 from muzero.network.pooled_stem import PooledStem
 from muzero.network.row_actions import RowInput, read_policy

@@ -11,8 +11,8 @@ import torch
 from torch import Tensor, nn
 from torch.nn.modules.batchnorm import _BatchNorm
 
-from muzero.network.fused.fusing import fuses_layer
-from muzero.network.fused.norm import FusedNorm
+from muzero.accel.training.fusing import fuses_layer
+from muzero.accel.training.norm import FusedNorm
 
 
 def _affine(x: Tensor, scale: Tensor, offset: Tensor) -> Tensor:

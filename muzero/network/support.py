@@ -11,7 +11,7 @@ import numpy.typing as npt
 import torch
 from torch import Tensor
 
-from muzero.network.fused.kernels import EPSILON
+from muzero.accel.training.kernels import EPSILON
 
 
 def squash(x: Tensor) -> Tensor:

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from muzero.accel.training.fusing import fuses_layer
 from muzero.network.base import NetworkSpec
-from muzero.network.fused.fusing import fuses_layer
 from muzero.network.layers import ActionPlanes, ConvNorm, ResidualBlock, zero_init
 from muzero.network.row_actions import RowPlanes
 

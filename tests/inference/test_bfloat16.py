@@ -12,13 +12,13 @@ from numba.core.registry import cpu_target
 from torch import Tensor, nn
 
 from mcts.base import Selection
+from muzero.accel.inference import functions as compiled
+from muzero.accel.inference.functions import functions
+from muzero.accel.inference.mlp import FusedMLP
+from muzero.accel.inference.panels import BFLOAT16_BITS
+from muzero.accel.inference.resnet import FusedResNet
 from muzero.config.networks import MLPConfig, NetworkConfig, ResNetConfig
 from muzero.inference import local, precision
-from muzero.inference.compiled import functions as compiled
-from muzero.inference.compiled.functions import functions
-from muzero.inference.compiled.mlp import FusedMLP
-from muzero.inference.compiled.panels import BFLOAT16_BITS
-from muzero.inference.compiled.resnet import FusedResNet
 from muzero.inference.evaluators import ModuleEvaluator
 from muzero.inference.precision import bfloat16_unit, choose_bfloat16
 from muzero.network import MuZeroNetwork, NetworkSpec
@@ -150,8 +150,8 @@ def test_log_names_the_bfloat16_backend(monkeypatch, caplog):
 
 CHECK = """
 import pytest
-from muzero.inference.compiled.functions import functions
-from muzero.inference.compiled.panels import BFLOAT16_BITS
+from muzero.accel.inference.functions import functions
+from muzero.accel.inference.panels import BFLOAT16_BITS
 from muzero.inference.precision import bfloat16_unit
 assert bfloat16_unit() is None
 with pytest.raises(RuntimeError, match="search.bfloat16=true: .*need AVX512_BF16"):

@@ -6,12 +6,12 @@ import numpy as np
 import pytest
 import torch
 
-from muzero.inference.compiled import panels
-from muzero.inference.compiled.emit import to_bfloat16
-from muzero.inference.compiled.executor import read_scalar
-from muzero.inference.compiled.functions import functions
-from muzero.inference.compiled.images import Images
-from muzero.inference.compiled.layers import (
+from muzero.accel.inference import panels
+from muzero.accel.inference.emit import to_bfloat16
+from muzero.accel.inference.executor import read_scalar
+from muzero.accel.inference.functions import functions
+from muzero.accel.inference.images import Images
+from muzero.accel.inference.layers import (
     VECTOR,
     PackedLayer,
     Workspace,
@@ -19,7 +19,7 @@ from muzero.inference.compiled.layers import (
     aligned,
     round_up,
 )
-from muzero.inference.compiled.records import PLACES, PLAN, Records
+from muzero.accel.inference.records import PLACES, PLAN, Records
 from muzero.network.support import Support
 
 needs_avx512_bf16 = pytest.mark.skipif(

@@ -7,9 +7,9 @@ import torch
 from mcts import Search, SearchSettings, run
 from mcts.base import Selection
 from mcts.pipeline import SearchPair, run_pipelined
+from muzero.accel.cuda_graph import GraphEvaluator, row_counts
 from muzero.inference import LocalModel
 from muzero.inference.evaluators import ModuleEvaluator
-from muzero.inference.graph import GraphEvaluator, row_counts
 from muzero.inference.pair import ModelPair
 from tests.inference.recorded import Recordings
 from tests.inference.test_local import BOARD, CASES, assert_alike, observations, selections, trained

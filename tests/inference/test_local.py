@@ -7,10 +7,10 @@ import pytest
 import torch
 
 from mcts import Search, SearchSettings, Selection, run
+from muzero.accel.inference.mlp import FusedMLP
+from muzero.accel.inference.resnet import FusedResNet
 from muzero.config.networks import MLPConfig, NetworkConfig, ResNetConfig
 from muzero.inference import LocalModel
-from muzero.inference.compiled.mlp import FusedMLP
-from muzero.inference.compiled.resnet import FusedResNet
 from muzero.inference.evaluators import ModuleEvaluator
 from muzero.network import MuZeroNetwork, NetworkSpec
 from tests.network.small import observations, trained

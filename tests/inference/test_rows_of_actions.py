@@ -7,10 +7,10 @@ import pytest
 import torch
 
 from mcts import Selection
+from muzero.accel.inference.mlp import FusedMLP
+from muzero.accel.inference.resnet import FusedResNet
 from muzero.config.networks import MLPConfig, NetworkConfig
 from muzero.envs.actions import ActionSpec
-from muzero.inference.compiled.mlp import FusedMLP
-from muzero.inference.compiled.resnet import FusedResNet
 from muzero.inference.evaluators import ModuleEvaluator
 from muzero.inference.local import LocalModel
 from tests.network.test_row_actions import BOX, CHOICES, SMALL_RESNET, make

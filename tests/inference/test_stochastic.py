@@ -11,9 +11,9 @@ from mcts import Search, SearchSettings, run
 from mcts.base import ModelOutput, RootOutput, Selection
 from mcts.chance import AlternatingModel
 from mcts.layout import DEPTH, FIRST_INT
+from muzero.accel.inference.mlp import FusedStochasticMLP
 from muzero.config.networks import MLPConfig, NetworkConfig, ResNetConfig
 from muzero.inference import LocalModel, StochasticLocalModel
-from muzero.inference.compiled.mlp import FusedStochasticMLP
 from muzero.inference.evaluators import StochasticEvaluator
 from muzero.inference.local import make_evaluator
 from muzero.inference.precision import bfloat16_unit

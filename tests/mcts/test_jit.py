@@ -10,7 +10,7 @@ import pytest
 from numba.core import caching
 
 from mcts import jit
-from muzero.inference.compiled import emit, functions, tiles
+from muzero.accel.inference import emit, functions, tiles
 
 
 def load(path):
@@ -92,7 +92,7 @@ def test_inference_digest_covers_all_files_with_kernels(tmp_path, name, is_watch
 def test_inference_kernel_is_recompiled_when_sources_change(tmp_path, monkeypatch):
     path = tmp_path / "some_kernel.py"
     path.write_text(
-        "from muzero.inference.compiled.emit import kernel\n\n\n"
+        "from muzero.accel.inference.emit import kernel\n\n\n"
         "@kernel\ndef twice(number):\n    return 2 * number\n"
     )
 

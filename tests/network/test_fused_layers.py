@@ -6,10 +6,10 @@ import pytest
 import torch
 from torch import nn
 
+from muzero.accel.training.convolution import convolve
+from muzero.accel.training.fusing import torch_alone
 from muzero.config.networks import MLPConfig, ResNetConfig
 from muzero.network import NetworkSpec
-from muzero.network.fused.convolution import convolve
-from muzero.network.fused.fusing import torch_alone
 from muzero.network.layers import ResidualBlock, scale_latent
 from muzero.network.step_norm import StepNorm1d, StepNorm2d, norm_relu, shared_statistics
 from tests.network.small import moved

@@ -8,11 +8,11 @@ import pytest
 import torch
 from torch.nn.modules.batchnorm import _BatchNorm
 
+from muzero.accel.training import products
+from muzero.accel.training.fusing import torch_alone
 from muzero.config.networks import MLPConfig
 from muzero.envs.actions import ActionSpec
 from muzero.network import NetworkSpec
-from muzero.network.fused import products
-from muzero.network.fused.fusing import torch_alone
 from muzero.network.step_norm import shared_statistics
 from tests.network.small import moved
 
@@ -41,7 +41,7 @@ BOX, CHOICES = (
     ids=["one layer", "residual", "pictures", "box", "choices"],
 )
 def test_it_equals_modules_and_autograd(monkeypatch, settings, spec, norm, momentum, multiply):
-    monkeypatch.setattr("muzero.network.fused.trunk.choose_product", lambda: multiply)
+    monkeypatch.setattr("muzero.accel.training.trunk.choose_product", lambda: multiply)
     fused = moved(MLPConfig(latent_size=12, norm=norm, **settings), spec, by=0.1)
     for module in fused.modules():
         if isinstance(module, _BatchNorm):

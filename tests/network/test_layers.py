@@ -2,8 +2,8 @@ import numpy as np
 import pytest
 import torch
 
+from muzero.accel.training.kernels import scale_rows, scale_rows_backward
 from muzero.network.factored import choices_of
-from muzero.network.fused.kernels import scale_rows, scale_rows_backward
 from muzero.network.layers import (
     ActionPlanes,
     ResidualBlock,

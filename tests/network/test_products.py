@@ -7,8 +7,8 @@ import numpy as np
 import pytest
 import torch
 
-from muzero.network.fused import products
-from muzero.network.fused.panel_products import multiply_with_tiles
+from muzero.accel.training import products
+from muzero.accel.training.panel_products import multiply_with_tiles
 
 LAYOUTS = (np.ascontiguousarray, np.asfortranarray, lambda x: np.repeat(x, 2, axis=1)[:, ::2])
 

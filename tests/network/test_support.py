@@ -8,7 +8,7 @@ import torch
 from hypothesis import given
 from hypothesis import strategies as st
 
-from muzero.network.fused.kernels import unsquash_one
+from muzero.accel.training.kernels import unsquash_one
 from muzero.network.support import Support, squash, unsquash
 
 SUPPORTS = [

@@ -7,7 +7,7 @@ from contextvars import ContextVar
 import torch
 from torch import Tensor
 
-from muzero.network.fused.kernels import Array
+from muzero.accel.training.kernels import Array
 
 _torch_alone = ContextVar("torch_alone", default=False)
 

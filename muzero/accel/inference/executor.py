@@ -9,13 +9,13 @@ from typing import Any
 
 import numpy as np
 
-from muzero.inference.compiled.emit import inlined, kernel
-from muzero.inference.compiled.functions import call_with_job, floats_at
-from muzero.inference.compiled.image_latents import keep_images, read_images
-from muzero.inference.compiled.records import JOB, job_at, plan_at
-from muzero.inference.compiled.runs import mean_place
-from muzero.inference.compiled.vector_latents import keep_vectors, read_vectors
-from muzero.network.fused.kernels import unsquash_one
+from muzero.accel.inference.emit import inlined, kernel
+from muzero.accel.inference.functions import call_with_job, floats_at
+from muzero.accel.inference.image_latents import keep_images, read_images
+from muzero.accel.inference.records import JOB, job_at, plan_at
+from muzero.accel.inference.runs import mean_place
+from muzero.accel.inference.vector_latents import keep_vectors, read_vectors
+from muzero.accel.training.kernels import unsquash_one
 
 _JOB_BYTES = JOB.itemsize
 

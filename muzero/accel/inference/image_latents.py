@@ -13,15 +13,15 @@ from typing import Any
 
 import numpy as np
 
-from muzero.inference.compiled.emit import inlined
-from muzero.inference.compiled.functions import (
+from muzero.accel.inference.emit import inlined
+from muzero.accel.inference.functions import (
     call_for_bounds,
     call_on_run,
     floats_at,
     integers_at,
 )
-from muzero.inference.compiled.runs import copy_bytes
-from muzero.network.fused.kernels import MIN_RANGE, ONE, ZERO
+from muzero.accel.inference.runs import copy_bytes
+from muzero.accel.training.kernels import MIN_RANGE, ONE, ZERO
 
 
 @inlined

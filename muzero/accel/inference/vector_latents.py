@@ -9,10 +9,10 @@ from typing import Any
 
 import numpy as np
 
-from muzero.inference.compiled.emit import inlined
-from muzero.inference.compiled.functions import call_on_run, floats_at, integers_at
-from muzero.inference.compiled.runs import bounds_of_floats, fill_zeros, scale_float_to_float
-from muzero.network.fused.kernels import MIN_RANGE, ONE, ZERO
+from muzero.accel.inference.emit import inlined
+from muzero.accel.inference.functions import call_on_run, floats_at, integers_at
+from muzero.accel.inference.runs import bounds_of_floats, fill_zeros, scale_float_to_float
+from muzero.accel.training.kernels import MIN_RANGE, ONE, ZERO
 
 
 @inlined

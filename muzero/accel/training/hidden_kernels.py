@@ -7,7 +7,7 @@ import numpy as np
 import numpy.typing as npt
 
 from mcts.jit import compiled
-from muzero.network.fused.kernels import ONE, ZERO
+from muzero.accel.training.kernels import ONE, ZERO
 
 Array = npt.NDArray[np.float32]
 Indices = npt.NDArray[np.int64]

@@ -14,16 +14,16 @@ from numba.core.ccallback import CFunc
 from numba.core.sigutils import normalize_signature
 
 from mcts.jit import keep
-from muzero.inference.compiled import panels, runs, tiles
-from muzero.inference.compiled.emit import sources_digest
-from muzero.network.fused.vectors import FLOAT, INT64, intrinsic
+from muzero.accel.inference import panels, runs, tiles
+from muzero.accel.inference.emit import sources_digest
+from muzero.accel.training.vectors import FLOAT, INT64, intrinsic
 
 
 class Functions(NamedTuple):
     """Addresses of the compiled functions for one dtype."""
 
     run_layer: int
-    """`(job)`: runs the `muzero.inference.compiled.records.JOB` at that address."""
+    """`(job)`: runs the `muzero.accel.inference.records.JOB` at that address."""
     round_run: int
     """`(run, out, count, offset, factor)`: `out = (run - offset) * factor`, with float32 input."""
     scale_run: int

@@ -10,11 +10,11 @@ import numpy as np
 import numpy.typing as npt
 from torch import Tensor
 
-from muzero.inference.compiled.executor import execute
-from muzero.inference.compiled.functions import functions
-from muzero.inference.compiled.layers import address, aligned
-from muzero.inference.compiled.panels import Number
-from muzero.inference.compiled.records import PLACES, PLAN, Records
+from muzero.accel.inference.executor import execute
+from muzero.accel.inference.functions import functions
+from muzero.accel.inference.layers import address, aligned
+from muzero.accel.inference.panels import Number
+from muzero.accel.inference.records import PLACES, PLAN, Records
 from muzero.inference.evaluators import Answer, Rows
 from muzero.network.base import MuZeroNetwork
 

@@ -11,8 +11,8 @@ from typing import Any, Generic, TypeVar
 import torch
 from torch import Tensor
 
-from muzero.inference.compiled.mlp_layers import Function, TrunkPair
-from muzero.inference.compiled.panels import BFLOAT16_BITS, FLOAT32
+from muzero.accel.inference.mlp_layers import Function, TrunkPair
+from muzero.accel.inference.panels import BFLOAT16_BITS, FLOAT32
 from muzero.inference.evaluators import (
     Answer,
     FloatArray,

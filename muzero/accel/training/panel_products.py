@@ -9,10 +9,10 @@ Shapes: `M` rows, `K` inner dimension, `N` columns.
 import numpy as np
 
 from mcts.jit import compiled, inlined
-from muzero.network.fused.fusing import empty
-from muzero.network.fused.kernels import Array
-from muzero.network.fused.small_products import address_of, multiply
-from muzero.network.fused.vectors import PANEL
+from muzero.accel.training.fusing import empty
+from muzero.accel.training.kernels import Array
+from muzero.accel.training.small_products import address_of, multiply
+from muzero.accel.training.vectors import PANEL
 
 _DEPTH = 128
 """Rows per panel, chosen to fill half of a 32 kB L1 cache."""

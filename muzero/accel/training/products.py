@@ -18,7 +18,7 @@ import numpy as np
 import numpy.typing as npt
 import torch
 
-from muzero.network.fused.panel_products import multiply_with_tiles
+from muzero.accel.training.panel_products import multiply_with_tiles
 
 Array = npt.NDArray[np.float32]
 Multiply = Callable[[Array, Array, Array], None]

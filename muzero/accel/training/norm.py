@@ -17,8 +17,8 @@ import torch
 from torch import Tensor
 
 from mcts.jit import compiled
-from muzero.network.fused.fusing import as_rows, empty_channels_last
-from muzero.network.fused.kernels import ZERO, Array
+from muzero.accel.training.fusing import as_rows, empty_channels_last
+from muzero.accel.training.kernels import ZERO, Array
 
 MAX_WIDTH = 512
 """Maximum width of a multi-pixel row, so that several rows fit in the L1 cache."""

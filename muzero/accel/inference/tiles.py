@@ -20,9 +20,9 @@ from llvmlite import ir
 from numba import types
 from numba.core import cgutils
 
-from muzero.inference.compiled.emit import BFLOAT16, inlined, load_numbers, store_numbers
-from muzero.inference.compiled.records import job_at
-from muzero.network.fused.vectors import (
+from muzero.accel.inference.emit import BFLOAT16, inlined, load_numbers, store_numbers
+from muzero.accel.inference.records import job_at
+from muzero.accel.training.vectors import (
     FLOAT,
     INT32,
     INT64,

@@ -15,8 +15,8 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from muzero.network.fused.kernels import scale_rows, scale_rows_backward
-from muzero.network.fused.trunk import FusedTrunk
+from muzero.accel.training.kernels import scale_rows, scale_rows_backward
+from muzero.accel.training.trunk import FusedTrunk
 
 
 class FusedUnroll(torch.autograd.Function):

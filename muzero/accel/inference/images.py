@@ -9,7 +9,7 @@ from collections.abc import Sequence
 import numpy as np
 from torch import Tensor, nn
 
-from muzero.inference.compiled.layers import (
+from muzero.accel.inference.layers import (
     VECTOR,
     FloatArray,
     PackedLayer,
@@ -18,15 +18,15 @@ from muzero.inference.compiled.layers import (
     aligned,
     round_up,
 )
-from muzero.inference.compiled.panels import Number
-from muzero.inference.compiled.records import Records
+from muzero.accel.inference.panels import Number
+from muzero.accel.inference.records import Records
 from muzero.network.towers import Head
 
 
 class Images:
     """Creates buffers of `m` padded images and jobs that operate on them.
 
-    The layout is described in `muzero.inference.compiled.image_latents`.
+    The layout is described in `muzero.accel.inference.image_latents`.
     """
 
     def __init__(

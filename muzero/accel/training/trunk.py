@@ -10,15 +10,15 @@ import numpy.typing as npt
 import torch
 from torch import Tensor, nn
 
-from muzero.network.fused.fusing import empty
-from muzero.network.fused.hidden_kernels import (
+from muzero.accel.training.fusing import empty
+from muzero.accel.training.hidden_kernels import (
     activate,
     activate_backward,
     normalise,
     normalise_backward,
 )
-from muzero.network.fused.kernels import ZERO
-from muzero.network.fused.products import choose_product
+from muzero.accel.training.kernels import ZERO
+from muzero.accel.training.products import choose_product
 from muzero.network.step_norm import StepNorm1d
 
 Array = npt.NDArray[np.float32]

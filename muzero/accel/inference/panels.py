@@ -1,4 +1,4 @@
-"""Packs weights into the column panels that `muzero.inference.compiled.tiles` multiplies.
+"""Packs weights into the column panels that `muzero.accel.inference.tiles` multiplies.
 
 Shapes: `K` inputs, `W` columns.
 """
@@ -9,8 +9,8 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from muzero.inference.compiled.emit import compiles_for, to_bfloat16
-from muzero.network.fused.vectors import PANEL
+from muzero.accel.inference.emit import compiles_for, to_bfloat16
+from muzero.accel.training.vectors import PANEL
 
 Number = np.dtype[Any]
 FLOAT32, BFLOAT16_BITS = np.dtype(np.float32), np.dtype(np.uint16)

@@ -21,10 +21,10 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from muzero.network.fused.board_kernels import Basis, convolve_boards, kernel_gradient, room_for
-from muzero.network.fused.fusing import as_rows, empty_channels_last, fuses_layer
-from muzero.network.fused.kernels import Array
-from muzero.network.fused.vectors import PANEL
+from muzero.accel.training.board_kernels import Basis, convolve_boards, kernel_gradient, room_for
+from muzero.accel.training.fusing import as_rows, empty_channels_last, fuses_layer
+from muzero.accel.training.kernels import Array
+from muzero.accel.training.vectors import PANEL
 
 MIN_SIDE, MAX_SIDE = 3, 9
 

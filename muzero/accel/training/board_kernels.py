@@ -1,4 +1,4 @@
-"""Kernels for the Toom-Cook convolution in `muzero.network.fused.convolution`.
+"""Kernels for the Toom-Cook convolution in `muzero.accel.training.convolution`.
 
 Boards are processed in groups small enough that their transformed values stay in the CPU cache.
 Writing those values to main memory would cancel the saving. All arrays are contiguous float32.
@@ -10,10 +10,10 @@ output channels (both at least `PANEL`).
 from typing import NamedTuple
 
 from mcts.jit import compiled, inlined
-from muzero.network.fused.fusing import empty
-from muzero.network.fused.kernels import Array
-from muzero.network.fused.small_products import address_of, multiply
-from muzero.network.fused.vectors import prefetch
+from muzero.accel.training.fusing import empty
+from muzero.accel.training.kernels import Array
+from muzero.accel.training.small_products import address_of, multiply
+from muzero.accel.training.vectors import prefetch
 
 GROUP = 24
 """Boards per group. A multiple of the tile height on every supported CPU."""

@@ -8,8 +8,8 @@ from collections.abc import Callable
 import numpy as np
 from torch import Tensor, nn
 
-from muzero.inference.compiled.calls import CompiledCall, make_plan
-from muzero.inference.compiled.layers import (
+from muzero.accel.inference.calls import CompiledCall, make_plan
+from muzero.accel.inference.layers import (
     VECTOR,
     PackedLayer,
     Workspace,
@@ -17,8 +17,8 @@ from muzero.inference.compiled.layers import (
     aligned,
     round_up,
 )
-from muzero.inference.compiled.panels import Number
-from muzero.inference.compiled.records import Records
+from muzero.accel.inference.panels import Number
+from muzero.accel.inference.records import Records
 from muzero.network.factored import weight_of
 from muzero.network.mlp import MLPFunctions, Trunk
 

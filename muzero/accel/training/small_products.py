@@ -11,8 +11,8 @@ from numba import types
 from numba.core import cgutils
 
 from mcts.jit import inlined
-from muzero.network.fused.kernels import Array
-from muzero.network.fused.vectors import (
+from muzero.accel.training.kernels import Array
+from muzero.accel.training.vectors import (
     FLOAT,
     LANES,
     MAX_TILE_ROWS,

@@ -1,6 +1,6 @@
 """Compilation of the inference kernels, and bfloat16 support for their LLVM vectors.
 
-The vector helpers are in `muzero.network.fused.vectors`.
+The vector helpers are in `muzero.accel.training.vectors`.
 """
 
 from collections.abc import Callable
@@ -14,9 +14,9 @@ from llvmlite import binding, ir
 from numba.core import config
 
 from mcts import jit
-from muzero.network.fused import kernels as network_kernels
-from muzero.network.fused import vectors
-from muzero.network.fused.vectors import FLOAT, INT16, INT32, Value, load, number, splat, store
+from muzero.accel.training import kernels as network_kernels
+from muzero.accel.training import vectors
+from muzero.accel.training.vectors import FLOAT, INT16, INT32, Value, load, number, splat, store
 
 _F = TypeVar("_F", bound=Callable[..., Any])
 
@@ -34,7 +34,7 @@ inlined = jit.inlined
 def sources_digest() -> str:
     """Return a digest of the kernel sources in this directory and three modules that they use."""
     here = jit.files_with(
-        Path(__file__).parent, b"muzero.inference.compiled.emit", b"muzero.network.fused.vectors"
+        Path(__file__).parent, b"muzero.accel.inference.emit", b"muzero.accel.training.vectors"
     )
     return jit.digest_of(
         {*here, *(Path(str(each.__file__)) for each in (jit, network_kernels, vectors))}

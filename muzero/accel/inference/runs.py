@@ -12,8 +12,8 @@ from llvmlite import ir
 from numba import types
 from numba.core import cgutils
 
-from muzero.inference.compiled.emit import load_numbers, store_numbers
-from muzero.network.fused.vectors import (
+from muzero.accel.inference.emit import load_numbers, store_numbers
+from muzero.accel.training.vectors import (
     FLOAT,
     INT32,
     INT64,

@@ -10,9 +10,9 @@ import numpy as np
 import numpy.typing as npt
 import torch
 
-from muzero.inference.compiled import panels
-from muzero.inference.compiled.panels import Number
-from muzero.inference.compiled.records import JOB, Records
+from muzero.accel.inference import panels
+from muzero.accel.inference.panels import Number
+from muzero.accel.inference.records import JOB, Records
 
 FloatArray = npt.NDArray[np.float32]
 

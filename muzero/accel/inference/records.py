@@ -15,7 +15,7 @@ import numpy as np
 import numpy.typing as npt
 from numba import types
 
-from muzero.network.fused.vectors import intrinsic
+from muzero.accel.training.vectors import intrinsic
 
 Records = npt.NDArray[np.void]
 """Structured array of one record type. `records["field"]` reads or writes a field."""
@@ -82,7 +82,7 @@ PLAN: np.dtype[np.void] = np.dtype(
             "squashes_rewards",
             "squashes_values",
             "size",  # bytes per element
-            "run_layer",  # addresses of `muzero.inference.compiled.functions`
+            "run_layer",  # addresses of `muzero.accel.inference.functions`
             "round_run",
             "scale_run",
             "bounds_of_run",

@@ -12,8 +12,8 @@ from collections.abc import Mapping
 import torch
 from torch import Tensor, nn
 
-from muzero.inference.compiled.panels import BFLOAT16_BITS, FLOAT32
-from muzero.inference.compiled.resnet_layers import ResNetLayers
+from muzero.accel.inference.panels import BFLOAT16_BITS, FLOAT32
+from muzero.accel.inference.resnet_layers import ResNetLayers
 from muzero.inference.evaluators import (
     Answer,
     Rows,

@@ -6,9 +6,9 @@ Shapes: `C` channels, `H` and `W` latent size.
 import numpy as np
 from torch import Tensor, nn
 
-from muzero.inference.compiled.calls import CompiledCall, make_plan
-from muzero.inference.compiled.images import HeadLayers, Images, bias_of, convolution_matrix
-from muzero.inference.compiled.layers import (
+from muzero.accel.inference.calls import CompiledCall, make_plan
+from muzero.accel.inference.images import HeadLayers, Images, bias_of, convolution_matrix
+from muzero.accel.inference.layers import (
     VECTOR,
     PackedLayer,
     Workspace,
@@ -16,8 +16,8 @@ from muzero.inference.compiled.layers import (
     aligned,
     round_up,
 )
-from muzero.inference.compiled.panels import Number
-from muzero.inference.compiled.records import Records
+from muzero.accel.inference.panels import Number
+from muzero.accel.inference.records import Records
 from muzero.network.layers import ConvNorm, ResidualBlock
 from muzero.network.resnet import ResNetNetwork
 

@@ -6,8 +6,8 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from muzero.network.fused.fusing import as_rows, empty_channels_last
-from muzero.network.fused.kernels import scale_rows, scale_rows_backward
+from muzero.accel.training.fusing import as_rows, empty_channels_last
+from muzero.accel.training.kernels import scale_rows, scale_rows_backward
 
 
 class FusedScaling(torch.autograd.Function):
