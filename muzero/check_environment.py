@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Sequence
 
-from muzero.config.command import answered, fail
+from muzero.cli.command import answered, fail
 
 
 def main(arguments: Sequence[str] | None = None) -> None:

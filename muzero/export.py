@@ -5,9 +5,9 @@ import shutil
 from dataclasses import dataclass
 from pathlib import Path
 
-from muzero.config.command import REQUIRED, check_checkpoint, run_command
-from muzero.config.literal import command_line
-from muzero.config.runs import saved_run
+from muzero.cli.command import REQUIRED, check_checkpoint, run_command
+from muzero.host.literal import command_line
+from muzero.storage.runs import saved_run
 
 
 @dataclass(kw_only=True, slots=True)

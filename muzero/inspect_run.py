@@ -5,8 +5,8 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from muzero.config.command import run_command
-from muzero.config.runs import runs_below, saved_run
+from muzero.cli.command import run_command
+from muzero.storage.runs import runs_below, saved_run
 
 if TYPE_CHECKING:
     from muzero.evaluation.arena import GameRecord

@@ -22,7 +22,7 @@ class Run:
     """
 
     def __init__(self, folder: str | Path) -> None:
-        from muzero.config.runs import saved_run
+        from muzero.storage.runs import saved_run
 
         self.folder = saved_run(folder)
 

@@ -22,9 +22,9 @@ from typing import NamedTuple
 
 import numpy as np
 
-from muzero.config.literal import quote
 from muzero.config.store import load_config
 from muzero.evaluation import aggregate
+from muzero.host.literal import quote
 from muzero.metrics import read_rows
 from muzero.report.charts import Line, chart
 

@@ -12,7 +12,7 @@ from typing import Any
 
 from omegaconf import MISSING
 
-from muzero.config.arguments import default_of, show, type_name
+from muzero.cli.arguments import default_of, show, type_name
 from muzero.config.describe import field_sentences
 from muzero.config.limits import choices_of, range_of
 from muzero.config.schema import VARIANTS, Config

@@ -13,7 +13,6 @@ from pathlib import Path
 from PIL import Image
 
 from muzero.config.environments import OpenSpielConfig
-from muzero.config.runs import run_folder
 from muzero.config.store import load_config
 from muzero.config.validate import check_for_playing
 from muzero.play.analyst import Analyst, RunCheckpoints
@@ -21,6 +20,7 @@ from muzero.play.session import Session
 from muzero.play.web import PlayServer
 from muzero.runtime.build import Builder
 from muzero.runtime.players import open_checkpoint
+from muzero.storage.runs import run_folder
 
 NAMES = ("chromium", "chromium-browser", "google-chrome", "google-chrome-stable", "chrome")
 MAX_BYTES = 150_000

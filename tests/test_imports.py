@@ -60,7 +60,7 @@ def test_every_module_has_its_layer() -> None:
     ("modules", "heavy"),
     [
         ("muzero", ["torch", "numba", "hydra"]),
-        ("muzero.config.cli", ["torch", "numba", "ray", "gymnasium", "pyspiel", "numpy"]),
+        ("muzero.cli.hydra_main", ["torch", "numba", "ray", "gymnasium", "pyspiel", "numpy"]),
         ("muzero.metrics.progress", ["torch", "numba", "ray"]),
         (
             "muzero.train muzero.evaluate muzero.inspect_run muzero.play.__main__ muzero.check_environment",

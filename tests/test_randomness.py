@@ -73,7 +73,7 @@ HARMLESS = {
     "muzero/learner/action_gradient.py": ["torch.Generator"],  # likewise
     # Names and tokens, on which no result depends
     "muzero/metrics/writers.py": ["secrets"],
-    "muzero/config/lock.py": ["uuid.uuid4"],
+    "muzero/storage/lock.py": ["uuid.uuid4"],
     "muzero/host/durable.py": ["secrets"],
     "muzero/inference/central/ring.py": ["secrets"],
     "muzero/runtime/fleet/authentication.py": ["secrets"],

@@ -12,7 +12,7 @@ from hydra.core.override_parser.types import Override
 from hydra.errors import HydraException
 from omegaconf import DictConfig, open_dict
 
-from muzero.config.cli import prepare_arguments
+from muzero.cli.hydra_main import prepare_arguments
 from muzero.config.schema import Config
 from muzero.config.sources import recipe_sources
 from muzero.config.store import config_dir, parse_override, to_config

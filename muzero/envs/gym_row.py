@@ -21,8 +21,8 @@ import numpy as np
 import numpy.typing as npt
 from gymnasium.envs.registration import EnvSpec
 
+from muzero.cli.shorthand import atari_setting
 from muzero.config.environments import GymConfig
-from muzero.config.shorthand import atari_setting
 from muzero.envs.base import IS_ALLOWED
 from muzero.envs.gym_actions import GymActions
 from muzero.envs.gym_frames import MASK, GymFrames

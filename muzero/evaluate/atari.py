@@ -7,10 +7,10 @@ from typing import Any
 
 import numpy as np
 
-from muzero.config.command import REQUIRED, check_checkpoint
-from muzero.config.runs import saved_run
+from muzero.cli.command import REQUIRED, check_checkpoint
 from muzero.evaluation.aggregate import STATISTICS, FloatArray, stratified_interval
 from muzero.evaluation.atari_scores import human_normalised, published_agents
+from muzero.storage.runs import saved_run
 
 _SEED = 1  # not used by evaluations during training
 _STATISTIC_NAMES = {"iqm": "IQM", "optimality_gap": "optimality gap"}

@@ -7,11 +7,11 @@ from pathlib import Path
 from statistics import fmean
 from typing import TYPE_CHECKING, Any
 
-from muzero.config.command import REQUIRED, answered, check_checkpoint, run_command
-from muzero.config.runs import results_folder, run_folder
+from muzero.cli.command import REQUIRED, answered, check_checkpoint, run_command
 from muzero.evaluate.ladder import LadderArguments, ladder
 from muzero.evaluate.positions import evaluate_at_positions, position_files
 from muzero.evaluate.video import film_episode
+from muzero.storage.runs import results_folder, run_folder
 
 if TYPE_CHECKING:
     from torch import Tensor

@@ -3,8 +3,8 @@
 import json
 from dataclasses import dataclass, field
 
-from muzero.config.command import REQUIRED
-from muzero.config.runs import results_folder, run_folder
+from muzero.cli.command import REQUIRED
+from muzero.storage.runs import results_folder, run_folder
 
 
 @dataclass(kw_only=True, slots=True)

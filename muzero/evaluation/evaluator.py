@@ -6,7 +6,6 @@ from typing import Any
 
 import pyspiel
 
-from muzero.config.runs import run_folder
 from muzero.evaluation.arena import (
     MatchResult,
     draw_setups,
@@ -26,6 +25,7 @@ from muzero.evaluation.players import (
     RandomPlayer,
     RolloutPlayer,
 )
+from muzero.storage.runs import run_folder
 
 _SETTING = "evaluation.opponents"
 _LARGEST = 2**31 - 1  # OpenSpiel takes 32-bit integers

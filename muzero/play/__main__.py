@@ -3,8 +3,8 @@
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from muzero.config.command import REQUIRED, check_checkpoint, run_command
-from muzero.config.runs import run_folder
+from muzero.cli.command import REQUIRED, check_checkpoint, run_command
+from muzero.storage.runs import run_folder
 
 if TYPE_CHECKING:
     from muzero.play.episode import Episode

@@ -6,7 +6,7 @@ from pathlib import Path
 from typing import Self
 
 from muzero.checkpoint import CheckpointManager
-from muzero.config.command import heed_interrupt
+from muzero.cli.command import heed_interrupt
 from muzero.config.schema import Config
 from muzero.metrics import MetricsLogger, Row
 from muzero.metrics.progress import Progress

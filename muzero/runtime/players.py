@@ -8,7 +8,6 @@ from torch import Tensor
 
 from muzero.checkpoint import Checkpoint, CheckpointError, CheckpointManager
 from muzero.config.environments import GymConfig, OpenSpielConfig
-from muzero.config.runs import run_folder
 from muzero.config.schema import Config
 from muzero.config.store import load_config
 from muzero.evaluation.agent import Agent
@@ -17,6 +16,7 @@ from muzero.evaluation.players import AgentPlayer, StatesTranslator
 from muzero.runtime.build import Builder
 from muzero.runtime.building.devices import choose_device
 from muzero.runtime.fit import check_fit
+from muzero.storage.runs import run_folder
 
 logger = logging.getLogger(__name__)
 

@@ -18,8 +18,8 @@ from typing import Any, NamedTuple
 
 from torch import Tensor
 
-from muzero.config.literal import command_line
 from muzero.host.durable import create_file, replace_file
+from muzero.host.literal import command_line
 from muzero.selfplay.league import Player
 from muzero.selfplay.payoff import Scores
 from muzero.weights import Weights, load_weights, save_weights

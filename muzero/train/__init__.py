@@ -5,7 +5,7 @@
 
 from typing import TYPE_CHECKING
 
-from muzero.config.command import answered, loading
+from muzero.cli.command import answered, loading
 
 if TYPE_CHECKING:
     from muzero.config.schema import Config

@@ -4,10 +4,10 @@ import json
 from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
 
-from muzero.config.cli import hydra_main, is_sweep
-from muzero.config.command import INTERRUPTED, fail, shows_traceback
-from muzero.config.literal import command_line
+from muzero.cli.command import INTERRUPTED, fail, shows_traceback
+from muzero.cli.hydra_main import hydra_main, is_sweep
 from muzero.config.schema import Config
+from muzero.host.literal import command_line
 from muzero.host.log_file import write_traceback
 from muzero.train.budget import fit_to_budget
 from muzero.train.preparation import complete, prepare, way_on

@@ -10,20 +10,20 @@ from typing import Any
 
 from omegaconf import OmegaConf
 
+from muzero.cli.shorthand import with_recipe
 from muzero.config.checks.effect import warnings
 from muzero.config.compose import compose_unchecked
-from muzero.config.first_start import FirstStart
-from muzero.config.literal import quote_folder
-from muzero.config.lock import RunLock
-from muzero.config.runs import run_folder
 from muzero.config.schema import Config
-from muzero.config.shorthand import with_recipe
 from muzero.config.store import folder_name, load_config, parse_override, save_config
 from muzero.config.validate import check
+from muzero.host.literal import quote_folder
 from muzero.host.log_file import LogFile
 from muzero.metrics.progress import rich_handler
 from muzero.runs import Run
 from muzero.runtime.callbacks import Callback, Callbacks
+from muzero.storage.first_start import FirstStart
+from muzero.storage.lock import RunLock
+from muzero.storage.runs import run_folder
 from muzero.train.budget import fit_to_budget
 from muzero.train.preparation import complete, prepare
 from muzero.train.python_objects import bind_to_resumed_run, env_settings, network_settings

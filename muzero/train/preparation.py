@@ -6,8 +6,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from muzero.config.literal import command_line
 from muzero.config.schema import Config
+from muzero.host.literal import command_line
 
 if TYPE_CHECKING:
     from muzero.checkpoint import Checkpoint

@@ -11,8 +11,8 @@ import gymnasium
 import numpy as np
 import pytest
 
-from muzero.config.arguments import show
-from muzero.config.cli import hydra_main
+from muzero.cli.arguments import show
+from muzero.cli.hydra_main import hydra_main
 from muzero.config.compose import compose
 from muzero.config.schema import Config
 from muzero.config.store import (

@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 import muzero
+from muzero.cli.hydra_main import hydra_main
 from muzero.config.checks.effect import warnings
-from muzero.config.cli import hydra_main
 from muzero.config.compose import compose_unchecked
 from muzero.config.store import load_config
 from muzero.config.validate import check

@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 from omegaconf import MISSING
 
-from muzero.config.arguments import help_text, parse_arguments
-from muzero.config.command import run_command
-from muzero.config.literal import command_line, quote_folder
+from muzero.cli.arguments import help_text, parse_arguments
+from muzero.cli.command import run_command
 from muzero.config.store import parse_override
 from muzero.evaluate import EvaluateArguments
+from muzero.host.literal import command_line, quote_folder
 
 
 @dataclass(kw_only=True, slots=True)

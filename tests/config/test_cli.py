@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from muzero.config.cli import hydra_main, prepare_arguments
+from muzero.cli.hydra_main import hydra_main, prepare_arguments
 from muzero.config.compose import compose
 from muzero.config.schema import Config
 from muzero.config.store import save_config
@@ -274,7 +274,7 @@ def test_ctrl_c_while_libraries_load_is_no_other_error() -> None:
     """Python 3.11 makes a RuntimeError of what is raised where a class names its fields, as dataclasses do."""
     code = """
 import os, signal
-from muzero.config.command import answered, loading
+from muzero.cli.command import answered, loading
 signal.signal(signal.SIGINT, signal.default_int_handler)  # a job in the background ignores it
 class Field:
     def __set_name__(self, owner, name):

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from muzero.config.command import answered, heed_interrupt
+from muzero.cli.command import answered, heed_interrupt
 from muzero.runtime.base import Runtime
 
 ROOT = Path(__file__).resolve().parents[2]

@@ -11,8 +11,8 @@ import yaml
 
 from muzero.config.compose import compose
 from muzero.config.downloaded import ALLOW_VARIABLE, MARKER, restrict
-from muzero.config.runs import builtin_agents, run_folder, saved_run
 from muzero.config.store import config_dir, load_config, plain_settings
+from muzero.storage.runs import builtin_agents, run_folder, saved_run
 
 
 def downloaded(folder: Path, **sections: dict[str, Any]) -> Path:

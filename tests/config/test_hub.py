@@ -13,7 +13,7 @@ from safetensors.torch import load
 
 from muzero import load_agent
 from muzero.checkpoint import CheckpointManager
-from muzero.config.runs import results_folder, run_folder, saved_run
+from muzero.storage.runs import results_folder, run_folder, saved_run
 from tests.config.mock_hub import Files, MockHub, commit_of
 
 CHECKPOINT = "checkpoints/step_00060000"

@@ -11,14 +11,14 @@ from pathlib import Path
 
 import pytest
 
-from muzero.config import lock
-from muzero.config.first_start import FirstStart
-from muzero.config.lock import LOCK_FILE, RunLock
+from muzero.storage import lock
+from muzero.storage.first_start import FirstStart
+from muzero.storage.lock import LOCK_FILE, RunLock
 
 HOLD = """
 import sys, time
 from pathlib import Path
-from muzero.config.lock import RunLock
+from muzero.storage.lock import RunLock
 with RunLock(Path(sys.argv[1])):
     print("held", flush=True)
     time.sleep(60)

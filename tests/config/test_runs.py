@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from muzero.config import runs
 from muzero.config.compose import compose
-from muzero.config.runs import builtin_agents, results_folder, run_folder
+from muzero.storage import runs
+from muzero.storage.runs import builtin_agents, results_folder, run_folder
 
 
 @pytest.fixture

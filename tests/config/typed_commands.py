@@ -7,7 +7,7 @@ import shlex
 from collections.abc import Iterable
 from pathlib import Path
 
-from muzero.config.arguments import parse_arguments
+from muzero.cli.arguments import parse_arguments
 from muzero.config.compose import compose
 from muzero.config.schema import Config
 from muzero.config.store import load_config, save_config

@@ -4,7 +4,6 @@ import numpy as np
 import pyspiel
 import pytest
 
-from muzero.config.runs import builtin_agents, run_folder
 from muzero.config.store import load_config
 from muzero.envs.base import EnvSpec
 from muzero.envs.registry import make_env
@@ -14,6 +13,7 @@ from muzero.evaluation.gym_translator import AtariTranslator
 from muzero.evaluation.players import AgentPlayer
 from muzero.runtime.build import Builder
 from muzero.runtime.players import agent_player, load_agent, open_checkpoint
+from muzero.storage.runs import builtin_agents, run_folder
 from tests.evaluation.states import state_of
 
 

@@ -6,7 +6,7 @@ import numpy as np
 import pyspiel
 import pytest
 
-from muzero.config.arguments import parse_arguments
+from muzero.cli.arguments import parse_arguments
 from muzero.config.compose import compose
 from muzero.config.store import save_config
 from muzero.evaluation.arena import GameRecord, Setup, draw_setups, play_games, write_records

@@ -7,7 +7,7 @@ import pytest
 import torch
 
 import muzero
-from muzero.config.command import shows_traceback
+from muzero.cli.command import shows_traceback
 from muzero.config.downloaded import ALLOW_VARIABLE, MARKER
 from muzero.config.networks import CustomNetworkConfig
 from muzero.config.store import load_config

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from muzero.config.arguments import parse_arguments
+from muzero.cli.arguments import parse_arguments
 from muzero.config.store import save_config
 from muzero.evaluate import EvaluateArguments, evaluate
 from tests.runtime.runs import make_run

@@ -4,8 +4,8 @@ import difflib
 from collections.abc import Iterator
 from pathlib import Path
 
-from muzero.config.runs import PREFIX, builtin_agents
 from muzero.config.schema import Config
+from muzero.storage.runs import PREFIX, builtin_agents
 
 _COUNTED = {"rollout": "simulations", "alphabeta": "moves"}
 _FIXED = ("random", "perfect")

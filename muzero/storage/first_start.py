@@ -5,8 +5,8 @@ import os
 import shutil
 from pathlib import Path
 
-from muzero.config.lock import LOCK_FILE
 from muzero.config.store import CONFIG_FILE
+from muzero.storage.lock import LOCK_FILE
 
 _OURS = (
     CONFIG_FILE,

@@ -10,10 +10,10 @@ from omegaconf import MISSING, OmegaConf
 from omegaconf.errors import OmegaConfBaseException
 
 from muzero.config.describe import field_sentences
-from muzero.config.literal import is_quoted, split_list
-from muzero.config.runs import run_exists
 from muzero.config.store import parse_override
 from muzero.config.suggest import explain_unknown, setting_names
+from muzero.host.literal import is_quoted, split_list
+from muzero.storage.runs import run_exists
 
 Schema = TypeVar("Schema")
 

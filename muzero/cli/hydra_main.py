@@ -14,14 +14,11 @@ from hydra.core.hydra_config import HydraConfig
 from hydra.types import RunMode
 from omegaconf import DictConfig, OmegaConf
 
+from muzero.cli.command import INTERRUPTED, fail, plain_interrupt, shows_traceback
+from muzero.cli.shorthand import explain_choice, options_first, with_adapter, with_recipe
+from muzero.cli.sweep import Sweep
 from muzero.config.checks.effect import warnings
-from muzero.config.command import INTERRUPTED, fail, plain_interrupt, shows_traceback
-from muzero.config.first_start import FirstStart, check_writable
-from muzero.config.literal import quote, quote_folder
-from muzero.config.lock import RunLock
-from muzero.config.runs import run_folder
 from muzero.config.schema import Config
-from muzero.config.shorthand import explain_choice, options_first, with_adapter, with_recipe
 from muzero.config.sources import recipe_sources
 from muzero.config.store import (
     config_dir,
@@ -34,10 +31,13 @@ from muzero.config.store import (
     to_config,
 )
 from muzero.config.suggest import explain_unknown, free_form_parent
-from muzero.config.sweep import Sweep
 from muzero.config.validate import check
 from muzero.host.durable import DISK_FULL
+from muzero.host.literal import quote, quote_folder
 from muzero.host.log_file import LogFile, write_traceback
+from muzero.storage.first_start import FirstStart, check_writable
+from muzero.storage.lock import RunLock
+from muzero.storage.runs import run_folder
 
 logger = logging.getLogger(__name__)
 

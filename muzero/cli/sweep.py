@@ -8,8 +8,8 @@ from pathlib import Path
 
 from hydra.core.hydra_config import HydraConfig
 
-from muzero.config.command import INTERRUPTED, USER_ERROR, CommandFailed, fail
-from muzero.config.first_start import remove_empty_sweep
+from muzero.cli.command import INTERRUPTED, USER_ERROR, CommandFailed, fail
+from muzero.storage.first_start import remove_empty_sweep
 
 
 class Sweep:

@@ -35,7 +35,7 @@ def run_command(
     """Run `task(settings, overrides)` with what the command line says; see `parse_arguments` and `answered`."""
     with answered():
         with loading():
-            from muzero.config.arguments import parse_arguments
+            from muzero.cli.arguments import parse_arguments
 
         given = sys.argv[1:] if arguments is None else arguments
         task(*parse_arguments(given, schema, program=program, overrides=overrides))

@@ -3,7 +3,7 @@
 import difflib
 from pathlib import Path
 
-from muzero.config import hub
+from muzero.storage import hub
 
 PREFIX = "builtin:"
 LATEST = "latest"

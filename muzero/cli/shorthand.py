@@ -5,9 +5,9 @@ import re
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from muzero.config.runs import run_exists
 from muzero.config.schema import Config
 from muzero.config.suggest import setting_names
+from muzero.storage.runs import run_exists
 
 RECIPE = "experiment=tictactoe"
 """What is trained if no game is named."""

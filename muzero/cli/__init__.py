@@ -1,0 +1,1 @@
+"""Command-line handling: argument parsing, error reporting and the bodies of the commands."""

@@ -1,0 +1,1 @@
+"""Run storage: locating, locking and downloading run directories."""
