@@ -237,7 +237,7 @@ def _tree(run_dir: Path, arguments: InspectArguments) -> None:
     from mcts import export, run
     from muzero.envs.open_spiel_game import sample_chance
     from muzero.inference.rules import plant_roots
-    from muzero.runtime.build import Builder
+    from muzero.runtime.build.components import Builder
     from muzero.runtime.players import (
         acting_weights,
         agent_player,

@@ -38,8 +38,8 @@ from muzero.learner import Learner
 from muzero.replay import ReplayBuffer
 from muzero.replay.augment import SymmetryAugmenter
 from muzero.replay.batch import Batch
-from muzero.runtime.build import Builder, network_spec
-from muzero.runtime.building.devices import configure_torch
+from muzero.runtime.build.components import Builder, network_spec
+from muzero.runtime.build.devices import configure_torch
 
 CASES = {
     "tictactoe": ("experiment=tictactoe",),

@@ -29,8 +29,8 @@ from mcts.base import ModelOutput, RootOutput, Selection
 from muzero.config.compose import compose
 from muzero.config.environments import GymConfig
 from muzero.inference.local import LocalModel
-from muzero.runtime.build import Builder
-from muzero.runtime.building.devices import configure_torch
+from muzero.runtime.build.components import Builder
+from muzero.runtime.build.devices import configure_torch
 from muzero.selfplay import SelfPlay
 
 # Ours with the atoms of mujax's network S and its number of parameters, in all and in what one simulation calls.

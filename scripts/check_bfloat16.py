@@ -25,9 +25,9 @@ from muzero.config.schema import Config
 from muzero.config.store import load_config
 from muzero.inference.calibration import calibrate
 from muzero.inference.local import LocalModel
-from muzero.runtime.build import Builder
-from muzero.runtime.building.devices import configure_torch
-from muzero.runtime.building.searches import search_settings
+from muzero.runtime.build.components import Builder
+from muzero.runtime.build.devices import configure_torch
+from muzero.runtime.build.searches import search_settings
 from muzero.runtime.players import acting_weights, open_checkpoint
 
 

@@ -66,9 +66,9 @@ def test_every_module_has_its_layer() -> None:
             "muzero.train muzero.evaluate muzero.inspect_run muzero.play.__main__ muzero.check_environment",
             ["torch", "numba", "ray", "gymnasium", "pyspiel"],
         ),
-        ("muzero.runtime.gathering", ["ray", "pyspiel", "gymnasium", "matplotlib", "tensorboard"]),
+        ("muzero.runtime.collection", ["ray", "pyspiel", "gymnasium", "matplotlib", "tensorboard"]),
         (
-            "muzero.runtime.local muzero.runtime.evaluating.examiner",
+            "muzero.runtime.local muzero.runtime.periodic_evaluation.worker",
             ["ray", "gymnasium", "matplotlib", "tensorboard"],
         ),
         ("muzero.runtime.fleet.actors", ["torch", "hydra", "gymnasium", "pyspiel"]),

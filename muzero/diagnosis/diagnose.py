@@ -16,8 +16,8 @@ from muzero.diagnosis.unroll_errors import policy_statistics, unroll_errors
 from muzero.diagnosis.verdict import verdict
 from muzero.envs.registry import make_env
 from muzero.report.diagnosis import Diagnosis, Score
-from muzero.runtime.build import Builder
-from muzero.runtime.evaluating.evaluator import RunEvaluator, limited_env
+from muzero.runtime.build.components import Builder
+from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, limited_env
 from muzero.runtime.players import acting_weights, open_checkpoint
 
 SIMULATIONS = (0, 4, 16, 64)

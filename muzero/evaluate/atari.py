@@ -53,7 +53,7 @@ class RunScore:
 def evaluate_atari(arguments: AtariArguments, overrides: list[str]) -> None:
     """Plays the games and prints and saves the scores. The last output line is JSON."""
     # torch is too slow to import for `--help`.
-    from muzero.runtime.building.devices import configure_torch
+    from muzero.runtime.build.devices import configure_torch
 
     check_checkpoint(arguments.checkpoint, None)
     if not arguments.runs or len(set(arguments.runs)) < len(arguments.runs):
@@ -168,8 +168,8 @@ def _scores(arguments: AtariArguments, overrides: list[str], file: Path) -> list
     from muzero.config.environments import AtariConfig
     from muzero.config.validate import check_for_playing
     from muzero.host.durable import replace_file
-    from muzero.runtime.build import Builder
-    from muzero.runtime.evaluating.evaluator import RunEvaluator
+    from muzero.runtime.build.components import Builder
+    from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator
     from muzero.runtime.players import acting_weights, load_config_for_inference, open_checkpoint
 
     known = []

@@ -16,7 +16,7 @@ from muzero.storage.runs import results_folder, run_folder
 if TYPE_CHECKING:
     from torch import Tensor
 
-    from muzero.runtime.build import Builder
+    from muzero.runtime.build.components import Builder
 
 _FRESH_SEED = 1  # for a checkpoint that was selected by evaluations during training
 
@@ -75,8 +75,8 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
     """Evaluates the agent and prints one line per report. The last output line is JSON."""
     # torch is too slow to import for `--help`.
     from muzero.config.validate import check_for_playing
-    from muzero.runtime.build import Builder
-    from muzero.runtime.building.devices import configure_torch
+    from muzero.runtime.build.components import Builder
+    from muzero.runtime.build.devices import configure_torch
     from muzero.runtime.players import acting_weights, load_config_for_inference, open_checkpoint
 
     configure_torch(arguments.threads)
@@ -149,7 +149,7 @@ def _reject_unsupported(
     arguments: EvaluateArguments, overrides: list[str], builder: "Builder"
 ) -> None:
     """Rejects unsupported evaluation arguments; those from the run's config only print a note."""
-    from muzero.runtime.evaluating.evaluator import unfit_settings
+    from muzero.runtime.periodic_evaluation.evaluator import unfit_settings
 
     spec, unfit = builder.spec, unfit_settings(builder)
     if arguments.opponent is not None and spec.num_players == 1:
@@ -198,7 +198,7 @@ def _evaluated(
     Raises:
         ValueError: There are fewer distinct games than the config requires.
     """
-    from muzero.runtime.evaluating.evaluator import (
+    from muzero.runtime.periodic_evaluation.evaluator import (
         RunEvaluator,
         as_metrics,
         cut_short,

@@ -34,8 +34,8 @@ def ladder(arguments: LadderArguments, overrides: list[str]) -> None:
     from muzero.config.validate import check_for_playing
     from muzero.evaluation.ladder import as_table, can_draw, write_csv, write_png
     from muzero.metrics.progress import shared_console
-    from muzero.runtime.building.devices import configure_torch
-    from muzero.runtime.evaluating.ladder import play_ladder
+    from muzero.runtime.build.devices import configure_torch
+    from muzero.runtime.periodic_evaluation.ladder import play_ladder
 
     # Imported here because torch is too slow to import for `--help`.
     from muzero.runtime.players import load_config_for_inference

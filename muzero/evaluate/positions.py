@@ -43,13 +43,13 @@ def evaluate_at_positions(
     The last output line is JSON.
 
     Raises:
-        ValueError: As `muzero.runtime.evaluating.positions.evaluate_positions` does.
+        ValueError: As `muzero.runtime.periodic_evaluation.positions.evaluate_positions` does.
     """
     from rich.progress import BarColumn, MofNCompleteColumn, Progress, TimeRemainingColumn
 
     from muzero.evaluation.positions import describe
     from muzero.metrics.progress import shared_console
-    from muzero.runtime.evaluating.positions import evaluate_positions
+    from muzero.runtime.periodic_evaluation.positions import evaluate_positions
 
     if processes is not None and processes < 1:
         raise ValueError(f"processes={processes} must be at least 1, or null for one per core")

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from torch import Tensor
 
-    from muzero.runtime.build import Builder
+    from muzero.runtime.build.components import Builder
 
 
 def film_episode(
@@ -15,7 +15,7 @@ def film_episode(
 ) -> None:
     """Plays one episode with these weights and saves it. The last output line is JSON."""
     from muzero.evaluation.video import check_video, write_video
-    from muzero.runtime.evaluating.evaluator import limited_env
+    from muzero.runtime.periodic_evaluation.evaluator import limited_env
 
     config = limited_env(builder)
     check_video(path, config)

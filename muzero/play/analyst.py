@@ -28,8 +28,8 @@ from muzero.inference.slots import Slots
 from muzero.inference.stochastic import StochasticLocalModel
 from muzero.play.analysis import Analysis
 from muzero.play.errors import RequestError
-from muzero.runtime.build import Builder
-from muzero.runtime.building.searches import search_settings
+from muzero.runtime.build.components import Builder
+from muzero.runtime.build.searches import search_settings
 from muzero.runtime.players import acting_weights, agent_player, open_checkpoint
 
 MAX_SIMULATIONS = 10_000

@@ -13,7 +13,7 @@ from muzero.metrics.png import encode_png
 from muzero.play.analysis import Analysis
 from muzero.play.analyst import MAX_SIMULATIONS, AgentInput, Analyst
 from muzero.play.errors import RequestError, Versioned
-from muzero.runtime.evaluating.evaluator import limited_env
+from muzero.runtime.periodic_evaluation.evaluator import limited_env
 
 MAX_LINE = 8
 

@@ -11,8 +11,8 @@ from muzero.config.schema import Config
 from muzero.metrics import MetricsLogger, Row
 from muzero.metrics.progress import Progress
 from muzero.runtime.callbacks import Callbacks
-from muzero.runtime.evaluating.examiner import Evaluation
-from muzero.runtime.evaluating.outcomes import Evaluations
+from muzero.runtime.periodic_evaluation.outcomes import Evaluations
+from muzero.runtime.periodic_evaluation.worker import Evaluation
 from muzero.runtime.signals import GracefulStop
 from muzero.selfplay import Totals
 

@@ -10,7 +10,7 @@ from muzero.config.networks import CustomNetworkConfig
 from muzero.envs.registry import make_env
 from muzero.envs.stacking import FrameStack
 from muzero.inference.network_check import NUM_OBSERVATIONS, check_network
-from muzero.runtime.build import Builder
+from muzero.runtime.build.components import Builder
 
 
 def check_custom_network(builder: Builder) -> None:

@@ -7,7 +7,7 @@ from muzero.checkpoint import Checkpoint
 from muzero.config.checks.facts import Facts
 from muzero.config.checks.learning import steps_to_fill
 from muzero.config.networks import CustomNetworkConfig
-from muzero.runtime.build import Builder
+from muzero.runtime.build.components import Builder
 
 logger = logging.getLogger(__name__)
 

@@ -13,11 +13,16 @@ from muzero.config.schema import Config
 from muzero.metrics import Stopwatch
 from muzero.runtime import snapshot
 from muzero.runtime.base import Runtime
-from muzero.runtime.build import Builder
-from muzero.runtime.building.devices import configure_torch
-from muzero.runtime.evaluating.gatekeeping import Candidate, Candidates, Gatekeeper, described
-from muzero.runtime.evaluating.outcomes import make_evaluation
-from muzero.runtime.gathering import LocalGatherer, ProcessGatherer, Work
+from muzero.runtime.build.components import Builder
+from muzero.runtime.build.devices import configure_torch
+from muzero.runtime.collection import LocalGatherer, ProcessGatherer, Work
+from muzero.runtime.periodic_evaluation.gatekeeping import (
+    Candidate,
+    Candidates,
+    Gatekeeper,
+    described,
+)
+from muzero.runtime.periodic_evaluation.outcomes import make_evaluation
 from muzero.runtime.refreshing import Refreshing
 from muzero.runtime.replicas import make_replicas
 from muzero.runtime.report import Reporter

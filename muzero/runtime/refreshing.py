@@ -7,7 +7,7 @@ from muzero.learner import Learner
 from muzero.metrics import Stopwatch
 from muzero.replay.batch import Batch
 from muzero.replay.buffer import ReplayBuffer
-from muzero.runtime.build import Builder
+from muzero.runtime.build.components import Builder
 from reanalyze import Lease, ReanalyzeWorker, SampleRefresher, Schedule
 
 

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 import numpy as np
 
 from muzero.checkpoint import Checkpoint, Part
-from muzero.runtime.gathering import Work
+from muzero.runtime.collection import Work
 from muzero.selfplay import BEGUN_ANEW, Totals
 
 if TYPE_CHECKING:

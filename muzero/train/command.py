@@ -35,8 +35,8 @@ def train(config: Config) -> float | None:
     from muzero.checkpoint import CheckpointError
     from muzero.learner import TrainingDiverged
     from muzero.runtime.child import ChildDied
-    from muzero.runtime.evaluating.evaluator import objective
     from muzero.runtime.fleet.health import FleetStalled, RoleFailed
+    from muzero.runtime.periodic_evaluation.evaluator import objective
     from muzero.runtime.signals import was_asked_to_end
 
     runtime, run_dir = prepare(config), Path(config.run_dir)

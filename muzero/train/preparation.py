@@ -11,7 +11,7 @@ from muzero.host.literal import command_line
 
 if TYPE_CHECKING:
     from muzero.checkpoint import Checkpoint
-    from muzero.runtime.build import Builder
+    from muzero.runtime.build.components import Builder
     from muzero.runtime.launch import Runtime
 
 logger = logging.getLogger(__name__)
@@ -20,8 +20,8 @@ logger = logging.getLogger(__name__)
 def complete(config: Config) -> Config:
     """The config of a new run, with what it leaves open chosen from what the environment shows."""
     from muzero.envs.registry import describe_env, make_spec
-    from muzero.runtime.building import scales
-    from muzero.runtime.building.probe import Probe
+    from muzero.runtime.build import scales
+    from muzero.runtime.build.probe import Probe
 
     config = replace(config, env=describe_env(config.env))
     probe = Probe(config)
@@ -50,11 +50,11 @@ def prepare(config: Config) -> "Runtime":
     # Imported here: they take seconds, and `--help` should not.
     from muzero.config.store import save_changes
     from muzero.config.validate import check
-    from muzero.runtime.build import Builder
+    from muzero.runtime.build.components import Builder
     from muzero.runtime.custom_network import check_custom_network
-    from muzero.runtime.evaluating.evaluator import step_limit, unfit_settings
     from muzero.runtime.launch import make_runtime
     from muzero.runtime.memory import GIGABYTE, check_memory
+    from muzero.runtime.periodic_evaluation.evaluator import step_limit, unfit_settings
 
     run_dir = Path(config.run_dir)
     if getattr(config.env, "normalize_observations", False) and config.env.interface is None:

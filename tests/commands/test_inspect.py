@@ -8,7 +8,7 @@ from muzero.checkpoint import CheckpointManager
 from muzero.config.compose import compose
 from muzero.config.store import save_config
 from muzero.inspect_run import InspectArguments, inspect
-from muzero.runtime.build import Builder
+from muzero.runtime.build.components import Builder
 
 
 def test_a_game_that_chance_begins_has_a_tree(

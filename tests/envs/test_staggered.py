@@ -9,7 +9,7 @@ import pytest
 from muzero.config.compose import compose
 from muzero.config.environments import AtariConfig, GymConfig, OpenSpielConfig
 from muzero.envs.registry import make_env
-from muzero.runtime.evaluating.evaluator import evaluated_env
+from muzero.runtime.periodic_evaluation.evaluator import evaluated_env
 
 CONFIGS = [
     pytest.param(

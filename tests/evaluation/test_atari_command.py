@@ -10,8 +10,8 @@ from muzero.config.compose import compose
 from muzero.config.store import save_config
 from muzero.evaluate.atari import AtariArguments, evaluate_atari
 from muzero.runtime import players
-from muzero.runtime.build import Builder
-from muzero.runtime.evaluating import evaluator
+from muzero.runtime.build.components import Builder
+from muzero.runtime.periodic_evaluation import evaluator
 
 
 @pytest.fixture

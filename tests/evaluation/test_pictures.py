@@ -20,9 +20,9 @@ from muzero.evaluation.drawing import (
 )
 from muzero.evaluation.pictures import NUM_POSITIONS, can_draw, draw_positions, move_targets
 from muzero.metrics.png import encode_png
-from muzero.runtime.build import Builder
-from muzero.runtime.evaluating.evaluator import PICTURE, make_pictures
+from muzero.runtime.build.components import Builder
 from muzero.runtime.local import LocalRuntime
+from muzero.runtime.periodic_evaluation.evaluator import PICTURE, make_pictures
 from muzero.runtime.players import open_checkpoint
 from tests.evaluation.states import state_of
 

@@ -63,7 +63,7 @@ def test_scores_are_told_kept_and_drawn(runs, tmp_path: Path, monkeypatch, capsy
     def never(*_, **__):
         raise AssertionError("played again")
 
-    monkeypatch.setattr("muzero.runtime.evaluating.evaluator.RunEvaluator.evaluate", never)
+    monkeypatch.setattr("muzero.runtime.periodic_evaluation.evaluator.RunEvaluator.evaluate", never)
     _, again = told(monkeypatch, capsys, *asked)
     assert again["runs"] == final["runs"]
 

@@ -8,7 +8,7 @@ import pytest
 from muzero.checkpoint import CheckpointManager
 from muzero.evaluation.arena import read_records
 from muzero.metrics import read_rows
-from muzero.runtime.evaluating.evaluator import objective
+from muzero.runtime.periodic_evaluation.evaluator import objective
 from muzero.runtime.players import open_checkpoint
 from tests.integration import runs
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 import numpy as np
 import pytest
 
-from muzero.runtime.evaluating.gatekeeping import Candidate, Candidates, Match
+from muzero.runtime.periodic_evaluation.gatekeeping import Candidate, Candidates, Match
 
 INTERVAL = 10
 

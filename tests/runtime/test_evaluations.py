@@ -12,12 +12,17 @@ import pytest
 from muzero.checkpoint import CheckpointManager
 from muzero.config.compose import compose
 from muzero.metrics import read_rows
-from muzero.runtime.build import Builder
+from muzero.runtime.build.components import Builder
 from muzero.runtime.child import ChildDied
-from muzero.runtime.evaluating.evaluator import RunEvaluator, as_metrics, objective
-from muzero.runtime.evaluating.examiner import Evaluated, EvaluationBeside, EvaluationInTurn, Task
-from muzero.runtime.evaluating.outcomes import Evaluations
-from muzero.runtime.gathering import LocalGatherer
+from muzero.runtime.collection import LocalGatherer
+from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, as_metrics, objective
+from muzero.runtime.periodic_evaluation.outcomes import Evaluations
+from muzero.runtime.periodic_evaluation.worker import (
+    Evaluated,
+    EvaluationBeside,
+    EvaluationInTurn,
+    Task,
+)
 from muzero.runtime.players import open_checkpoint
 from muzero.weights import to_arrays
 from tests.runtime.runs import SMOKE, make_run
@@ -81,7 +86,7 @@ def late(monkeypatch):
     """Those that runs have made, the newest last."""
     made = []
     monkeypatch.setattr(
-        "muzero.runtime.evaluating.outcomes.EvaluationInTurn",
+        "muzero.runtime.periodic_evaluation.outcomes.EvaluationInTurn",
         lambda builder: made.append(LateEvaluation(builder)) or made[-1],
     )
     return made

@@ -9,9 +9,9 @@ import torch
 from muzero.checkpoint import Checkpoint
 from muzero.config.compose import compose
 from muzero.metrics import read_rows, strip_timing
-from muzero.runtime.build import Builder
-from muzero.runtime.evaluating.gatekeeping import Candidate, Gatekeeper, Match
+from muzero.runtime.build.components import Builder
 from muzero.runtime.local import LocalRuntime
+from muzero.runtime.periodic_evaluation.gatekeeping import Candidate, Gatekeeper, Match
 from muzero.runtime.players import open_checkpoint
 from muzero.weights import StateDict, WeightStore
 from tests.runtime.test_local_resume import assert_same_bytes, without_clock

@@ -12,10 +12,10 @@ from omegaconf import OmegaConf
 from muzero.config.schema import Config
 from muzero.metrics import read_rows
 from muzero.replay.priorities import EPSILON
-from muzero.runtime.build import Builder
-from muzero.runtime.building.devices import configure_torch
-from muzero.runtime.evaluating.evaluator import RunEvaluator
+from muzero.runtime.build.components import Builder
+from muzero.runtime.build.devices import configure_torch
 from muzero.runtime.local import LocalRuntime
+from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator
 from muzero.runtime.players import open_checkpoint
 from tests.runtime.runs import make_run
 

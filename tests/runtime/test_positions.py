@@ -6,7 +6,7 @@ import pytest
 
 from muzero.config.compose import compose
 from muzero.runtime.child import ChildDied
-from muzero.runtime.evaluating import positions
+from muzero.runtime.periodic_evaluation import positions
 
 judges: list["Judge"] = []
 

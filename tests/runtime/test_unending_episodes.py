@@ -8,8 +8,8 @@ from gymnasium import spaces
 from muzero.config.compose import compose
 from muzero.evaluate.video import film_episode
 from muzero.metrics import read_rows
-from muzero.runtime.build import Builder
-from muzero.runtime.evaluating import evaluator, examiner
+from muzero.runtime.build.components import Builder
+from muzero.runtime.periodic_evaluation import evaluator, worker
 from muzero.runtime.players import open_checkpoint
 from tests.runtime.runs import make_run
 
@@ -68,14 +68,14 @@ def test_an_environment_that_cuts_its_episodes_itself_is_not_said_to_be_endless(
 
 
 def test_a_due_checkpoint_is_saved_before_an_evaluation_that_may_take_long(tmp_path, monkeypatch):
-    saved, examine = [], examiner.Examiner.evaluate
+    saved, examine = [], worker.Examiner.evaluate
 
     def evaluated(self, task):
         runtime.checkpoints.wait()  # a thread writes it meanwhile
         saved.append((task.step, open_checkpoint(tmp_path).step))
         return examine(self, task)
 
-    monkeypatch.setattr(examiner.Examiner, "evaluate", evaluated)
+    monkeypatch.setattr(worker.Examiner, "evaluate", evaluated)
     runtime = make(tmp_path)
     runtime.train()
     assert saved == [(10, 10), (20, 20)]

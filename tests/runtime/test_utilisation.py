@@ -6,8 +6,8 @@ import pytest
 from muzero.config.compose import compose
 from muzero.inference.evaluators import Evaluator
 from muzero.metrics import read_rows
-from muzero.runtime.build import Builder
-from muzero.runtime.gathering import LocalGatherer, ProcessGatherer, Work
+from muzero.runtime.build.components import Builder
+from muzero.runtime.collection import LocalGatherer, ProcessGatherer, Work
 from muzero.selfplay import SelfPlay
 from tests.runtime.runs import make_run
 

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from muzero.config.compose import compose
-from muzero.runtime.evaluating.evaluator import as_metrics
+from muzero.runtime.periodic_evaluation.evaluator import as_metrics
 
 SCRIPTS = Path(__file__).parents[2] / "scripts"
 

@@ -7,9 +7,15 @@ import ray
 from muzero.checkpoint import Checkpoint, Part
 from muzero.config.schema import Config
 from muzero.metrics import MetricsLogger
-from muzero.runtime.evaluating.gatekeeping import Candidate, Candidates, Match, Verdict, described
 from muzero.runtime.fleet.members import GATEKEEPER, STORE, Member, Members
 from muzero.runtime.fleet.tasks import MemberLost, begin
+from muzero.runtime.periodic_evaluation.gatekeeping import (
+    Candidate,
+    Candidates,
+    Match,
+    Verdict,
+    described,
+)
 from muzero.weights import Arrays, to_arrays, to_tensors
 
 _MATCH_SECONDS = 3600.0  # it gives way to all others for the processor

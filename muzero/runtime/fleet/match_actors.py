@@ -8,11 +8,11 @@ or solving a game can take longer than an actor has to get ready.
 from functools import cached_property
 
 from muzero.config.schema import Config
-from muzero.runtime.build import Builder
-from muzero.runtime.evaluating.examiner import Evaluated, Examiner, Task
-from muzero.runtime.evaluating.gatekeeping import Candidate, Gatekeeper, Match, Verdict
+from muzero.runtime.build.components import Builder
 from muzero.runtime.fleet.actors import Actor
 from muzero.runtime.fleet.process import prepare_process
+from muzero.runtime.periodic_evaluation.gatekeeping import Candidate, Gatekeeper, Match, Verdict
+from muzero.runtime.periodic_evaluation.worker import Evaluated, Examiner, Task
 from muzero.weights import Arrays, to_tensors
 
 

@@ -12,10 +12,10 @@ from typing import Any
 
 from muzero.checkpoint import Checkpoint, CheckpointError, CheckpointManager, Part
 from muzero.config.schema import Config
-from muzero.runtime.evaluating.outcomes import Evaluations
 from muzero.runtime.fleet.members import LEARNER, SHARD, WORKER, Member, Members
 from muzero.runtime.fleet.tasks import Answer, MemberLost, begin
 from muzero.runtime.fleet.training import Snapshot
+from muzero.runtime.periodic_evaluation.outcomes import Evaluations
 from muzero.weights import Arrays, to_arrays, to_tensors
 
 _SNAPSHOT_SECONDS = 60.0

@@ -12,10 +12,10 @@ from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.host.machine import available_memory, usable_cores
 from muzero.runtime.base import Runtime
-from muzero.runtime.build import Builder
-from muzero.runtime.building.devices import configure_torch
+from muzero.runtime.build.components import Builder
+from muzero.runtime.build.devices import configure_torch
 from muzero.runtime.fleet.cluster import Cluster, store_bytes
-from muzero.runtime.fleet.evaluating import EvaluationByActor
+from muzero.runtime.fleet.evaluation import EvaluationByActor
 from muzero.runtime.fleet.gatekeeping import FleetGatekeeping
 from muzero.runtime.fleet.health import Watchdog
 from muzero.runtime.fleet.leases import Lease

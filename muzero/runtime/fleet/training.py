@@ -15,8 +15,8 @@ from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.learner import Learner
 from muzero.replay.batch import Batch
-from muzero.runtime.build import Builder
-from muzero.runtime.building.seeds import Role, role_seed
+from muzero.runtime.build.components import Builder
+from muzero.runtime.build.seeds import Role, role_seed
 from muzero.runtime.fleet.loader import Loader, SampleCalls, WaitAccount
 from muzero.runtime.fleet.messages import LearnerStatus, PriorityUpdate, ShardAddress
 from muzero.runtime.replicas import Finished, Replicas, make_replicas

@@ -18,7 +18,7 @@ from muzero.learner.replication import (
     write_vector,
 )
 from muzero.replay.batch import Batch
-from muzero.runtime.build import Builder
+from muzero.runtime.build.components import Builder
 from muzero.weights import Arrays, to_arrays, to_tensors
 
 logger = logging.getLogger(__name__)

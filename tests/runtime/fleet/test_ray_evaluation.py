@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 
 from muzero.metrics import read_rows
-from muzero.runtime.build import Builder
-from muzero.runtime.evaluating.evaluator import PICTURE, make_pictures
+from muzero.runtime.build.components import Builder
+from muzero.runtime.periodic_evaluation.evaluator import PICTURE, make_pictures
 from muzero.runtime.players import open_checkpoint
 from tests.evaluation.test_pictures import decode
 from tests.runtime.fleet.chaos import FLEET, make

@@ -9,10 +9,7 @@ import pytest
 from muzero.checkpoint import CheckpointError, CheckpointManager
 from muzero.config.schema import LoggerConfig
 from muzero.metrics import MetricsLogger
-from muzero.runtime.evaluating.evaluator import PICTURE
-from muzero.runtime.evaluating.examiner import Evaluated
-from muzero.runtime.evaluating.outcomes import Evaluations
-from muzero.runtime.fleet.evaluating import EvaluationByActor
+from muzero.runtime.fleet.evaluation import EvaluationByActor
 from muzero.runtime.fleet.health import Failures
 from muzero.runtime.fleet.members import EVALUATOR, GATEKEEPER, LEARNER, STORE, WORKER, Member
 from muzero.runtime.fleet.polling import Polling
@@ -20,6 +17,9 @@ from muzero.runtime.fleet.saving import Saver
 from muzero.runtime.fleet.tasks import Answer, MemberLost
 from muzero.runtime.fleet.training import Snapshot
 from muzero.runtime.launch import make_runtime
+from muzero.runtime.periodic_evaluation.evaluator import PICTURE
+from muzero.runtime.periodic_evaluation.outcomes import Evaluations
+from muzero.runtime.periodic_evaluation.worker import Evaluated
 from tests.runtime.fleet.roles import small
 
 REPORT = {"opponent": "random", "games": 4, "wins": 3, "draws": 1, "losses": 0, "games_played": 4}

@@ -13,8 +13,8 @@ from muzero.envs.actions import ActionArray, ActionSpec
 from muzero.envs.registry import make_env
 from muzero.envs.states import State
 from muzero.evaluation.episodes import evaluate_episodes
-from muzero.runtime.build import Builder
-from muzero.runtime.evaluating.evaluator import limited_env
+from muzero.runtime.build.components import Builder
+from muzero.runtime.periodic_evaluation.evaluator import limited_env
 
 SHARE = 3
 """Warnings start after 1 / `SHARE` of the run."""

@@ -3,8 +3,8 @@
 import pytest
 
 from muzero.config.compose import compose
-from muzero.runtime.build import Builder
-from muzero.runtime.evaluating.doubt import Doubt
+from muzero.runtime.build.components import Builder
+from muzero.runtime.periodic_evaluation.no_progress import Doubt
 
 
 @pytest.fixture(scope="module")

@@ -17,8 +17,8 @@ from muzero.evaluation.base import Player
 from muzero.evaluation.evaluator import make_opponent
 from muzero.evaluation.ladder import Entrant, Ladder, make_schedule
 from muzero.evaluation.players import AgentPlayer
-from muzero.runtime.build import Builder
-from muzero.runtime.building.seeds import Role, role_number
+from muzero.runtime.build.components import Builder
+from muzero.runtime.build.seeds import Role, role_number
 from muzero.runtime.players import acting_weights, agent_player, load_player
 
 logger = logging.getLogger(__name__)

@@ -28,14 +28,14 @@ from muzero.network.stochastic import StochasticNetwork
 from muzero.replay.augment import SymmetryAugmenter
 from muzero.replay.buffer import ReplayBuffer
 from muzero.replay.segments import head_length, tail_length
-from muzero.runtime.building.devices import choose_device
-from muzero.runtime.building.league import join_league
-from muzero.runtime.building.networks import network_spec
-from muzero.runtime.building.replays import make_replay
-from muzero.runtime.building.samples import num_samples, slots_maker, with_known_depth, with_samples
-from muzero.runtime.building.scales import fit_discount
-from muzero.runtime.building.searches import search_settings
-from muzero.runtime.building.seeds import Role, role_number, role_seed
+from muzero.runtime.build.devices import choose_device
+from muzero.runtime.build.league import join_league
+from muzero.runtime.build.networks import network_spec
+from muzero.runtime.build.replays import make_replay
+from muzero.runtime.build.samples import num_samples, slots_maker, with_known_depth, with_samples
+from muzero.runtime.build.scales import fit_discount
+from muzero.runtime.build.searches import search_settings
+from muzero.runtime.build.seeds import Role, role_number, role_seed
 from muzero.selfplay import SelfPlay
 from muzero.selfplay.searching import MoveSearcher
 from reanalyze import Refresher

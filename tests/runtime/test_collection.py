@@ -14,9 +14,9 @@ import pytest
 
 from muzero.config.compose import compose
 from muzero.metrics import strip_timing
-from muzero.runtime.build import Builder
+from muzero.runtime.build.components import Builder
 from muzero.runtime.child import ChildDied
-from muzero.runtime.gathering import LocalGatherer, ProcessGatherer, Work
+from muzero.runtime.collection import LocalGatherer, ProcessGatherer, Work
 from muzero.train import command
 from muzero.weights import to_arrays
 
@@ -107,7 +107,7 @@ def test_a_bad_environment_is_told_as_the_users_error(config):
 def test_it_ends_when_its_parent_is_killed():
     script = (
         "from muzero.config.compose import compose\n"
-        "from muzero.runtime.gathering import ProcessGatherer\n"
+        "from muzero.runtime.collection import ProcessGatherer\n"
         f"gatherer = ProcessGatherer(compose({list(SMALL)!r}))\n"
         "print(gatherer.child.pid, flush=True)\n"
         "import time; time.sleep(60)\n"

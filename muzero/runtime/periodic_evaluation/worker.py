@@ -11,10 +11,10 @@ from typing import Any, NamedTuple
 from muzero.config.schema import Config
 from muzero.evaluation.drawing import Image
 from muzero.evaluation.pictures import PolicyPictures
-from muzero.runtime.build import Builder
+from muzero.runtime.build.components import Builder
 from muzero.runtime.child import Child, ChildDied
-from muzero.runtime.evaluating.doubt import Doubt
-from muzero.runtime.evaluating.evaluator import RunEvaluator, make_pictures
+from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, make_pictures
+from muzero.runtime.periodic_evaluation.no_progress import Doubt
 from muzero.runtime.signals import interruptible
 from muzero.weights import Arrays, to_tensors
 

@@ -17,8 +17,8 @@ from muzero.envs.normalization import statistics
 from muzero.envs.registry import make_spec
 from muzero.envs.trial import Trial
 from muzero.network.factory import network_problems
-from muzero.runtime.building.networks import network_spec
-from muzero.runtime.building.probe import Probe
+from muzero.runtime.build.networks import network_spec
+from muzero.runtime.build.probe import Probe
 
 logger = logging.getLogger(__name__)
 

@@ -23,8 +23,8 @@ from muzero.evaluation.positions import (
     report,
 )
 from muzero.host.machine import usable_cores
-from muzero.runtime.build import Builder
-from muzero.runtime.building.devices import choose_device
+from muzero.runtime.build.components import Builder
+from muzero.runtime.build.devices import choose_device
 from muzero.runtime.child import Child
 from muzero.runtime.players import agent_player
 from muzero.weights import Arrays, to_tensors

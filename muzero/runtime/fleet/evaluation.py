@@ -2,9 +2,9 @@
 
 import math
 
-from muzero.runtime.evaluating.examiner import Evaluated, Evaluation, Task
 from muzero.runtime.fleet.members import EVALUATOR, Member, Members
 from muzero.runtime.fleet.tasks import MemberLost, begin
+from muzero.runtime.periodic_evaluation.worker import Evaluated, Evaluation, Task
 
 
 class EvaluationByActor(Evaluation):

@@ -8,16 +8,16 @@ from typing import Any
 from muzero.checkpoint import Checkpoint, CheckpointError, CheckpointManager
 from muzero.config.schema import EvaluationConfig
 from muzero.metrics import MetricsLogger
-from muzero.runtime.build import Builder
+from muzero.runtime.build.components import Builder
 from muzero.runtime.child import ChildDied
-from muzero.runtime.evaluating.evaluator import (
+from muzero.runtime.periodic_evaluation.evaluator import (
     PICTURE,
     as_metrics,
     cut_short,
     objective,
     too_few_distinct,
 )
-from muzero.runtime.evaluating.examiner import (
+from muzero.runtime.periodic_evaluation.worker import (
     Evaluated,
     Evaluation,
     EvaluationBeside,
