@@ -1,7 +1,6 @@
 """The command line of the training command: hydra's, with our answers to mistakes and our way to resume."""
 
 import logging
-import re
 import shlex
 import sys
 from collections.abc import Callable, Sequence
@@ -14,36 +13,31 @@ from hydra.core.hydra_config import HydraConfig
 from hydra.types import RunMode
 from omegaconf import DictConfig, OmegaConf
 
-from muzero.cli.command import INTERRUPTED, fail, plain_interrupt, shows_traceback
-from muzero.cli.shorthand import explain_choice, options_first, with_adapter, with_recipe
+from muzero.cli.command import fail, shows_traceback
 from muzero.cli.sweep import Sweep
 from muzero.config.checks.effect import warnings
+from muzero.config.overrides import check_overrides, for_hydra, options_first, with_recipe
 from muzero.config.schema import Config
 from muzero.config.sources import recipe_sources
 from muzero.config.store import (
     config_dir,
-    config_groups,
-    explain_value,
     load_config,
     parse_override,
     plain_settings,
     save_config,
     to_config,
 )
-from muzero.config.suggest import explain_unknown, free_form_parent
 from muzero.config.validate import check
 from muzero.host.durable import DISK_FULL
-from muzero.host.literal import quote, quote_folder
+from muzero.host.interrupt import INTERRUPTED, plain_interrupt
+from muzero.host.literal import quote
 from muzero.host.log_file import LogFile, write_traceback
 from muzero.storage.first_start import FirstStart, check_writable
 from muzero.storage.lock import RunLock
-from muzero.storage.runs import run_folder
+from muzero.storage.runs import run_exists, run_folder
 
 logger = logging.getLogger(__name__)
 
-_NUMBER = re.compile(r"(?<=[=,])\d+(?=,|$)")
-# With its parameters, which hydra takes for a function.
-_GAME = re.compile(r"env\.game=((?!choice\()[\w.:]+\(.*\))")
 
 _NOTHING_GIVEN = """\
 Nothing is asked for, so this trains tic-tac-toe: muzero-train experiment=tictactoe. Other things to do:
@@ -144,14 +138,7 @@ def prepare_arguments(arguments: Sequence[str]) -> list[str]:
     """
     if any(argument.startswith("--experimental-rerun") for argument in arguments):
         raise ValueError("--experimental-rerun would load a pickle; use resume=<run folder>")
-    arguments = with_adapter(list(map(quote_folder, arguments)))
-    groups = config_groups()
-    if message := (
-        explain_unknown(arguments, groups=groups)
-        or explain_choice(arguments, groups)
-        or explain_value(arguments)
-    ):
-        raise ValueError(message)
+    arguments = check_overrides(arguments, is_run=run_exists)
     run_dir = _resumed_run(arguments)
     if run_dir is not None:
         if {"-m", "--multirun"} & set(arguments):
@@ -166,7 +153,7 @@ def prepare_arguments(arguments: Sequence[str]) -> list[str]:
     elif not any(argument.startswith("--") for argument in arguments):  # those train nothing
         named = [argument for argument in arguments if argument.startswith("run_dir=")]
         check_writable(Path(str(parse_override(named[-1]).value()) if named else "runs"))
-    return list(map(_for_hydra, arguments))
+    return list(map(for_hydra, arguments))
 
 
 def is_sweep() -> bool:
@@ -234,17 +221,6 @@ def _config_of(
     start.clear()
     save_config(config, run_dir, header=shlex.join(["muzero-train", *overrides]))
     return config
-
-
-def _for_hydra(argument: str) -> str:
-    if argument.startswith("run_dir="):
-        return f"hydra.run.dir={argument.removeprefix('run_dir=')}"
-    if argument.partition("=")[0] in config_groups():
-        # Hydra takes the option's name for a number, and options are no numbers.
-        return _NUMBER.sub(r"'\g<0>'", argument)
-    if game := _GAME.fullmatch(argument):
-        return f"env.game='{game[1]}'"
-    return f"++{argument}" if free_form_parent(argument) else argument
 
 
 def _is_override(argument: str) -> bool:

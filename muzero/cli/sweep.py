@@ -8,7 +8,8 @@ from pathlib import Path
 
 from hydra.core.hydra_config import HydraConfig
 
-from muzero.cli.command import INTERRUPTED, USER_ERROR, CommandFailed, fail
+from muzero.cli.command import USER_ERROR, CommandFailed, fail
+from muzero.host.interrupt import INTERRUPTED
 from muzero.storage.first_start import remove_empty_sweep
 
 

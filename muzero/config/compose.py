@@ -12,7 +12,7 @@ from hydra.core.override_parser.types import Override
 from hydra.errors import HydraException
 from omegaconf import DictConfig, open_dict
 
-from muzero.cli.hydra_main import prepare_arguments
+from muzero.config.overrides import check_overrides, for_hydra
 from muzero.config.schema import Config
 from muzero.config.sources import recipe_sources
 from muzero.config.store import config_dir, parse_override, to_config
@@ -32,7 +32,7 @@ def compose(overrides: Sequence[str] = (), run_dir: str = "runs/composed") -> Co
 
 def compose_unchecked(overrides: Sequence[str], run_dir: str = "runs/composed") -> Config:
     """Like `compose`, but does not check whether the settings work together."""
-    arguments = prepare_arguments(overrides)
+    arguments = map(for_hydra, check_overrides(overrides))
     given = list(map(parse_override, arguments))
     values = list(filter(_is_value, given))
     choices = [each.input_line for each in given if not _is_value(each)]

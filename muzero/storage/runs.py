@@ -3,14 +3,13 @@
 import difflib
 from pathlib import Path
 
+from muzero.host.builtin_agents import DIRECTORY, PREFIX, builtin_agents
 from muzero.storage import hub
 
-PREFIX = "builtin:"
 LATEST = "latest"
 _RUNS = Path("runs")
 _LEVELS = ("*", "*/*", "*/*/*")
 _CONFIG = "config.yaml"
-_AGENTS = Path(__file__).parents[1] / "agents"
 
 
 def run_folder(run: str | Path) -> Path:
@@ -43,7 +42,7 @@ def run_folder(run: str | Path) -> Path:
         raise ValueError(
             f"{run}: no such agent comes with the package, which has {', '.join(known)}{hint}"
         )
-    return _AGENTS / name
+    return DIRECTORY / name
 
 
 def saved_run(run: str | Path) -> Path:
@@ -77,11 +76,6 @@ def results_folder(run: str | Path) -> Path:
         return Path("runs", "hub", name.removeprefix(hub.PREFIX))
     folder = run_folder(run)
     return Path("runs", "builtin", folder.name) if name.startswith(PREFIX) else folder
-
-
-def builtin_agents() -> list[str]:
-    """Names of the agents that come with the package."""
-    return sorted(path.parent.name for path in _AGENTS.glob("*/config.yaml"))
 
 
 def runs_below(folder: Path) -> list[Path]:

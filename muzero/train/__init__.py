@@ -5,7 +5,8 @@
 
 from typing import TYPE_CHECKING
 
-from muzero.cli.command import answered, loading
+from muzero.cli.command import answered
+from muzero.host.interrupt import exit_on_interrupt
 
 if TYPE_CHECKING:
     from muzero.config.schema import Config
@@ -14,7 +15,7 @@ if TYPE_CHECKING:
 def main() -> None:
     """Entry point of the command."""
     with answered():
-        with loading():
+        with exit_on_interrupt():
             from muzero.train.command import main
 
         main()

@@ -4,9 +4,10 @@ import json
 from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
 
-from muzero.cli.command import INTERRUPTED, fail, shows_traceback
+from muzero.cli.command import fail, shows_traceback
 from muzero.cli.hydra_main import hydra_main, is_sweep
 from muzero.config.schema import Config
+from muzero.host.interrupt import INTERRUPTED
 from muzero.host.literal import command_line
 from muzero.host.log_file import write_traceback
 from muzero.train.budget import fit_to_budget

@@ -10,9 +10,9 @@ from typing import Any
 
 from omegaconf import OmegaConf
 
-from muzero.cli.shorthand import with_recipe
 from muzero.config.checks.effect import warnings
 from muzero.config.compose import compose_unchecked
+from muzero.config.overrides import with_recipe
 from muzero.config.schema import Config
 from muzero.config.store import folder_name, load_config, parse_override, save_config
 from muzero.config.validate import check

@@ -274,12 +274,13 @@ def test_ctrl_c_while_libraries_load_is_no_other_error() -> None:
     """Python 3.11 makes a RuntimeError of what is raised where a class names its fields, as dataclasses do."""
     code = """
 import os, signal
-from muzero.cli.command import answered, loading
+from muzero.cli.command import answered
+from muzero.host.interrupt import exit_on_interrupt
 signal.signal(signal.SIGINT, signal.default_int_handler)  # a job in the background ignores it
 class Field:
     def __set_name__(self, owner, name):
         os.kill(os.getpid(), signal.SIGINT)
-with answered(), loading():
+with answered(), exit_on_interrupt():
     class Settings:
         size = Field()
 """

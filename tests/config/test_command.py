@@ -9,7 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from muzero.cli.command import answered, heed_interrupt
+from muzero.cli.command import answered
+from muzero.host.interrupt import raise_if_interrupted
 from muzero.runtime.base import Runtime
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -92,7 +93,7 @@ def test_ctrl_c_that_a_library_drops_ends_the_command_before_it_trains(
             with contextlib.suppress(KeyboardInterrupt):
                 signal.raise_signal(signal.SIGINT)
             Runtime.train(None)
-        heed_interrupt()  # it is over with the command
+        raise_if_interrupted()  # it is over with the command
     finally:
         signal.signal(signal.SIGINT, before)
     assert (ended.value.code, capsys.readouterr().err) == (130, "stopped\n")

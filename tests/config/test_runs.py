@@ -13,7 +13,8 @@ from muzero.storage.runs import builtin_agents, results_folder, run_folder
 @pytest.fixture
 def agents(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """A package with one agent, for a game of its own."""
-    monkeypatch.setattr(runs, "_AGENTS", tmp_path)
+    monkeypatch.setattr(runs, "DIRECTORY", tmp_path)
+    monkeypatch.setattr("muzero.host.builtin_agents.DIRECTORY", tmp_path)
     (tmp_path / "nim").mkdir()
     (tmp_path / "nim" / "config.yaml").touch()
     (tmp_path / "__pycache__").mkdir()

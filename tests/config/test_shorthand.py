@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from muzero.cli.hydra_main import prepare_arguments
-from muzero.cli.shorthand import atari_setting, options_first, with_recipe
 from muzero.config.compose import compose
+from muzero.config.overrides import atari_setting, options_first, with_recipe
 
 
 def test_settings_may_stand_on_both_sides_of_an_option() -> None:

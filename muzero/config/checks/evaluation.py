@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from muzero.config.schema import Config
-from muzero.storage.runs import PREFIX, builtin_agents
+from muzero.host.builtin_agents import PREFIX, builtin_agents
 
 _COUNTED = {"rollout": "simulations", "alphabeta": "moves"}
 _FIXED = ("random", "perfect")

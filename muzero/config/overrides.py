@@ -1,0 +1,154 @@
+"""What people type at the training command, in the form that hydra takes; a choice that there is not is answered with what to type."""
+
+import difflib
+import re
+from collections.abc import Callable, Mapping, Sequence
+from pathlib import Path
+
+from muzero.config.schema import Config
+from muzero.config.store import config_groups, explain_value
+from muzero.config.suggest import explain_unknown, free_form_parent, setting_names
+from muzero.host.literal import quote_folder
+
+RECIPE = "experiment=tictactoe"
+"""What is trained if no game is named."""
+_WITH_VALUE = {
+    *("--cfg", "-c", "--package", "-p", "--info", "-i"),
+    *("--config-path", "-cp", "--config-name", "-cn", "--config-dir", "-cd"),
+}
+_GYM_ID = re.compile(r"(\w+:)?([\w.-]+/)?[\w.-]+-v\d+")
+_ATARI_ID = re.compile(r"(?:ale_py:)?ALE/(\w+?)(?:-v\d+)?")
+_NUMBER = re.compile(r"(?<=[=,])\d+(?=,|$)")
+# With its parameters, which hydra takes for a function.
+_GAME = re.compile(r"env\.game=((?!choice\()[\w.:]+\(.*\))")
+
+
+def check_overrides(
+    arguments: Sequence[str], is_run: Callable[[str], bool] | None = None
+) -> list[str]:
+    """Completes the overrides and checks them as far as is possible before composition.
+
+    Args:
+        arguments: Overrides and Hydra options.
+        is_run: Whether a path is a run. Used to suggest `resume=` for a bare path.
+
+    Raises:
+        ValueError: A setting or an option does not exist, or a value is invalid.
+    """
+    arguments = with_adapter(list(map(quote_folder, arguments)))
+    groups = config_groups()
+    if message := (
+        explain_unknown(arguments, groups=groups)
+        or explain_choice(arguments, groups, is_run)
+        or explain_value(arguments)
+    ):
+        raise ValueError(message)
+    return arguments
+
+
+def for_hydra(argument: str) -> str:
+    """Translates an override to Hydra's syntax."""
+    if argument.startswith("run_dir="):
+        return f"hydra.run.dir={argument.removeprefix('run_dir=')}"
+    if argument.partition("=")[0] in config_groups():
+        # Hydra takes the option's name for a number, and options are no numbers.
+        return _NUMBER.sub(r"'\g<0>'", argument)
+    if game := _GAME.fullmatch(argument):
+        return f"env.game='{game[1]}'"
+    return f"++{argument}" if free_form_parent(argument) else argument
+
+
+def options_first(arguments: Sequence[str]) -> list[str]:
+    """Options in front of the settings: hydra takes no settings behind an option that follows some."""
+    options, settings = _told_apart(arguments)
+    return [*options, *settings]
+
+
+def _told_apart(arguments: Sequence[str]) -> tuple[list[str], list[str]]:
+    """Options with their values, and settings."""
+    options: list[str] = []
+    settings: list[str] = []
+    remaining = iter(arguments)
+    for argument in remaining:
+        if not argument.startswith("-"):
+            settings.append(argument)
+            continue
+        options.append(argument)
+        value = next(remaining, None) if argument in _WITH_VALUE else None
+        if value is not None:
+            (settings if "=" in value else options).append(value)
+    return options, settings
+
+
+def with_recipe(settings: Sequence[str]) -> list[str]:
+    """`RECIPE` before settings that name no game, no recipe and no run."""
+    named = re.compile(r"[~+]*(env|env\.id|env\.game|experiment|resume)=")
+    return list(settings) if any(map(named.match, settings)) else [RECIPE, *settings]
+
+
+def with_adapter(arguments: Sequence[str]) -> list[str]:
+    """`env=gym` with an `env.id`, and `env=open_spiel` with an `env.game`, that come without a choice of `env`."""
+    if any(re.match(r"[~+]*(env|experiment|resume)=", argument) for argument in arguments):
+        return list(arguments)
+    for setting, adapter in (("env.id=", "env=gym"), ("env.game=", "env=open_spiel")):
+        if any(argument.startswith(setting) for argument in arguments):
+            return [adapter, *arguments]
+    return list(arguments)
+
+
+def explain_choice(
+    arguments: Sequence[str],
+    groups: Mapping[str, Sequence[str]],
+    is_run: Callable[[str], bool] | None = None,
+) -> str | None:
+    """What to type instead of the first `group=option` that there is not; None if all are there, or may be in folders of the user's."""
+    own_folders = {"-cd", "--config-dir", "-cp", "--config-path", "hydra.searchpath"}
+    if any(argument.partition("=")[0] in own_folders for argument in arguments):
+        return None
+    _, settings = _told_apart(arguments)
+    for argument in settings:
+        group, _, option = argument.partition("=")
+        if argument in set(setting_names(Config)) - {*groups}:
+            return f"{argument} has no value; write {argument}=..., without spaces"
+        if re.fullmatch(r"[\w./:-]+", argument):
+            kind = next((kind for kind in ("experiment", "env") if argument in groups[kind]), None)
+            if kind is None and Path(argument).is_dir() and is_run and is_run(argument):
+                kind = "resume"
+            hint = f"{kind}={argument}" if kind else "experiment=tictactoe or seed=1"
+            if _GYM_ID.fullmatch(argument):
+                hint = atari_setting(argument) or f"env=gym env.id={argument}"
+            return f"{argument!r} is neither a choice nor a setting; write {hint}"
+        if group not in groups or option in groups[group] or not re.fullmatch(r"[\w./:-]+", option):
+            continue
+        if option == "null":
+            continue
+        return f"there is no {group}={option}; {_instead(group, option, groups)}"
+    return None
+
+
+def atari_setting(environment_id: str) -> str | None:
+    """`env=atari env.game=space_invaders` for `ALE/SpaceInvaders-v5`; None for what is no game of Atari's."""
+    if not (found := _ATARI_ID.fullmatch(environment_id)):
+        return None
+    return f"env=atari env.game={re.sub(r'(?<!^)(?=[A-Z])', '_', found[1]).lower()}"
+
+
+def _instead(group: str, option: str, groups: Mapping[str, Sequence[str]]) -> str:
+    known = ", ".join(groups[group])
+    if option.endswith((".yaml", ".yml")) and (name := Path(option).stem) not in groups[group]:
+        return f"a custom file belongs in a directory such as my_conf/{group}/; select it with: -cd my_conf {group}={name}"
+    if group == "env" and (setting := atari_setting(option)):
+        return f"games of Atari are {setting}"
+    if group == "env" and _GYM_ID.fullmatch(option):
+        return f"environments of Gymnasium, and your own, are env=gym env.id={option}"
+    if near := difflib.get_close_matches(option, groups[group], n=2):
+        return f"did you mean {' or '.join(f'{group}={name}' for name in near)}? There are {known}"
+    if group == "env":
+        return (
+            f"a game of OpenSpiel's is env=open_spiel env.game={option}, one of Atari's env=atari env.game={option}. "
+            f"By themselves there are {known}"
+        )
+    if group == "experiment":
+        also = "" if option not in groups["env"] else f"the game alone is env={option}, and "
+        return f"{also}there are recipes for {known}; any other game is chosen by env=..."
+    return f"there are {known}"
