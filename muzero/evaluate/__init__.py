@@ -1,5 +1,5 @@
-"""The evaluation command: matches, episodes, solved positions, Elo ladders, Atari and videos."""
+"""Entry point of `muzero-evaluate`."""
 
-from muzero.evaluate.command import EvaluateArguments, describe, evaluate, main
+from muzero.cli.evaluate.command import EvaluateArguments, describe, evaluate, main
 
 __all__ = ["EvaluateArguments", "describe", "evaluate", "main"]

@@ -16,13 +16,13 @@ def main() -> None:
     """Entry point of the command."""
     with answered():
         with exit_on_interrupt():
-            from muzero.train.command import main
+            from muzero.cli.train import main
 
         main()
 
 
 def train(config: "Config") -> float | None:
-    """Train `config` to its end and say what came of it; see `muzero.train.command.train`."""
-    from muzero.train.command import train
+    """Train `config` to its end and say what came of it; see `muzero.cli.train.train`."""
+    from muzero.cli.train import train
 
     return train(config)

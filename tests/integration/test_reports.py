@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
+from muzero.cli.evaluate.command import conditions
 from muzero.config.compose import compose
-from muzero.evaluate.command import conditions
 from muzero.evaluation.arena import read_records
 from muzero.train import train
 from tests.integration import runs

@@ -12,12 +12,12 @@ import numpy as np
 import psutil
 import pytest
 
+from muzero.cli import train as command
 from muzero.config.compose import compose
 from muzero.metrics import strip_timing
 from muzero.runtime.build.components import Builder
 from muzero.runtime.child import ChildDied
 from muzero.runtime.collection import LocalGatherer, ProcessGatherer, Work
-from muzero.train import command
 from muzero.weights import to_arrays
 
 SMALL = ("experiment=tictactoe", "debug=smoke", "selfplay.num_games=8")

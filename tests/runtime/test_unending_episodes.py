@@ -5,8 +5,8 @@ import numpy as np
 import pytest
 from gymnasium import spaces
 
+from muzero.cli.evaluate.video import film_episode
 from muzero.config.compose import compose
-from muzero.evaluate.video import film_episode
 from muzero.metrics import read_rows
 from muzero.runtime.build.components import Builder
 from muzero.runtime.periodic_evaluation import evaluator, worker

@@ -8,9 +8,9 @@ from statistics import fmean
 from typing import TYPE_CHECKING, Any
 
 from muzero.cli.command import REQUIRED, answered, check_checkpoint, run_command
-from muzero.evaluate.ladder import LadderArguments, ladder
-from muzero.evaluate.positions import evaluate_at_positions, position_files
-from muzero.evaluate.video import film_episode
+from muzero.cli.evaluate.ladder import LadderArguments, ladder
+from muzero.cli.evaluate.positions import evaluate_at_positions, position_files
+from muzero.cli.evaluate.video import film_episode
 from muzero.storage.runs import results_folder, run_folder
 
 if TYPE_CHECKING:
@@ -62,7 +62,7 @@ def main() -> None:
     elif sys.argv[1:2] == ["atari"]:
         with answered():
             # torch is too slow to import for the other commands' `--help`.
-            from muzero.evaluate.atari import AtariArguments, evaluate_atari
+            from muzero.cli.evaluate.atari import AtariArguments, evaluate_atari
 
         run_command(
             evaluate_atari, AtariArguments, program="muzero-evaluate atari", arguments=sys.argv[2:]

@@ -1,0 +1,43 @@
+"""`muzero-check-env`: checks whether an environment is suitable for training."""
+
+import sys
+from collections.abc import Sequence
+
+from muzero.cli.command import answered, fail
+
+
+def main(arguments: Sequence[str] | None = None) -> None:
+    """Entry point of the command: `muzero-check-env env=gym env.id=my_games:MyGame-v0`."""
+    given = list(sys.argv[1:] if arguments is None else arguments)
+    if not given or {"-h", "--help"} & set(given):
+        print(
+            "muzero-check-env env=<kind> [env.<setting>=<value> ...]\n\n"
+            "Play random games of an environment and report what is wrong with it. Settings are "
+            "those of muzero-train:\n"
+            "  muzero-check-env env=open_spiel env.game=hex env.parameters.board_size=5\n"
+            "  muzero-check-env env=gym env.id=my_games:MyGame-v0 env.num_players=2"
+        )
+        return
+    with answered():
+        _check(given)
+
+
+def _check(settings: Sequence[str]) -> None:
+    """Prints the problems of the configured environment, and fails if there are any."""
+    from muzero.config.compose import compose
+    from muzero.envs.check import check_env, observation_warnings
+    from muzero.envs.registry import describe_env, make_spec
+
+    env = describe_env(compose(settings).env)
+    spec = make_spec(env)
+    for note in spec.notes:
+        print(f"{spec.name}: {note}")
+    problems = check_env(env)
+    for problem in problems:
+        print(f"- {problem}")
+    if problems:
+        fail(f"{env.kind}: {len(problems)} problem(s) found")
+    warnings = observation_warnings(env)
+    for warning in warnings:
+        print(f"- WARNING: {warning}")
+    print(f"{len(warnings)} warning(s); training is possible" if warnings else "no problem found")

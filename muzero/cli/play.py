@@ -1,0 +1,124 @@
+"""`muzero-play`: play against a trained agent, or watch it, in the terminal or a browser."""
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from muzero.cli.command import REQUIRED, check_checkpoint, run_command
+from muzero.storage.runs import run_folder
+
+if TYPE_CHECKING:
+    from muzero.play.episode import Episode
+    from muzero.play.session import Session
+
+
+@dataclass(kw_only=True, slots=True)
+class PlayArguments:
+    """Play against a trained agent in the terminal or a browser, and inspect its search."""
+
+    run: str = REQUIRED
+    """Run directory, `latest`, or a bundled agent such as `builtin:connect_four`.
+
+    You play board games and watch other environments.
+    """
+    web: bool = False
+    """Start the web UI instead of playing in the terminal.
+
+    Environments other than board games always use the web UI.
+    """
+    host: str = "127.0.0.1"
+    """Address for the web UI. There is no authentication, so anyone who can reach it can play."""
+    port: int = 8600
+    """Port for the web UI; 0 picks a free one."""
+    side: str = "first"
+    """Your side: `first`, `second`, `both`, or `watch` to let the agent play by itself."""
+    strength: str = "strong"
+    """Playing strength of the agent: `easy`, `medium` or `strong`."""
+    simulations: int | None = None
+    """Simulations per move; null uses the run's setting."""
+    checkpoint: str = "newest"
+    """`newest`, or `best` for the checkpoint with the best evaluation result during training."""
+    step: int | None = None
+    """Learner step of the checkpoint to load; null uses `checkpoint`."""
+    time_limit: float = 30.0
+    """Time limit per search in seconds. A search that reaches it uses the simulations so far."""
+    chance_seed: int = 0
+    """Seed for chance events in board games, and for the first episode that you watch."""
+    threads: int = 1
+    """Number of CPU threads for PyTorch."""
+
+
+def main() -> None:
+    """Entry point of the command."""
+    run_command(play, PlayArguments, program="muzero-play")
+
+
+def play(arguments: PlayArguments, overrides: list[str]) -> None:
+    """Load the agent and play until the user quits."""
+    # Imported here so that `--help` does not spend seconds loading PyTorch.
+    from muzero.config.schema import OpenSpielConfig
+    from muzero.config.validate import check_for_playing
+    from muzero.play.analyst import Analyst, RunCheckpoints
+    from muzero.play.episode import Episode
+    from muzero.play.errors import RequestError
+    from muzero.play.session import Session
+    from muzero.runtime.build.components import Builder
+    from muzero.runtime.build.devices import configure_torch
+    from muzero.runtime.fit import check_fit
+    from muzero.runtime.players import load_config_for_inference, open_checkpoint
+
+    check_checkpoint(arguments.checkpoint, arguments.step)
+    if arguments.chance_seed < 0:
+        raise ValueError(f"chance_seed={arguments.chance_seed} must be at least 0")
+    configure_torch(arguments.threads)
+    run_dir = run_folder(arguments.run)
+    config = load_config_for_inference(run_dir, overrides)
+    check_for_playing(config)
+    builder = Builder.of(config)
+    checkpoint = open_checkpoint(run_dir, arguments.step, best=arguments.checkpoint == "best")
+    check_fit(checkpoint, builder)
+    step = checkpoint.step
+    simulations = arguments.simulations
+    # Evaluation may use 0 simulations, which would leave no search to inspect.
+    if simulations is None:
+        simulations = config.evaluation.num_simulations or config.search.num_simulations
+    analyst = Analyst(builder, RunCheckpoints(run_dir), time_limit=arguments.time_limit)
+    seed = arguments.chance_seed
+    session: Session | Episode
+    try:
+        if isinstance(config.env, OpenSpielConfig):
+            session = Session(
+                analyst,
+                config.env,
+                side=arguments.side,
+                step=step,
+                num_simulations=simulations,
+                seed=seed,
+                strength=arguments.strength,
+            )
+        else:
+            session = Episode(analyst, step=step, num_simulations=simulations, seed=seed)
+    except RequestError as exc:  # report it as an invalid command-line argument
+        raise ValueError(str(exc)) from exc
+    session.warm_up()
+    print(
+        f"{config.env.name}, learner step {step}, {simulations} simulations per move; run "
+        f"{run_dir}",
+        flush=True,
+    )
+    try:
+        if arguments.web or isinstance(session, Episode):
+            _serve(session, arguments.host, arguments.port)
+        else:
+            from muzero.play.terminal import Terminal
+
+            Terminal(session).run()
+    except KeyboardInterrupt:
+        print()
+
+
+def _serve(session: "Session | Episode", host: str, port: int) -> None:
+    from muzero.play.web import PlayServer
+
+    with PlayServer(session, host, port) as server:
+        print(f"play at {server.url} (press Ctrl-C to stop)", flush=True)
+        server.serve_forever()
