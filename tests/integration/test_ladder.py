@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 
 from muzero import evaluate as command
+from muzero.cli.evaluate.ladder import spread
 from muzero.evaluation.arena import read_records
-from muzero.runtime.periodic_evaluation.ladder import spread
 from tests.integration.runs import train
 
 KEEPING = ("learner.num_steps=20", "runtime.checkpoint_interval=5", "runtime.checkpoints_kept=3")

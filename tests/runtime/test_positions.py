@@ -4,9 +4,9 @@ import threading
 
 import pytest
 
+from muzero.cli.evaluate import positions
 from muzero.config.compose import compose
 from muzero.runtime.child import ChildDied
-from muzero.runtime.periodic_evaluation import positions
 
 judges: list["Judge"] = []
 

@@ -5,7 +5,7 @@ import numpy as np
 import pytest
 from gymnasium import spaces
 
-from muzero.cli.evaluate.video import film_episode
+from muzero.cli.evaluate.command import record_episode
 from muzero.config.compose import compose
 from muzero.metrics import read_rows
 from muzero.runtime.build.components import Builder
@@ -87,5 +87,5 @@ def test_a_film_comes_to_an_end(tmp_path, monkeypatch, capsys):
     monkeypatch.setattr(evaluator, "STEP_LIMIT", 7)
     settings = ("env=gym", "env.id=Unending-v0", "debug=smoke", "evaluation.max_episode_steps=null")
     builder = Builder.of(compose(settings, run_dir=str(tmp_path)))
-    film_episode(builder, builder.network().state_dict(), 0, tmp_path / "film.gif", seed=1)
+    record_episode(builder, builder.network().state_dict(), 0, tmp_path / "film.gif", seed=1)
     assert "film.gif: 7 steps, score -7" in capsys.readouterr().out

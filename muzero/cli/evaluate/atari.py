@@ -7,33 +7,23 @@ from typing import Any
 
 import numpy as np
 
-from muzero.cli.command import REQUIRED, check_checkpoint
+from muzero.cli.command import check_checkpoint
+from muzero.cli.evaluate.arguments import AtariArguments
+from muzero.config.environments import AtariConfig
+from muzero.config.validate import check_for_playing
 from muzero.evaluation.aggregate import STATISTICS, FloatArray, stratified_interval
 from muzero.evaluation.atari_scores import human_normalised, published_agents
+from muzero.evaluation.ladder import can_draw
+from muzero.evaluation.profiles import write_profiles
+from muzero.host.durable import replace_file
+from muzero.runtime.build.components import Builder
+from muzero.runtime.build.devices import configure_torch
+from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator
+from muzero.runtime.players import acting_weights, load_config_for_inference, open_checkpoint
 from muzero.storage.runs import saved_run
 
 _SEED = 1  # not used by evaluations during training
 _STATISTIC_NAMES = {"iqm": "IQM", "optimality_gap": "optimality gap"}
-
-
-@dataclass(kw_only=True, slots=True)
-class AtariArguments:
-    """Score Atari runs: raw, human-normalised and aggregated over games, with 95 % intervals."""
-
-    runs: list[str] = REQUIRED
-    """Run directories. Several runs of one game count as its seeds."""
-    checkpoint: str = "newest"
-    """`newest`, or `best`: the checkpoint with the best evaluation during training. Published results use the newest."""
-    games: int = 100
-    """Complete games that each run plays."""
-    simulations: int | None = None
-    """Simulations per move; null uses the run's setting, and 0 plays without search."""
-    to: str = "runs/atari"
-    """Directory for `scores.json`, which caches the runs already scored, and for `profiles.png` (extra `plots`)."""
-    resamples: int = 10_000
-    """Number of bootstrap resamples."""
-    threads: int = 1
-    """CPU threads of torch."""
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -52,9 +42,6 @@ class RunScore:
 
 def evaluate_atari(arguments: AtariArguments, overrides: list[str]) -> None:
     """Plays the games and prints and saves the scores. The last output line is JSON."""
-    # torch is too slow to import for `--help`.
-    from muzero.runtime.build.devices import configure_torch
-
     check_checkpoint(arguments.checkpoint, None)
     if not arguments.runs or len(set(arguments.runs)) < len(arguments.runs):
         raise ValueError(f"runs={arguments.runs} must name at least one run, and each run once")
@@ -165,13 +152,6 @@ def published_figures(games: list[str]) -> dict[str, dict[str, object]]:
 
 def _scores(arguments: AtariArguments, overrides: list[str], file: Path) -> list[RunScore]:
     """Returns the scores of all runs. Those not yet in `file` are played and added one by one."""
-    from muzero.config.environments import AtariConfig
-    from muzero.config.validate import check_for_playing
-    from muzero.host.durable import replace_file
-    from muzero.runtime.build.components import Builder
-    from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator
-    from muzero.runtime.players import acting_weights, load_config_for_inference, open_checkpoint
-
     known = []
     if file.is_file():
         try:
@@ -227,9 +207,6 @@ def _scores(arguments: AtariArguments, overrides: list[str], file: Path) -> list
 
 def _draw(path: Path, scores: list[FloatArray], rng: np.random.Generator) -> str | None:
     """Plots the performance profiles. Without matplotlib, prints a hint and returns None."""
-    from muzero.evaluation.ladder import can_draw
-    from muzero.evaluation.profiles import write_profiles
-
     if not can_draw():
         print(
             "no profiles.png, since matplotlib is not installed: pip install "

@@ -2,15 +2,13 @@
 
 import json
 import sys
-from dataclasses import dataclass, replace
+from dataclasses import replace
 from pathlib import Path
 from statistics import fmean
 from typing import TYPE_CHECKING, Any
 
-from muzero.cli.command import REQUIRED, answered, check_checkpoint, run_command
-from muzero.cli.evaluate.ladder import LadderArguments, ladder
-from muzero.cli.evaluate.positions import evaluate_at_positions, position_files
-from muzero.cli.evaluate.video import film_episode
+from muzero.cli.command import check_checkpoint, run_command
+from muzero.cli.evaluate.arguments import AtariArguments, EvaluateArguments, LadderArguments
 from muzero.storage.runs import results_folder, run_folder
 
 if TYPE_CHECKING:
@@ -21,54 +19,28 @@ if TYPE_CHECKING:
 _FRESH_SEED = 1  # for a checkpoint that was selected by evaluations during training
 
 
-@dataclass(kw_only=True, slots=True)
-class EvaluateArguments:
-    """Evaluate a run's agent in matches or episodes. `muzero-evaluate ladder` rates checkpoints."""
-
-    run: str = REQUIRED
-    """Run directory, `latest`, or `builtin:connect_four` (an agent included in the package)."""
-    checkpoint: str = "newest"
-    """`newest`, or `best`: the checkpoint with the best evaluation during training, which is then evaluated on different games."""
-    step: int | None = None
-    """Learner step of the checkpoint; null uses `checkpoint`."""
-    seeds: list[int] | None = None
-    """Evaluation seeds that training does not use, such as [1,2,3]. Shows each result and their mean, min and max. null uses training's seed (with `checkpoint=best`: [1])."""
-    opponent: str | None = None
-    """`random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, or another run (a directory, or `builtin:connect_four`); null uses the run's opponents."""
-    games: int | None = None
-    """Games per opponent, or episodes; null uses the run's `evaluation.games`."""
-    simulations: int | None = None
-    """Simulations per move; null uses the run's setting, and 0 plays without search."""
-    exhaustive: bool | None = None
-    """For small games, evaluate all positions and all replies; null uses the run's setting."""
-    positions: Any = None
-    """File of connect four positions with exact scores, a list [a.txt,b.txt], or `builtin`. Measures the agent's mistakes at these positions instead of playing games (extra `solver`)."""
-    video: str | None = None
-    """File ending in .gif or .webp. Plays one episode and saves it as an animation that shows the search's value and action (Atari and Gymnasium; extra `plots`)."""
-    processes: int | None = None
-    """`positions`: number of parallel search processes; null uses one per core."""
-    baselines: bool = False
-    """Also evaluate the trained network without search, and the same search with an untrained network, to separate their contributions."""
-    threads: int = 1
-    """CPU threads of torch."""
-
-
 def main() -> None:
     """Entry point of the command, and of `muzero-evaluate ladder` and `muzero-evaluate atari`."""
     if sys.argv[1:2] == ["ladder"]:
         run_command(
-            ladder, LadderArguments, program="muzero-evaluate ladder", arguments=sys.argv[2:]
+            _ladder, LadderArguments, program="muzero-evaluate ladder", arguments=sys.argv[2:]
         )
     elif sys.argv[1:2] == ["atari"]:
-        with answered():
-            # torch is too slow to import for the other commands' `--help`.
-            from muzero.cli.evaluate.atari import AtariArguments, evaluate_atari
-
-        run_command(
-            evaluate_atari, AtariArguments, program="muzero-evaluate atari", arguments=sys.argv[2:]
-        )
+        run_command(_atari, AtariArguments, program="muzero-evaluate atari", arguments=sys.argv[2:])
     else:
         run_command(evaluate, EvaluateArguments, program="muzero-evaluate")
+
+
+def _ladder(arguments: LadderArguments, overrides: list[str]) -> None:
+    from muzero.cli.evaluate.ladder import ladder
+
+    ladder(arguments, overrides)
+
+
+def _atari(arguments: AtariArguments, overrides: list[str]) -> None:
+    from muzero.cli.evaluate.atari import evaluate_atari
+
+    evaluate_atari(arguments, overrides)
 
 
 def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
@@ -109,6 +81,8 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
     )
     print(conditions(config.env))
     if arguments.positions is not None:
+        from muzero.cli.evaluate.positions import evaluate_at_positions, position_files
+
         evaluate_at_positions(
             config,
             weights,
@@ -119,7 +93,7 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
         )
         return
     if arguments.video is not None:
-        film_episode(
+        record_episode(
             builder, weights, version, Path(arguments.video), seed=(seeds or [_FRESH_SEED])[0]
         )
         return
@@ -274,3 +248,20 @@ def conditions(env: Any) -> str:
 
     settings = {name: value for name, value in asdict(env).items() if name != "interface"}
     return "environment: " + ", ".join(f"{name}={value}" for name, value in settings.items())
+
+
+def record_episode(
+    builder: "Builder", weights: "dict[str, Tensor]", version: int, path: Path, *, seed: int
+) -> None:
+    """Plays one episode with these weights and saves it. The last output line is JSON."""
+    from muzero.evaluation.video import check_video, write_video
+    from muzero.runtime.periodic_evaluation.evaluator import limited_env
+
+    config = limited_env(builder)
+    check_video(path, config)
+    agent = builder.agent(1)
+    agent.model.load(weights, version)
+    video = write_video(path, config, agent, seed=seed)
+    print(f"wrote {path}: {len(video.values)} steps, score {video.score:g}")
+    final = {"video": str(path), "steps": len(video.values), "score": video.score}
+    print(json.dumps(final | {"learner_step": version, "seed": seed}))

@@ -1,45 +1,56 @@
 """`muzero-evaluate ladder`: Elo ratings of a run's checkpoints and of fixed players."""
 
 import json
-from dataclasses import dataclass, field
+import logging
+from collections.abc import Callable, Sequence
+from contextlib import suppress
+from pathlib import Path
 
-from muzero.cli.command import REQUIRED
+import numpy as np
+from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn
+from torch import Tensor
+
+from muzero.checkpoint import CheckpointError, CheckpointManager
+from muzero.cli.evaluate.arguments import LadderArguments
+from muzero.config.environments import OpenSpielConfig
+from muzero.config.schema import Config
+from muzero.config.validate import check_for_playing
+from muzero.envs.open_spiel import load_game
+from muzero.evaluation.arena import MatchResult, draw_setups, play_games, slug, write_records
+from muzero.evaluation.base import Player
+from muzero.evaluation.evaluator import make_opponent
+from muzero.evaluation.ladder import (
+    Entrant,
+    Ladder,
+    as_table,
+    can_draw,
+    make_schedule,
+    write_csv,
+    write_png,
+)
+from muzero.evaluation.players import AgentPlayer
+from muzero.metrics.progress import shared_console
+from muzero.runtime.build.components import Builder
+from muzero.runtime.build.devices import configure_torch
+from muzero.runtime.build.seeds import Role, role_number
+from muzero.runtime.players import (
+    acting_weights,
+    agent_player,
+    load_config_for_inference,
+    load_player,
+)
 from muzero.storage.runs import results_folder, run_folder
 
+logger = logging.getLogger(__name__)
 
-@dataclass(kw_only=True, slots=True)
-class LadderArguments:
-    """Rate a run's checkpoints and fixed players by playing them against each other."""
+_MAX_ROWS = 256
+_LADDER_BRANCH = 2**31  # of the evaluation seed; training and `seeds=...` use others
 
-    run: str = REQUIRED
-    """Run directory. `evaluation/elo.csv` and, with the extra `plots`, `evaluation/elo.png` are written there."""
-    checkpoints: int = 8
-    """Number of checkpoints to rate, spread evenly over the steps (`runtime.checkpoint_keep_interval` keeps checkpoints from all of training)."""
-    players: list[str] = field(default_factory=lambda: ["random", "rollout:100"])
-    """Fixed players: `random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, or other runs (directories, or `builtin:connect_four`)."""
-    anchor: str = "random"
-    """The player rated 0: one of `players`, or a checkpoint such as `"step 2000"`."""
-    games: int = 40
-    """Games per pairing, with sides swapped. Each checkpoint plays the next two, and each fixed player plays three checkpoints."""
-    simulations: int | None = None
-    """Simulations per move of the checkpoints; null uses the run's setting, and 0 plays without search."""
-    threads: int = 1
-    """CPU threads of torch."""
+Report = Callable[[int, int, str], None]
 
 
 def ladder(arguments: LadderArguments, overrides: list[str]) -> None:
     """Plays the ladder and prints and saves the ratings. The last output line is JSON."""
-    from rich.progress import BarColumn, MofNCompleteColumn, Progress, TextColumn
-
-    from muzero.config.validate import check_for_playing
-    from muzero.evaluation.ladder import as_table, can_draw, write_csv, write_png
-    from muzero.metrics.progress import shared_console
-    from muzero.runtime.build.devices import configure_torch
-    from muzero.runtime.periodic_evaluation.ladder import play_ladder
-
-    # Imported here because torch is too slow to import for `--help`.
-    from muzero.runtime.players import load_config_for_inference
-
     for name in ("checkpoints", "games"):
         if getattr(arguments, name) < 1:
             raise ValueError(f"{name}={getattr(arguments, name)} must be at least 1")
@@ -99,3 +110,118 @@ def ladder(arguments: LadderArguments, overrides: list[str]) -> None:
         "png": str(picture) if drawn else None,
     }
     print(json.dumps(final))
+
+
+def play_ladder(
+    config: Config,
+    run_dir: Path,
+    *,
+    max_checkpoints: int,
+    players: Sequence[str],
+    anchor: str,
+    games: int,
+    folder: Path,
+    on_progress: Report | None = None,
+) -> Ladder:
+    """Plays all pairings of `make_schedule` and counts the distinct games.
+
+    Each pairing has its own openings, sampled as in evaluation (`evaluation.max_opening_moves`),
+    and each opening is played once from each side.
+
+    Args:
+        config: The run's config. Its `evaluation` section determines how the checkpoints play.
+        run_dir: The run directory.
+        max_checkpoints: Maximum number of checkpoints, spread evenly from oldest to newest.
+        players: Fixed players, as in `evaluation.opponents`.
+        anchor: The player rated 0: one of `players`, or a checkpoint name such as `step 2000`.
+        games: Games per pairing.
+        folder: Directory to write the games to, one file per pairing.
+        on_progress: Called with the pairings done, the total, and the name of the next pairing.
+
+    Raises:
+        ValueError: The game is not a two-player OpenSpiel game, there is no intact checkpoint, a
+            player is unknown, or there are fewer than two entrants.
+    """
+    builder = Builder.of(config)
+    if not isinstance(config.env, OpenSpielConfig) or builder.spec.num_players != 2:
+        raise ValueError(
+            "a ladder needs a game of OpenSpiel for two players, and the run plays "
+            f"{builder.spec.name}"
+        )
+    game = load_game(config.env)
+    fixed: dict[str, Player] = {name: make_opponent(name, game, load_player) for name in players}
+    checkpoints = _load_checkpoints(run_dir, max_checkpoints, builder)
+    entrants = [Entrant(f"step {step}", step) for step in checkpoints]
+    entrants += [Entrant(name) for name in players]
+    if len(entrants) < 2:
+        raise ValueError(f"{run_dir} has one checkpoint, and players=[] is empty: nobody to play")
+    ladder = Ladder(entrants, anchor)
+    seats = [_Seat(builder, checkpoints) for _ in range(2)]
+    for old in folder.glob("games_*.jsonl"):
+        with suppress(OSError):  # the directory may be read-only
+            old.unlink()  # from an earlier ladder, possibly with other players
+    schedule = make_schedule(entrants)
+    for number, (first, second) in enumerate(schedule):
+        names = entrants[first].name, entrants[second].name
+        if on_progress is not None:
+            on_progress(number, len(schedule), " - ".join(names))
+        sides = [
+            fixed[entrant.name] if entrant.learner_step is None else seat.take(entrant.learner_step)
+            for seat, entrant in zip(seats, (entrants[first], entrants[second]), strict=True)
+        ]
+        setups = draw_setups(
+            game,
+            games=games,
+            max_opening_moves=config.evaluation.max_opening_moves,
+            seed=role_number(config, Role.EVALUATION, _LADDER_BRANCH, number),
+        )
+        limit = config.evaluation.max_episode_steps
+        result = MatchResult(play_games(sides[0], sides[1], game, setups, max_moves=limit))
+        write_records(folder / f"games_{slug(names[0])}_{slug(names[1])}.jsonl", result.records)
+        ladder.add(first, second, result.distinct())
+    if on_progress is not None:
+        on_progress(len(schedule), len(schedule), "")
+    return ladder
+
+
+class _Seat:
+    """One side of a match, which can load any of the checkpoints."""
+
+    def __init__(
+        self, builder: Builder, checkpoints: dict[int, tuple[dict[str, Tensor], int]]
+    ) -> None:
+        self._checkpoints, self._agent = checkpoints, builder.agent(_MAX_ROWS)
+        self._player = agent_player(builder, self._agent)
+        self._step: int | None = None
+
+    def take(self, step: int) -> AgentPlayer:
+        if step != self._step:
+            self._agent.model.load(*self._checkpoints[step])
+            self._step = step
+        return self._player
+
+
+def spread(steps: Sequence[int], count: int) -> list[int]:
+    """Returns at most `count` steps at evenly spaced indices, always including the last."""
+    if count >= len(steps):
+        return list(steps)
+    if count == 1:
+        return [steps[-1]]
+    places = np.linspace(0, len(steps) - 1, count).round().astype(int)
+    return [steps[place] for place in places.tolist()]
+
+
+def _load_checkpoints(
+    run_dir: Path, count: int, builder: Builder
+) -> dict[int, tuple[dict[str, Tensor], int]]:
+    """Returns the weights and version by step. Damaged checkpoints are logged and skipped."""
+    manager = CheckpointManager(run_dir / "checkpoints", owner=False)
+    weights: dict[int, tuple[dict[str, Tensor], int]] = {}
+    for step in spread(manager.steps(), count):
+        try:
+            weights[step] = acting_weights(manager.load(step), builder)
+        except CheckpointError as error:
+            logger.warning("Left out a damaged checkpoint: %s", error)
+    if not weights:
+        raise ValueError(f"{run_dir} has no checkpoint that can be used")
+    return weights
