@@ -18,9 +18,9 @@ from muzero.runtime.collection import LocalGatherer
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, as_metrics, objective
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
 from muzero.runtime.periodic_evaluation.worker import (
+    BackgroundEvaluation,
+    BlockingEvaluation,
     Evaluated,
-    EvaluationBeside,
-    EvaluationInTurn,
     Task,
 )
 from muzero.runtime.players import open_checkpoint
@@ -86,7 +86,7 @@ def late(monkeypatch):
     """Those that runs have made, the newest last."""
     made = []
     monkeypatch.setattr(
-        "muzero.runtime.periodic_evaluation.outcomes.EvaluationInTurn",
+        "muzero.runtime.periodic_evaluation.outcomes.BlockingEvaluation",
         lambda builder: made.append(LateEvaluation(builder)) or made[-1],
     )
     return made
@@ -232,7 +232,7 @@ def test_a_killed_process_costs_one_evaluation(tmp_path):
     def task(step: int) -> Task:
         return Task(step, weights, tmp_path / str(step), False)
 
-    beside, here = EvaluationBeside(config), EvaluationInTurn(builder)
+    beside, here = BackgroundEvaluation(config), BlockingEvaluation(builder)
     try:
         beside.prepare()
         assert beside.begin(task(1)) is None
@@ -256,7 +256,7 @@ def test_an_outcome_that_has_come_in_is_not_lost_with_the_process(tmp_path):
     """It dies between its answer and the task that waits."""
     config = compose([*SMALL, *SMOKE])
     weights = to_arrays(Builder.of(config).network().state_dict())
-    beside = EvaluationBeside(config)
+    beside = BackgroundEvaluation(config)
     try:
         beside.prepare()
         for step in (1, 2):

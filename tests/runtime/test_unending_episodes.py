@@ -68,14 +68,14 @@ def test_an_environment_that_cuts_its_episodes_itself_is_not_said_to_be_endless(
 
 
 def test_a_due_checkpoint_is_saved_before_an_evaluation_that_may_take_long(tmp_path, monkeypatch):
-    saved, examine = [], worker.Examiner.evaluate
+    saved, examine = [], worker.EvaluationWorker.evaluate
 
     def evaluated(self, task):
         runtime.checkpoints.wait()  # a thread writes it meanwhile
         saved.append((task.step, open_checkpoint(tmp_path).step))
         return examine(self, task)
 
-    monkeypatch.setattr(worker.Examiner, "evaluate", evaluated)
+    monkeypatch.setattr(worker.EvaluationWorker, "evaluate", evaluated)
     runtime = make(tmp_path)
     runtime.train()
     assert saved == [(10, 10), (20, 20)]

@@ -54,7 +54,7 @@ class RunEvaluator:
 
             self._game = load_game(env)
             self._player = agent_player(builder, self._agent)
-            self._rivals = {
+            self._opponents = {
                 name: make_opponent(name, self._game, load_player)
                 for name in self._config.opponents
             }
@@ -94,7 +94,7 @@ class RunEvaluator:
         if self._board:
             return evaluate_opponents(
                 self._player,
-                self._rivals,
+                self._opponents,
                 self._game,
                 games=config.games,
                 max_opening_moves=config.max_opening_moves,

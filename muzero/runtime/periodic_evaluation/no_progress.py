@@ -16,9 +16,9 @@ from muzero.evaluation.episodes import evaluate_episodes
 from muzero.runtime.build.components import Builder
 from muzero.runtime.periodic_evaluation.evaluator import limited_env
 
-SHARE = 3
-"""Warnings start after 1 / `SHARE` of the run."""
-LEAST_STEPS = 500
+START_DIVISOR = 3
+"""Warnings start after 1 / `START_DIVISOR` of the run."""
+MIN_STEPS = 500
 """No warning is given before this learner step."""
 _ADVICE = (
     "it is no better than random moves. First check the environment with muzero-check-env and the "
@@ -27,15 +27,15 @@ _ADVICE = (
 )
 
 
-class Doubt:
+class ProgressCheck:
     """Warns if the agent has learned nothing after a third of the run."""
 
     def __init__(self, builder: Builder) -> None:
         self._builder = builder
 
-    def look(self, step: int, reports: Sequence[Mapping[str, Any]]) -> str | None:
+    def warning(self, step: int, reports: Sequence[Mapping[str, Any]]) -> str | None:
         """Returns a warning if the reports of a learner step are no better than random play."""
-        if step < max(LEAST_STEPS, self._builder.config.learner.num_steps / SHARE):
+        if step < max(MIN_STEPS, self._builder.config.learner.num_steps / START_DIVISOR):
             return None
         for report in reports:
             if "episodes" in report:

@@ -18,10 +18,10 @@ from muzero.runtime.periodic_evaluation.evaluator import (
     too_few_distinct,
 )
 from muzero.runtime.periodic_evaluation.worker import (
+    BackgroundEvaluation,
+    BlockingEvaluation,
     Evaluated,
     Evaluation,
-    EvaluationBeside,
-    EvaluationInTurn,
     Task,
 )
 from muzero.weights import Arrays, to_arrays
@@ -39,7 +39,7 @@ def make_evaluation(builder: Builder) -> Evaluation | None:
     if builder.config.evaluation.games == 0:
         return None
     overlaps = builder.config.runtime.overlap
-    return EvaluationBeside(builder.config) if overlaps else EvaluationInTurn(builder)
+    return BackgroundEvaluation(builder.config) if overlaps else BlockingEvaluation(builder)
 
 
 class Evaluations:
@@ -49,7 +49,7 @@ class Evaluations:
     evaluates those steps first, and keeps comparing with the best result of the whole run.
 
     Args:
-        tell: Logs a message to the user at the given log level.
+        log: Logs a message to the user at the given log level.
         evaluation: The evaluation runner; None if evaluation is off.
     """
 
@@ -59,10 +59,10 @@ class Evaluations:
         run_dir: Path,
         checkpoints: CheckpointManager,
         metrics: MetricsLogger,
-        tell: Callable[[str, int], None],
+        log: Callable[[str, int], None],
         evaluation: Evaluation | None,
     ) -> None:
-        self._config, self._run_dir, self._tell = config, run_dir, tell
+        self._config, self._run_dir, self._log = config, run_dir, log
         self._checkpoints, self._metrics = checkpoints, metrics
         self._evaluation = evaluation
         self.newest_step = -1
@@ -89,18 +89,18 @@ class Evaluations:
         """Submits a learner step's weights. Its checkpoint is kept until the result arrives."""
         if self._evaluation is None:
             return
-        self._tell(f"evaluating learner step {step}", logging.INFO)
+        self._log(f"evaluating learner step {step}", logging.INFO)
         folder = self._run_dir / "evaluation" / f"step_{step:08d}"
         try:
             lost = self._evaluation.begin(Task(step, weights, folder, self._metrics.shows_images))
             if lost is not None:
-                self._tell(
+                self._log(
                     f"learner step {lost} is not evaluated: evaluations take longer than "
                     "evaluation.interval",
                     logging.WARNING,
                 )
         except ChildDied as error:
-            self._tell(str(error), logging.WARNING)
+            self._log(str(error), logging.WARNING)
         self._checkpoints.awaited = frozenset(self.due)
 
     def take(
@@ -118,7 +118,7 @@ class Evaluations:
         try:
             found = self._evaluation.take(waits=waits)
         except ChildDied as error:
-            self._tell(str(error), logging.WARNING)
+            self._log(str(error), logging.WARNING)
         if found is not None:
             self.has_news = True
             if self._record(*found):
@@ -159,7 +159,7 @@ class Evaluations:
                 saved = checkpoint if step == checkpoint.step else self._checkpoints.load(step)
                 self.begin(step, to_arrays(saved.tensors("acting")))
             except CheckpointError as error:
-                self._tell(f"learner step {step} is not evaluated: {error}", logging.WARNING)
+                self._log(f"learner step {step} is not evaluated: {error}", logging.WARNING)
 
     def _record(self, step: int, evaluated: Evaluated) -> bool:
         """Records the result of a learner step and returns whether it is the best so far."""
@@ -170,10 +170,10 @@ class Evaluations:
         for problem in (
             *(cut_short(report) for report in evaluated.reports),
             too_few_distinct(evaluated.reports, self._config),
-            evaluated.doubt,
+            evaluated.warning,
         ):
             if problem is not None:
-                self._tell(problem, logging.WARNING)
+                self._log(problem, logging.WARNING)
         reached = objective(self.newest)
         if reached is None or (self._best is not None and reached <= self._best):
             return False
@@ -185,9 +185,9 @@ class Evaluations:
         try:
             self._checkpoints.wait()  # it may still be being written
         except CheckpointError as error:
-            self._tell(str(error), logging.WARNING)
+            self._log(str(error), logging.WARNING)
         try:
             if step in self._checkpoints.steps():
                 self._checkpoints.mark_best(step)
         except CheckpointError as error:
-            self._tell(str(error), logging.WARNING)
+            self._log(str(error), logging.WARNING)

@@ -14,7 +14,7 @@ from muzero.evaluation.pictures import PolicyPictures
 from muzero.runtime.build.components import Builder
 from muzero.runtime.child import Child, ChildDied
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, make_pictures
-from muzero.runtime.periodic_evaluation.no_progress import Doubt
+from muzero.runtime.periodic_evaluation.no_progress import ProgressCheck
 from muzero.runtime.signals import interruptible
 from muzero.weights import Arrays, to_tensors
 
@@ -32,7 +32,7 @@ class Evaluated:
     """The reports of `RunEvaluator.evaluate`."""
     picture: Image | None
     """`[H, W, 3]` image of the policies; None if not requested or the game has no grid."""
-    doubt: str | None = None
+    warning: str | None = None
     """The no-progress warning, if there is one."""
 
 
@@ -48,7 +48,7 @@ class Task(NamedTuple):
     """Whether to render the policy image."""
 
 
-class Examiner:
+class EvaluationWorker:
     """Evaluation worker: evaluates weights and renders their policies.
 
     Raises:
@@ -57,7 +57,7 @@ class Examiner:
 
     def __init__(self, builder: Builder) -> None:
         self._builder = builder
-        self._evaluator, self._doubt = RunEvaluator(builder), Doubt(builder)
+        self._evaluator, self._progress = RunEvaluator(builder), ProgressCheck(builder)
 
     def evaluate(self, task: Task) -> Evaluated:
         """Runs the evaluation, renders the policy image if requested, and checks for progress."""
@@ -65,7 +65,7 @@ class Examiner:
         reports = self._evaluator.evaluate(weights, task.step, task.folder)
         pictures = self._pictures if task.draws else None
         picture = None if pictures is None else pictures.draw(weights, task.step)
-        return Evaluated(reports, picture, self._doubt.look(task.step, reports))
+        return Evaluated(reports, picture, self._progress.warning(task.step, reports))
 
     @cached_property
     def _pictures(self) -> PolicyPictures | None:
@@ -130,12 +130,12 @@ class Evaluation:
         self._working, self._waiting = task, None
 
 
-class EvaluationInTurn(Evaluation):
+class BlockingEvaluation(Evaluation):
     """Evaluates in this process when the result is requested, blocking training."""
 
     def __init__(self, builder: Builder) -> None:
         super().__init__()
-        self._examiner = Examiner(builder)
+        self._worker = EvaluationWorker(builder)
 
     def take(self, *, waits: bool = False) -> tuple[int, Evaluated] | None:
         """Runs the pending task, if there is one, and returns its learner step and result."""
@@ -143,12 +143,12 @@ class EvaluationInTurn(Evaluation):
         if self._working is None:
             return None
         with interruptible():
-            evaluated = self._examiner.evaluate(self._working)
+            evaluated = self._worker.evaluate(self._working)
         step, self._working = self._working.step, None
         return step, evaluated
 
 
-class EvaluationBeside(Evaluation):
+class BackgroundEvaluation(Evaluation):
     """Evaluates concurrently with training, in a process with lower CPU priority."""
 
     def __init__(self, config: Config) -> None:
@@ -200,6 +200,9 @@ class EvaluationBeside(Evaluation):
         )
 
 
-def service(config: Config) -> Examiner:
+def service(config: Config) -> EvaluationWorker:
     """Creates the object that serves requests in the evaluation process; see `Child`."""
-    return Examiner(Builder.of(config))
+    return EvaluationWorker(Builder.of(config))
+
+
+Examiner = EvaluationWorker  # former name
