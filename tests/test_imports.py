@@ -47,7 +47,7 @@ def test_every_module_has_its_layer() -> None:
     (layers,) = [
         contract["layers"] for contract in contracts["contracts"] if contract["type"] == "layers"
     ]
-    named = {name.strip(" ()") for layer in layers for name in layer.split("|")}
+    named = {name.strip(" ()") for layer in layers for name in layer.replace(":", "|").split("|")}
     found = {
         f"muzero.{path.stem}"
         for path in (ROOT / "muzero").iterdir()

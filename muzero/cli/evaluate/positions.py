@@ -96,11 +96,11 @@ def evaluate_at_positions(
             processes=processes,
             on_progress=lambda done, total: bar.update(task, completed=done, total=total),
         )
-    for name, report in reports.items():
-        print(f"{name}: {report['positions']} positions")
+    for name, result in reports.items():
+        print(f"{name}: {result['positions']} positions")
         for who in ("network", "search"):
-            if who in report:
-                print(f"  {describe(who, report[who], report['positions'])}")
+            if who in result:
+                print(f"  {describe(who, result[who], result['positions'])}")
     print(json.dumps({"files": reports, "simulations": num_simulations}))
 
 
