@@ -14,7 +14,7 @@ from safetensors.torch import load
 from muzero import load_agent
 from muzero.checkpoint import CheckpointManager
 from muzero.storage.runs import results_folder, run_folder, saved_run
-from tests.config.mock_hub import Files, MockHub, commit_of
+from tests.storage.mock_hub import Files, MockHub, commit_of
 
 CHECKPOINT = "checkpoints/step_00060000"
 WEIGHTS, MANIFEST = f"{CHECKPOINT}/acting.safetensors", f"{CHECKPOINT}/MANIFEST.json"
