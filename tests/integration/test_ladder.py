@@ -74,7 +74,7 @@ def test_a_ladder_rates_checkpoints_and_fixed_players(run_dir, steps, capsys, mo
 
 
 def test_without_matplotlib_the_csv_alone_is_written(run_dir, steps, capsys, monkeypatch):
-    monkeypatch.setattr("muzero.evaluation.ladder.can_draw", lambda: False)
+    monkeypatch.setattr("muzero.cli.evaluate.ladder.can_draw", lambda: False)
     arguments = (f"run={run_dir}", "games=4", "players=[random]", "checkpoints=2", "simulations=0")
     result, printed = ladder(capsys, monkeypatch, *arguments)
     assert result["png"] is None and not (run_dir / "evaluation" / "elo.png").exists()

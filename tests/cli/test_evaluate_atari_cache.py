@@ -6,12 +6,11 @@ from typing import Any
 
 import pytest
 
+from muzero.cli.evaluate import atari
 from muzero.config.compose import compose
 from muzero.config.store import save_config
 from muzero.evaluate.atari import AtariArguments, evaluate_atari
-from muzero.runtime import players
 from muzero.runtime.build.components import Builder
-from muzero.runtime.periodic_evaluation import evaluator
 
 
 @pytest.fixture
@@ -28,10 +27,10 @@ def played(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[int]:
             return [{"mean": float(self.seed)}]
 
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(evaluator, "RunEvaluator", Evaluator)
+    monkeypatch.setattr(atari, "RunEvaluator", Evaluator)
     monkeypatch.setattr(Builder, "of", lambda config: config)
-    monkeypatch.setattr(players, "open_checkpoint", lambda *_, **__: SimpleNamespace())
-    monkeypatch.setattr(players, "acting_weights", lambda *_: ({}, 100))
+    monkeypatch.setattr(atari, "open_checkpoint", lambda *_, **__: SimpleNamespace())
+    monkeypatch.setattr(atari, "acting_weights", lambda *_: ({}, 100))
     return seeds
 
 
