@@ -17,7 +17,6 @@ import numpy.typing as npt
 from mcts.jit import compiled
 from muzero.envs.base import EnvSpec
 from muzero.replay.episode import AS_POLICY, UNKNOWN, Segment, with_newer_columns
-from muzero.replay.streaming import copy_past_caches
 from muzero.replay.targets import Moves, Positions
 
 IndexArray = npt.NDArray[np.int64]
@@ -201,7 +200,7 @@ class Storage:
             "times_sampled": 0,
         }
         for ring, part in self._spans(start, length):
-            copy_past_caches(self.columns["frame"][ring], segment.frame[part])
+            np.copyto(self.columns["frame"][ring], segment.frame[part])
             for name, values in rows.items():
                 self.columns[name][ring] = values[part]
             for name, value in constants.items():
