@@ -1,8 +1,9 @@
-"""An auxiliary loss that decodes unrolled latent states: `python auxiliary_loss.py`."""
+"""An auxiliary loss with targets from the environment's `info`: `python auxiliary_loss.py`."""
 
 import math
 import sys
 
+import gymnasium
 from torch import nn
 
 import muzero
@@ -10,32 +11,44 @@ from muzero.learner import AuxiliaryLoss
 from muzero.network import EncoderNetwork
 
 
-class Reconstruction(AuxiliaryLoss):
-    """Squared error between the decoded latent state of each step and the real observation."""
+class CartPoleWithTip(gymnasium.Wrapper):
+    """Reports the position of the pole's tip, which is not part of the observation."""
 
-    needs_next_observation = True
+    def __init__(self, render_mode=None):
+        super().__init__(gymnasium.make("CartPole-v1", render_mode=render_mode))
 
-    def __init__(self, latent_size, observation_size, weight):
+    def step(self, action):
+        observation, reward, terminated, truncated, info = self.env.step(action)
+        x, _, angle, _ = observation
+        tip = [x + math.sin(angle), math.cos(angle)]
+        return observation, reward, terminated, truncated, {**info, "tip": tip}
+
+
+class PredictTip(AuxiliaryLoss):
+    """Squared error of the tip's position, predicted from each unrolled latent state."""
+
+    info_keys = ("tip",)
+
+    def __init__(self, latent_size, weight):
         super().__init__(weight)
-        self.decoder = nn.Linear(latent_size, observation_size)
+        self.head = nn.Linear(latent_size, 2)
 
     def forward(self, network, unrolled, inputs):
-        predicted = self.decoder(unrolled.latents[1:])  # [K, B, observation_size]
-        target = network.scaled(inputs.next_observation, predicted.dtype).reshape(predicted.shape)
-        return (predicted - target).square().mean(-1), inputs.observation_mask
+        predicted = self.head(unrolled.latents[1:])  # [K, B, 2], the states after the K actions
+        return (predicted - inputs.info["tip"]).square().mean(-1), inputs.info_mask
 
 
-class ReconstructingNetwork(EncoderNetwork):
-    """The built-in MLP network with a decoder."""
+class TipNetwork(EncoderNetwork):
+    """The built-in MLP network with the extra head."""
 
     def __init__(self, spec, *, weight=5.0, **options):
         size = math.prod(spec.observation_shape)
         super().__init__(spec, encoder=nn.Flatten(), num_features=size, **options)
-        self.auxiliary_losses["reconstruction"] = Reconstruction(self.latent_shape[0], size, weight)
+        self.auxiliary_losses["tip"] = PredictTip(self.latent_shape[0], weight)
 
 
 if __name__ == "__main__":
-    settings = ("experiment=cartpole", "learner.next_observations=true", "learner.num_steps=500")
-    run = muzero.train(*settings, *sys.argv[1:], network=ReconstructingNetwork)
-    errors = [x for x in run.metrics["learner/reconstruction_loss"] if math.isfinite(x)]
-    print(f"reconstruction loss: {errors[0]:.4f} at first, {errors[-1]:.4f} at the end")
+    settings = ("env.info_keys=[tip]", "learner.num_steps=500", *sys.argv[1:])
+    run = muzero.train(*settings, env=CartPoleWithTip, network=TipNetwork)
+    errors = [x for x in run.metrics["learner/tip_loss"] if math.isfinite(x)]
+    print(f"tip loss: {errors[0]:.4f} at first, {errors[-1]:.4f} at the end")

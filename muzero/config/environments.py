@@ -83,6 +83,8 @@ class GymConfig(EnvConfig):
     """Each action is played so many times in a row, which counts as one step; null lets a new run choose it."""
     stochastic: bool | None = False
     """Whether the same move at the same observation may end differently, so that a new run learns what chance does (`network.num_chance_codes`); null finds out by random moves."""
+    info_keys: list[str] = field(default_factory=list)
+    """Entries of the `info` returned by `step` to store in the replay buffer, as targets for [auxiliary losses](extending.md#auxiliary-losses). Each must be a number or an array of fixed shape."""
     max_restarts: int = limited(0, AT_LEAST_0)
     """So many times a game whose environment raises an error begins anew, with a warning; after that the run ends."""
 

@@ -16,6 +16,7 @@ from muzero.envs.symmetry import Symmetries
 FloatArray = npt.NDArray[np.float32]
 IntArray = npt.NDArray[np.int32]
 BoolArray = npt.NDArray[np.bool_]
+InfoShapes = tuple[tuple[str, tuple[int, ...]], ...]
 IS_ALLOWED = "is_allowed"
 """Log record attribute that marks a warning about something the user's settings allow."""
 
@@ -63,6 +64,8 @@ class EnvSpec:
     """Lowest and highest undiscounted episode return for one player; None if unknown."""
     max_episode_steps: int | None = None
     """Upper bound on the episode length in steps; None if unknown."""
+    info_shapes: InfoShapes = ()
+    """Key and shape of each `info` entry that is stored as a target (`env.info_keys`)."""
     symmetries: Symmetries | None = field(default=None, compare=False)
     """Board symmetries that leave the game unchanged; None if none are known."""
     notes: tuple[str, ...] = field(default=(), compare=False)
@@ -102,6 +105,11 @@ class EnvSpec:
         return (self.frame_shape[0] * self.num_stacked_frames, *self.frame_shape[1:])
 
     @property
+    def info_size(self) -> int:
+        """Total number of values in the stored `info` entries of one step."""
+        return sum(prod(shape) for _, shape in self.info_shapes)
+
+    @property
     def newest_chance_channels(self) -> tuple[int, ...]:
         """`chance_channels` of the newest frame of a stacked observation."""
         oldest = self.frame_shape[0] * (self.num_stacked_frames - 1)
@@ -113,8 +121,8 @@ class TimeStep:
     """A batch after a step or a reset. Games whose episode ended have already been reset.
 
     `frame`, `legal` and `to_play` describe the position to be played next. `reward`, `terminated`,
-    `truncated`, `score` and `final_*` describe the move just made. The caller owns the arrays: an
-    environment never writes to an array it has returned.
+    `truncated`, `score`, `info` and `final_*` describe the move just made. The caller owns the
+    arrays: an environment never writes to an array it has returned.
     """
 
     frame: npt.NDArray[Any]
@@ -139,6 +147,11 @@ class TimeStep:
     """
     final_to_play: IntArray | None = None
     """`[B]` player to move at `final_frame`; valid under the same conditions."""
+    info: FloatArray | None = None
+    """`[B, EnvSpec.info_size]` flattened `info` entries of the last move; NaN where unknown.
+
+    None after a reset, and if no entries are stored.
+    """
 
     @classmethod
     def standing(cls, frame: npt.NDArray[Any], legal: BoolArray, to_play: IntArray) -> "TimeStep":

@@ -180,6 +180,7 @@ def _faults(spec: EnvSpec, batch_size: int, step: TimeStep) -> list[str]:
         "truncated": (row, np.bool_),
         "final_frame": frame,
         "final_to_play": (row, np.int32),
+        "info": ((batch_size, spec.info_size), np.float32),
     }
     faults = []
     for name, array in _arrays(step).items():
@@ -188,7 +189,7 @@ def _faults(spec: EnvSpec, batch_size: int, step: TimeStep) -> list[str]:
             faults.append(
                 f"{name} is {array.dtype} {array.shape}, it must be {np.dtype(dtype)} {shape}"
             )
-        if array.dtype.kind == "f" and not np.isfinite(array).all():
+        if name != "info" and array.dtype.kind == "f" and not np.isfinite(array).all():
             faults.append(f"{name} holds a value that is not finite")
     if not step.legal.any(axis=-1).all():
         faults.append("a position has no legal action")

@@ -86,6 +86,7 @@ def _inspect(config: GymConfig) -> tuple[EnvSpec, GymFrames]:
         turn_order=turn_order,
         return_bounds=None if bounds is None else (bounds[0] * scale, bounds[1] * scale),
         max_episode_steps=min(limits, default=None),
+        info_shapes=() if env.info_reader is None else env.info_reader.shapes,
         notes=tuple(env.frames.notes),
         warnings=tuple(env.warnings),
     )
@@ -133,7 +134,7 @@ class GymEnv:
         """
         before, actions = self._now, np.asarray(actions)
         check_actions(self.spec, before.legal, actions)
-        after, (reward, terminated, truncated) = self._rows.step(actions)
+        after, (reward, terminated, truncated, info) = self._rows.step(actions)
         for played, action in zip(self._actions, actions.tolist(), strict=True):
             if len(played) <= _LONGEST_REPLAY:
                 played.append(action)
@@ -161,6 +162,7 @@ class GymEnv:
             truncated=truncated,
             final_frame=after.frame if truncated.any() else None,
             final_to_play=after.to_play if truncated.any() else None,
+            info=info,
         )
 
     def state(self) -> dict[str, Any]:
@@ -250,6 +252,8 @@ def _check_settings(config: GymConfig) -> None:
             f"env.action_repeat={config.action_repeat} with env.num_players=2 would play a "
             "player's action for the other one as well; set it to 1"
         )
+    if "" in config.info_keys or len(set(config.info_keys)) < len(config.info_keys):
+        raise ValueError(f"env.info_keys={config.info_keys} must hold distinct, non-empty names")
     bounds = config.return_bounds
     if bounds is not None and (len(bounds) != 2 or not bounds[0] <= bounds[1]):
         raise ValueError(f"env.return_bounds={bounds} must be [lowest, highest] or null")

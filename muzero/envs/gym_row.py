@@ -26,6 +26,7 @@ from muzero.config.environments import GymConfig
 from muzero.envs.base import IS_ALLOWED
 from muzero.envs.gym_actions import GymActions
 from muzero.envs.gym_frames import MASK, GymFrames
+from muzero.envs.gym_info import INFO, InfoReader
 from muzero.envs.gym_masks import METHOD
 from muzero.envs.gym_spaces import SpaceChanges, describe_space
 from muzero.envs.interface import changed_error, changed_warning, reading_interface, saved_interface
@@ -176,16 +177,43 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         self._has_warned = index > 0  # one row speaks for all
         self._now: tuple[Observation, Info]
         self._find_masks()
+        self.info_reader: InfoReader | None = None
+        """Reads `env.info_keys`; None if there are none."""
+        self._last_info: Info | None = None
+        self.info_reader = self._make_info_reader(config)
+
+    def _make_info_reader(self, config: GymConfig) -> InfoReader | None:
+        """Uses the saved shapes of the entries, or else plays one step to find them."""
+        saved = saved_interface(config)
+        if saved:
+            with reading_interface():
+                shapes = tuple((key, tuple(shape)) for key, shape in saved.get("info_shapes", ()))
+            if (keys := [key for key, _ in shapes]) != list(config.info_keys):
+                raise ValueError(
+                    f"env.info_keys={list(config.info_keys)}, but the run was started with {keys}; "
+                    "restore that value, or start a new run"
+                )
+            return InfoReader(self.name, shapes) if shapes else None
+        if not config.info_keys:
+            return None
+        rng, everything = np.random.default_rng(0), np.ones(self.num_actions, np.bool_)
+        while self._last_info is None:  # repeats only after an error that env.max_restarts allows
+            _, info = self.reset(seed=self._restarts)
+            self.step(self.actions.form.random_move(info.get(MASK, everything), rng))
+        return InfoReader.from_example(self.name, config.info_keys, self._last_info)
 
     def describe(self) -> dict[str, Any]:
         """Returns the entries of `env.interface` that describe this environment."""
-        return {
+        entries: dict[str, Any] = {
             "observation_space": describe_space(self.env.observation_space),
             "action_space": describe_space(self.env.action_space),
             "action_meanings": self._action_meanings(),
             "channels_last": self.frames.channels_last,
             "time_limit": self._time_limit,
         }
+        if self.info_reader is not None:
+            entries["info_shapes"] = self.info_reader.shapes
+        return entries
 
     def _trained_spaces(self, config: GymConfig) -> tuple[Any, Any]:
         """The saved observation and action spaces, or the current ones if none were saved."""
@@ -264,6 +292,8 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         except Exception as error:
             self._restart(error, f"step({action})")
             frame, info = self._now
+            if self.info_reader is not None:
+                info = {**info, INFO: self.info_reader.unknown()}
             return frame, 0.0, False, True, info
         if not (isinstance(answer, tuple) and len(answer) == 5 and isinstance(answer[4], dict)):
             raise ValueError(f"{self.name} {_OLD_GYM}")
@@ -273,7 +303,11 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         self._now = self._read(
             observation, info, ended=terminated or truncated, terminated=terminated
         )
-        return self._now[0], self._reward(reward), terminated, truncated, self._now[1]
+        self._last_info = info
+        frame, kept = self._now
+        if self.info_reader is not None:
+            kept = {**kept, INFO: self.info_reader.read(info, self._where())}
+        return frame, self._reward(reward), terminated, truncated, kept
 
     def _restart(self, error: Exception, call: str) -> None:
         """Makes the environment anew after `error`; raises ValueError once it may not be."""
@@ -350,10 +384,10 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
             raise ValueError(self._told(error, "action_masks")) from error
 
     def _told(self, error: Exception, call: str) -> str:
-        return (
-            f"{self.name}: the environment raised {_described(error)} in {call}, at step {self._num_steps} of the episode with "
-            f"seed {self._seed}"
-        )
+        return f"{self.name}: the environment raised {_described(error)} in {call}, {self._where()}"
+
+    def _where(self) -> str:
+        return f"at step {self._num_steps} of the episode with seed {self._seed}"
 
     def _reward(self, reward: Any) -> float:
         if type(reward) is float:

@@ -18,7 +18,8 @@ from gymnasium.vector import AsyncVectorEnv, AutoresetMode
 
 from muzero.config.environments import GymConfig
 from muzero.envs.actions import ActionArray
-from muzero.envs.base import BoolArray, IntArray
+from muzero.envs.base import BoolArray, FloatArray, IntArray
+from muzero.envs.gym_info import INFO
 from muzero.envs.gym_row import Row, make_row
 from muzero.envs.registered import register, registration
 from muzero.host.second_process import leave_signals_to_parent
@@ -26,8 +27,8 @@ from muzero.host.second_process import leave_signals_to_parent
 _GRACE_SECONDS = 30  # for the run to save and close its environments
 
 
-Ends = tuple[npt.NDArray[np.float64], BoolArray, BoolArray]
-"""Rewards, terminated flags and truncated flags of the last moves, each of shape `[B]`."""
+Ends = tuple[npt.NDArray[np.float64], BoolArray, BoolArray, FloatArray | None]
+"""Rewards, terminated flags and truncated flags of the last moves (each `[B]`), and their info."""
 
 
 class Positions(NamedTuple):
@@ -68,10 +69,13 @@ class LoopRows:
         positions, num_rows = self._positions(), len(self._rows)
         reward = np.empty(num_rows)
         terminated, truncated = np.empty((2, num_rows), np.bool_)
+        targets = []
         for row, (env, action) in enumerate(zip(self._rows, actions.tolist(), strict=True)):
             frame, reward[row], terminated[row], truncated[row], info = env.step(action)
             _write(positions, row, frame, info)
-        return positions, (reward, terminated, truncated)
+            if INFO in info:
+                targets.append(info[INFO])
+        return positions, (reward, terminated, truncated, np.stack(targets) if targets else None)
 
     def close(self) -> None:
         """Closes the environments."""
@@ -120,7 +124,7 @@ class AsyncRows:
     def step(self, actions: ActionArray) -> tuple[Positions, Ends]:
         """Plays `actions[B]`."""
         frame, reward, terminated, truncated, infos = self._envs.step(actions)
-        return self._positions(frame, infos), (reward, terminated, truncated)
+        return self._positions(frame, infos), (reward, terminated, truncated, infos.get(INFO))
 
     def close(self) -> None:
         """Closes the environments and ends their processes."""

@@ -1,6 +1,6 @@
-"""Auxiliary losses: further terms of the unrolled loss.
+"""Auxiliary losses: extra terms of the unrolled loss.
 
-Letters: `B` samples, `K` unrolled steps.
+Shapes: `B` batch size, `K` unroll steps.
 """
 
 import math
@@ -20,7 +20,7 @@ class AuxiliaryOutput(NamedTuple):
     """The result of an `AuxiliaryLoss`; a plain tuple `(loss, mask)` is accepted too."""
 
     loss: Tensor
-    """`[K+1, B]` for all states, or `[K, B]` for the transitions and the states that they lead to."""
+    """`[K+1, B]` for all states, or `[K, B]` for the transitions and their next states."""
     mask: Tensor
     """The same shape: 1 where the loss counts, 0 elsewhere."""
     metrics: Mapping[str, Tensor] | None = None
@@ -40,6 +40,8 @@ class AuxiliaryLoss(nn.Module, ABC):
 
     needs_next_observation = False
     """Whether `forward` reads `inputs.next_observation`."""
+    info_keys: tuple[str, ...] = ()
+    """The keys of `inputs.info` that `forward` reads. `env.info_keys` must include them."""
 
     def __init__(self, weight: float = 1.0) -> None:
         super().__init__()
@@ -62,7 +64,8 @@ def check_auxiliary_losses(
     """Checks the losses that a network has registered.
 
     Raises:
-        ValueError: One is no `AuxiliaryLoss`, has a `reserved` name, or needs what batches lack.
+        ValueError: A loss is not an `AuxiliaryLoss`, has a `reserved` name, or needs next
+            observations that batches do not include.
     """
     for name, loss in network.auxiliary_losses.items():
         if not isinstance(loss, AuxiliaryLoss):
@@ -88,7 +91,8 @@ def to_part(name: str, output: AuxiliaryOutput, scale: Tensor) -> Part:
     shapes = (num_states, batch_size), (num_states - 1, batch_size)
     if loss.shape not in shapes or mask.shape != loss.shape:
         raise ValueError(
-            f"the auxiliary loss {name!r} returned a loss of shape {list(loss.shape)} and a mask of shape "
-            f"{list(mask.shape)}; both must be {list(shapes[0])} (states) or {list(shapes[1])} (transitions)"
+            f"the auxiliary loss {name!r} returned a loss of shape {list(loss.shape)} and a mask "
+            f"of shape {list(mask.shape)}; both must be {list(shapes[0])} (states) or "
+            f"{list(shapes[1])} (transitions)"
         )
     return Part((scale[-len(loss) :] * mask * loss).sum(), loss.detach(), mask)

@@ -69,3 +69,10 @@ class Batch:
     """`[B]` version of the weights that acted at step 0."""
     target_version: npt.NDArray[np.int32]
     """`[B]` version of the weights that produced the policy target of step 0."""
+    info: npt.NDArray[np.void] | None = None
+    """Structured array: `info[key]` `[B, K, ...]` is the entry returned for the action of step k.
+
+    None without `env.info_keys`.
+    """
+    info_mask: FloatArray | None = None
+    """`[B, K]` 1.0 where `info` is real, which includes the last action of an episode."""

@@ -139,6 +139,10 @@ class BatchMaker:
         is_real = unrolled.real_action
         if stored_action.ndim > is_real.ndim:
             is_real = is_real[:, :, None]
+        info = info_mask = None
+        if "info" in columns:
+            info, is_known = storage.info(unrolled.row[:, :-1])
+            info_mask = (is_known & unrolled.real_action).astype(np.float32)
         return Batch(
             observation=storage.observations(slot),
             next_observation=(
@@ -164,6 +168,8 @@ class BatchMaker:
             root_value=columns["root_value"][slot],
             behaviour_version=columns["behaviour_version"][slot],
             target_version=columns["target_version"][slot],
+            info=info,
+            info_mask=info_mask,
         )
 
     def _take_searched_values(

@@ -66,11 +66,15 @@ class Segment:
 
     Otherwise `AS_POLICY` (the default) or `UNKNOWN`.
     """
+    info: npt.NDArray[np.float32] = field(default_factory=lambda: np.zeros((0, 0), np.float32))
+    """`[L, EnvSpec.info_size]` flattened `info` entries returned for the action; NaN if unknown."""
 
     def __post_init__(self) -> None:
-        """Fill in `behaviour` if it was omitted."""
+        """Fill in `behaviour` and `info` if they were omitted."""
         if len(self.behaviour) == 0:
             object.__setattr__(self, "behaviour", np.full(len(self.action), AS_POLICY, np.float32))
+        if len(self.info) == 0:
+            object.__setattr__(self, "info", np.zeros((len(self.action), 0), np.float32))
 
     def __len__(self) -> int:
         return len(self.action)
@@ -92,4 +96,6 @@ def with_newer_columns(arrays: dict[str, npt.NDArray[Any]]) -> dict[str, npt.NDA
         found["has_policy"] = np.asarray(policy.any(axis=-1))
     if policy is not None and "behaviour" not in arrays:
         found["behaviour"] = np.full(policy.shape[:-1], AS_POLICY, np.float32)
+    if policy is not None and "info" not in arrays:
+        found["info"] = np.zeros((*policy.shape[:-1], 0), np.float32)
     return found

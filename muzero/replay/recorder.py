@@ -33,6 +33,7 @@ class Recorder:
             not sampled.
         actions: Action format, including the number of sampled actions if it is continuous or
             multi-discrete.
+        info_size: Number of `info` values stored per move.
     """
 
     def __init__(
@@ -47,6 +48,7 @@ class Recorder:
         tail: int,
         max_skipped: int = 0,
         actions: ActionSpec = PLAIN,
+        info_size: int = 0,
     ) -> None:
         self.policy_size = actions.target_size(num_actions)
         """Size `T` of a policy target."""
@@ -67,6 +69,8 @@ class Recorder:
             "has_action": np.zeros(shape, np.bool_),
             "version": np.zeros(shape, np.int32),
         }
+        if info_size:
+            self._columns["info"] = np.zeros((*shape, info_size), np.float32)
         self._rows = np.arange(batch_size)
         self._length = np.zeros(batch_size, np.int64)  # positions in each game's buffer
         self._start = np.zeros(batch_size, np.int64)  # first position not yet in a segment
@@ -118,6 +122,7 @@ class Recorder:
         truncated: npt.NDArray[np.bool_],
         final_frame: npt.NDArray[Any] | None,
         final_value: npt.NDArray[np.floating] | None,
+        info: npt.NDArray[np.floating] | None = None,
     ) -> list[Segment]:
         """Record the results of the moves and return the completed segments, in game order.
 
@@ -126,11 +131,16 @@ class Recorder:
             next_to_play: `[B]` player to move next. If truncated, the player in the final state.
             final_frame: `[B, *F]` frame of the final state. Required where `truncated`.
             final_value: `[B]` value of that state for its player to move. Required likewise.
+            info: `[B, info_size]` values returned for the moves. Required if `info_size > 0`.
         """
         at = (self._rows, self._length - 1)
         columns = self._columns
         same = columns["to_play"][at] == next_to_play
         columns["reward"][at] = reward
+        if "info" in columns:
+            if info is None:
+                raise AssertionError("the environment declares info entries but returned none")
+            columns["info"][at] = info
         columns["turn"][at] = np.where(
             terminated, TURN_TERMINAL, np.where(same, TURN_SAME, TURN_OTHER)
         )
@@ -201,6 +211,8 @@ class Recorder:
         columns["behaviour"][at] = AS_POLICY
         for name in ("action", "reward", "turn", "legal", "policy", "has_policy", "has_action"):
             columns[name][at] = 0
+        if "info" in columns:
+            columns["info"][at] = 0
         self._length[row] += 1
 
     def _make_segment(self, row: int, count: int) -> Segment:

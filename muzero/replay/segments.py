@@ -60,6 +60,7 @@ def check_segment(segment: Segment, spec: EnvSpec, *, head: int, tail: int) -> N
         "legal": (length, num_actions),
         "action": (length, *form.shape),
         "policy": (length, form.target_size(num_actions)),
+        "info": (length, spec.info_size),
     }
     for name in COLUMNS:
         shape, expected = getattr(segment, name).shape, shapes.get(name, (length,))

@@ -109,7 +109,7 @@ def _action_type(spec: EnvSpec) -> np.dtype[Any]:
 
 def column_types(spec: EnvSpec) -> dict[str, tuple[tuple[int, ...], npt.DTypeLike]]:
     """Return the per-row shape and dtype of each column."""
-    return {
+    columns: dict[str, tuple[tuple[int, ...], npt.DTypeLike]] = {
         "frame": (spec.frame_shape, spec.frame_dtype),
         "action": (spec.actions.shape, _action_type(spec)),
         "reward": ((), np.float32),
@@ -129,6 +129,9 @@ def column_types(spec: EnvSpec) -> dict[str, tuple[tuple[int, ...], npt.DTypeLik
         "generation": ((), np.int64),
         "times_sampled": ((), np.uint32),
     }
+    if spec.info_size:
+        columns["info"] = ((spec.info_size,), np.float32)
+    return columns
 
 
 def bytes_per_row(spec: EnvSpec) -> int:
@@ -151,6 +154,7 @@ class Storage:
         self.num_actions = spec.num_actions
         self._actions = spec.actions
         self._observation_shape = spec.observation_shape
+        self._info_dtype = np.dtype([(key, np.float32, shape) for key, shape in spec.info_shapes])
         self.columns: dict[str, npt.NDArray[Any]] = {}
         for name, (shape, dtype) in column_types(spec).items():
             column = np.empty((capacity, *shape), dtype)
@@ -193,6 +197,8 @@ class Storage:
             "behaviour_version": segment.version,
             "target_version": segment.version,
         }
+        if "info" in self.columns:
+            rows["info"] = segment.info
         constants = {
             "starts_episode": False,
             "sampleable": False,
@@ -251,6 +257,16 @@ class Storage:
             return frames[rows]
         stacked = stack_rows(rows, self.num_stacked_frames, self.columns["starts_episode"])
         return frames[stacked].reshape(len(rows), *self._observation_shape)
+
+    def info(self, rows: IndexArray) -> tuple[npt.NDArray[np.void], npt.NDArray[np.bool_]]:
+        """Return the `info` entries of `rows` as a structured array, and where they are known.
+
+        Both have the shape of `rows`. Unknown entries are 0.
+        """
+        values = self.columns["info"][rows]
+        is_known = ~np.isnan(values[..., 0])
+        values[~is_known] = 0.0
+        return values.view(self._info_dtype)[..., 0], is_known
 
     def roots(self, rows: IndexArray) -> RootPositions:
         """Return `rows` `[n]` as roots for a new search."""

@@ -10,6 +10,7 @@ from muzero.config.networks import CustomNetworkConfig
 from muzero.envs.registry import make_env
 from muzero.envs.stacking import FrameStack
 from muzero.inference.network_check import NUM_OBSERVATIONS, check_network
+from muzero.network.base import MuZeroNetwork
 from muzero.runtime.build.components import Builder
 
 
@@ -17,20 +18,32 @@ def check_custom_network(builder: Builder) -> None:
     """Runs `check_network` if the run has a custom network and `network.check` is on.
 
     Raises:
-        ValueError: Lists the problems.
+        ValueError: A check failed, or an auxiliary loss needs `info` entries that are not stored.
     """
     config = builder.config.network
-    if not isinstance(config, CustomNetworkConfig) or not config.check:
+    if not isinstance(config, CustomNetworkConfig):
         return
-    if problems := check_network(builder.network(), _observations(builder)):
+    network = builder.network()
+    _check_info_keys(network, [key for key, _ in builder.spec.info_shapes])
+    if config.check and (problems := check_network(network, _observations(builder))):
         listed = "".join(f"\n- {problem}" for problem in problems)
         raise ValueError(
-            f"network.target={config.target} failed its checks (network.check=false skips them):{listed}"
+            f"network.target={config.target} failed its checks (network.check=false skips them):"
+            f"{listed}"
         )
 
 
+def _check_info_keys(network: MuZeroNetwork, stored: list[str]) -> None:
+    for name, loss in network.auxiliary_losses.items():
+        if missing := [key for key in getattr(loss, "info_keys", ()) if key not in stored]:
+            raise ValueError(
+                f"the auxiliary loss {name!r} reads info[{missing[0]!r}], which this run does not "
+                f"store; start a run with env.info_keys=[{','.join([*stored, *missing])}]"
+            )
+
+
 def _observations(builder: Builder) -> npt.NDArray[Any]:
-    """Returns consecutive observations of random play; random numbers might not be valid inputs."""
+    """Returns consecutive observations of random play; random numbers might be invalid."""
     rng, stack, observations = np.random.default_rng(0), FrameStack(builder.spec, 1), []
     with closing(make_env(builder.config.env, 1)) as env:
         now = env.reset(0)

@@ -93,6 +93,7 @@ class SelfPlay:
             frame_dtype=spec.frame_dtype,
             num_actions=spec.num_actions,
             actions=actions,
+            info_size=spec.info_size,
             segment_length=config.segment_length,
             max_skipped=Openings.most_moves(config),
             **self._context,
@@ -296,6 +297,7 @@ class SelfPlay:
             truncated=after.truncated,
             final_frame=after.final_frame,
             final_value=final_value,
+            info=after.info,
         )
         self.openings.advance(action, self.moves, ended)
         self.moves += 1
