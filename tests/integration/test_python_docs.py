@@ -1,4 +1,4 @@
-"""The Python of README.md and docs/python.md runs as it stands there, only with fewer learner steps."""
+"""The snippets of README.md and docs/python.md run, with fewer learner steps."""
 
 import re
 from pathlib import Path
@@ -24,11 +24,11 @@ def test_readme(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert Path("curves.svg").read_text().startswith("<svg")
 
 
-def test_the_page_on_python(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_python_guide(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     code = snippets("docs/python.md")
     assert code.count('"debug=smoke")') == 1
     exec(code.replace('"debug=smoke")', SMALL), found := {})
-    assert found["over"] and not found["info"]["action_mask"].any()
+    assert found["terminated"] and not found["info"]["action_mask"].any()
     assert found["longer"].metrics["learner_step"][-1] == 30
     assert Path("curves.svg").is_file()
