@@ -1,4 +1,4 @@
-"""Commands that the manual shows, and whether they can be typed: every option and setting is read, nothing is run."""
+"""Extracts the commands and code blocks of the manual, and parses commands without running them."""
 
 import functools
 import importlib
@@ -22,17 +22,33 @@ _SCHEMAS = {
     "muzero-export": ("muzero.export", "ExportArguments"),
     "muzero-play": ("muzero.play.__main__", "PlayArguments"),
 }
+_BLOCK = re.compile(r"(<!-- not run: .+? -->\n+)?```(\w*)\n((?s:.*?))```")
 
 
-def commands(pages: Iterable[Path] = PAGES) -> list[str]:
-    """Our commands in the docs, in code blocks (continued lines joined, comments dropped) and within lines."""
+def code_blocks(page: Path, language: str | None = None, *, runnable: bool = False) -> list[str]:
+    """Returns a page's code blocks. `runnable` omits those after `<!-- not run: reason -->`."""
+    return [
+        code
+        for exempt, kind, code in _BLOCK.findall(page.read_text(encoding="utf-8"))
+        if language in (None, kind) and not (runnable and exempt)
+    ]
+
+
+def commands(
+    pages: Iterable[Path] = PAGES, *, program: str = "muzero-[a-z-]+", runnable: bool = False
+) -> list[str]:
+    """Returns the commands in code blocks and inline code, without comments.
+
+    Args:
+        program: Regular expression for the start of a command.
+        runnable: As in `code_blocks`.
+    """
     found: set[str] = set()
     for page in pages:
-        text = page.read_text(encoding="utf-8")
-        blocks = "\n".join(re.findall(r"```\w*\n(.*?)```", text, re.DOTALL))
-        within = re.findall(r"`([^`\n]+)`", re.sub(r"```.*?```", "", text, flags=re.DOTALL))
-        for line in [*blocks.replace("\\\n", " ").splitlines(), *within]:
-            if re.match(r"\s*\$?\s*muzero-[a-z-]+ [^.]", line) and "<" not in line:
+        blocks = "\n".join(code_blocks(page, runnable=runnable)).replace("\\\n", " ")
+        inline = re.findall(r"`([^`]+)`", _BLOCK.sub("", page.read_text(encoding="utf-8")))
+        for line in [*blocks.splitlines(), *(" ".join(each.split()) for each in inline)]:
+            if re.match(rf"\s*\$?\s*{program} [^.]", line) and "<" not in line:
                 found.add(" ".join(line.partition(" #")[0].strip("$ ").split()))
     return sorted(found)
 
@@ -44,7 +60,7 @@ def _recipe() -> Config:
 
 
 def check_command(line: str, folder: Path) -> None:
-    """Read the command as its program does; a run that it names is made in `folder`. Raises ValueError if it is refused."""
+    """Parses a command as its program does, with runs in `folder`. Raises ValueError if invalid."""
     program, *arguments = shlex.split(line)
     if arguments[0] in ("ladder", "atari"):
         program, arguments = f"{program} {arguments[0]}", arguments[1:]
@@ -56,7 +72,9 @@ def check_command(line: str, folder: Path) -> None:
         overrides = [argument for argument in own if not argument.startswith("resume=")]
         if len(overrides) < len(own):
             load_config(run, overrides)
-        elif not {"--cfg", "--info", "--help", "-m", "--multirun", "-cd"} & set(arguments):
+        elif {"-m", "--multirun"} & set(arguments):
+            compose([each if "[" in each else each.partition(",")[0] for each in overrides])
+        elif not {"--cfg", "--info", "--help", "-cd"} & set(arguments):
             compose(overrides)
     elif program == "muzero-check-env":
         compose(own)
