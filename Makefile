@@ -1,33 +1,37 @@
-# Everything a contributor does. `make help` lists it.
+# Development tasks. `make help` lists them.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
 
-# The first interpreter that runs and is of a version that fits.
+# The first interpreter on the PATH with a supported version.
 FITS := import sys; sys.exit(not (3, 11) <= sys.version_info[:2] <= (3, 13))
 PYTHON ?= $(shell for p in python3 python3.13 python3.12 python3.11; do \
 	$$p -c '$(FITS)' 2>/dev/null && { echo $$p; break; }; done)
 VENV := .venv
 BIN := $(VENV)/bin
 STAMP := $(VENV)/.installed
-EXTRAS ?= dev,tensorboard,atari,box2d,mujoco,dmcontrol,minatar,pettingzoo,hub,oracle,plots,solver
+EXTRAS ?= dev,docs,tensorboard,atari,box2d,mujoco,dmcontrol,minatar,pettingzoo,hub,oracle,plots,solver
 
-# One thread per process: the tests are run side by side, and torch would take every core for each.
-# Bytecode is kept, which containers often forbid: each of some hundred processes would compile the source again.
+# One thread per process: tests run in parallel, and each PyTorch process would use every core.
+# Containers often disable bytecode caching; without it, hundreds of processes would recompile the source.
 TEST_ENV := OMP_NUM_THREADS=1 MKL_NUM_THREADS=1 OPENBLAS_NUM_THREADS=1 PYTHONDONTWRITEBYTECODE=
-# Many wait more than they compute, and some take a minute: one worker more than cores, and work is passed on.
+
+# Material for MkDocs would print a notice about its successor in every build.
+export NO_MKDOCS_2_WARNING := 1
+
+# Many tests mostly wait and some take a minute, so use one worker more than cores, with work stealing.
 TEST_WORKERS ?= 3
 
-.PHONY: help setup train test test-slow test-bounds check format docs bench clean
+.PHONY: help setup train test test-slow test-bounds check format docs site docs-serve config-docs bench clean
 
-help:  ## this list
+help:  ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
-setup: $(STAMP)  ## virtual environment in .venv with all that development needs (PYTHON=python3.12 chooses)
+setup: $(STAMP)  ## create .venv with all development dependencies (PYTHON=python3.12 selects the interpreter)
 
 $(STAMP): pyproject.toml constraints.txt
 	@python="$(PYTHON)"; $${python:-false} -c '$(FITS)' 2>/dev/null || { echo "$${python:-python3} is not Python" \
-		"3.11, 3.12 or 3.13; install one of them and say which: make setup PYTHON=python3.12" >&2; exit 1; }
+		"3.11, 3.12 or 3.13; install one of them and select it: make setup PYTHON=python3.12" >&2; exit 1; }
 	[ -x $(BIN)/python ] || "$(PYTHON)" -m venv $(VENV)
 	$(BIN)/python -m pip install --quiet -c constraints.txt torch
 	$(BIN)/python -m pip install --quiet -c constraints.txt -e ".[$(EXTRAS)]"
@@ -36,17 +40,17 @@ $(STAMP): pyproject.toml constraints.txt
 train: setup  ## train tic-tac-toe
 	$(BIN)/muzero-train experiment=tictactoe
 
-test: setup  ## the quick tests
+test: setup  ## run the quick tests
 	$(TEST_ENV) $(BIN)/python -m pytest -q -n $(TEST_WORKERS) --dist worksteal -m "not slow"
 
-test-slow: setup  ## the slow tests: learning runs, packaging; and the property tests with fresh examples
+test-slow: setup  ## run the slow tests (learning, packaging, the manual) and property tests with fresh examples
 	$(TEST_ENV) $(BIN)/python -m pytest -q -m slow
 	$(TEST_ENV) HYPOTHESIS_PROFILE=fresh $(BIN)/python -m pytest -q -n $(TEST_WORKERS) -m "hypothesis and not slow"
 
-test-bounds:  ## the core tests in temporary environments with the lowest and the newest allowed dependencies
+test-bounds:  ## run the core tests with the lowest and the newest allowed dependencies
 	$(TEST_ENV) "$(PYTHON)" scripts/check_bounds.py
 
-check: setup  ## lint, format, types, import rules
+check: setup  ## check lint, formatting, types and import rules
 	$(BIN)/ruff check .
 	$(BIN)/ruff format --check .
 	$(BIN)/mypy
@@ -56,7 +60,16 @@ format: setup  ## format the code
 	$(BIN)/ruff check --fix .
 	$(BIN)/ruff format .
 
-docs: setup  ## write docs/configuration.md anew
+docs: config-docs  ## regenerate the settings reference, then build the manual
+	$(MAKE) site
+
+site: setup  ## build the manual in site/; any warning is an error
+	$(BIN)/mkdocs build
+
+docs-serve: config-docs  ## serve the manual on localhost, with search and live reload
+	$(BIN)/mkdocs serve
+
+config-docs: setup  ## regenerate docs/configuration.md from the schema
 	$(BIN)/python scripts/make_config_docs.py
 
 bench: setup  ## run the benchmarks, except bench_sample_efficiency.py, which takes hours
@@ -64,5 +77,5 @@ bench: setup  ## run the benchmarks, except bench_sample_efficiency.py, which ta
 		[ "$$script" != scripts/bench_sample_efficiency.py ] || continue; echo "== $$script"; $(TEST_ENV) $(BIN)/python "$$script"; done
 
 clean:  ## remove the virtual environment, caches and build results (runs/ stays)
-	rm -rf $(VENV) build dist .mypy_cache .pytest_cache .ruff_cache .hypothesis .import_linter_cache
+	rm -rf $(VENV) build dist site .mypy_cache .pytest_cache .ruff_cache .hypothesis .import_linter_cache
 	find . -name __pycache__ -type d -prune -exec rm -rf {} +

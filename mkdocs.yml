@@ -1,0 +1,105 @@
+# The manual as a site: `make docs`. Pages stay flat in docs/, and `nav` organizes them.
+site_name: muzero-trainer
+site_description: A trainer for MuZero-style agents
+strict: true
+use_directory_urls: false # so that site/index.html works without a server
+
+theme:
+  name: material
+  font: false # system fonts: the site loads nothing from the network
+  icon:
+    logo: material/file-tree
+  features:
+    - navigation.tabs
+    - navigation.footer
+    - content.code.copy
+    - search.highlight
+  palette:
+    - media: "(prefers-color-scheme: light)"
+      scheme: default
+    - media: "(prefers-color-scheme: dark)"
+      scheme: slate
+extra_css: [site.css]
+
+validation:
+  omitted_files: warn
+  absolute_links: warn
+  unrecognized_links: warn
+  anchors: warn
+
+hooks: [scripts/mkdocs_hooks.py]
+
+plugins:
+  - search
+  - mkdocstrings:
+      handlers:
+        python:
+          paths: [.]
+          options:
+            extensions: [scripts/mkdocs_hooks.py:DoctestExamples]
+            # Types are in the signatures, and one `Args` entry may describe several arguments.
+            docstring_options: { warn_missing_types: false, warn_unknown_params: false }
+            docstring_section_style: list
+            filters: public
+            heading_level: 2
+            members_order: source
+            merge_init_into_class: true
+            separate_signature: true
+            show_root_heading: true
+            show_signature_annotations: true
+            show_source: false
+
+markdown_extensions:
+  - admonition
+  - tables
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - toc:
+      permalink: true
+      toc_depth: 3
+      # The same anchors as on GitHub
+      slugify: !!python/object/apply:pymdownx.slugs.slugify { kwds: { case: lower } }
+
+# scripts/mkdocs_hooks.py adds the pages under repository/ from outside docs/.
+nav:
+  - Home:
+      - Contents: README.md
+      - Overview and installation: repository/readme.md
+      - Changelog: repository/changelog.md
+      - Contributing: repository/contributing.md
+      - Architecture: architecture.md
+  - Tutorial: tutorial.md
+  - Guides:
+      - Environments: environments.md
+      - Action spaces: actions.md
+      - Tuning and troubleshooting: tuning.md
+      - Sample efficiency: sample_efficiency.md
+      - Atari: atari.md
+      - Custom networks, losses and callbacks: extending.md
+      - Using Python: python.md
+      - Evaluation: evaluation.md
+      - Playing against an agent: play.md
+      - Export and sharing: export.md
+      - Distributed training: systems.md
+      - The Ray runtime: fleet.md
+      - Clusters and scaling: scaling.md
+      - The search library: search.md
+  - Reference:
+      - Commands: commands.md
+      - Settings: configuration.md
+      - Metrics: metrics.md
+      - Python API: api.md
+      - Search API: api_search.md
+      - Component API: api_components.md
+      - Run directory and checkpoints: run_directory.md
+      - Feature compatibility: compatibility.md
+      - Symbols of the papers: symbols.md
+      - Glossary: glossary.md
+  - Results:
+      - Scores and throughput: results.md
+      - Search performance: search_performance.md
+      - Inference: inference.md
+      - Learner: learner.md
+  - Methods:
+      - Techniques and evidence: methods.md
+      - Algorithms: algorithms.md
