@@ -1,14 +1,16 @@
-"""How much of a search's time the network takes: search_efficiency, and where the rest goes.
+"""Measures the fraction of a search's time that is spent in the network.
 
     python scripts/bench_efficiency.py
     python scripts/bench_efficiency.py --bfloat16 --policy gumbel --batch 64
 
-One thread, connect four's sizes (6x7, 7 actions), a 128k-parameter MLP and a residual network with 32 channels and two blocks,
-weights drawn at random. `search_efficiency` is the time of the network's calls alone over the time of the whole search. The
-calls are those of the search itself, made again in their order with the same rows and latents and with nothing in between:
-reading and writing latents is part of them, choosing and collecting rows is not. Both are CPU seconds of the thread, the least of
-the repeats, which take turns. `latent_copies` is what copying the latents takes by itself, and `strict_efficiency` counts that
-to the rest. The last line is one JSON object.
+Runs on one thread with Connect Four's sizes and random weights, for an MLP with 128k parameters
+and a ResNet with 32 channels and two blocks.
+
+`search_efficiency` is the time of the network calls divided by the time of the whole search. The
+calls are recorded from a search and replayed back to back, so they include reading and writing
+latents, but not selection. `strict_efficiency` counts copying the latents (`latent_copies`) as
+overhead. Times are the minimum thread CPU time over interleaved repeats.
+The last output line is a JSON object.
 """
 
 import argparse
@@ -36,8 +38,8 @@ NETWORKS: dict[str, NetworkConfig] = {
 }
 
 
-def drawn_network(config: NetworkConfig) -> MuZeroNetwork:
-    """A network whose heads say different things of different positions, as a trained one's do."""
+def random_network(config: NetworkConfig) -> MuZeroNetwork:
+    """Builds a network whose outputs vary with the position, like those of a trained one."""
     network = make_network(config, SPEC, seed=0)
     generator = torch.Generator().manual_seed(1)
     for parameter in network.parameters():
@@ -46,24 +48,24 @@ def drawn_network(config: NetworkConfig) -> MuZeroNetwork:
 
 
 class Recorder:
-    """Keeps the selections that a search asks a model for."""
+    """Model wrapper that records the selections of a search."""
 
     def __init__(self, model: LocalModel) -> None:
         self._model = model
         self.selections: list[Selection] = []
 
     def recurrent(self, selection: Selection) -> ModelOutput:
-        """See `mcts.Model`."""
+        """Records the selection and evaluates it."""
         self.selections.append(Selection(*(part.copy() for part in selection)))
         return self._model.recurrent(selection)
 
 
 class Case:
-    """A search and a model of the same size, and a position per row."""
+    """A search, a matching model and a batch of random positions."""
 
     def __init__(self, config: NetworkConfig, arguments: argparse.Namespace) -> None:
         batch, simulations = arguments.batch, arguments.simulations
-        self.network = drawn_network(config)
+        self.network = random_network(config)
         self.model = LocalModel(
             self.network,
             batch_size=batch,
@@ -86,14 +88,14 @@ class Case:
             self.rows[-1].fill(selection, self.model.num_nodes)
 
     def whole(self) -> float:
-        """Seconds of a search, its root included."""
+        """Times a whole search, including the root evaluation."""
         start = time.thread_time()
         root = self.model.roots(self.observation)
         run(self.search, self.model, root, self.legal, self.noise)
         return time.thread_time() - start
 
     def network_alone(self) -> float:
-        """Seconds inside the network's calls of that search."""
+        """Times only the network calls of that search."""
         model, step, slab = self.model, self.model.evaluator.recurrent, self.model.slab
         start = time.thread_time()
         model.roots(self.observation)
@@ -102,7 +104,7 @@ class Case:
         return time.thread_time() - start
 
     def latent_copies(self) -> float:
-        """Seconds of copying the latents of that search once from where they are read to where they are written."""
+        """Times copying each latent of that search from its parent node to its child."""
         slab = self.model.slab.flatten(1).view(torch.uint8).numpy()
         start = time.thread_time()
         for rows in self.rows:
@@ -110,7 +112,7 @@ class Case:
         return time.thread_time() - start
 
     def parts(self) -> np.ndarray:
-        """Seconds of a search by part: select, model, update, and the rest (root, begin, result)."""
+        """Times select, model, update and the remainder (root, begin, result) separately."""
         clock, search = time.thread_time, self.search
         start = clock()
         search.begin(self.model.roots(self.observation), self.legal, self.noise)
@@ -137,7 +139,7 @@ def _copy_rows(slab: np.ndarray, source: np.ndarray, target: np.ndarray) -> None
 
 
 def measure(config: NetworkConfig, arguments: argparse.Namespace) -> dict[str, Any]:
-    """The figures of one network."""
+    """Returns the measurements for one network."""
     case = Case(config, arguments)
     whole: list[float] = []
     alone: list[float] = []
@@ -148,7 +150,7 @@ def measure(config: NetworkConfig, arguments: argparse.Namespace) -> dict[str, A
         whole.append(case.whole())
         alone.append(case.network_alone())
         parts.append(case.parts())
-    # Last: it writes over the latents.
+    # This comes last because it overwrites the latents.
     copies = [case.latent_copies() for _ in range(max(3, len(whole) // 4))]
     steps, batch = len(case.rows), arguments.batch
     best_whole, best_alone, best_copies = min(whole), min(alone), min(copies)
@@ -175,23 +177,23 @@ def measure(config: NetworkConfig, arguments: argparse.Namespace) -> dict[str, A
 
 
 def main() -> None:
-    """Parse the command line, measure, print."""
+    """Runs the benchmark and prints the results."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--batch", type=int, default=256)
     parser.add_argument("--simulations", type=int, default=50)
     parser.add_argument("--policy", choices=("puct", "gumbel"), default="puct")
-    parser.add_argument("--bfloat16", action="store_true", help="networks in bfloat16")
+    parser.add_argument("--bfloat16", action="store_true", help="run the networks in bfloat16")
     parser.add_argument("--network", choices=(*NETWORKS, "all"), default="all")
-    parser.add_argument("--seconds", type=float, default=3.0, help="of each network")
+    parser.add_argument("--seconds", type=float, default=3.0, help="measuring time per network")
     arguments = parser.parse_args()
     configure_torch(1)
     settings = {name: getattr(arguments, name) for name in ("batch", "simulations", "policy")}
     result: dict[str, Any] = {**settings, "bfloat16": arguments.bfloat16, "networks": {}}
     for name, config in NETWORKS.items():
         if arguments.network in (name, "all"):
-            result["networks"][name] = figures = measure(config, arguments)
+            result["networks"][name] = measured = measure(config, arguments)
             print(name)
-            for key, value in figures.items():
+            for key, value in measured.items():
                 print(f"{key:>24}: {value}")
     print(json.dumps(result))
 

@@ -1,14 +1,18 @@
-"""Central inference against a network in every process, and what the way to the server and back takes.
+"""Compares central inference with one network per process, and measures the transport overhead.
 
     python scripts/bench_inference.py
-    python scripts/bench_inference.py --clients 1 2 4 8 --rows 128 --threads 2 --override network=resnet_small
+    python scripts/bench_inference.py --clients 1 2 4 8 --rows 128 --override network=resnet_small
 
-Every client is a process that searches `rows` random positions at a time with the search and the network of an experiment
-(weights drawn at random, one thread of computation per process): `central` asks one server process, `local` has a copy of the
-network. Figures are the sum over all clients between a common start and a common end. `latency_microseconds` is the median time
-of a simulation's network call as the client sees it; central's includes the waits for other clients. `ring_microseconds` is the
-median round trip through the ring to a server process that answers at once, and `call_microseconds` what a request of the search
-takes beyond the network's own time, with one client. The last line is one JSON object.
+Each client is a process that searches `--rows` random positions at a time, with a recipe's search
+and an untrained network. `central` clients share one server process, and `local` clients each
+have their own network. Throughput is summed over all clients during a common interval.
+
+- `latency_microseconds`: median time of a network call as seen by a client, including any wait for
+  other clients.
+- `ring_microseconds`: median round trip through shared memory to a server that replies at once.
+- `call_microseconds`: extra time of a central call over a local one, with one client.
+
+The last output line is a JSON object.
 """
 
 import argparse
@@ -37,14 +41,14 @@ _STARTING_SECONDS = 120.0
 
 
 class Timed:
-    """A model whose steps are timed."""
+    """Model wrapper that times each step."""
 
     def __init__(self, model: LocalModel | RemoteModel) -> None:
         self.model = model
         self.nanoseconds: list[int] = []
 
     def recurrent(self, selection: Selection) -> ModelOutput:
-        """See `mcts.Model`."""
+        """Evaluates the selection and records the time."""
         start = time.perf_counter_ns()
         output = self.model.recurrent(selection)
         self.nanoseconds.append(time.perf_counter_ns() - start)
@@ -52,7 +56,7 @@ class Timed:
 
 
 def serve(config: Config, num_clients: int, rows: int, connection: Connection) -> None:
-    """A server process: hands out its ticket, serves until it is told to stop, reports."""
+    """Runs a server process: sends its ticket, then reports on request until stopped."""
     configure_torch(1)
     server = InferenceServer(
         Builder.of(config).network(),
@@ -73,15 +77,15 @@ def serve(config: Config, num_clients: int, rows: int, connection: Connection) -
 def search(
     config: Config, ticket: RingTicket | None, rows: int, num_threads: int, connection: Connection
 ) -> None:
-    """A client process: warms up, waits for the start, searches for as long as it is told, reports."""
+    """Runs a client process: warms up, searches until the given deadline, and reports."""
     configure_torch(1)
     builder = Builder.of(config)
     settings = search_settings(config.search, None)
-    share = rows // num_threads
+    rows_per_thread = rows // num_threads
     rng = np.random.default_rng(0)
-    shape = (share, *builder.spec.observation_shape)
+    shape = (rows_per_thread, *builder.spec.observation_shape)
     observation = rng.integers(0, 2, shape).astype(np.float32)
-    legal = np.ones((share, builder.spec.num_actions), np.bool_)
+    legal = np.ones((rows_per_thread, builder.spec.num_actions), np.bool_)
     noise = draw_noise(settings, legal, rng)
     models: list[Timed] = []
     searches: list[Search] = []
@@ -92,40 +96,40 @@ def search(
         else:
             model = LocalModel(
                 builder.network(),
-                batch_size=share,
+                batch_size=rows_per_thread,
                 num_nodes=settings.num_simulations + 1,
                 discount=config.targets.gamma,
             )
         models.append(Timed(model))
-        searches.append(builder.search(share, settings))
+        searches.append(builder.search(rows_per_thread, settings))
 
-    def search_once(half: int) -> None:
-        root = models[half].model.roots(observation)
-        run(searches[half], models[half], root, legal, noise)
+    def search_once(index: int) -> None:
+        root = models[index].model.roots(observation)
+        run(searches[index], models[index], root, legal, noise)
 
-    def search_until(half: int, end: float) -> None:
+    def search_until(index: int, end: float) -> None:
         while time.monotonic() < end:
-            search_once(half)
+            search_once(index)
 
-    for half in range(num_threads):
+    for index in range(num_threads):
         for _ in range(3):
-            search_once(half)
-        models[half].nanoseconds.clear()
+            search_once(index)
+        models[index].nanoseconds.clear()
     connection.send("ready")
-    end = connection.recv()  # of the host's clock
+    end = connection.recv()  # a deadline on the monotonic clock
     threads = [
-        threading.Thread(target=search_until, args=(half, end)) for half in range(num_threads)
+        threading.Thread(target=search_until, args=(index, end)) for index in range(num_threads)
     ]
     for thread in threads:
         thread.start()
     for thread in threads:
         thread.join()
     nanoseconds = [each for model in models for each in model.nanoseconds]
-    connection.send((len(nanoseconds) * share, median(nanoseconds) / 1e3))
+    connection.send((len(nanoseconds) * rows_per_thread, median(nanoseconds) / 1e3))
 
 
 def start(function: Any, *arguments: Any) -> tuple[Any, Connection]:
-    """A process, and the connection that it gets as its last argument."""
+    """Starts a process that receives a pipe as its last argument; returns it and our end."""
     mine, theirs = _SPAWN.Pipe()
     process = _SPAWN.Process(target=function, args=(*arguments, theirs), daemon=True)
     process.start()
@@ -135,46 +139,46 @@ def start(function: Any, *arguments: Any) -> tuple[Any, Connection]:
 
 def receive(connection: Connection, seconds: float = _STARTING_SECONDS) -> Any:
     if not connection.poll(seconds):
-        raise TimeoutError("a process of the benchmark does not answer")
+        raise TimeoutError("a benchmark process did not respond")
     return connection.recv()
 
 
-def measure(config: Config, way: str, num_clients: int, arguments: argparse.Namespace) -> dict:
-    """Figures of one way with so many clients."""
+def measure(config: Config, mode: str, num_clients: int, arguments: argparse.Namespace) -> dict:
+    """Measures `central` or `local` inference with this many clients."""
     rows, num_threads = arguments.rows, arguments.threads
-    ticket, server, server_line = None, None, None
-    if way == "central":
-        places, share = num_clients * num_threads, rows // num_threads
-        server, server_line = start(serve, config, places, share)
-        ticket = receive(server_line)
+    ticket, server, server_pipe = None, None, None
+    if mode == "central":
+        num_connections, rows_per_thread = num_clients * num_threads, rows // num_threads
+        server, server_pipe = start(serve, config, num_connections, rows_per_thread)
+        ticket = receive(server_pipe)
     clients = [start(search, config, ticket, rows, num_threads) for _ in range(num_clients)]
-    for _, line in clients:
-        receive(line)
-    if server_line is not None:
-        server_line.send("report")  # what is reported later begins here
-        receive(server_line)
+    for _, pipe in clients:
+        receive(pipe)
+    if server_pipe is not None:
+        server_pipe.send("report")  # resets the server's statistics
+        receive(server_pipe)
     end = time.monotonic() + arguments.seconds
-    for _, line in clients:
-        line.send(end)
-    results = [receive(line) for _, line in clients]
+    for _, pipe in clients:
+        pipe.send(end)
+    results = [receive(pipe) for _, pipe in clients]
     for process, _ in clients:
         process.join()
-    figures = {
+    measured = {
         "simulations_per_second": round(sum(count for count, _ in results) / arguments.seconds),
         "latency_microseconds": round(median(latency for _, latency in results), 1),
     }
-    if server is not None and server_line is not None:
-        server_line.send("report")
-        report = receive(server_line)
-        server_line.send("stop")
+    if server is not None and server_pipe is not None:
+        server_pipe.send("report")
+        report = receive(server_pipe)
+        server_pipe.send("stop")
         server.join()
         for name in ("occupancy", "timeout_fraction"):
-            figures[name] = round(report[f"inference/{name}"], 4)
-    return figures
+            measured[name] = round(report[f"inference/{name}"], 4)
+    return measured
 
 
 def echo(connection: Connection) -> None:
-    """A server process that answers at once."""
+    """Runs a server process that replies immediately."""
     free = [0]
     listener = Listener(
         request_bytes=64, reply_bytes=64, take_place=lambda: free.pop() if free else None
@@ -190,9 +194,9 @@ def echo(connection: Connection) -> None:
 
 
 def measure_ring(seconds: float) -> float:
-    """Median microseconds of a round trip."""
-    process, line = start(echo)
-    ticket: Ticket = receive(line)
+    """Returns the median round-trip time in microseconds."""
+    process, pipe = start(echo)
+    ticket: Ticket = receive(pipe)
     ring = ClientRing(ticket)
     nanoseconds: list[int] = []
     end = time.monotonic() + seconds
@@ -206,18 +210,18 @@ def measure_ring(seconds: float) -> float:
 
 
 def main() -> None:
-    """Parse the command line, measure, print."""
+    """Runs the benchmark and prints the results."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--clients", type=int, nargs="+", default=[1, 2, 4])
-    parser.add_argument("--rows", type=int, default=64, help="positions of a client")
-    parser.add_argument("--threads", type=int, default=1, help="of a client, which share its rows")
-    parser.add_argument("--seconds", type=float, default=3.0, help="of each measurement")
+    parser.add_argument("--rows", type=int, default=64, help="positions per client")
+    parser.add_argument("--threads", type=int, default=1, help="threads that split a client's rows")
+    parser.add_argument("--seconds", type=float, default=3.0, help="duration of each measurement")
     parser.add_argument("--experiment", default="tictactoe")
-    parser.add_argument("--override", action="append", default=[], help="of its config")
+    parser.add_argument("--override", action="append", default=[], help="a config override")
     arguments = parser.parse_args()
     if arguments.rows < 1 or arguments.threads < 1 or arguments.rows % arguments.threads:
         parser.error(
-            f"--rows {arguments.rows} is no multiple of --threads {arguments.threads}, or below 1"
+            f"--rows {arguments.rows} must be a positive multiple of --threads {arguments.threads}"
         )
     config = compose([f"experiment={arguments.experiment}", *arguments.override])
     result: dict[str, Any] = {
@@ -230,13 +234,13 @@ def main() -> None:
     }
     print(f"ring: {result['ring_microseconds']} microseconds")
     for num_clients in arguments.clients:
-        figures = result["clients"][str(num_clients)] = {
-            way: measure(config, way, num_clients, arguments) for way in ("central", "local")
+        measured = result["clients"][str(num_clients)] = {
+            mode: measure(config, mode, num_clients, arguments) for mode in ("central", "local")
         }
-        for way, values in figures.items():
-            print(f"{num_clients} clients, {way}: {values}")
+        for mode, values in measured.items():
+            print(f"{num_clients} clients, {mode}: {values}")
     if "1" in result["clients"]:
-        latency = [result["clients"]["1"][way]["latency_microseconds"] for way in figures]
+        latency = [result["clients"]["1"][mode]["latency_microseconds"] for mode in measured]
         result["call_microseconds"] = round(latency[0] - latency[1], 1)
     print(json.dumps(result))
 

@@ -1,16 +1,19 @@
-"""Speed of the learner: steps/s, its share of what one core can multiply, and what lies outside the step.
+"""Measures learner steps per second, the fraction of peak FLOP/s, and the time outside the step.
 
     python scripts/bench_learner.py
     python scripts/bench_learner.py learner.batch_size=512 --case tictactoe --against torch
 
-One thread. The cases are the recipes of tic-tac-toe, connect four and 2048, and an Atari game with pictures of 64 x 64 in batches of 32. The replay
-holds made-up games, so no emulator is needed; sampling, symmetries and priorities are in the figure, as in a run.
+Runs on one thread. The cases are the recipes for tic-tac-toe, Connect Four and 2048, and Atari
+with 64x64 images in batches of 32. The replay buffer holds synthetic games, so no emulator is
+needed. Sampling, symmetry augmentation and priority updates are included, as in a real run.
 
-`share_of_peak` is the arithmetic of the network's products and convolutions (forward and backward, as PyTorch counts it) over
-what the core multiplies meanwhile in one large product, in the fastest way here, in the number type of the step.
-`memory_mb` is what the learner adds to the process at its highest. `--against torch` trains the same network on the same
-batches in plain PyTorch (rival_torch.py). All take turns; figures are medians over the rounds, times are CPU seconds, which other
-jobs disturb less. The last line is one JSON object.
+- `share_of_peak`: the network's FLOP/s (forward and backward, as PyTorch counts them) divided by
+  those of the fastest large matrix multiplication on this core, in the same dtype.
+- `memory_mb`: the increase in peak memory caused by the learner.
+
+`--against torch` also trains the same network in plain PyTorch (rival_torch.py). Measurements are
+interleaved, and results are medians of CPU time, which other jobs disturb less than wall time.
+The last output line is a JSON object.
 """
 
 import argparse
@@ -53,7 +56,7 @@ PRODUCT_SIZE = 1024
 
 
 def make_builder(config: Config) -> Builder:
-    """A builder that asks no emulator."""
+    """Returns a builder that does not need an Atari emulator."""
     if not isinstance(config.env, AtariConfig):
         return Builder.of(config)
     size = config.env.screen_size
@@ -68,7 +71,7 @@ def make_builder(config: Config) -> Builder:
 
 
 class Loop:
-    """Learner steps as `LocalRuntime` makes them, and where their time goes."""
+    """Runs and times learner steps in the same way as `LocalRuntime`."""
 
     def __init__(self, learner: Learner, replay: ReplayBuffer, augmenter: SymmetryAugmenter | None):
         self.learner = learner
@@ -77,12 +80,12 @@ class Loop:
         self.step_seconds = 0.0
 
     def sample(self) -> Batch:
-        """A batch as the learner gets it."""
+        """Samples and augments a batch."""
         batch = self._replay.sample(self._batch_size)
         return batch if self._augmenter is None else self._augmenter(batch)
 
     def step(self) -> None:
-        """Sample, learn, write priorities back."""
+        """Samples a batch, trains on it and updates the priorities."""
         batch = self.sample()
         start = time.process_time()
         report = self.learner.step(batch)
@@ -92,7 +95,7 @@ class Loop:
 
 
 def filled_replay(builder: Builder) -> ReplayBuffer:
-    """A replay buffer full of made-up games."""
+    """Returns a replay buffer filled with synthetic games."""
     make_segment = importlib.import_module("bench_replay").make_segment
     replay, rng = builder.replay(), np.random.default_rng(0)
     for _ in range(NUM_POSITIONS // SEGMENT_LENGTH):
@@ -101,7 +104,7 @@ def filled_replay(builder: Builder) -> ReplayBuffer:
 
 
 def seconds_of(call: Callable[[], object], seconds: float) -> float:
-    """CPU seconds of a call, repeated for so long."""
+    """Returns the mean CPU time of a call, repeating it for `seconds`."""
     num_calls, start = 0, time.process_time()
     while (elapsed := time.process_time() - start) < seconds or num_calls == 0:
         call()
@@ -109,8 +112,8 @@ def seconds_of(call: Callable[[], object], seconds: float) -> float:
     return elapsed / num_calls
 
 
-def product_rate(dtype: torch.dtype) -> float:
-    """Operations per second in a large product, in the fastest way here."""
+def matmul_flops(dtype: torch.dtype) -> float:
+    """Returns the FLOP/s of the fastest available large matrix multiplication."""
     size = PRODUCT_SIZE
     a, b = (torch.randn(size, size).to(dtype) for _ in range(2))
     products: list[Callable[[], object]] = [lambda: a @ b]
@@ -122,7 +125,7 @@ def product_rate(dtype: torch.dtype) -> float:
 
 
 def measure(case: str, overrides: list[str], arguments: argparse.Namespace) -> dict[str, Any]:
-    """The figures of a case, in a process that has done nothing else."""
+    """Measures one case. Must run in a fresh process."""
     configure_torch(1)
     settings = [*CASES[case], f"replay.capacity={NUM_POSITIONS}", "replay.min_size=1"]
     config = compose([*settings, "runtime.device=cpu", *overrides])
@@ -130,28 +133,28 @@ def measure(case: str, overrides: list[str], arguments: argparse.Namespace) -> d
     replay = filled_replay(builder)
     before = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss
     loop = Loop(builder.learner(), replay, builder.augmenter())
-    for _ in range(2):  # compiles, and tells all metrics
+    for _ in range(2):  # warm-up: compiles the kernels and computes all metrics
         loop.step()
     memory = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before
 
-    rival = importlib.import_module("rival_torch").PlainLearner(
+    baseline = importlib.import_module("rival_torch").PlainLearner(
         builder.network(), loop.learner.config
     )
     batch = loop.sample()
     with FlopCounterMode(display=False) as counter:
-        rival.step(batch)
+        baseline.step(batch)
     operations = counter.get_total_flops()
     dtypes = [torch.float32] if bfloat16_unit() is None else [torch.float32, torch.bfloat16]
     steps, inside, theirs = [], [], []
     peaks: dict[torch.dtype, list[float]] = {dtype: [] for dtype in dtypes}
     for _ in range(arguments.rounds):
         for dtype in dtypes:
-            peaks[dtype].append(product_rate(dtype))
+            peaks[dtype].append(matmul_flops(dtype))
         loop.step_seconds, first = 0.0, loop.learner.num_steps_done
         steps.append(seconds_of(loop.step, arguments.seconds))
         inside.append(loop.step_seconds / (loop.learner.num_steps_done - first))
         if arguments.against == "torch":
-            theirs.append(seconds_of(lambda: rival.step(loop.sample()), arguments.seconds))
+            theirs.append(seconds_of(lambda: baseline.step(loop.sample()), arguments.seconds))
     dtype = torch.bfloat16 if loop.learner.config.bfloat16 else torch.float32
     shares = [
         operations / second / peak
@@ -184,15 +187,15 @@ def measure(case: str, overrides: list[str], arguments: argparse.Namespace) -> d
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("overrides", nargs="*", help="settings of all cases, as for muzero-train")
+    parser.add_argument("overrides", nargs="*", help="muzero-train overrides for all cases")
     parser.add_argument("--case", choices=CASES, nargs="+", default=list(CASES))
-    parser.add_argument("--against", choices=["torch"], help="plain PyTorch, in the same run")
-    parser.add_argument("--seconds", type=float, default=1.0, help="of a measurement")
-    parser.add_argument("--rounds", type=int, default=3, help="measurements of each; medians count")
+    parser.add_argument("--against", choices=["torch"], help="also measure plain PyTorch")
+    parser.add_argument("--seconds", type=float, default=1.0, help="duration of a measurement")
+    parser.add_argument("--rounds", type=int, default=3, help="measurements per case")
     arguments = parser.parse_args()
     result = {}
     for case in arguments.case:
-        # A new process for each, so that none finds memory that another has left.
+        # A fresh process per case keeps the peak memory measurements independent.
         with ProcessPoolExecutor(1, get_context("spawn")) as process:
             result[case] = process.submit(measure, case, arguments.overrides, arguments).result()
         print(case)

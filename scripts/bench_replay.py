@@ -1,7 +1,7 @@
-"""Speed of the replay buffer: positions inserted, sampled and refreshed per second, one thread.
+"""Measures the replay buffer's insert, sample and priority-update rates on one thread.
 
-`--against cpprb` measures the ring and the sum tree beside that library instead (extra `rivals`); see rival_cpprb.py.
-The last line is JSON. `python scripts/bench_replay.py --help` lists the settings.
+`--against cpprb` instead compares the storage and the sum tree with that library (extra `rivals`).
+The last output line is a JSON object.
 """
 
 import argparse
@@ -18,7 +18,7 @@ from muzero.replay import ReplayBuffer, Segment
 
 
 def make_segment(spec: EnvSpec, length: int, rng: np.random.Generator, version: int) -> Segment:
-    """An ended episode of random content."""
+    """Returns a terminated episode with random contents."""
     two_players = spec.num_players == 2
     return Segment(
         frame=rng.integers(0, 2, (length, *spec.frame_shape)).astype(spec.frame_dtype),
@@ -56,21 +56,21 @@ def main() -> None:
     parser.add_argument("--frame-shape", type=int, nargs="+", default=[3, 6, 7])
     parser.add_argument("--num-stacked-frames", type=int, default=1)
     parser.add_argument("--num-actions", type=int, default=7)
-    parser.add_argument("--uniform", action="store_true", help="uniform instead of prioritised")
-    parser.add_argument("--against", choices=["cpprb"], help="measure beside a rival instead")
-    parser.add_argument("--items", type=int, default=100_000, help="--against: items held")
-    parser.add_argument("--item-bytes", type=int, default=4096, help="--against: bytes of one")
+    parser.add_argument("--uniform", action="store_true", help="uniform instead of prioritized")
+    parser.add_argument("--against", choices=["cpprb"], help="compare with this library instead")
+    parser.add_argument("--items", type=int, default=100_000, help="--against: buffer capacity")
+    parser.add_argument("--item-bytes", type=int, default=4096, help="--against: item size")
     arguments = parser.parse_args()
     if arguments.against is not None:
-        figures = importlib.import_module("rival_cpprb").compare(
+        measured = importlib.import_module("rival_cpprb").compare(
             make_segment,
             capacity=arguments.items,
             item_bytes=arguments.item_bytes,
             batch_size=arguments.batch_size,
         )
-        for name, number in figures.items():
+        for name, number in measured.items():
             print(f"{name:>26} {number:15,.2f}")
-        print(json.dumps({"rivals": {"cpprb": figures}, "settings": vars(arguments)}))
+        print(json.dumps({"rivals": {"cpprb": measured}, "settings": vars(arguments)}))
         return
 
     spec = EnvSpec(
@@ -97,7 +97,7 @@ def main() -> None:
     segments = [make_segment(spec, length, rng, version) for version in range(64)]
     buffer.add(segments[0])
     buffer.sample(batch_size)  # compiles
-    num_segments = 2 * arguments.capacity // length  # fills the ring and overwrites it once
+    num_segments = 2 * arguments.capacity // length  # fills the buffer and overwrites it once
     start = time.perf_counter()
     for index in range(num_segments):
         buffer.add(segments[index % len(segments)])

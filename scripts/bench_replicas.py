@@ -1,12 +1,13 @@
-"""Speed of several learners: steps/s of one and of more, for each `learner.sync`, and the bytes that they exchange.
+"""Measures the throughput and communication of learner replicas for each `learner.sync`.
 
     python scripts/bench_replicas.py
     python scripts/bench_replicas.py --case connect_four --replicas 1 2 4 learner.batch_size=1024
 
-The cases are those of bench_learner.py: a replay of made-up games, nothing else at work. A step is one batch learned from, by whichever
-replica. `samples_per_second` counts wall time, so replicas pay only where each has cores, or a GPU, of its own: `cores` says
-how many there are. `bytes_per_step` is what replicas other than the first send and receive in a step: their batch, and gradients or
-weights. The last line is one JSON object.
+The cases are those of bench_learner.py, with synthetic games and no self-play. A step is one batch,
+whichever replica trains on it. `samples_per_second` uses wall time, so replicas help only if each
+has its own core or GPU; `cores` is the number available. `bytes_per_step` counts the batches and
+the gradients or weights that the additional replicas send and receive.
+The last output line is a JSON object.
 """
 
 import argparse
@@ -31,7 +32,7 @@ SYNCS = ("allreduce", "gossip", "async")
 def measure(
     case: str, sync: str, count: int, seconds: float, overrides: list[str]
 ) -> dict[str, Any]:
-    """Steps/s and samples/s of `count` replicas, in a process that has done nothing else."""
+    """Measures the throughput of `count` replicas. Must run in a fresh process."""
     configure_torch(1)
     bench = importlib.import_module("bench_learner")
     chosen = [f"learner.replicas={count}", f"learner.sync={sync}", "learner.num_steps=1000000000"]
@@ -42,7 +43,7 @@ def measure(
     replicas = make_replicas(learner, config)
     try:
         batch = replay.sample(config.learner.batch_size)
-        for _ in range(2 * count):  # each compiles, and tells all metrics
+        for _ in range(2 * count):  # warm-up: each replica compiles and computes all metrics
             replicas.learn(batch)
             replicas.settle()
         first, start = learner.num_steps_done, time.perf_counter()
@@ -60,14 +61,14 @@ def measure(
 
 
 def bytes_per_step(learner: Learner, batch: Batch, sync: str, count: int) -> int:
-    """What crosses between the replicas for one batch, on average."""
+    """Returns the mean number of bytes exchanged between replicas per batch."""
     if count == 1:
         return 0
     shared = sum(tensor.nbytes for tensor in learner.shared)
     arrays = (getattr(batch, field.name) for field in dataclasses.fields(batch))
     samples = sum(array.nbytes for array in arrays if array is not None)
     others = (count - 1) / count
-    # All-reduce in a ring: every replica sends and receives all but its own part, twice over.
+    # Ring all-reduce: each replica sends and receives all but its own part, twice.
     exchanged = {"allreduce": 2 * count * shared, "gossip": 2 * shared, "async": 2 * shared}[sync]
     return round(others * (samples + exchanged))
 
@@ -75,11 +76,11 @@ def bytes_per_step(learner: Learner, batch: Batch, sync: str, count: int) -> int
 def main() -> None:
     cases = importlib.import_module("bench_learner").CASES
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("overrides", nargs="*", help="settings of all cases, as for muzero-train")
+    parser.add_argument("overrides", nargs="*", help="muzero-train overrides for all cases")
     parser.add_argument("--case", choices=cases, nargs="+", default=["tictactoe", "connect_four"])
     parser.add_argument("--sync", choices=SYNCS, nargs="+", default=list(SYNCS))
     parser.add_argument("--replicas", type=int, nargs="+", default=[1, 2])
-    parser.add_argument("--seconds", type=float, default=5.0, help="of a measurement")
+    parser.add_argument("--seconds", type=float, default=5.0, help="duration of a measurement")
     arguments = parser.parse_args()
     result: dict[str, Any] = {"cores": usable_cores()}
     for case in arguments.case:

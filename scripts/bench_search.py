@@ -1,13 +1,16 @@
-"""Measure the search's own speed on a random table model, alone or beside mctx.
+"""Measures the speed of the tree search on a random lookup-table model, optionally against mctx.
 
-    python scripts/bench_search.py --batch 64 --actions 18 --simulations 50 --policy puct --against mctx
+    python scripts/bench_search.py --batch 64 --actions 18 --simulations 50 --against mctx
     python scripts/bench_search.py --grid --against mctx
 
-Simulations are counted over all roots. The model costs next to nothing; its time is measured apart and taken off
-`simulations_per_second`, and stays in `simulations_per_second_with_model` and `simulations_per_cpu_second`. Depth decides the work of a simulation:
-compare speeds at equal depth. `--against mctx` runs mctx in a process of its own on the same table; ours then gets mctx's
-root noise, so that both grow the same trees, and the rows whose root visits differ are counted. `--grid` measures six shapes with
-both policies. The last line is one JSON object.
+Simulations are summed over all roots. The model's small cost is excluded from
+`simulations_per_second`, and included in `simulations_per_second_with_model` and
+`simulations_per_cpu_second`. The cost of a simulation grows with its depth, so compare speeds only
+at equal depth.
+
+`--against mctx` runs mctx on the same table in a separate process. This search then uses mctx's
+root noise, so that both grow the same trees, and roots with different visit counts are reported.
+The last output line is a JSON object.
 """
 
 import argparse
@@ -36,7 +39,7 @@ POLICIES = ("puct", "gumbel")
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    """A random model of `NUM_STATES` states, the same for every rival."""
+    """A random model with `NUM_STATES` states, shared with the baselines."""
 
     logits: np.ndarray
     value: np.ndarray
@@ -45,7 +48,7 @@ class Table:
 
     @staticmethod
     def draw(num_actions: int, rng: np.random.Generator) -> "Table":
-        """Logits N(0, 1), values and rewards U(-1, 1), uniform successors."""
+        """Samples logits from N(0, 1), values and rewards from U(-1, 1), and successors."""
         shape = (NUM_STATES, num_actions)
         return Table(
             logits=rng.normal(size=shape).astype(np.float32),
@@ -55,7 +58,7 @@ class Table:
         )
 
     def save(self, path: Path, roots: np.ndarray) -> None:
-        """Write the table and the root states to an npz file."""
+        """Writes the table and the root states to an npz file."""
         arrays = {name: getattr(self, name) for name in ("logits", "value", "reward", "successor")}
         np.savez(path, **arrays, roots=roots, discount=np.float32(DISCOUNT))
 
@@ -75,19 +78,19 @@ def _step(
     out_l: np.ndarray,
     out_v: np.ndarray,
 ) -> None:
-    for place in range(len(rows)):
-        row = rows[place]
-        state = states[row, parent[place]]
-        following = successor[state, action[place]]
-        states[row, node[place]] = following
-        out_r[place] = reward[state, action[place]]
-        out_v[place] = value[following]
+    for index in range(len(rows)):
+        row = rows[index]
+        state = states[row, parent[index]]
+        following = successor[state, action[index]]
+        states[row, node[index]] = following
+        out_r[index] = reward[state, action[index]]
+        out_v[index] = value[following]
         for other in range(logits.shape[1]):
-            out_l[place, other] = logits[following, other]
+            out_l[index, other] = logits[following, other]
 
 
 class TableModel:
-    """The table behind the search's model protocol; counts its own time."""
+    """Implements the search's model protocol with a table, and times itself."""
 
     def __init__(self, table: Table, batch_size: int, num_simulations: int) -> None:
         num_actions = table.logits.shape[1]
@@ -102,12 +105,12 @@ class TableModel:
         self.seconds = 0.0
 
     def root(self, states: np.ndarray) -> RootOutput:
-        """Stand at `states` `[B]`."""
+        """Sets the root states `[B]` and returns their logits and values."""
         self.states[:, 0] = states
         return RootOutput(prior_logits=self._table.logits[states], value=self._table.value[states])
 
     def recurrent(self, selection: Selection) -> ModelOutput:
-        """One step of the table; all rows search equally long."""
+        """Looks up one step. All trees must have the same number of simulations."""
         start = time.perf_counter()
         table, output = self._table, self._output
         _step(
@@ -119,11 +122,11 @@ class TableModel:
 
 
 def time_ours(
-    case: argparse.Namespace, table: Table, roots: np.ndarray, rival: dict[str, np.ndarray]
+    case: argparse.Namespace, table: Table, roots: np.ndarray, baseline: dict[str, np.ndarray]
 ) -> tuple[dict[str, Any], np.ndarray]:
-    """Time whole searches, begin and result included; the figures, and the root visits `[B, A]`.
+    """Times whole searches. Returns the measurements and the root visits `[B, A]`.
 
-    `rival` holds the root noise to search with, as `rival_mctx.py` writes it; without it ours is drawn.
+    `baseline` holds the root noise written by rival_mctx.py. If it is empty, noise is sampled.
     """
     settings = SearchSettings(
         kind=case.policy,
@@ -137,15 +140,15 @@ def time_ours(
     model = TableModel(table, case.batch, case.simulations)
     legal = np.ones((case.batch, case.actions), np.bool_)
     noise = None
-    if not rival:
+    if not baseline:
         noise = draw_noise(settings, legal, np.random.default_rng(1))
     elif case.policy == "gumbel":
-        noise = rival["gumbel"]
+        noise = baseline["gumbel"]
 
     def once() -> None:
         root = model.root(roots)
-        if "root_logits" in rival:
-            root = RootOutput(prior_logits=rival["root_logits"], value=root.value)
+        if "root_logits" in baseline:
+            root = RootOutput(prior_logits=baseline["root_logits"], value=root.value)
         search.begin(root, legal, noise)
         while (selection := search.select()) is not None:
             search.update(model.recurrent(selection))
@@ -167,7 +170,7 @@ def time_ours(
     tree_seconds, wall_seconds, cpu_seconds = np.median(np.array(samples), axis=0)
     total = case.batch * case.simulations
     output = search.result()
-    figures = {
+    measured = {
         "simulations_per_second": total / tree_seconds,
         "simulations_per_second_with_model": total / wall_seconds,
         "simulations_per_cpu_second": total / cpu_seconds,
@@ -176,84 +179,86 @@ def time_ours(
         "step_microseconds": tree_seconds / case.simulations * 1e6,
         "first_search_seconds": first_seconds,
     }
-    return figures, output.visits
+    return measured, output.visits
 
 
 def time_mctx(
     case: argparse.Namespace, table: Table, roots: np.ndarray
 ) -> tuple[dict[str, Any], dict[str, np.ndarray]]:
-    """Run mctx on the same table in a process of its own: its figures, and its noise and root visits."""
+    """Runs mctx in a subprocess. Returns its measurements, and its noise and root visits."""
     with tempfile.TemporaryDirectory() as folder:
         table_path, output_path = Path(folder) / "table.npz", Path(folder) / "output.npz"
         table.save(table_path, roots)
-        figures = importlib.import_module("rivals").report_of(
+        measured = importlib.import_module("rivals").report_of(
             sys.executable, "rival_mctx.py", table_path, output_path, "--policy", case.policy,
             "--simulations", case.simulations, "--repeats", case.repeats, "--seconds", case.seconds,
         )  # fmt: skip
         with np.load(output_path) as arrays:
             output = {name: arrays[name] for name in arrays.files}
-    return figures, output
+    return measured, output
 
 
 def measure(case: argparse.Namespace) -> dict[str, Any]:
-    """All figures of one case: ours, and under `rivals` those of the rivals."""
+    """Returns the measurements of one case, with those of the baselines under `rivals`."""
     rng = np.random.default_rng(case.seed)
     table = Table.draw(case.actions, rng)
     roots = rng.integers(NUM_STATES, size=case.batch).astype(np.int32)
-    rival, theirs = time_mctx(case, table, roots) if "mctx" in case.against else ({}, {})
-    figures, visits = time_ours(case, table, roots, theirs)
-    if rival:
-        rival["ratio"] = figures["simulations_per_second"] / rival["simulations_per_second"]
-        if case.normalization == "siblings":  # mctx's own rule
+    baseline, theirs = time_mctx(case, table, roots) if "mctx" in case.against else ({}, {})
+    measured, visits = time_ours(case, table, roots, theirs)
+    if baseline:
+        baseline["ratio"] = measured["simulations_per_second"] / baseline["simulations_per_second"]
+        if case.normalization == "siblings":  # the normalization that mctx uses
             differs = (visits != theirs["visits"]).any(axis=1)
-            rival["root_visit_mismatches"] = int(differs.sum())
-            rival["root_visits_identical"] = not differs.any()
+            baseline["root_visit_mismatches"] = int(differs.sum())
+            baseline["root_visits_identical"] = not differs.any()
     settings = {name: getattr(case, name) for name in ("batch", "actions", "simulations", "policy")}
-    return {**settings, **figures, "rivals": {"mctx": rival} if rival else {}}
+    return {**settings, **measured, "rivals": {"mctx": baseline} if baseline else {}}
 
 
 def table_row(result: dict[str, Any]) -> str:
-    """One line of the table for people."""
+    """Formats a result as a Markdown table row."""
     cells = [f"{result['batch']}, {result['actions']}, {result['simulations']}", result["policy"]]
-    for figures in (result, *result["rivals"].values()):
+    for measured in (result, *result["rivals"].values()):
         cells += [
-            f"{figures['simulations_per_second']:,.0f}",
-            f"{figures['step_microseconds']:,.1f}",
-            f"{figures['depth_mean']:.2f} / {figures['depth_max']}",
+            f"{measured['simulations_per_second']:,.0f}",
+            f"{measured['step_microseconds']:,.1f}",
+            f"{measured['depth_mean']:.2f} / {measured['depth_max']}",
         ]
-    for rival in result["rivals"].values():
-        mismatches = rival.get("root_visit_mismatches")
-        differing = "other rule" if mismatches is None else f"{mismatches} of {result['batch']}"
-        cells += [f"{rival['ratio']:.1f}", differing]
+    for baseline in result["rivals"].values():
+        mismatches = baseline.get("root_visit_mismatches")
+        differing = (
+            "other normalization" if mismatches is None else f"{mismatches} of {result['batch']}"
+        )
+        cells += [f"{baseline['ratio']:.1f}", differing]
     return f"| {' | '.join(cells)} |"
 
 
 def table_head(rivals: list[str]) -> str:
-    """The head of the table."""
+    """Formats the header of the Markdown table."""
     cells = ["roots, actions, simulations", "policy"]
-    for name in ("", *(f"{rival}: " for rival in rivals)):
+    for name in ("", *(f"{baseline}: " for baseline in rivals)):
         cells += [f"{name}simulations/s", "us per step", "mean / max depth"]
     for _ in rivals:
-        cells += ["ratio", "rows with other root visits"]
+        cells += ["ratio", "roots with different visits"]
     return f"| {' | '.join(cells)} |\n|{' --- |' * len(cells)}"
 
 
 def main() -> None:
-    """Run the benchmark."""
+    """Runs the benchmark and prints the results."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--batch", type=int, default=64, help="roots searched together")
     parser.add_argument("--actions", type=int, default=18)
     parser.add_argument("--simulations", type=int, default=50)
     parser.add_argument("--threads", type=int, default=1)
     parser.add_argument("--policy", choices=POLICIES, default="puct")
-    parser.add_argument("--grid", action="store_true", help="six shapes, both policies")
+    parser.add_argument("--grid", action="store_true", help="run six sizes with both policies")
     parser.add_argument(
         "--normalization", choices=("tree", "siblings", "bounds", "none"), default="siblings",
-        help="mctx's own rule is siblings",
+        help="mctx uses siblings",
     )  # fmt: skip
     parser.add_argument("--against", choices=("mctx",), action="append", default=[])
-    parser.add_argument("--repeats", type=int, default=5, help="the median counts")
-    parser.add_argument("--seconds", type=float, default=0.5, help="time of one repeat")
+    parser.add_argument("--repeats", type=int, default=5, help="the median is reported")
+    parser.add_argument("--seconds", type=float, default=0.5, help="duration of one repeat")
     parser.add_argument("--seed", type=int, default=0)
     arguments = parser.parse_args()
     arguments.against = list(dict.fromkeys(arguments.against))

@@ -1,17 +1,19 @@
-"""Self-play speed: moves/s, simulations/s, and the network's share of the search, on one thread.
+"""Measures self-play moves and simulations per second on one thread.
 
     python scripts/bench_selfplay.py experiment=tictactoe
     python scripts/bench_selfplay.py experiment=cartpole search.num_simulations=50 --seconds 20
-    python scripts/bench_selfplay.py experiment=tictactoe search.num_simulations=25 --against CHECKOUT --rival-game tictactoe
+    python scripts/bench_selfplay.py search.num_simulations=25 --against CHECKOUT
     python scripts/bench_selfplay.py --against mujax --seconds 10 --repeats 3
     python scripts/bench_selfplay.py --efficiency
 
-The network is untrained; environment, search, recording and cutting into segments are all in the figure. The last line is
-one JSON object. `search_efficiency` is the time inside the network's calls over the time of the whole search.
-`--against` names a checkout of muzero-general, which then plays in a process of its own, before and after ours. With
-`--against mujax` mujax does; both then play CartPole in 16 games with 50 simulations a move and networks of equal size, unless
-settings are given, and the ratio is of simulations per CPU second. `--efficiency` runs scripts/bench_efficiency.py instead,
-for that share alone at a fixed size; options behind it are that script's own.
+The network is untrained. The time includes the environment, the search, and recording segments.
+`search_efficiency` is the fraction of the search's time spent in network calls.
+
+`--against CHECKOUT` runs a checkout of muzero-general in a subprocess, before and after this
+project. `--against mujax` does the same with mujax and compares simulations per CPU second. Without
+overrides, both then play 16 games of CartPole with 50 simulations and equally large networks.
+`--efficiency` runs bench_efficiency.py instead, with the options that follow it.
+The last output line is a JSON object.
 """
 
 import argparse
@@ -33,19 +35,19 @@ from muzero.runtime.build.components import Builder
 from muzero.runtime.build.devices import configure_torch
 from muzero.selfplay import SelfPlay
 
-# Ours with the atoms of mujax's network S and its number of parameters, in all and in what one simulation calls.
+# Matches mujax's network S in its supports and its parameter counts, total and per simulation.
 LIKE_MUJAX = (
     "experiment=cartpole", "search.num_simulations=50", "selfplay.num_games=16",
     "network.latent_size=32", "network.hidden_sizes=[64,224]",
     "network.value_support_size=255", "network.value_support_max=22.0",
     "network.reward_support_size=255", "network.reward_support_max=2.0",
 )  # fmt: skip
-# What a rival's ratio compares.
+# The metric that is compared with each baseline.
 COMPARED = {"muzero-general": "moves_per_second", "mujax": "simulations_per_cpu_second"}
 
 
 class TimedModel:
-    """A model that knows how long its calls took."""
+    """Model wrapper that accumulates the time of its calls."""
 
     def __init__(self, model: LocalModel):
         self._model = model
@@ -70,7 +72,7 @@ class TimedModel:
 
 
 def play_for(selfplay: SelfPlay, seconds: float) -> tuple[float, float, float]:
-    """Play for so long; returns moves/s, simulations/s and simulations per CPU second."""
+    """Plays for `seconds`. Returns moves/s, simulations/s and simulations per CPU second."""
     totals = selfplay.totals
     steps, simulations = totals.env_steps, totals.simulations
     start, start_cpu = time.perf_counter(), time.process_time()
@@ -82,7 +84,7 @@ def play_for(selfplay: SelfPlay, seconds: float) -> tuple[float, float, float]:
 
 
 def mean_report(before: dict[str, Any], after: dict[str, Any]) -> dict[str, Any]:
-    """Two reports of a rival as one, speeds averaged."""
+    """Merges two reports of a baseline by averaging their speeds."""
     return {
         name: round(statistics.mean([value, after[name]]), 1) if "second" in name else value
         for name, value in before.items()
@@ -90,7 +92,7 @@ def mean_report(before: dict[str, Any], after: dict[str, Any]) -> dict[str, Any]
 
 
 def network_sizes(builder: Builder) -> dict[str, int]:
-    """Parameters of the network, and of the functions that every simulation calls."""
+    """Counts the network's parameters, in total and as used by one simulation."""
     network = builder.network()
     total = network.num_parameters()
     in_representation = sum(
@@ -104,30 +106,31 @@ def network_sizes(builder: Builder) -> dict[str, int]:
 def check_sizes(
     parser: argparse.ArgumentParser, ours: dict[str, int], theirs: dict[str, Any]
 ) -> None:
-    """Refuse a comparison in which our network is more than 2 % smaller."""
+    """Rejects a comparison in which our network is more than 2 % smaller."""
     for name, size in ours.items():
         if size < 0.98 * theirs[name]:
             parser.error(
-                f"our network has {size:,} {name.replace('_', ' ')}, mujax's {theirs[name]:,}: compare equal sizes; "
-                "network.hidden_sizes and network.latent_size set ours (no settings at all: a network like mujax's)"
+                f"our network has {size:,} {name.replace('_', ' ')}, but mujax's has "
+                f"{theirs[name]:,}. Increase network.hidden_sizes or network.latent_size, or omit "
+                "all overrides to get a matching network."
             )
 
 
 def main() -> None:
-    """Parse the command line, measure, print."""
+    """Runs the benchmark and prints the results."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("overrides", nargs="*", help="settings, as for muzero-train")
-    parser.add_argument("--seconds", type=float, default=5.0, help="length of a measurement")
-    parser.add_argument("--repeats", type=int, default=5, help="measurements; the median counts")
-    parser.add_argument(
-        "--against", help="measured in the same run: a checkout of muzero-general, or mujax"
-    )
+    parser.add_argument("overrides", nargs="*", help="muzero-train overrides")
+    parser.add_argument("--seconds", type=float, default=5.0, help="duration of a measurement")
+    parser.add_argument("--repeats", type=int, default=5, help="the median is reported")
+    parser.add_argument("--against", help="baseline: a checkout of muzero-general, or mujax")
     parser.add_argument(
         "--against-mujax", dest="against", action="store_const", const="mujax",
         help="the same as --against mujax",
     )  # fmt: skip
     parser.add_argument(
-        "--rival-game", default="tictactoe", help="its game: tictactoe, cartpole, connect4"
+        "--rival-game",
+        default="tictactoe",
+        help="muzero-general's game: tictactoe, cartpole or connect4",
     )
     parser.add_argument(
         "--rival-python", default=sys.executable, help="interpreter that has mujax installed"
@@ -146,12 +149,12 @@ def main() -> None:
         overrides = LIKE_MUJAX
     configure_torch(1)
     config = compose(["runtime.device=cpu", "search.num_threads=1", *overrides])
-    rival_name = "muzero-general"
+    baseline = "muzero-general"
     command: tuple[Any, ...] = ()
     if arguments.against == "mujax":
         if not isinstance(config.env, GymConfig):
-            parser.error(f"mujax plays Gymnasium's environments, not env.kind={config.env.kind}")
-        rival_name = "mujax"
+            parser.error(f"mujax needs a Gymnasium environment, not env.kind={config.env.kind}")
+        baseline = "mujax"
         command = (
             arguments.rival_python, "rival_mujax.py", "--environment", config.env.id,
             "--environments", config.selfplay.num_games,
@@ -167,13 +170,11 @@ def main() -> None:
         before = report_of(*command, "--seconds", arguments.seconds)
     builder = Builder.of(config)
     sizes = network_sizes(builder)
-    if rival_name == "mujax":
+    if baseline == "mujax":
         check_sizes(parser, sizes, before)
     selfplay = builder.selfplay()
     if not isinstance(selfplay.model, LocalModel):
-        parser.error(
-            "neither search.dynamics=rules (its time goes into the game) nor search.pipelined is measured here"
-        )
+        parser.error("this benchmark does not support search.dynamics=rules or search.pipelined")
     assert isinstance(selfplay.search, Search)
     model = TimedModel(selfplay.model)
     search_seconds = 0.0
@@ -208,9 +209,9 @@ def main() -> None:
     }
     if before:
         theirs = mean_report(before, report_of(*command, "--seconds", arguments.seconds))
-        compared = COMPARED[rival_name]
+        compared = COMPARED[baseline]
         ratio = round(result[compared] / theirs[compared], 2)
-        result["rivals"] = {rival_name: {**theirs, "compared": compared, "ratio": ratio}}
+        result["rivals"] = {baseline: {**theirs, "compared": compared, "ratio": ratio}}
     for name, value in result.items():
         print(f"{name:>34}: {value}")
     print(json.dumps(result))

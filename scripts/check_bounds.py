@@ -1,4 +1,4 @@
-"""Runs the core tests with the lowest and the newest dependency versions that pyproject.toml allows.
+"""Runs the core tests with the lowest and newest dependency versions that are allowed.
 
     python scripts/check_bounds.py            # both, as `make test-bounds` does
     python scripts/check_bounds.py lowest
@@ -81,7 +81,8 @@ def check(end: str, folder: Path) -> tuple[bool, str]:
     _run(python, "-m", "pip", "install", "-q", "--upgrade", "--prefer-binary", *wanted)
     report = (
         "import importlib.metadata as m, platform, sys; "
-        "print('python ' + platform.python_version(), *(f'{n} {m.version(n)}' for n in sys.argv[1:]), sep=', ')"
+        "print('python ' + platform.python_version(), "
+        "*(f'{n} {m.version(n)}' for n in sys.argv[1:]), sep=', ')"
     )
     versions = subprocess.check_output([python, "-c", report, *bounds], text=True).strip()
     print(f"{end}: {versions}", flush=True)

@@ -1,15 +1,15 @@
-"""Writes the connect four positions that muzero-evaluate positions=builtin takes: 100 of each of three stages, with exact scores.
+"""Generates the solved Connect Four positions of `muzero-evaluate positions=builtin`.
 
-Random moves are played from the empty board up to a number of stones drawn for the stage. 70 of 100 positions can be got
-wrong: some moves throw the result away and others do not. The other 30 are lost, with moves that lose later than others. None
-equals or mirrors an earlier one.
+    python scripts/make_connect4_positions.py [--check]
 
-Run: python scripts/make_connect4_positions.py [--check]   (needs the extra `solver`; some seconds)
+Needs the extra `solver`. Each of three stages gets 100 positions, reached by random moves. In 70,
+some moves worsen the outcome and others do not. The other 30 are lost, but some moves lose later
+than others. Duplicates and mirror images are excluded.
 
-With --to it writes another set instead, by Pons' measure: positions of so many stones from which best play lasts so many moves
-more. His begin-hard has at most 14 stones and more than 28 moves left:
+`--to` writes a custom set instead, selected by Pons' criteria: the number of stones, and the number
+of moves left under optimal play. His begin-hard set corresponds to:
 
-    python scripts/make_connect4_positions.py --to begin-hard.txt --stones 1 14 --remaining 29 41 --number 600
+    python scripts/make_connect4_positions.py --to begin-hard.txt --stones 1 14 --remaining 29 41
 """
 
 import argparse
@@ -25,11 +25,11 @@ from muzero.evaluation.positions import BUILTIN, STAGES
 SEED = 2024
 OPEN, LOST = 70, 30
 MOST_TRIES = 1_000_000
-"""Random positions of a set that are looked at; where it is not full by then, there are hardly more."""
+"""Number of random positions to try before giving up on a set."""
 
 
 def make_stage(name: str, solver: ConnectFourSolver) -> str:
-    """The lines of a stage; the same ones at every call."""
+    """Returns the file contents for a stage. The result is deterministic."""
     fewest, most = STAGES[name]
     rng = np.random.default_rng([SEED, list(STAGES).index(name)])
     game = pyspiel.load_game("connect_four")
@@ -52,12 +52,12 @@ def make_stage(name: str, solver: ConnectFourSolver) -> str:
 
 
 def _differ(scores: Collection[int], kind: str) -> bool:
-    """Whether moves differ: in the result, or, where all of them lose, in the score."""
+    """Returns whether the moves differ in outcome or, in a lost position, in score."""
     return len(set(scores) if kind == "lost" else {np.sign(score) for score in scores}) > 1
 
 
 def _play(game: pyspiel.Game, num_stones: int, rng: np.random.Generator) -> pyspiel.State | None:
-    """A position of `num_stones` stones, or None if the game ended before."""
+    """Plays `num_stones` random moves. Returns None if the game ends first."""
     state = game.new_initial_state()
     while state.move_number() < num_stones:
         state.apply_action(int(rng.choice(state.legal_actions())))
@@ -77,10 +77,14 @@ def make_set(
     number: int,
     seed: int,
 ) -> str:
-    """The lines of `number` positions of `stones` (fewest, most) from which best play lasts `remaining` moves (fewest, most).
+    """Returns the file contents for `number` positions.
+
+    Args:
+        stones: Inclusive range of the number of stones on the board.
+        remaining: Inclusive range of the number of moves left under optimal play.
 
     Raises:
-        SystemExit: There are not so many, or they are too rare.
+        SystemExit: If too few such positions are found.
     """
     rng = np.random.default_rng(seed)
     game = pyspiel.load_game("connect_four")
@@ -99,15 +103,17 @@ def make_set(
         moves = "".join(str(column + 1) for column in state.history())
         lines.append(f"{moves} {score}\n")
     raise SystemExit(
-        f"--number {number}: only {len(lines)} were found among {MOST_TRIES:,} random positions; ask for fewer, or widen --stones and --remaining"
+        f"--number {number}: only {len(lines)} were found among {MOST_TRIES:,} random "
+        "positions; ask for fewer, or widen --stones and --remaining"
     )
 
 
 def moves_left(score: int, num_stones: int) -> int:
-    """Moves until the game is over, of both players together, if both play best from a position of that score."""
+    """Returns the number of moves by both players until the game ends under optimal play."""
     if score == 0:
         return COLUMNS * ROWS - num_stones
-    # The winner will have 22 minus |score| stones; the opponent as many, or one fewer where the first player wins.
+    # The winner ends with 22 - |score| stones. The opponent has as many, or one fewer if the first
+    # player wins.
     winner = num_stones % 2 if score > 0 else 1 - num_stones % 2
     return 2 * (22 - abs(score)) - (1 if winner == 0 else 0) - num_stones
 
@@ -116,17 +122,19 @@ def _arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--check", action="store_true", help="only compare the package's files")
-    parser.add_argument("--to", type=Path, metavar="FILE", help="write another set there")
+    parser.add_argument(
+        "--check", action="store_true", help="check the built-in files without writing"
+    )
+    parser.add_argument("--to", type=Path, metavar="FILE", help="write a custom set to this file")
     for name, default in (("--stones", (1, 14)), ("--remaining", (1, COLUMNS * ROWS))):
         parser.add_argument(name, nargs=2, type=int, default=default, metavar=("FEWEST", "MOST"))
-    parser.add_argument("--number", type=int, default=1_000, help="positions of the set")
+    parser.add_argument("--number", type=int, default=1_000, help="number of positions")
     parser.add_argument("--seed", type=int, default=SEED)
     return parser.parse_args()
 
 
 def main() -> None:
-    """Write the package's files, compare them with --check, or write another set with --to."""
+    """Writes or checks the built-in positions, or writes a custom set."""
     arguments = _arguments()
     solver = ConnectFourSolver("scripts/make_connect4_positions.py")
     if arguments.to is not None:
@@ -141,7 +149,7 @@ def main() -> None:
             path.parent.mkdir(exist_ok=True)
             path.write_text(text, encoding="utf-8")
         elif path.read_text(encoding="utf-8") != text:
-            raise SystemExit(f"{path} is not what this script writes")
+            raise SystemExit(f"{path} is out of date; run this script without --check")
 
 
 if __name__ == "__main__":

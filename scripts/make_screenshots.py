@@ -1,7 +1,9 @@
-"""A picture of muzero-play's page at a position of a run's game; needs Chromium on the PATH, Playwright and Pillow.
+"""Takes a screenshot of the muzero-play web UI. Needs Chromium on the PATH, Playwright and Pillow.
 
-python scripts/make_screenshots.py builtin:connect_four docs/images/play_game.png --moves 3 3 2
-python scripts/make_screenshots.py builtin:connect_four docs/images/play_connect_four.png --moves 3 3 2 --analysis --height 1100
+The manual's images are made with the arguments:
+
+    builtin:connect_four docs/images/play_game.png --moves 3 3 2
+    builtin:connect_four docs/images/play_connect_four.png --moves 3 3 2 --analysis --height 1100
 """
 
 import argparse
@@ -28,42 +30,40 @@ MAX_BYTES = 150_000
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=(__doc__ or "").partition("\n")[0])
-    parser.add_argument("run", help="run of one of OpenSpiel's board games")
+    parser.add_argument("run", help="run of an OpenSpiel board game")
     parser.add_argument("picture", type=Path, help="PNG to write")
-    parser.add_argument(
-        "--moves", type=int, nargs="*", default=[], help="numbers of the moves made"
-    )
+    parser.add_argument("--moves", type=int, nargs="*", default=[], help="actions to play first")
     parser.add_argument("--simulations", type=int, default=200, help="simulations per search")
-    parser.add_argument("--side", default="first", help="who the person plays")
-    parser.add_argument("--analysis", action="store_true", help="search all positions, and show it")
+    parser.add_argument("--side", default="first", help="the human player's side")
+    parser.add_argument("--analysis", action="store_true", help="show the analysis panel")
     parser.add_argument("--width", type=int, default=1280)
     parser.add_argument("--height", type=int, default=800)
     parser.add_argument("overrides", nargs="*", help="settings such as search.dynamics=rules")
     arguments = parser.parse_intermixed_args()
     browser = next((path for name in NAMES if (path := shutil.which(name))), None)
     if browser is None:
-        parser.error("there is no Chromium on the PATH: install one, such as Debian's chromium")
+        parser.error("Chromium is not on the PATH; install it, for example with apt")
     session = make_game(arguments)
     with PlayServer(session, port=0) as server:
         thread = threading.Thread(target=server.serve_forever)
         thread.start()
         try:
-            take_picture(browser, server.url, arguments)
+            take_screenshot(browser, server.url, arguments)
         finally:
             server.shutdown()
             thread.join()
     size = arguments.picture.stat().st_size
     print(f"{arguments.picture}: {size:,} bytes, learner step {session.step}")
     if size > MAX_BYTES:
-        parser.error(f"that is more than {MAX_BYTES:,} bytes: give a smaller --width and --height")
+        parser.error(f"the image exceeds {MAX_BYTES:,} bytes; reduce --width and --height")
 
 
 def make_game(arguments: argparse.Namespace) -> Session:
-    """The game after `moves`, every position of it searched if the analysis is shown."""
+    """Returns the session after `--moves`, with each position searched if `--analysis` is set."""
     folder = run_folder(arguments.run)
     config = load_config(folder, arguments.overrides)
     check_for_playing(config)
-    assert isinstance(config.env, OpenSpielConfig), f"{folder} is not of an OpenSpiel game"
+    assert isinstance(config.env, OpenSpielConfig), f"{folder} is not an OpenSpiel run"
     analyst = Analyst(Builder.of(config), RunCheckpoints(folder), time_limit=600.0)
     session = Session(
         analyst,
@@ -79,18 +79,18 @@ def make_game(arguments: argparse.Namespace) -> Session:
     return session
 
 
-def take_picture(browser: str, url: str, arguments: argparse.Namespace) -> None:
+def take_screenshot(browser: str, url: str, arguments: argparse.Namespace) -> None:
     from playwright.sync_api import sync_playwright
 
     with sync_playwright() as playwright:
-        # Chromium refuses to sandbox itself for root, as whom containers run.
+        # Chromium cannot use its sandbox as root, which is the usual user in containers.
         options = ["--no-sandbox"] if os.geteuid() == 0 else []
         chromium = playwright.chromium.launch(executable_path=browser, args=options)
         page = chromium.new_page(viewport={"width": arguments.width, "height": arguments.height})
         page.goto(url + ("#analysis" if arguments.analysis else ""), wait_until="networkidle")
         page.screenshot(path=arguments.picture)
         chromium.close()
-    # A palette makes half of the bytes.
+    # A palette halves the file size.
     with Image.open(arguments.picture) as picture:
         reduced = picture.convert("RGB").quantize(
             256, Image.Quantize.MAXCOVERAGE, dither=Image.Dither.NONE

@@ -1,8 +1,9 @@
-"""Replay beside cpprb's: the same items in, the same batches out, one thread each; see `bench_replay.py --against cpprb`.
+"""Compares the replay buffer with cpprb on one thread, for `bench_replay.py --against cpprb`.
 
-An item is an observation of `--item-bytes` bytes, an action and a reward. Both sides get items in blocks, prioritised
-(alpha 0.6), with the ring full, and give batches of arrays with indices and importance weights (beta 0.4). On our side that is
-the ring and the sum tree alone, without the K-step targets that `ReplayBuffer.sample` also makes; a block is an ended episode.
+An item is an observation of `--item-bytes` bytes, an action and a reward. Both buffers are full and
+prioritized (alpha 0.6), receive items in blocks, and return batches with indices and importance
+weights (beta 0.4). On our side, a block is a terminated episode, and only the storage and the sum
+tree are measured, without the K-step targets that `ReplayBuffer.sample` also computes.
 """
 
 import time
@@ -26,7 +27,7 @@ Block = dict[str, np.ndarray]
 
 
 class Ours:
-    """The ring and the sum tree of `muzero.replay`."""
+    """The storage and the sum tree of `muzero.replay`."""
 
     def __init__(self, spec: EnvSpec, capacity: int, make_segment: Callable[..., Any]) -> None:
         self._storage = Storage(spec, capacity)
@@ -41,7 +42,7 @@ class Ours:
         self._generator = np.random.default_rng(1)
 
     def prepare(self, block: Block) -> Any:
-        """What `insert` takes."""
+        """Converts a block to the argument of `insert`."""
         segment = self._make_segment(self._spec, len(block["act"]), np.random.default_rng(0), 0)
         segment.frame[:] = block["obs"]
         segment.action[:] = block["act"]
@@ -49,14 +50,14 @@ class Ours:
         return segment
 
     def insert(self, segment: Any) -> None:
-        """Add a block in place of the oldest."""
+        """Adds a block, evicting the oldest items."""
         storage = self._storage
         while storage.capacity - storage.num_used < len(segment):
             self._priorities.clear(storage.evict_oldest()[0])
         self._priorities.insert(storage.append(segment), None)
 
     def sample(self, batch_size: int) -> Block:
-        """A batch with indices and weights."""
+        """Samples a batch with indices and weights."""
         columns = self._storage.columns
         slot = self._priorities.tree.sample(batch_size, self._generator)
         return {
@@ -68,12 +69,12 @@ class Ours:
         }
 
     def update(self, batch: Block, error: np.ndarray) -> None:
-        """Set priorities."""
+        """Updates the priorities of a batch."""
         self._priorities.set(batch["indexes"], error)
 
 
 class Cpprb:
-    """cpprb's prioritised buffer."""
+    """cpprb's prioritized buffer."""
 
     def __init__(self, item_bytes: int, capacity: int) -> None:
         from cpprb import PrioritizedReplayBuffer
@@ -89,27 +90,27 @@ class Cpprb:
         )
 
     def prepare(self, block: Block) -> Block:
-        """What `insert` takes."""
+        """Converts a block to the argument of `insert`."""
         return block
 
     def insert(self, block: Block) -> None:
-        """Add a block in place of the oldest items."""
+        """Adds a block, evicting the oldest items."""
         self._buffer.add(**block)
 
     def sample(self, batch_size: int) -> Block:
-        """A batch with indices and weights."""
+        """Samples a batch with indices and weights."""
         batch: Block = self._buffer.sample(batch_size, beta=BETA)
         return batch
 
     def update(self, batch: Block, error: np.ndarray) -> None:
-        """Set priorities."""
+        """Updates the priorities of a batch."""
         self._buffer.update_priorities(batch["indexes"], error)
 
 
 def compare(
     make_segment: Callable[..., Any], *, capacity: int, item_bytes: int, batch_size: int
 ) -> dict[str, float]:
-    """Items per second of both and the ratios ours / cpprb, medians over rounds in which both take turns."""
+    """Returns the items per second of both buffers and their ratios, as interleaved medians."""
     rng = np.random.default_rng(0)
     spec = EnvSpec(
         name="items",
@@ -136,7 +137,7 @@ def compare(
     prepared = {name: [side.prepare(block) for block in blocks] for name, side in sides.items()}
     num_blocks = capacity // batch_size + 1
     for name, side in sides.items():
-        for index in range(num_blocks):  # fills the ring and touches all its memory
+        for index in range(num_blocks):  # fills the buffer and touches all its memory
             side.insert(prepared[name][index % NUM_BLOCKS])
         for index in range(num_blocks):  # so that priorities differ
             side.update(side.sample(batch_size), errors[index % NUM_BLOCKS])
@@ -152,19 +153,19 @@ def compare(
                 for index in range(CALLS_PER_ROUND):
                     call(index % NUM_BLOCKS)
                 seconds[name][task].append((time.perf_counter() - start) / CALLS_PER_ROUND)
-    figures: dict[str, float] = {}
+    measured: dict[str, float] = {}
     for task in TASKS:
         for name in sides:
-            figures[f"{name}_{task}_items_per_second"] = batch_size / median(seconds[name][task])
+            measured[f"{name}_{task}_items_per_second"] = batch_size / median(seconds[name][task])
         pairs = zip(seconds["ours"][task], seconds["cpprb"][task], strict=True)
-        figures[f"{task}_ratio"] = median(theirs / ours for ours, theirs in pairs)
-    return figures
+        measured[f"{task}_ratio"] = median(theirs / ours for ours, theirs in pairs)
+    return measured
 
 
 def task_of(
     side: Ours | Cpprb, task: str, blocks: list[Any], errors: np.ndarray, batch_size: int
 ) -> Callable[[int], object]:
-    """What is measured, as a function of the number of the block."""
+    """Returns the operation to time, as a function of the block index."""
     if task == "insert":
         return lambda index: side.insert(blocks[index])
     if task == "sample":

@@ -1,11 +1,14 @@
-"""The learning curve of LightZero's MuZero in CartPole, with its own settings; `bench_system.py --score` runs this beside ours.
+"""Records the CartPole learning curve of LightZero's MuZero, for `bench_system.py --score`.
 
     python scripts/rival_lightzero.py CartPole-v1 --score 475 --minutes 30
 
-It needs an interpreter with LightZero 0.2.0, whose old pins keep pip from a plain install: `pip install --no-deps LightZero DI-engine`, then what they
-import. The settings are those of its `cartpole_muzero_config`, but for the environment's
-version, the score at which it ends, 20 episodes an evaluation, and environments that step in its own process, which is faster on
-few cores. The time of evaluations does not count, as ours run beside the training. The last line is one JSON object.
+Needs an interpreter with LightZero 0.2.0. Its old pins prevent a normal installation, so run
+`pip install --no-deps LightZero DI-engine` and then install what they import.
+
+The settings are LightZero's `cartpole_muzero_config`, except for the environment version, the
+target score, 20 episodes per evaluation, and in-process environments, which are faster on few
+cores. Evaluation time is excluded, because this project evaluates concurrently with training.
+The last output line is a JSON object.
 """
 
 import argparse
@@ -25,14 +28,15 @@ try:
     )
 except ModuleNotFoundError as error:
     raise SystemExit(
-        f"{error}: name an interpreter that has LightZero with --rival-python; the first lines of {__file__} say how to install it"
+        f"{error}: pass an interpreter that has LightZero as --rival-python. "
+        f"The docstring of {__file__} explains how to install it."
     ) from error
 
 EPISODES = 20
 
 
-class Judge(MuZeroEvaluator):
-    """LightZero's evaluator, which also keeps the curve and ends the training when the time is up."""
+class RecordingEvaluator(MuZeroEvaluator):
+    """LightZero's evaluator, extended to record the curve and enforce the time limit."""
 
     def __init__(self, *arguments: Any, **settings: Any) -> None:
         super().__init__(*arguments, **settings)
@@ -42,7 +46,7 @@ class Judge(MuZeroEvaluator):
     def eval(
         self, save: Any = None, train_iter: int = -1, envstep: int = -1, *rest: Any
     ) -> tuple[bool, Any]:
-        """Whether to end, and what LightZero says of the episodes."""
+        """Returns whether to stop training, and LightZero's episode statistics."""
         start = time.monotonic()
         minutes = (start - self._start - self._evaluating) / 60.0
         stop, episodes = super().eval(save, train_iter, envstep, *rest)
@@ -55,7 +59,7 @@ class Judge(MuZeroEvaluator):
 
 
 CURVE: list[tuple[float, int, float]] = []
-"""Minutes of training, steps of the environment, mean score."""
+"""Minutes of training, environment steps, mean score."""
 MINUTES = [30.0]
 
 
@@ -64,9 +68,9 @@ def main() -> None:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("environment", choices=["CartPole-v1"])
-    parser.add_argument("--score", type=float, default=475.0, help="the end, once reached")
-    parser.add_argument("--minutes", type=float, default=30.0, help="of training, at most")
-    parser.add_argument("--threads", type=int, default=1, help="of torch")
+    parser.add_argument("--score", type=float, default=475.0, help="stop at this score")
+    parser.add_argument("--minutes", type=float, default=30.0, help="training time limit")
+    parser.add_argument("--threads", type=int, default=1, help="PyTorch threads")
     parser.add_argument("--seed", type=int, default=0)
     arguments = parser.parse_args()
     torch.set_num_threads(arguments.threads)
@@ -80,7 +84,7 @@ def main() -> None:
     main_config.policy.update(cuda=False, evaluator_env_num=EPISODES)
     create_config.env_manager.type = "base"
     entry = importlib.import_module("lzero.entry.train_muzero")
-    entry.Evaluator = Judge  # type: ignore[attr-defined]
+    entry.Evaluator = RecordingEvaluator  # type: ignore[attr-defined]
     with tempfile.TemporaryDirectory() as folder:
         main_config.exp_name = f"{folder}/run"
         entry.train_muzero([main_config, create_config], seed=arguments.seed)

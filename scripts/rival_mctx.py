@@ -1,10 +1,10 @@
-"""Search speed of mctx on a table model from a file; `bench_search.py` runs this beside ours.
+"""Measures mctx's search speed on a lookup-table model, for bench_search.py.
 
     python scripts/rival_mctx.py TABLE.npz OUTPUT.npz --policy puct --simulations 50
 
-Its stock policies, compiled, with their own defaults. Compilation comes before the clock starts. OUTPUT gets its root noise
-(`gumbel`) or noisy root logits (`root_logits`), so that another search can be given the same, and its root visits. The last
-line is one JSON object.
+Uses mctx's standard policies with their defaults, and excludes compilation time. OUTPUT receives
+the root visits and the root noise (`gumbel`) or noisy root logits (`root_logits`), so that another
+search can reproduce the trees. The last output line is a JSON object.
 """
 
 import argparse
@@ -15,19 +15,19 @@ from typing import Any
 
 import numpy as np
 
-# A search longer than this is timed twice only.
+# A search longer than this is timed only twice.
 LONG_SECONDS = 1.0
 
 
 def main() -> None:
-    """Parse the command line, search, print."""
+    """Runs the benchmark and prints the results."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("table", help="npz of logits, value, reward, successor, discount and roots")
-    parser.add_argument("output", help="npz to be written")
+    parser.add_argument("output", help="npz file to write")
     parser.add_argument("--policy", choices=("puct", "gumbel"), default="puct")
     parser.add_argument("--simulations", type=int, default=50)
     parser.add_argument("--repeats", type=int, default=5)
-    parser.add_argument("--seconds", type=float, default=0.5, help="least time of one repeat")
+    parser.add_argument("--seconds", type=float, default=0.5, help="minimum duration of a repeat")
     arguments = parser.parse_args()
     try:
         import jax
@@ -92,7 +92,7 @@ def main() -> None:
         depth[:, node] = depth[np.arange(num_roots), parents[:, node]] + 1
     arrays: dict[str, Any] = {name: np.asarray(array) for name, array in result.items()}
     np.savez(arguments.output, **arrays)
-    figures = {
+    measured = {
         "simulations_per_second": num_roots * arguments.simulations / seconds,
         "simulations_per_cpu_second": num_roots * arguments.simulations / cpu_seconds,
         "depth_mean": float(depth[:, 1:].mean()),
@@ -101,7 +101,7 @@ def main() -> None:
         "first_search_seconds": first_seconds,
         "repeats": num_repeats,
     }
-    print(json.dumps(figures))
+    print(json.dumps(measured))
 
 
 if __name__ == "__main__":

@@ -1,10 +1,10 @@
-"""Self-play speed of mujax 0.1.3 (`pip install "muzero-trainer[rivals]"`); `bench_selfplay.py` runs this beside ours.
+"""Measures the self-play speed of mujax 0.1.3 (extra `rivals`), for bench_selfplay.py.
 
-    python scripts/rival_mujax.py --environment CartPole-v1 --environments 16 --simulations 50 --seconds 10
+    python scripts/rival_mujax.py --environment CartPole-v1 --environments 16 --simulations 50
 
-Its own environment loop plays with its own Gumbel MuZero, an untrained network of its size preset and its own replay, without a
-learner. Compilation comes before the clock starts. CPU seconds are those of all threads of this process. The last line is one
-JSON object.
+Runs mujax's environment loop, Gumbel MuZero and replay buffer with an untrained network and no
+learner. Compilation time is excluded, and CPU time is summed over all threads.
+The last output line is a JSON object.
 """
 
 import argparse
@@ -14,21 +14,21 @@ import threading
 import time
 from typing import Any
 
-# Work for one core: a second thread costs XLA more CPU seconds than it saves in networks of this size.
+# Use one core: for networks this small, a second XLA thread costs more CPU time than it saves.
 os.environ.setdefault(
     "XLA_FLAGS", "--xla_cpu_multi_thread_eigen=false intra_op_parallelism_threads=1"
 )
 os.environ.setdefault("JAX_PLATFORMS", "cpu")
 
 MISSING = (
-    "--against mujax needs mujax, jax and flax in the interpreter that plays it: {error}. Install them with\n"
+    "--against mujax needs mujax, jax and flax: {error}. Install them with\n"
     '    pip install "muzero-trainer[rivals]"\n'
-    "or into an environment of their own, and name its interpreter with --rival-python."
+    "or install them in a separate environment and pass its interpreter as --rival-python."
 )
 
 
 class Clock:
-    """An observer of mujax's loop that starts after `warm_up` steps and stops the loop after `seconds`."""
+    """A mujax `EnvLoopObserver` that times the loop after a warm-up, and then stops it."""
 
     def __init__(self, warm_up: int, seconds: float, stop: threading.Event) -> None:
         self._warm_up = warm_up
@@ -40,7 +40,7 @@ class Clock:
         self.wall_seconds = self.cpu_seconds = 0.0
 
     def observe_first(self, env: Any, num_envs: int) -> None:
-        """See mujax's `EnvLoopObserver`."""
+        """Does nothing; the observer protocol requires it."""
 
     def observe(self, env: Any, step: Any) -> None:
         """Called after every step of all environments."""
@@ -55,17 +55,17 @@ class Clock:
             self._stop.set()
 
     def get_metrics(self, index: int) -> dict[str, float]:
-        """See mujax's `EnvLoopObserver`."""
+        """Returns no metrics; the observer protocol requires it."""
         return {}
 
 
 def main() -> None:
-    """Parse the command line, play, print."""
+    """Runs the benchmark and prints the results."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--environment", default="CartPole-v1", help="id in Gymnasium")
-    parser.add_argument("--environments", type=int, default=16, help="played in lock step")
-    parser.add_argument("--simulations", type=int, default=50, help="per move")
-    parser.add_argument("--size", default="S", help="its preset; S has 177 thousand parameters")
+    parser.add_argument("--environment", default="CartPole-v1", help="Gymnasium id")
+    parser.add_argument("--environments", type=int, default=16, help="parallel environments")
+    parser.add_argument("--simulations", type=int, default=50, help="simulations per move")
+    parser.add_argument("--size", default="S", help="mujax's size preset; S has 177k parameters")
     parser.add_argument("--seconds", type=float, default=10.0)
     arguments = parser.parse_args()
     try:
@@ -106,7 +106,7 @@ def main() -> None:
         update_period=config.variable_update_period,
     )
     stop = threading.Event()
-    # Every kernel has run before the clock starts: the search, and twice a chunk written to the replay.
+    # The warm-up compiles every kernel: the search, and two writes to the replay buffer.
     clock = Clock(2 * config.sequence_length, arguments.seconds, stop)
     EnvironmentLoop(environment, actor, observers=[clock], stop_event=stop, seed=0).run()
 

@@ -1,9 +1,10 @@
-"""Self-play speed of muzero-general, from a checkout of it; `bench_selfplay.py` runs this beside ours.
+"""Measures the self-play speed of a muzero-general checkout, for bench_selfplay.py.
 
     python scripts/rival_muzero_general.py CHECKOUT tictactoe --seconds 10
 
-Its own self-play class plays with its own settings and an untrained network, one thread, without starting Ray. It expects the
-interface of gym before 0.26, which a thin stand-in over Gymnasium gives it. The last line is one JSON object.
+Runs its self-play class with its own settings and an untrained network, on one thread and without
+starting Ray. An adapter provides the pre-0.26 Gym interface that it expects.
+The last output line is a JSON object.
 """
 
 import argparse
@@ -19,33 +20,33 @@ import torch
 
 
 class OldEnv:
-    """A Gymnasium environment behind the interface that gym had before 0.26."""
+    """Adapts a Gymnasium environment to the pre-0.26 Gym interface."""
 
     def __init__(self, env: gymnasium.Env[Any, Any]):
         self._env = env
         self._seed: int | None = None
 
     def seed(self, seed: int) -> None:
-        """Seed the next reset."""
+        """Seeds the next reset."""
         self._seed = seed
 
     def reset(self) -> Any:
-        """The observation alone."""
+        """Returns only the observation."""
         observation, _ = self._env.reset(seed=self._seed)
         self._seed = None
         return observation
 
     def step(self, action: int) -> tuple[Any, float, bool, dict[str, Any]]:
-        """One end flag instead of two."""
+        """Steps the environment and merges `terminated` and `truncated` into one flag."""
         observation, reward, terminated, truncated, info = self._env.step(action)
         return observation, float(reward), terminated or truncated, info
 
 
 def main() -> None:
-    """Parse the command line, play, print."""
+    """Runs the benchmark and prints the results."""
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("checkout", help="folder of muzero-general")
-    parser.add_argument("game", help="module of its games/, such as tictactoe")
+    parser.add_argument("checkout", help="directory of muzero-general")
+    parser.add_argument("game", help="module in its games/ directory, such as tictactoe")
     parser.add_argument("--seconds", type=float, default=10.0)
     arguments = parser.parse_args()
     sys.path.insert(0, arguments.checkout)

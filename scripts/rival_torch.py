@@ -1,6 +1,7 @@
-"""A learner step in plain PyTorch: `torch.nn` modules, autograd, `clip_grad_norm_`, `Adam`; see `bench_learner.py --against torch`.
+"""A learner step in plain PyTorch, as the baseline of `bench_learner.py --against torch`.
 
-The network is the learner's own, module by module, in float32 and without the passes that are written out for it.
+It trains the same network in float32 with autograd, `clip_grad_norm_` and `Adam`, and without the
+fused kernels.
 """
 
 from copy import deepcopy
@@ -29,7 +30,7 @@ class PlainLearner:
         )
 
     def step(self, batch: Batch) -> float:
-        """Train on a batch; returns the loss."""
+        """Trains on a batch and returns the loss."""
         with torch_alone(), shared_statistics(self.network, len(batch.weight)):
             loss = self.loss(batch)
         self._optimizer.zero_grad()
@@ -41,7 +42,7 @@ class PlainLearner:
         return loss.item()
 
     def loss(self, batch: Batch) -> Tensor:
-        """Policy, value, reward and what chance codes add, as the learner weighs them."""
+        """Computes the policy, value, reward and chance losses with the learner's weights."""
         config, network = self._config, self.network
         action, reward, value, policy = (
             torch.from_numpy(np.ascontiguousarray(array.swapaxes(0, 1)))

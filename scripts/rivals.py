@@ -1,4 +1,4 @@
-"""What benchmarks do with the scripts of rivals: `rival_*.py`, each in a process, and if need be an interpreter, of its own."""
+"""Runs the baseline scripts, `rival_*.py`, in a subprocess and possibly another interpreter."""
 
 import json
 import subprocess
@@ -7,7 +7,7 @@ from typing import Any
 
 
 def report_of(python: str, script: str, *arguments: object) -> dict[str, Any]:
-    """The last line of a rival's script; ends the benchmark where the script fails, which has told why."""
+    """Returns a script's JSON result. Exits if the script fails; it prints its own error."""
     command = [python, str(Path(__file__).with_name(script)), *map(str, arguments)]
     done = subprocess.run(command, stdout=subprocess.PIPE, text=True)
     if done.returncode != 0:

@@ -1,4 +1,4 @@
-"""Small games as people write them for themselves: plain Gymnasium classes that know nothing of this trainer."""
+"""Small custom environments, written as plain Gymnasium classes that do not use the trainer."""
 
 from typing import Any
 
@@ -9,7 +9,7 @@ from gymnasium.envs.registration import register
 
 
 class Lamp(gym.Env[Any, Any]):
-    """One of four lamps is lit; press its button. One move a game."""
+    """Press the button of the one lit lamp among four. Episodes have one step."""
 
     def __init__(self, price: float = 1.0) -> None:
         self.observation_space = spaces.MultiBinary(4)
@@ -19,17 +19,17 @@ class Lamp(gym.Env[Any, Any]):
     def reset(
         self, *, seed: int | None = None, options: dict[str, Any] | None = None
     ) -> tuple[Any, dict[str, Any]]:
-        """Begin a game."""
+        """Starts an episode."""
         super().reset(seed=seed)
         self.lit = int(self.np_random.integers(4))
-        return self._look(), {}
+        return self._observation(), {}
 
-    def _look(self) -> Any:
+    def _observation(self) -> Any:
         return np.eye(4, dtype=np.int8)[self.lit]
 
     def step(self, action: int) -> tuple[Any, float, bool, bool, dict[str, Any]]:
-        """Make a move."""
-        return self._look(), self.price * float(action == self.lit), True, False, {}
+        """Applies an action."""
+        return self._observation(), self.price * float(action == self.lit), True, False, {}
 
 
 class Key(gym.Env[Any, Any]):
@@ -45,14 +45,14 @@ class Key(gym.Env[Any, Any]):
     def reset(
         self, *, seed: int | None = None, options: dict[str, Any] | None = None
     ) -> tuple[Any, dict[str, Any]]:
-        """Begin a game."""
+        """Starts an episode."""
         super().reset(seed=seed)
         cells = self.np_random.choice(self.size**2, 3, replace=False)
         self.me, self.key, self.door = ([int(c) // self.size, int(c) % self.size] for c in cells)
         self.has_key = False
-        return self._look(), {}
+        return self._observation(), {}
 
-    def _look(self) -> Any:
+    def _observation(self) -> Any:
         planes = np.zeros((3, self.size, self.size), np.float32)
         planes[0][tuple(self.me)] = 1
         if not self.has_key:
@@ -61,7 +61,7 @@ class Key(gym.Env[Any, Any]):
         return planes
 
     def step(self, action: int) -> tuple[Any, float, bool, bool, dict[str, Any]]:
-        """Make a move."""
+        """Applies an action."""
         for axis in range(2):
             self.me[axis] = min(max(self.me[axis] + self.MOVES[action][axis], 0), self.size - 1)
         reward, done = -0.01, False
@@ -69,11 +69,11 @@ class Key(gym.Env[Any, Any]):
             self.has_key, reward = True, 0.5
         elif self.has_key and self.me == self.door:
             reward, done = 1.0, True
-        return self._look(), reward, done, False, {}
+        return self._observation(), reward, done, False, {}
 
 
 class Market(gym.Env[Any, Any]):
-    """Twenty days of a share whose course of tomorrow is told by a signal: hold it, or do not. Thousands of dollars."""
+    """Trade a stock for 20 days, given a signal of tomorrow's price. Rewards are in thousands."""
 
     def __init__(self) -> None:
         self.observation_space = spaces.Box(-np.inf, np.inf, (3,), np.float64)
@@ -82,21 +82,21 @@ class Market(gym.Env[Any, Any]):
     def reset(
         self, *, seed: int | None = None, options: dict[str, Any] | None = None
     ) -> tuple[Any, dict[str, Any]]:
-        """Begin a game."""
+        """Starts an episode."""
         super().reset(seed=seed)
         self.day = 0
         self.signal = self.np_random.normal(size=2)
-        return self._look(), {}
+        return self._observation(), {}
 
-    def _look(self) -> Any:
+    def _observation(self) -> Any:
         return np.array([*self.signal, self.day / 20])
 
     def step(self, action: int) -> tuple[Any, float, bool, bool, dict[str, Any]]:
-        """Make a move."""
+        """Applies an action."""
         reward = float(action) * 5000.0 * (self.signal[0] - self.signal[1])
         self.day += 1
         self.signal = self.np_random.normal(size=2)
-        return self._look(), reward, self.day == 20, False, {}
+        return self._observation(), reward, self.day == 20, False, {}
 
 
 class Corridor(gym.Env[Any, Any]):
@@ -110,20 +110,20 @@ class Corridor(gym.Env[Any, Any]):
     def reset(
         self, *, seed: int | None = None, options: dict[str, Any] | None = None
     ) -> tuple[Any, dict[str, Any]]:
-        """Begin a game."""
+        """Starts an episode."""
         super().reset(seed=seed)
-        self.place = 0
-        return self.place, {}
+        self.position = 0
+        return self.position, {}
 
     def step(self, action: int) -> tuple[Any, float, bool, bool, dict[str, Any]]:
-        """Make a move."""
-        self.place = max(self.place + (1 if action else -1), 0)
-        done = self.place == self.length - 1
-        return self.place, float(done), done, False, {}
+        """Applies an action."""
+        self.position = max(self.position + (1 if action else -1), 0)
+        done = self.position == self.length - 1
+        return self.position, float(done), done, False, {}
 
 
 class Three(gym.Env[Any, Any]):
-    """Three in a row on 4x4 cells, each player in turn."""
+    """Two-player three in a row on a 4x4 board."""
 
     num_players = 2
 
@@ -134,7 +134,7 @@ class Three(gym.Env[Any, Any]):
     def reset(
         self, *, seed: int | None = None, options: dict[str, Any] | None = None
     ) -> tuple[Any, dict[str, Any]]:
-        """Begin a game."""
+        """Starts an episode."""
         super().reset(seed=seed)
         self.board, self.player = np.zeros((4, 4), np.int8), 0
         return self.board.copy(), self._info()
@@ -146,7 +146,7 @@ class Three(gym.Env[Any, Any]):
         }
 
     def step(self, action: int) -> tuple[Any, float, bool, bool, dict[str, Any]]:
-        """Make a move."""
+        """Applies an action."""
         mark = 1 - 2 * self.player
         self.board.reshape(-1)[action] = mark
         mine = self.board == mark
@@ -163,7 +163,7 @@ class Three(gym.Env[Any, Any]):
 
 
 class Rain(gym.Env[Any, Any]):
-    """Catch four drops, one after the other, on 8x8 cells that are drawn as a grey picture. A drop slides as it falls."""
+    """Catch four drifting drops in turn, on an 8x8 grid rendered as a grayscale image."""
 
     SIDE, CELL, DROPS = 8, 4, 4
 
@@ -174,35 +174,35 @@ class Rain(gym.Env[Any, Any]):
     def reset(
         self, *, seed: int | None = None, options: dict[str, Any] | None = None
     ) -> tuple[Any, dict[str, Any]]:
-        """Begin a game."""
+        """Starts an episode."""
         super().reset(seed=seed)
-        self.place, self.drops = self.SIDE // 2, 0
-        self._begin_drop()
-        return self._look(), {}
+        self.position, self.drops = self.SIDE // 2, 0
+        self._start_drop()
+        return self._observation(), {}
 
-    def _begin_drop(self) -> None:
+    def _start_drop(self) -> None:
         self.row, self.column = 0, int(self.np_random.integers(self.SIDE))
         self.slide = int(self.np_random.integers(-1, 2))
 
-    def _look(self) -> Any:
+    def _observation(self) -> Any:
         cells = np.zeros((self.SIDE, self.SIDE), np.uint8)
         cells[self.row, self.column] = 255
-        cells[-1, max(self.place - 1, 0) : self.place + 2] = 128
+        cells[-1, max(self.position - 1, 0) : self.position + 2] = 128
         return cells.repeat(self.CELL, 0).repeat(self.CELL, 1)
 
     def step(self, action: int) -> tuple[Any, float, bool, bool, dict[str, Any]]:
-        """Make a move."""
-        self.place = min(max(self.place + action - 1, 0), self.SIDE - 1)
+        """Applies an action."""
+        self.position = min(max(self.position + action - 1, 0), self.SIDE - 1)
         if not 0 <= self.column + self.slide < self.SIDE:
             self.slide = -self.slide
         self.row, self.column = self.row + 1, self.column + self.slide
         if self.row < self.SIDE - 1:
-            return self._look(), 0.0, False, False, {}
-        caught = abs(self.column - self.place) <= 1
-        picture = self._look()
+            return self._observation(), 0.0, False, False, {}
+        caught = abs(self.column - self.position) <= 1
+        image = self._observation()
         self.drops += 1
-        self._begin_drop()
-        return picture, float(caught), self.drops == self.DROPS, False, {}
+        self._start_drop()
+        return image, float(caught), self.drops == self.DROPS, False, {}
 
 
 register("Lamp-v0", "small_games:Lamp", max_episode_steps=1)

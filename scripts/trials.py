@@ -1,4 +1,4 @@
-"""What the scripts `try_*.py` share: options typed as `name=value`, the end of a quiet training, what a command says."""
+"""Shared helpers of the `try_*.py` scripts: option parsing and quiet training runs."""
 
 import json
 import logging
@@ -13,15 +13,15 @@ import muzero
 
 
 def options_of(usage: str | None, **defaults: str) -> dict[str, str]:
-    """The command line's options over their defaults; whatever else is typed gets the usage."""
+    """Parses `name=value` arguments over their defaults. Exits with the usage on unknown ones."""
     given = dict(argument.partition("=")[::2] for argument in sys.argv[1:])
     if unknown := given.keys() - defaults.keys():
-        raise SystemExit(f"unknown: {', '.join(unknown)}; usage: {usage}")
+        raise SystemExit(f"unknown options: {', '.join(unknown)}; usage: {usage}")
     return defaults | given
 
 
 def last(metric: str, *settings: str) -> float:
-    """A figure of the last evaluation of a run with these settings, whose folder is not kept."""
+    """Trains in a temporary directory and returns the last value of a metric."""
     logging.basicConfig(level=logging.WARNING)
     logging.getLogger().handlers[0].setLevel(logging.WARNING)
     with tempfile.TemporaryDirectory() as folder:
@@ -29,8 +29,8 @@ def last(metric: str, *settings: str) -> float:
         return float(run.metrics[metric][-1])
 
 
-def said(program: str, *arguments: str) -> dict[str, Any]:
-    """The JSON object in a command's last line; its processes find the games beside this script."""
+def run_command(program: str, *arguments: str) -> dict[str, Any]:
+    """Runs a command and returns its JSON result. It can import modules from scripts/."""
     command = [str(Path(sys.executable).with_name(program)), *arguments]
     path = os.pathsep.join([str(Path(__file__).parent), os.environ.get("PYTHONPATH", "")])
     done = subprocess.run(

@@ -1,10 +1,11 @@
-"""Is a player that also meets its own past harder to beat? Connect four, learned alone and in a league of its past.
+"""Compares plain self-play with a league of past snapshots in Connect Four.
 
     python scripts/try_league.py
     python scripts/try_league.py steps=6000 seeds=0,1,2
 
-Every run makes as many learner steps with a small network. Then its newest agent plays against all agents that any of the runs has kept on its
-way. Scores are shares of the points, a draw half of one. The last line is one JSON object.
+All runs train a small network for the same number of steps. Each final agent then plays the saved
+checkpoints of all runs. Scores are fractions of the points, with half a point for a draw.
+The last output line is a JSON object.
 """
 
 import importlib
@@ -14,7 +15,7 @@ from pathlib import Path
 from statistics import mean
 
 KEPT = 5
-"""Agents of each run that are opponents, evenly spaced."""
+"""Number of evenly spaced checkpoints per run that serve as opponents."""
 SETTINGS = (
     "experiment=connect_four",
     "network=resnet_small",
@@ -35,13 +36,13 @@ SETTINGS = (
 )
 SIDES = {
     "alone": ("league=off",),
-    # Copies as often as a run this short needs them.
+    # Such a short run needs more frequent snapshots.
     "league": ("league=past", "league.min_copy_steps=200", "league.max_copy_steps=400"),
 }
 
 
 def main() -> None:
-    """Print each side's mean and worst score."""
+    """Prints each agent's mean and worst score."""
     trials = importlib.import_module("trials")
     options = trials.options_of(__doc__, steps="3000", seeds="0,1", games="100")
     steps, seeds = int(options["steps"]), options["seeds"].split(",")
@@ -49,22 +50,24 @@ def main() -> None:
     rows: dict[str, dict[str, object]] = {}
     with tempfile.TemporaryDirectory() as folder:
         opponents: dict[str, str] = {}
-        """By the name that a row tells: kept agents."""
+        """Directories of the exported checkpoints, by their name in the results."""
         for player in (f"{side}_{seed}" for seed in seeds for side in SIDES):
             side, _, seed = player.partition("_")
             run = f"run_dir={folder}/{player}"
-            trials.said("muzero-train", *SETTINGS, *SIDES[side], *length, f"seed={seed}", run)
+            trials.run_command(
+                "muzero-train", *SETTINGS, *SIDES[side], *length, f"seed={seed}", run
+            )
             for kept in sorted(Path(folder, player, "checkpoints").glob("step_*")):
                 step = int(kept.name.removeprefix("step_"))
                 name = f"{player}@{step}"
                 opponents[name] = f"{folder}/{name}"
-                trials.said(
+                trials.run_command(
                     "muzero-export", f"run={folder}/{player}", f"step={step}", f"to={folder}/{name}"
                 )
         for player in dict.fromkeys(name.partition("@")[0] for name in opponents):
             newest = [name for name in opponents if name.startswith(f"{player}@")][-1]
             others = {name: where for name, where in opponents.items() if name != newest}
-            played = trials.said(
+            played = trials.run_command(
                 "muzero-evaluate",
                 f"run={folder}/{player}",
                 f"games={options['games']}",
@@ -77,7 +80,8 @@ def main() -> None:
             hardest = min(scores, key=scores.__getitem__)
             rows[player] = {"mean": mean(scores.values()), "worst": scores[hardest], "of": hardest}
             print(
-                f"{player:10} mean {mean(scores.values()):.2f}, worst {scores[hardest]:.2f} (against {hardest})",
+                f"{player:10} mean {mean(scores.values()):.2f}, worst {scores[hardest]:.2f} "
+                f"(against {hardest})",
                 flush=True,
             )
     print(json.dumps({"steps": steps, "players": rows}))

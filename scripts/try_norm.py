@@ -1,10 +1,12 @@
-"""What batch norm does for a fully connected network, apart from search and self-play: both learn rewards from the same stored moves.
+"""Measures the effect of batch normalization on an MLP, without search or self-play.
 
     python scripts/try_norm.py
     python scripts/try_norm.py steps=1000 seeds=0,1
 
-The moves are random ones of `small_games:Key-v0`, whose rewards come where two of an observation's planes meet. Figures are the share
-of the rewards' variance that is explained in moves of other games, one column a seed. The last line is one JSON object.
+Both networks learn to predict rewards from the same random transitions of `small_games:Key-v0`,
+where a reward depends on the overlap of two observation planes. The result is the explained
+variance of the rewards on held-out episodes, one value per seed.
+The last output line is a JSON object.
 """
 
 import importlib
@@ -35,7 +37,7 @@ class Moves(NamedTuple):
 
 
 def random_moves(count: int, seed: int) -> Moves:
-    """Of one game after the other."""
+    """Collects `count` transitions with a random policy."""
     env = gymnasium.make("small_games:Key-v0")
     env.action_space.seed(seed)
     observation, _ = env.reset(seed=seed)
@@ -49,7 +51,7 @@ def random_moves(count: int, seed: int) -> Moves:
 
 
 def explained_variance(norm: str, stored: Moves, held_out: Moves, steps: int, seed: int) -> float:
-    """Of the rewards of `held_out`, by the network of `env=gym` after so many steps on those of `stored`."""
+    """Trains the `env=gym` network on `stored` and scores its rewards on `held_out`."""
     torch.manual_seed(seed)
     spec = NetworkSpec(observation_shape=tuple(stored.observation.shape[1:]), num_actions=4)
     network = MLPNetwork(
@@ -77,7 +79,7 @@ def explained_variance(norm: str, stored: Moves, held_out: Moves, steps: int, se
 
 
 def main() -> None:
-    """Learn with each norm and seed, print."""
+    """Trains with each normalization and seed, and prints the results."""
     options = importlib.import_module("trials").options_of(__doc__, steps="3000", seeds="0,1,2,3,4")
     torch.set_num_threads(1)
     stored, held_out = random_moves(NUM_STORED, 0), random_moves(NUM_HELD_OUT, 1)

@@ -1,9 +1,10 @@
-# A Ray cluster on Kubernetes with one run in it; needs the KubeRay operator (1.6 or newer). docs/scaling.md explains it.
+# Runs one training job on a Ray cluster on Kubernetes. Needs KubeRay 1.6 or newer; see docs/scaling.md.
 #
 #   kubectl apply -f scripts/cluster/kuberay.yaml
 #   kubectl logs -f -l job-name=muzero
 #
-# Replace the image by one with this package, its extra `cluster` and the Ray version named below, and the claim by a volume that many nodes may write.
+# Use an image with this package, its extra `cluster` and the Ray version below, and a ReadWriteMany
+# volume claim.
 apiVersion: ray.io/v1
 kind: RayJob
 metadata:
@@ -13,7 +14,8 @@ spec:
     muzero-train experiment=connect_four runtime=ray runtime.address=auto runtime.max_workers=960 hydra.run.dir=/runs/connect_four
   shutdownAfterJobFinishes: true
   ttlSecondsAfterFinished: 600
-  # A driver that is lost goes on with `muzero-train resume=/runs/connect_four runtime.address=auto`; it is not started again unseen.
+  # A failed driver is not restarted automatically. Resume it with
+  # `muzero-train resume=/runs/connect_four runtime.address=auto`.
   backoffLimit: 0
   rayClusterSpec:
     rayVersion: "2.60.0"
@@ -60,7 +62,7 @@ spec:
             - name: runs
               persistentVolumeClaim:
                 claimName: muzero-runs
-            # Ray's object store; without it, it writes to the disk.
+            # For Ray's object store, which would otherwise write to disk.
             - name: shared-memory
               emptyDir:
                 medium: Memory

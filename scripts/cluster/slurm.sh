@@ -1,10 +1,10 @@
 #!/bin/bash
-# A Ray cluster inside a SLURM job: one Ray process per node, the trainer beside the first. docs/scaling.md explains it.
+# Starts Ray on every node of a SLURM job, and the trainer on the first. See docs/scaling.md.
 #
 #   sbatch --nodes=4 scripts/cluster/slurm.sh experiment=connect_four
 #   sbatch --nodes=4 scripts/cluster/slurm.sh resume=runs/connect_four/RUN
 #
-# The folder in which it is called must be shared by all nodes; it has the environment `.venv`, and runs are written below it.
+# Submit it from a directory that all nodes share and that contains `.venv`. Runs are written there.
 #SBATCH --job-name=muzero
 #SBATCH --nodes=2
 #SBATCH --ntasks-per-node=1
@@ -24,7 +24,7 @@ fi
 cd "$SLURM_SUBMIT_DIR"
 source .venv/bin/activate
 
-export OMP_NUM_THREADS=1 # search workers bring the parallelism
+export OMP_NUM_THREADS=1 # parallelism comes from the search workers
 ulimit -n "$(ulimit -Hn)"
 
 # Without a token, anyone on the network could run code in this job. Each job gets a new one, which is passed
@@ -35,9 +35,9 @@ export SLURM_EXPORT_ENV=ALL # srun would otherwise follow `sbatch --export=NONE`
 
 mapfile -t nodes < <(scontrol show hostnames "$SLURM_JOB_NODELIST")
 head=${nodes[0]}
-# Some machines print several addresses; the first is taken.
+# Some machines print several addresses; use the first.
 head_ip=$(srun --overlap --nodes=1 --ntasks=1 --nodelist="$head" hostname --ip-address | awk '{print $1}')
-port=$((20000 + SLURM_JOB_ID % 20000)) # jobs that share a node do not meet
+port=$((20000 + SLURM_JOB_ID % 20000)) # avoids collisions between jobs on one node
 address="$head_ip:$port"
 started=()
 
@@ -71,17 +71,17 @@ if [ "${#nodes[@]}" -gt 1 ]; then
     started+=("$!")
 fi
 
-# SLURM's signal goes to this script alone: it is passed on, and the trainer is given the time to save.
+# SLURM signals only this script, so forward the signal and wait for the trainer to save.
 runtime=(runtime=ray)
 if [[ " $* " == *" resume="* ]]; then
     runtime=() # a resumed run keeps its saved runtime; only the address is new
 fi
 trainer=""
-is_asked=""
-trap 'is_asked=1; [ -z "$trainer" ] || kill -TERM "$trainer" 2>/dev/null || true' TERM INT
+stop_requested=""
+trap 'stop_requested=1; [ -z "$trainer" ] || kill -TERM "$trainer" 2>/dev/null || true' TERM INT
 muzero-train "$@" "${runtime[@]}" runtime.address="$address" &
 trainer=$!
-if [ -n "$is_asked" ]; then # before the trainer was known
+if [ -n "$stop_requested" ]; then # the signal arrived before the trainer had started
     kill -TERM "$trainer" 2>/dev/null || true
 fi
 status=0

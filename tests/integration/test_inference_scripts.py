@@ -1,4 +1,4 @@
-"""The scripts that measure inference run and report what their docstrings promise."""
+"""The inference benchmarks run and report the documented measurements."""
 
 import json
 import subprocess
@@ -21,7 +21,7 @@ def report(script: str, *arguments: str) -> dict:
 
 
 @pytest.mark.slow
-def test_search_efficiency_is_told_for_both_networks():
+def test_search_efficiency_is_reported_for_both_networks():
     options = ("--batch", "16", "--simulations", "6", "--seconds", "0.1")
     found = report("bench_selfplay.py", "--efficiency", *options)
     assert (found["batch"], found["simulations"], found["policy"]) == (16, 6, "puct")
@@ -48,7 +48,7 @@ def test_central_and_local_inference_are_compared():
 
 
 @pytest.mark.slow
-def test_the_check_of_bfloat16_compares_searches_of_played_positions():
+def test_bfloat16_check_compares_searches_of_played_positions():
     found = report("check_bfloat16.py", "experiment=tictactoe", "debug=smoke", "--roots", "40")
     assert found["environment"] == "tictactoe"
     assert 30 <= found["roots"] <= 40

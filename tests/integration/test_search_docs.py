@@ -1,4 +1,4 @@
-"""docs/search.md: every snippet runs, in the order of the page, and prints what the page says."""
+"""The snippets of docs/search.md run in order and print the output shown on the page."""
 
 import contextlib
 import io
@@ -12,7 +12,7 @@ BLOCK = re.compile(r"(<!-- defined below -->\n)?```(\w+)\n(.*?)```\n", re.DOTALL
 def test_the_snippets_print_what_the_page_says():
     blocks = BLOCK.findall(PAGE.read_text(encoding="utf-8"))
     sources = [(late, text) for late, kind, text in blocks if kind == "python"]
-    # The first snippet shows the use of a class that the page defines behind it.
+    # The first snippet uses a class that the page defines later.
     definition = next(text for _, text in sources if "class TicTacToe" in text)
     namespace: dict = {"__name__": "page"}
     exec(compile(definition, str(PAGE), "exec"), namespace)
@@ -20,7 +20,7 @@ def test_the_snippets_print_what_the_page_says():
     compared, printed = 0, ""
     for _, kind, text in blocks:
         if kind == "python":
-            assert printed == "", "a snippet prints, and nothing on the page says what"
+            assert printed == "", "the page does not show a snippet's output"
             output = io.StringIO()
             with contextlib.redirect_stdout(output):
                 exec(compile(text, str(PAGE), "exec"), namespace)
@@ -47,7 +47,7 @@ def test_the_readme_shows_the_same_search():
     assert output.getvalue().strip() == shown.rpartition("# ")[2].strip()
 
 
-def test_the_three_lines_are_three():
+def test_first_example_has_three_lines():
     first = next(text for _, kind, text in BLOCK.findall(PAGE.read_text()) if kind == "python")
     lines = [line for line in first.splitlines() if line and not line.startswith(("from", "print"))]
     assert len(lines) == 3

@@ -1,4 +1,4 @@
-"""The cluster start-up examples, as far as they can be checked without a cluster."""
+"""Checks of the cluster launch examples that do not need a cluster."""
 
 import json
 import os
@@ -20,12 +20,12 @@ def load(name: str) -> dict[str, Any]:
 
 
 def settings_of(command: str) -> list[str]:
-    """The settings of the muzero-train in a command line."""
+    """Returns the muzero-train overrides in a command line."""
     words = shlex.split(command)
     return words[words.index("muzero-train") + 1 :]
 
 
-def test_the_ray_up_example_fits_rays_own_schema() -> None:
+def test_ray_up_example_matches_rays_schema() -> None:
     jsonschema = pytest.importorskip("jsonschema")
     util = pytest.importorskip("ray.autoscaler._private.util")
     config = load("ray_up.yaml")
@@ -33,13 +33,13 @@ def test_the_ray_up_example_fits_rays_own_schema() -> None:
     jsonschema.validate(config, schema)
     with pytest.raises(jsonschema.ValidationError):
         jsonschema.validate(config | {"worker_ips": []}, schema)
-    prepared = util.prepare_config(config)  # what `ray up` makes of it for machines at hand
+    prepared = util.prepare_config(config)  # as `ray up` does for the local provider
     util.validate_config(prepared)
     (node_type,) = prepared["available_node_types"].values()
     assert node_type["max_workers"] == node_type["min_workers"] == 2
 
 
-def test_the_ray_up_example_starts_what_it_should() -> None:
+def test_ray_up_example_starts_head_and_workers() -> None:
     config = load("ray_up.yaml")
     assert len(config["provider"]["worker_ips"]) == config["max_workers"]
     (head,) = [text for text in config["head_start_ray_commands"] if "--head" in text]
@@ -62,7 +62,7 @@ def test_ray_up_and_kuberay_examples_require_a_token() -> None:
 
 
 def fake_commands(folder: Path) -> None:
-    """Stand-ins for SLURM, Ray and the trainer that write down how they were called."""
+    """Creates fake SLURM, Ray and trainer commands that record their arguments."""
     scripts = {
         "scontrol": 'printf "node1\\nnode2\\nnode3\\n"',
         "hostname": 'echo "10.0.0.1 fe80::1"',
@@ -70,7 +70,8 @@ def fake_commands(folder: Path) -> None:
         "ray": (
             'echo "ray $*" >> "$CALLS"\n'
             # the head answers once it has been started
-            'if [[ "$1" == status ]]; then until grep -q -- "ray start --head" "$CALLS"; do sleep 0.02; done; fi\n'
+            'if [[ "$1" == status ]]; then '
+            'until grep -q -- "ray start --head" "$CALLS"; do sleep 0.02; done; fi\n'
             'if [[ "$*" == *--block* ]]; then exec sleep 30; fi'
         ),
         "muzero-train": (
@@ -116,7 +117,7 @@ def calls_of(folder: Path) -> list[str]:
     return (folder / "calls").read_text().splitlines()
 
 
-def test_the_slurm_script_is_sound_bash() -> None:
+def test_slurm_script_has_valid_syntax_and_directives() -> None:
     subprocess.run(["bash", "-n", str(CLUSTER / "slurm.sh")], check=True)
     assert os.access(CLUSTER / "slurm.sh", os.X_OK)
     directives = [
@@ -128,7 +129,7 @@ def test_the_slurm_script_is_sound_bash() -> None:
     assert "#SBATCH --signal=B:TERM@600" in directives
 
 
-def test_the_slurm_script_starts_head_others_and_trainer(tmp_path: Path) -> None:
+def test_slurm_script_starts_head_workers_and_trainer(tmp_path: Path) -> None:
     process = start_slurm(tmp_path, "experiment=connect_four", "seed=3")
     output, _ = process.communicate(timeout=20)
     assert process.returncode == 0, output
@@ -159,7 +160,7 @@ def test_slurm_script_gives_all_processes_of_a_job_a_new_secret_token(tmp_path: 
     assert tokens[0] != tokens[1]
 
 
-def test_the_slurm_script_passes_signals_and_failures_on(tmp_path: Path) -> None:
+def test_slurm_script_forwards_signals_and_exit_status(tmp_path: Path) -> None:
     failing, waiting = tmp_path / "failing", tmp_path / "waiting"
     failing.mkdir(), waiting.mkdir()
     process = start_slurm(failing, "experiment=fails")
@@ -178,13 +179,13 @@ def test_the_slurm_script_passes_signals_and_failures_on(tmp_path: Path) -> None
     assert "runtime=ray" not in trainer and "resume=waits runtime.address=10.0.0.1:" in trainer
 
 
-def test_the_slurm_script_asks_for_an_experiment(tmp_path: Path) -> None:
+def test_slurm_script_requires_arguments(tmp_path: Path) -> None:
     process = start_slurm(tmp_path)
     output, _ = process.communicate(timeout=20)
     assert process.returncode == 2 and "usage: sbatch" in output
 
 
-def test_the_kuberay_example_has_what_the_operator_needs() -> None:
+def test_kuberay_example_has_the_required_fields() -> None:
     job = load("kuberay.yaml")
     assert (job["apiVersion"], job["kind"]) == ("ray.io/v1", "RayJob")
     cluster = job["spec"]["rayClusterSpec"]
@@ -204,7 +205,7 @@ def test_the_kuberay_example_has_what_the_operator_needs() -> None:
     assert len(images) == 1
 
 
-def test_the_examples_run_settings_that_exist() -> None:
+def test_examples_use_valid_settings() -> None:
     text = (CLUSTER / "ray_up.yaml").read_text()
     (line,) = [line for line in text.splitlines() if "ray exec" in line]
     in_ray_up = shlex.split(line.removeprefix("#"))[-1]

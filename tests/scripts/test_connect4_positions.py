@@ -1,4 +1,4 @@
-"""The package's connect four positions are what their script writes; other sets are of the kind that was asked for."""
+"""The built-in Connect Four positions match their generator, and custom sets their criteria."""
 
 import importlib.util
 import subprocess
@@ -15,13 +15,13 @@ SCRIPT = ROOT / "scripts" / "make_connect4_positions.py"
 
 
 @pytest.mark.slow
-def test_the_script_writes_the_packages_positions() -> None:
+def test_builtin_positions_are_up_to_date() -> None:
     """If this fails: `python scripts/make_connect4_positions.py`."""
     pytest.importorskip("bitbully", reason="needs the extra `solver`")
     subprocess.run([sys.executable, str(SCRIPT), "--check"], check=True, cwd=ROOT)
 
 
-def test_another_set_has_positions_of_so_many_stones_and_moves_left(tmp_path: Path) -> None:
+def test_custom_set_has_the_requested_stones_and_moves_left(tmp_path: Path) -> None:
     """The moves left are counted by playing the solver's best moves to the end."""
     pytest.importorskip("bitbully", reason="needs the extra `solver`")
     solver, game = ConnectFourSolver(), pyspiel.load_game("connect_four")
@@ -44,9 +44,7 @@ def test_another_set_has_positions_of_so_many_stones_and_moves_left(tmp_path: Pa
             assert fewest <= state.move_number() - len(moves) <= most
 
 
-def test_a_set_that_does_not_exist_is_refused(
-    monkeypatch: pytest.MonkeyPatch, tmp_path: Path
-) -> None:
+def test_impossible_set_is_rejected(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     pytest.importorskip("bitbully", reason="needs the extra `solver`")
     spec = importlib.util.spec_from_file_location("make_connect4_positions", SCRIPT)
     assert spec is not None and spec.loader is not None
