@@ -5,13 +5,13 @@ Letters: `B` samples, `K` unrolled steps, `*O` observation shape.
 
 import math
 from collections.abc import Callable, Mapping
-from contextlib import nullcontext
+from contextlib import AbstractContextManager, nullcontext
 from typing import Any
 
 import torch
 from torch import Tensor
 
-from muzero.accel.training.fusing import torch_alone
+from muzero.accel.training.apply import TrainingKernels
 from muzero.config.checks.single import field_problems
 from muzero.config.learner import LearnerConfig
 from muzero.learner.action_gradient import action_gradient_loss
@@ -121,7 +121,6 @@ class Learner:
         self._weights = loss_weights(config)
         check_auxiliary_losses(network, config, reserved={*self._weights, "contrastive"})
         self._compute_loss = torch.compile(compute_loss) if config.compile else compute_loss
-        self._backend = torch_alone if config.backend == "torch" else nullcontext
         self._importance = importance
         self._augment = make_augmentation(self.network, config)
         self._clamp_warning = ClampWarning(self.network)
@@ -134,6 +133,10 @@ class Learner:
             average = self._average if averages_target else None
             self.target = TargetNetwork(self.network, config.target_network_interval, average)
         self._contrast = make_contrast(self.network, config, self._average, self._augment)
+        self._kernels: Callable[[], AbstractContextManager[None]] = nullcontext
+        if config.backend == "auto" and self.device.type == "cpu" and not config.compile:
+            targets = [] if self.target is None else [self.target.network]
+            self._kernels = TrainingKernels(self.network, *targets).applied
         self.synchronization: Synchronization = Alone()
         """With other replicas of this learner."""
 
@@ -297,7 +300,7 @@ class Learner:
                 self.device.type, torch.bfloat16, enabled=self._bfloat16, cache_enabled=False
             ),
             shared_statistics(self.network, len(inputs.observation)),
-            self._backend(),
+            self._kernels(),
         ):
             loss = self._compute_loss(self.network, inputs, self._weights)
             if self._contrast is not None:
@@ -307,7 +310,7 @@ class Learner:
                 told |= contrast_metrics
                 loss = loss._replace(total=loss.total + contrast)
         if self.config.action_gradient_weight > 0.0:
-            with self._backend():
+            with self._kernels():
                 loss = loss._replace(total=loss.total + self._action_gradient_loss(loss, inputs))
         loss.total.backward()
         if not self._has_checked_gradients:

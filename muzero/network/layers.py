@@ -7,12 +7,11 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from muzero.accel.training.convolution import convolve
-from muzero.accel.training.fusing import fuses_layer
-from muzero.accel.training.kernels import MIN_LATENT_RANGE
-from muzero.accel.training.scaling import FusedScaling
 from muzero.network.factored import choices_of
 from muzero.network.step_norm import StepNorm2d, norm_relu
+
+MIN_LATENT_RANGE = 1e-5
+"""Lower bound on the range by which `scale_latent` divides."""
 
 MAX_ONE_HOT_ACTIONS = 64
 """Largest number of actions, and of move types per square, that gets one plane each."""
@@ -23,12 +22,18 @@ def scale_latent(latent: Tensor) -> Tensor:
 
     Planes are scaled together, so that the ratio of two channels survives. A constant latent becomes 0.
     """
-    if fuses_layer(latent):
-        return FusedScaling.apply(latent)
     dims = tuple(range(1, latent.dim()))
     low = latent.amin(dims, keepdim=True)
     high = latent.amax(dims, keepdim=True)
     return (latent - low) / (high - low).clamp(min=MIN_LATENT_RANGE)
+
+
+class LatentScaling(nn.Module):
+    """`scale_latent` as a layer without parameters."""
+
+    def forward(self, latent: Tensor) -> Tensor:
+        """Scales each latent state of a batch to [0, 1]."""
+        return scale_latent(latent)
 
 
 def halve_gradient(latent: Tensor) -> Tensor:
@@ -84,7 +89,7 @@ class ConvNorm(nn.Module):
 
     def activated(self, x: Tensor, skip: Tensor | None = None) -> Tensor:
         """`relu(self(x) + skip)`."""
-        return norm_relu(self.norm, convolve(self.conv, x), skip)
+        return norm_relu(self.norm, self.conv(x), skip)
 
     def fold(self) -> None:
         """Move the batch norm's running statistics into the convolution, for good. Other norms stay as they are."""

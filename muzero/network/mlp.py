@@ -8,12 +8,9 @@ from typing import Any
 import torch
 from torch import Tensor, nn
 
-from muzero.accel.training.fusing import fuses
-from muzero.accel.training.trunk import FusedTrunk
-from muzero.accel.training.unroll import FusedUnroll
-from muzero.network.base import MuZeroNetwork, NetworkSpec, Unrolled
+from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.factored import FactoredRows, action_outputs, action_rows, init_rows, scale_rows
-from muzero.network.layers import folded, norm_scale, scale_latent, zero_init
+from muzero.network.layers import LatentScaling, folded, norm_scale, zero_init
 from muzero.network.pooled_stem import PooledStem
 from muzero.network.row_actions import RowInput, read_policy
 from muzero.network.step_norm import StepNorm1d, norm_relu
@@ -48,8 +45,12 @@ class Trunk(nn.Module):
             x = layer(x)
             if offset is not None:
                 x, offset = x + offset, None
-            x = norm_relu(norm, x)
+            x = self.activate(norm, x)
         return x
+
+    def activate(self, norm: nn.Module, x: Tensor) -> Tensor:
+        """Computes `relu(norm(x))`."""
+        return norm_relu(norm, x)
 
     def fold(self, rows: nn.Embedding | nn.Linear | FactoredRows | None = None) -> None:
         """Move the norms' running statistics into the layers, and into the `rows` that offsets are taken from, for good."""
@@ -109,6 +110,7 @@ class MLPFunctions(MuZeroNetwork):
         self.value_support = value_support
         self.reward_support = reward_support
         self.latent_shape = (latent_size,)
+        self.scale_latent = LatentScaling()
         self.residual_dynamics = residual_dynamics
         self.hidden_sizes, self.norm = hidden_sizes, norm
         self.representation = Trunk(num_inputs, hidden_sizes, norm)
@@ -137,7 +139,7 @@ class MLPFunctions(MuZeroNetwork):
     def represent(self, observation: Tensor) -> Tensor:
         """`[B, *O]` of any dtype -> latent `[B, L]`."""
         x = self.features(observation)
-        return scale_latent(self.representation_output(self.representation(x)))
+        return self.scale_latent(self.representation_output(self.representation(x)))
 
     def follow(self, latent: Tensor, offset: Tensor) -> tuple[Tensor, Tensor, Tensor | None]:
         """g: see `MuZeroNetwork.step`; `offset` `[B, hidden]` is what the choice adds to the first layer."""
@@ -146,7 +148,7 @@ class MLPFunctions(MuZeroNetwork):
         if self.residual_dynamics:
             following = following + latent
         turn = turn_logit.squeeze(1) if self.spec.has_turn_head else None
-        return scale_latent(following), reward_logits, turn
+        return self.scale_latent(following), reward_logits, turn
 
     def predict(self, latent: Tensor) -> tuple[Tensor, Tensor]:
         """See `MuZeroNetwork.predict`."""
@@ -200,43 +202,3 @@ class MLPNetwork(MLPFunctions):
         """See `MuZeroNetwork.prepare_inference`."""
         self.dynamics.fold(self.action)
         super().prepare_inference()
-
-    def unroll(self, observation: Tensor, action: Tensor) -> Unrolled:
-        """See `MuZeroNetwork.unroll`; the same numbers, faster where everything is float32 on the CPU."""
-        # The kernels read the layers directly, so they would bypass the methods of a subclass.
-        is_builtin = type(self) is MLPNetwork
-        plain = is_builtin and fuses(self.dynamics_output.weight) and not self.spec.action_factors
-        if isinstance(self.dynamics.norms[0], StepNorm1d):
-            # A batch of one has no variance; torch says so.
-            plain = plain and self.training and len(observation) > 1
-        if not plain:
-            return super().unroll(observation, action)
-        rows = self.action.weight
-        if isinstance(self.action, RowInput):
-            # Each action is a row of its own, and no two of them are looked up alike.
-            rows = self.action(action.flatten(0, 1))
-            action = torch.arange(len(rows)).view(action.shape[:2])
-        (num_steps, batch_size), parts = action.shape, []
-        parameters: list[Tensor] = []
-        for trunk, output, num_calls in (
-            (self.representation, self.representation_output, 1),
-            (self.dynamics, self.dynamics_output, num_steps),
-            (self.prediction, self.prediction_output, num_steps + 1),
-        ):
-            parts.append(
-                FusedTrunk(trunk.layers, trunk.norms, output, num_calls * batch_size, batch_size)
-            )
-            parameters += [*trunk.parameters(), *output.parameters()]
-        latents, predictions, outputs = FusedUnroll.apply(
-            self.features(observation),
-            action,
-            self.residual_dynamics,
-            tuple(parts),
-            rows,
-            *parameters,
-        )
-        policy_logits, value_logits = torch.split(predictions, self.prediction_splits, dim=2)
-        _, reward_logits, turn_logits = torch.split(outputs, self.dynamics_splits, dim=2)
-        turn = turn_logits.squeeze(2) if self.spec.has_turn_head else None
-        policy = read_policy(self.spec.actions, policy_logits)
-        return Unrolled(latents, policy, value_logits, reward_logits, turn)

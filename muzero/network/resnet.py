@@ -8,7 +8,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.network.base import MuZeroNetwork, NetworkSpec
-from muzero.network.layers import ActionPlanes, scale_latent
+from muzero.network.layers import ActionPlanes, LatentScaling
 from muzero.network.row_actions import read_policy
 from muzero.network.support import Support
 from muzero.network.towers import Towers
@@ -39,6 +39,7 @@ class ResNetFunctions(MuZeroNetwork):
         self.value_support = value_support
         self.reward_support = reward_support
         self.latent_shape = towers.latent_shape
+        self.scale_latent = LatentScaling()
         self.representation = towers.representation(spec.observation_shape[0], num_blocks)
         self.action_planes = towers.action_planes()
 
@@ -56,14 +57,14 @@ class ResNetFunctions(MuZeroNetwork):
     def represent(self, observation: Tensor) -> Tensor:
         """`[B, *O]` of any dtype -> latent `[B, C, H, W]`."""
         x = self.scaled(observation, self.dynamics_input.conv.weight.dtype)
-        return scale_latent(self.representation(x))
+        return self.scale_latent(self.representation(x))
 
     def read_state(self, x: Tensor) -> tuple[Tensor, Tensor, Tensor | None]:
         """What g gives, see `MuZeroNetwork.step`, from the next state `[B, C, H, W]` before it is scaled."""
         outputs = self.reward_head(x)
         if not self.spec.has_turn_head:
-            return scale_latent(x), outputs, None
-        return scale_latent(x), outputs[:, :-1], outputs[:, -1]
+            return self.scale_latent(x), outputs, None
+        return self.scale_latent(x), outputs[:, :-1], outputs[:, -1]
 
     def predict(self, latent: Tensor) -> tuple[Tensor, Tensor]:
         """See `MuZeroNetwork.predict`."""

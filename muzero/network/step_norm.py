@@ -11,9 +11,6 @@ import torch
 from torch import Tensor, nn
 from torch.nn.modules.batchnorm import _BatchNorm
 
-from muzero.accel.training.fusing import fuses_layer
-from muzero.accel.training.norm import FusedNorm
-
 
 def _affine(x: Tensor, scale: Tensor, offset: Tensor) -> Tensor:
     """`x[n, C, ...] * scale[C] + offset[C]`, in one pass, where a product and a sum would be two: as a batch norm of mean 0 and variance 1."""
@@ -68,23 +65,13 @@ class _StepNorm(_BatchNorm):
             return super().forward(x)
         if self.shared is None:
             counted = x[: self.num_counted]
-            self._share(counted, *_Moments.apply(counted.to(self.weight.dtype), self.eps))
+            self.share(counted, *_Moments.apply(counted.to(self.weight.dtype), self.eps))
         assert self.shared is not None
         mean, inverse = self.shared
         scale = self.weight * inverse
         return _affine(x, scale, self.bias - mean * scale)
 
-    def fused(self, x: Tensor, skip: Tensor | None) -> Tensor:
-        """`norm_relu` by `FusedNorm`, inside of `shared_statistics`."""
-        known = self.shared or (None, None)
-        y, *made = FusedNorm.apply(
-            x, skip, self.weight, self.bias, self.eps, self.num_counted, *known
-        )
-        if made:
-            self._share(x[: self.num_counted], *made)
-        return y
-
-    def _share(self, counted: Tensor, mean: Tensor, inverse: Tensor) -> None:
+    def share(self, counted: Tensor, mean: Tensor, inverse: Tensor) -> None:
         """Keep the statistics of `counted` for this step's calls, and take them into the running ones."""
         assert self.running_mean is not None and self.running_var is not None
         count = counted.numel() // counted.shape[1]
@@ -108,8 +95,6 @@ class StepNorm2d(_StepNorm, nn.BatchNorm2d):
 
 def norm_relu(norm: nn.Module, x: Tensor, skip: Tensor | None = None) -> Tensor:
     """`relu(norm(x) + skip)` of `[n, C, ...]`, with any norm or an identity; `x` may be overwritten."""
-    if isinstance(norm, _StepNorm) and norm.training and norm.num_counted and fuses_layer(x):
-        return norm.fused(x, skip)
     # In place: no layer in front needs its own output for the backward pass.
     y: Tensor = norm(x)
     return (y if skip is None else y.add_(skip)).relu_()

@@ -8,7 +8,7 @@ from torch import Tensor, nn
 
 from muzero.network.base import NetworkSpec
 from muzero.network.factored import action_rows, init_rows
-from muzero.network.layers import scale_latent, zero_init
+from muzero.network.layers import zero_init
 from muzero.network.mlp import ACTION_SCALE, MLPFunctions, Trunk
 from muzero.network.stochastic import StochasticNetwork, num_encoder_channels
 
@@ -50,7 +50,7 @@ class StochasticMLP(MLPFunctions, StochasticNetwork):
         outputs = self.afterstate_dynamics_output(
             self.afterstate_dynamics(latent, self.action(action))
         )
-        return scale_latent(outputs + latent if self.residual_dynamics else outputs)
+        return self.scale_latent(outputs + latent if self.residual_dynamics else outputs)
 
     def predict_afterstate(self, afterstate: Tensor) -> tuple[Tensor, Tensor]:
         """See `StochasticNetwork.predict_afterstate`."""

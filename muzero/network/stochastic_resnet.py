@@ -6,7 +6,6 @@ import torch
 from torch import Tensor, nn
 
 from muzero.network.base import NetworkSpec
-from muzero.network.layers import scale_latent
 from muzero.network.resnet import ResNetFunctions
 from muzero.network.stochastic import StochasticNetwork, num_encoder_channels
 from muzero.network.towers import Towers
@@ -43,7 +42,7 @@ class StochasticResNet(ResNetFunctions, StochasticNetwork):
     def afterstate(self, latent: Tensor, action: Tensor) -> Tensor:
         """See `StochasticNetwork.afterstate`."""
         x = self.afterstate_input.activated(self.action_planes.append_to(latent, action), latent)
-        return scale_latent(self.afterstate_blocks(x))
+        return self.scale_latent(self.afterstate_blocks(x))
 
     def predict_afterstate(self, afterstate: Tensor) -> tuple[Tensor, Tensor]:
         """See `StochasticNetwork.predict_afterstate`."""

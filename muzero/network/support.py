@@ -11,7 +11,8 @@ import numpy.typing as npt
 import torch
 from torch import Tensor
 
-from muzero.accel.training.kernels import EPSILON
+EPSILON = 0.001
+"""Coefficient of the linear term of the value transform `h`, which makes it invertible."""
 
 
 def squash(x: Tensor) -> Tensor:

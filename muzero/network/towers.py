@@ -5,9 +5,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from torch import Tensor, nn
-from torch.nn import functional as F
 
-from muzero.accel.training.fusing import fuses_layer
 from muzero.network.base import NetworkSpec
 from muzero.network.layers import ActionPlanes, ConvNorm, ResidualBlock, zero_init
 from muzero.network.row_actions import RowPlanes
@@ -36,10 +34,8 @@ class Head(nn.Module):
 
     def forward(self, x: Tensor) -> Tensor:
         """`[B, C, H, W]` -> `[B, num_outputs]`."""
-        x, weight = self.conv.activated(x), self.hidden.weight
-        if fuses_layer(x):  # channels are last: the weights are fewer to put in that order
-            x, weight = x.movedim(1, -1), weight.unflatten(1, x.shape[1:]).movedim(1, -1)
-        return self.output(F.linear(x.flatten(1), weight.flatten(1), self.hidden.bias).relu_())
+        features = self.conv.activated(x).flatten(1)
+        return self.output(self.hidden(features).relu_())
 
 
 class Stem(nn.Sequential):

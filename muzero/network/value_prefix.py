@@ -14,7 +14,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.network.base import NetworkSpec
-from muzero.network.layers import ConvNorm, halve_gradient, scale_latent, zero_init
+from muzero.network.layers import ConvNorm, halve_gradient, zero_init
 from muzero.network.resnet import ResNetNetwork
 from muzero.network.step_norm import StepNorm1d
 from muzero.network.towers import Towers
@@ -97,7 +97,7 @@ class ValuePrefixResNet(ResNetNetwork):
             sums, steps = torch.stack([coarse, fine], 1), steps + 1.0
         way = torch.cat([short.to(way.dtype), long.to(way.dtype), sums, steps], 1)
         goes_on = steps < self._interval
-        return self._joined(scale_latent(x), torch.where(goes_on, way, 0.0)), logits, None
+        return self._joined(self.scale_latent(x), torch.where(goes_on, way, 0.0)), logits, None
 
     def predict(self, latent: Tensor) -> tuple[Tensor, Tensor]:
         """See `MuZeroNetwork.predict`."""

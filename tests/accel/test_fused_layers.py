@@ -1,17 +1,19 @@
 """Layers whose passes are written out give what torch gives in float64: outputs, gradients, running statistics."""
 
+from contextlib import nullcontext
 from copy import deepcopy
 
 import pytest
 import torch
 from torch import nn
 
+from muzero.accel.training.apply import TrainingKernels
 from muzero.accel.training.convolution import convolve
-from muzero.accel.training.fusing import torch_alone
+from muzero.accel.training.modules import fused_norm_relu
 from muzero.config.networks import MLPConfig, ResNetConfig
 from muzero.network import NetworkSpec
-from muzero.network.layers import ResidualBlock, scale_latent
-from muzero.network.step_norm import StepNorm1d, StepNorm2d, norm_relu, shared_statistics
+from muzero.network.layers import LatentScaling, ResidualBlock
+from muzero.network.step_norm import StepNorm1d, StepNorm2d, shared_statistics
 from tests.network.small import moved
 
 NORM, SCALING, CONVOLUTION = "FusedNorm", "FusedScaling", "FusedConvolution"
@@ -42,7 +44,9 @@ def assert_equals_torch(module, call, inputs, fused, tolerance=1e-5):
     for dtype, expected in ((torch.float32, fused), (torch.float64, set())):
         own = deepcopy(module).to(dtype)
         given = [x.to(dtype, copy=True).requires_grad_() for x in inputs]
-        outputs, generator = call(own, *given), torch.Generator().manual_seed(1)
+        with TrainingKernels(own).applied():
+            outputs = call(own, *given)
+        generator = torch.Generator().manual_seed(1)
         loss = sum((y * torch.randn(y.shape, generator=generator)).sum() for y in outputs)
         assert fused_in(loss) == expected
         gradients = torch.autograd.grad(loss, [*given, *own.parameters()])
@@ -95,8 +99,8 @@ def test_a_norm_whose_statistics_serve_later_calls(shape, num_counted):
 
     def three_calls(norm, first, skip, other):
         with shared_statistics(norm, num_counted):
-            y = norm_relu(norm, first + 5.0, skip)
-            return y, norm_relu(norm, y + 4.0, y), norm_relu(norm, other + 5.0)
+            y = fused_norm_relu(norm, first + 5.0, skip)
+            return y, fused_norm_relu(norm, y + 4.0, y), fused_norm_relu(norm, other + 5.0)
 
     inputs = [torch.randn(count, *shape) for count in (12, 12, 3)]
     assert_equals_torch(norm, three_calls, inputs, {NORM}, 1e-4)
@@ -105,7 +109,7 @@ def test_a_norm_whose_statistics_serve_later_calls(shape, num_counted):
 @pytest.mark.parametrize("shape", [(9, 20), (9, 5, 3, 4)])
 def test_scaling_shares_the_gradient_of_equal_ends(shape):
     x = torch.randn(shape).clamp(0.0, 1.0) * 3.0
-    assert_equals_torch(nn.Identity(), lambda _, x: [scale_latent(x)], [x], {SCALING})
+    assert_equals_torch(LatentScaling(), lambda scale, x: [scale(x)], [x], {SCALING})
 
 
 BOARD = {"num_channels": 32, "num_blocks": 1, "num_dynamics_blocks": 1}
@@ -138,10 +142,11 @@ def test_whole_networks(config, fused):
     assert_equals_torch(network, unroll, [torch.randn(3, 32, 2, 3, 4)], fused, 2e-2)
 
 
-def through_a_block(x):
-    block = ResidualBlock(32, "batch")
-    with shared_statistics(block, len(x)):
-        return scale_latent(block(x.requires_grad_()))
+def through_a_block(x, apply=True):
+    block = nn.Sequential(ResidualBlock(32, "batch"), LatentScaling())
+    kernels = TrainingKernels(block)
+    with shared_statistics(block, len(x)), kernels.applied() if apply else nullcontext():
+        return block(x.requires_grad_())
 
 
 @pytest.mark.parametrize("number", [float("nan"), float("inf")])
@@ -156,9 +161,9 @@ def test_what_is_not_finite_shows_so_that_the_step_is_skipped(number):
 
 def test_torch_computes_where_it_is_asked_to_in_bfloat16_and_with_several_threads():
     x = torch.randn(32, 32, 4, 4)
-    for way in (torch_alone(), torch.autocast("cpu", torch.bfloat16)):
-        with way:
-            assert not fused_in(through_a_block(x))
+    assert not fused_in(through_a_block(x, apply=False))
+    with torch.autocast("cpu", torch.bfloat16):
+        assert not fused_in(through_a_block(x))
     assert fused_in(through_a_block(x))
     torch.set_num_threads(2)
     assert not fused_in(through_a_block(x))

@@ -9,7 +9,7 @@ import torch
 from torch.nn.modules.batchnorm import _BatchNorm
 
 from muzero.accel.training import products
-from muzero.accel.training.fusing import torch_alone
+from muzero.accel.training.apply import TrainingKernels
 from muzero.config.networks import MLPConfig
 from muzero.envs.actions import ActionSpec
 from muzero.network import NetworkSpec
@@ -51,9 +51,10 @@ def test_it_equals_modules_and_autograd(monkeypatch, settings, spec, norm, momen
         observation = torch.from_numpy(rng.normal(size=(16, *spec.observation_shape))).float()
         action = torch.from_numpy(spec.actions.random(spec.num_actions, (3, 16), rng))
         results = []
-        for network, way in ((fused, nullcontext), (plain, torch_alone)):
+        for network, way in ((fused, TrainingKernels(fused).applied), (plain, nullcontext)):
             with way(), shared_statistics(network, 16):
                 results.append([x for x in network.unroll(observation, action) if x is not None])
+        assert results[0][0].grad_fn.name() == "FusedUnrollBackward"
         weights = [torch.from_numpy(rng.normal(size=part.shape)).float() for part in results[0]]
         for parts in results:
             sum((part * w).sum() for part, w in zip(parts, weights, strict=True)).backward()
@@ -71,7 +72,8 @@ def test_running_statistics_serve_outside_of_training():
     network = moved(MLPConfig(norm="batch"), SPEC).eval()
     observation, action = torch.randn(4, 3, 3), torch.zeros(2, 4, dtype=torch.int64)
     before = deepcopy(network.state_dict())
-    whole = network.unroll(observation, action)
+    with TrainingKernels(network).applied():
+        whole = network.unroll(observation, action)
     torch.testing.assert_close(
         whole.latents[:, :1], network.unroll(observation[:1], action[:, :1]).latents
     )
@@ -81,5 +83,5 @@ def test_running_statistics_serve_outside_of_training():
 @pytest.mark.parametrize("norm", ["none", "batch"])
 def test_an_action_that_does_not_exist_is_refused(norm):
     network = moved(MLPConfig(norm=norm), SPEC)
-    with pytest.raises(IndexError, match="0 to 4"):
+    with pytest.raises(IndexError, match="0 to 4"), TrainingKernels(network).applied():
         network.unroll(torch.zeros(2, 3, 3), torch.tensor([[0, 5]]))

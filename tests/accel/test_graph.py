@@ -11,7 +11,7 @@ from muzero.accel.cuda_graph import GraphEvaluator, row_counts
 from muzero.inference import LocalModel
 from muzero.inference.evaluators import ModuleEvaluator
 from muzero.inference.pair import ModelPair
-from tests.inference.recorded import Recordings
+from tests.accel.recorded import Recordings
 from tests.inference.test_local import BOARD, CASES, assert_alike, observations, selections, trained
 
 CPU = torch.device("cpu")

@@ -20,7 +20,7 @@ from muzero.inference.precision import bfloat16_unit
 from muzero.network import NetworkSpec
 from muzero.network.stochastic import StochasticNetwork
 from muzero.network.stochastic_mlp import StochasticMLP
-from tests.inference.test_bfloat16 import ULP, rounding
+from tests.accel.test_bfloat16 import ULP, rounding
 from tests.inference.test_local import (
     BOARD,
     DISCOUNT,

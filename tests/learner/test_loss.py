@@ -2,6 +2,7 @@
 
 import dataclasses
 import math
+from contextlib import nullcontext
 
 import numpy as np
 import pytest
@@ -9,6 +10,7 @@ import torch
 from torch import nn
 from torch.nn import functional as F
 
+from muzero.accel.training.fusing import enable_kernels
 from muzero.config.networks import MLPConfig
 from muzero.learner.cross_entropy import cross_entropy, two_hot_cross_entropy
 from muzero.learner.inputs import to_inputs
@@ -79,6 +81,12 @@ def naive_two_hot(x: float, support: Support) -> list[float]:
     atoms = np.linspace(-support.max, support.max, support.size)
     x = min(max(x, -support.max), support.max)
     return [max(0.0, 1.0 - abs(x - atom) / (atoms[1] - atoms[0])) for atom in atoms]
+
+
+@pytest.fixture(autouse=True, params=[nullcontext, enable_kernels], ids=["torch", "kernels"])
+def backend(request):
+    with request.param():
+        yield
 
 
 def naive_cross_entropy(logits, target) -> float:

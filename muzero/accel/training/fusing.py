@@ -1,7 +1,7 @@
 """Chooses between the fused kernels and PyTorch autograd, and provides array helpers."""
 
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext
 from contextvars import ContextVar
 
 import torch
@@ -9,22 +9,25 @@ from torch import Tensor
 
 from muzero.accel.training.kernels import Array
 
-_torch_alone = ContextVar("torch_alone", default=False)
+_enabled = ContextVar("kernels_enabled", default=False)
+
+torch_alone = nullcontext
+"""Temporary alias for scripts/rival_torch.py. Plain PyTorch is the default."""
 
 
 @contextmanager
-def torch_alone() -> Iterator[None]:
-    """Disable the fused kernels in this context. `learner.backend=torch` trains in it."""
-    token = _torch_alone.set(True)
+def enable_kernels() -> Iterator[None]:
+    """Enable the fused kernels in this context. `TrainingKernels.applied` enters it."""
+    token = _enabled.set(True)
     try:
         yield
     finally:
-        _torch_alone.reset(token)
+        _enabled.reset(token)
 
 
 def allows_kernels() -> bool:
-    """Return whether kernels may run: neither `torch_alone` nor `torch.compile` is active."""
-    return not torch.compiler.is_compiling() and not _torch_alone.get()
+    """Return whether `enable_kernels` is active and `torch.compile` is not tracing."""
+    return not torch.compiler.is_compiling() and _enabled.get()
 
 
 def fuses(x: Tensor) -> bool:

@@ -1,0 +1,96 @@
+"""Applies the fused training kernels to a plain network, from outside and by exact type."""
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from torch import nn
+
+from muzero.accel.training.fusing import enable_kernels
+from muzero.accel.training.modules import (
+    KernelConvNorm,
+    KernelHead,
+    KernelMLP,
+    KernelScaling,
+    KernelTrunk,
+)
+from muzero.network.layers import ConvNorm, LatentScaling
+from muzero.network.mlp import MLPNetwork, Trunk
+from muzero.network.row_actions import RowInput
+from muzero.network.step_norm import StepNorm1d, StepNorm2d
+from muzero.network.towers import Head
+
+_SUBSTITUTES: dict[type[nn.Module], type[nn.Module]] = {
+    LatentScaling: KernelScaling,
+    ConvNorm: KernelConvNorm,
+    Head: KernelHead,
+    Trunk: KernelTrunk,
+    MLPNetwork: KernelMLP,
+}
+_KNOWN_LAYERS = {
+    *_SUBSTITUTES,
+    *(nn.Conv2d, nn.Embedding, nn.GroupNorm, nn.Identity, nn.Linear, nn.ModuleList),
+    *(RowInput, StepNorm1d, StepNorm2d),
+}
+"""Types of the layers whose parameters a kernel may read instead of calling the layer."""
+_CALLED_BY_MLP = ("stem", "simsiam", "auxiliary_losses")
+"""Submodules of an MLP that the fused unroll does not replace. They may be of any type."""
+
+
+class TrainingKernels:
+    """The fused kernels for the modules of some networks, chosen once by exact type.
+
+    A kernel reads the parameters of a module instead of calling it. A module therefore stays on
+    PyTorch if it is a subclass, or if a layer inside it has been replaced or has hooks. Built-in
+    layers inside a custom network do get their kernels.
+
+    The networks are changed only within `applied`, so their copies, pickles and state dicts are
+    those of plain networks.
+
+    Example:
+        >>> kernels = TrainingKernels(network)
+        >>> with kernels.applied():
+        ...     unrolled = network.unroll(observation, action)
+    """
+
+    def __init__(self, *networks: nn.Module) -> None:
+        self._modules = [
+            (module, type(module), _SUBSTITUTES[type(module)])
+            for network in networks
+            for module in network.modules()
+            if type(module) in _SUBSTITUTES and all(map(_is_standard, _replaced_layers(module)))
+        ]
+
+    @contextmanager
+    def applied(self) -> Iterator[None]:
+        """Use the kernels for the forward passes in this context, and for their backward passes."""
+        # This bypasses nn.Module.__setattr__, which is much slower.
+        for module, _, substitute in self._modules:
+            object.__setattr__(module, "__class__", substitute)
+        try:
+            with enable_kernels():
+                yield
+        finally:
+            for module, plain, _ in self._modules:
+                object.__setattr__(module, "__class__", plain)
+
+
+def _replaced_layers(module: nn.Module) -> Iterator[nn.Module]:
+    """Yield the layers that the kernel for `module` may compute without calling them."""
+    for name, child in module.named_children():
+        if not (type(module) is MLPNetwork and name in _CALLED_BY_MLP):
+            yield from child.modules()
+
+
+def _is_standard(layer: nn.Module) -> bool:
+    """Return whether calling `layer` computes what the kernels assume."""
+    hooks = (
+        layer._forward_hooks,
+        layer._forward_pre_hooks,
+        layer._backward_hooks,
+        layer._backward_pre_hooks,
+    )
+    if type(layer) not in _KNOWN_LAYERS or any(hooks) or "forward" in vars(layer):
+        return False
+    if isinstance(layer, nn.Conv2d):
+        return (layer.padding_mode, layer.dilation, layer.groups) == ("zeros", (1, 1), 1)
+    return True
