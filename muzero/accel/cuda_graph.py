@@ -11,13 +11,13 @@ import logging
 import threading
 from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager, nullcontext
+from typing import Protocol
 
 import numpy as np
 import torch
 from torch import Tensor
 
-from muzero.inference.evaluators import Answer, FloatArray, ModuleEvaluator, Rows
-from muzero.network.base import MuZeroNetwork
+from muzero.accel.interface import Answer, Evaluator, FloatArray, Rows
 
 _logger = logging.getLogger(__name__)
 
@@ -31,6 +31,16 @@ _capturing = threading.Lock()
 
 Capture = Callable[[Callable[[], None]], Callable[[], None]]
 """Takes a function to record, and returns a function that replays it."""
+
+
+class Capturable(Evaluator, Protocol):
+    """An evaluator whose recurrent step can be recorded, such as `ModuleEvaluator`."""
+
+    def step(self, slab: Tensor, source: Tensor, target: Tensor, action: Tensor) -> Tensor:
+        """Run a step on the device without synchronizing, and return its outputs as one tensor."""
+
+    def read(self, outputs: FloatArray, num_rows: int, num_wanted: int) -> Answer:
+        """Unpack the first `num_wanted` of the `num_rows` results of `step` on the host."""
 
 
 def row_counts(batch_size: int) -> list[int]:
@@ -53,7 +63,7 @@ class StaticStep:
     """
 
     def __init__(
-        self, evaluator: ModuleEvaluator, num_rows: int, slab: Tensor, capture: Capture
+        self, evaluator: Capturable, num_rows: int, slab: Tensor, capture: Capture
     ) -> None:
         spare = len(slab) - 1
         self._padding = np.array([[spare], [spare], [0]])
@@ -72,7 +82,7 @@ class StaticStep:
             self._on_host = self._on_host.pin_memory()
 
     def run(self, rows: Rows) -> FloatArray:
-        """Launch the step for `n <= b` rows and return the host buffer for `ModuleEvaluator.read`.
+        """Launch the step for `n <= b` rows and return the host buffer for `Capturable.read`.
 
         The buffer is valid only after the stream has been synchronized.
         """
@@ -86,13 +96,14 @@ class StaticStep:
         return output
 
 
-class GraphEvaluator(ModuleEvaluator):
-    """`ModuleEvaluator` that replays steps as CUDA graphs.
+class GraphEvaluator:
+    """Evaluator that replays the steps of another one as CUDA graphs.
 
     Each evaluator has its own stream, so two of them can overlap. The latent cache needs a spare
     last row and must be the same tensor in every call.
 
     Args:
+        modules: The evaluator to record. Its `load` must keep the weights at their addresses.
         batch_size: Maximum batch size `B`.
         capture: Replacement for graph capture, for tests without CUDA.
     """
@@ -101,14 +112,14 @@ class GraphEvaluator(ModuleEvaluator):
 
     def __init__(
         self,
-        network: MuZeroNetwork,
+        modules: Capturable,
         device: torch.device,
-        dtype: torch.dtype,
         *,
         batch_size: int,
         capture: Capture | None = None,
     ) -> None:
-        super().__init__(network, device, dtype)
+        self._modules, self._device = modules, device
+        self.memory_shape, self.memory_dtype = modules.memory_shape, modules.memory_dtype
         self._sizes = row_counts(batch_size)
         self._capture = capture or self._capture_graph
         self._steps: dict[int, StaticStep] = {}
@@ -117,7 +128,7 @@ class GraphEvaluator(ModuleEvaluator):
 
     def load(self, state: Mapping[str, Tensor]) -> None:
         """Load a training network's state dict and wait for the copy to finish."""
-        super().load(state)
+        self._modules.load(state)
         if self._stream is not None:
             torch.cuda.synchronize(self._device)
 
@@ -125,7 +136,7 @@ class GraphEvaluator(ModuleEvaluator):
     def initial(self, observation: Tensor, slab: Tensor, rows: Rows | None) -> Answer:
         """Run root inference on this evaluator's stream."""
         with self._on_stream():
-            return super().initial(observation, slab, rows)
+            return self._modules.initial(observation, slab, rows)
 
     @torch.inference_mode()
     def recurrent(self, slab: Tensor, rows: Rows) -> Answer:
@@ -135,11 +146,11 @@ class GraphEvaluator(ModuleEvaluator):
         with self._on_stream():
             step = self._steps.get(size)
             if step is None:
-                step = self._steps[size] = StaticStep(self, size, slab, self._capture)
+                step = self._steps[size] = StaticStep(self._modules, size, slab, self._capture)
             output = step.run(rows)
             if self._stream is not None:
                 self._stream.synchronize()
-        return self.read(output, size, num_rows)
+        return self._modules.read(output, size, num_rows)
 
     def _on_stream(self) -> AbstractContextManager[object]:
         if self._stream is None:

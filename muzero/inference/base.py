@@ -112,11 +112,3 @@ def check_sizes(discount: float, **counts: int) -> None:
     for name, count in counts.items():
         if count < 1:
             raise ValueError(f"{name} is {count}; it must be at least 1")
-
-
-def too_many_nodes(num_nodes: int) -> ValueError:
-    """Return the error for a search that needs more nodes than the model can store."""
-    return ValueError(
-        f"this model has room for {num_nodes} nodes per tree, but the search needs more; "
-        "create the model with num_nodes = num_simulations + 1"
-    )

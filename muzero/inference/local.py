@@ -16,15 +16,9 @@ from mcts.base import ROOT_INDEX, FloatArray, ModelOutput, RootOutput, Selection
 from muzero.accel.cuda_graph import GraphEvaluator
 from muzero.accel.inference.mlp import FusedMLP, FusedStochasticMLP
 from muzero.accel.inference.resnet import FusedResNet, is_fusable
+from muzero.accel.interface import Answer, Evaluator, Rows, RowsOfActions
 from muzero.inference.base import NetworkModel, NodeArray, check_sizes
-from muzero.inference.evaluators import (
-    Answer,
-    Evaluator,
-    ModuleEvaluator,
-    Rows,
-    RowsOfActions,
-    StochasticEvaluator,
-)
+from muzero.inference.evaluators import ModuleEvaluator, StochasticEvaluator
 from muzero.inference.precision import bfloat16_unit
 from muzero.network.base import MuZeroNetwork
 from muzero.network.mlp import MLPNetwork
@@ -219,10 +213,11 @@ def make_evaluator(
         return compiled
     if isinstance(network, StochasticNetwork):
         return StochasticEvaluator(network, device, dtype)
+    modules = ModuleEvaluator(network, device, dtype)
     # Captured graphs support only discrete actions.
     if device.type == "cuda" and cuda_graph and not network.spec.actions.is_row:
-        return GraphEvaluator(network, device, dtype, batch_size=batch_size)
-    return ModuleEvaluator(network, device, dtype)
+        return GraphEvaluator(modules, device, batch_size=batch_size)
+    return modules
 
 
 def _compiled(

@@ -11,8 +11,9 @@ import numpy.typing as npt
 from torch import Tensor
 
 from mcts.base import ROOT_INDEX, FloatArray, IntArray, ModelOutput, RootOutput, Selection
+from muzero.accel.interface import too_many_nodes
 from muzero.envs.states import GameRules, State
-from muzero.inference.base import check_sizes, too_many_nodes
+from muzero.inference.base import check_sizes
 from muzero.inference.central.remote import RemoteModel
 from muzero.inference.local import LocalModel
 from muzero.inference.pair import ModelPair

@@ -7,8 +7,7 @@ import numpy.typing as npt
 
 from mcts.base import IntArray, ModelOutput, Selection
 from mcts.chance import AfterstateOutput
-from muzero.inference.base import too_many_nodes
-from muzero.inference.evaluators import ChanceEvaluator
+from muzero.accel.interface import ChanceEvaluator, too_many_nodes
 from muzero.inference.local import LocalModel
 from muzero.network.stochastic import StochasticNetwork
 

@@ -21,9 +21,9 @@ CLOSE = {"rtol": 1e-4, "atol": 1e-5}
 
 def models_of(network, capture=None):
     """Return a model with captured steps and a reference model that runs the modules directly."""
-    models = []
+    models, modules = [], ModuleEvaluator(network, CPU, torch.float32)
     for evaluator in (
-        GraphEvaluator(network, CPU, torch.float32, batch_size=BATCH_SIZE, capture=capture),
+        GraphEvaluator(modules, CPU, batch_size=BATCH_SIZE, capture=capture),
         ModuleEvaluator(network, CPU, torch.float32),
     ):
         model = LocalModel(network, batch_size=BATCH_SIZE, num_nodes=5, discount=0.9)

@@ -5,9 +5,8 @@ import pytest
 import torch
 
 from mcts import Selection
-from muzero.inference import evaluators
 from muzero.inference.local import LocalModel
-from muzero.network import make_network
+from muzero.network import folding, make_network
 from tests.learner.small import CASES
 
 
@@ -28,7 +27,7 @@ def test_repeated_loads_need_no_deep_copy_and_leave_no_trace(config, spec, monke
             tensor += 0.1 * torch.rand(tensor.shape, generator=generator)
     observation = np.random.default_rng(0).random((2, *spec.observation_shape), np.float32)
     expected = outputs(LocalModel(network, **options), observation)
-    monkeypatch.delattr(evaluators, "deepcopy")
+    monkeypatch.delattr(folding, "deepcopy")
     for version in (1, 2):
         model.load(network.state_dict(), version)
         np.testing.assert_array_equal(outputs(model, observation), expected)

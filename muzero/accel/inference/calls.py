@@ -15,7 +15,7 @@ from muzero.accel.inference.functions import functions
 from muzero.accel.inference.layers import address, aligned
 from muzero.accel.inference.panels import Number
 from muzero.accel.inference.records import PLACES, PLAN, Records
-from muzero.inference.evaluators import Answer, Rows
+from muzero.accel.interface import Answer, Rows
 from muzero.network.base import MuZeroNetwork
 
 

@@ -13,16 +13,8 @@ from torch import Tensor
 
 from muzero.accel.inference.mlp_layers import Function, TrunkPair
 from muzero.accel.inference.panels import BFLOAT16_BITS, FLOAT32
-from muzero.inference.evaluators import (
-    Answer,
-    FloatArray,
-    Rows,
-    RowsOfActions,
-    folded,
-    load_folded,
-    read_answer,
-    unfolded,
-)
+from muzero.accel.interface import Answer, FloatArray, Rows, RowsOfActions, read_answer
+from muzero.network.folding import folded, load_folded, unfolded
 from muzero.network.mlp import MLPFunctions, MLPNetwork
 from muzero.network.stochastic_mlp import StochasticMLP
 

@@ -14,16 +14,8 @@ from torch import Tensor, nn
 
 from muzero.accel.inference.panels import BFLOAT16_BITS, FLOAT32
 from muzero.accel.inference.resnet_layers import ResNetLayers
-from muzero.inference.evaluators import (
-    Answer,
-    Rows,
-    RowsOfActions,
-    copy_weights,
-    fold_state,
-    folded,
-    read_answer,
-    unfolded,
-)
+from muzero.accel.interface import Answer, Rows, RowsOfActions, read_answer
+from muzero.network.folding import copy_weights, fold_state, folded, unfolded
 from muzero.network.resnet import MAX_TABLE_SIZE, ResNetNetwork
 from muzero.network.value_prefix import ValuePrefixResNet
 
