@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from mcts import SearchOutput, SearchSettings
-from muzero.inference.calibration import calibrate, compare_outputs
+from scripts.check_bfloat16 import calibrate, compare_outputs
 from tests.inference.test_local import CASES, model_of, observations, trained
 
 
