@@ -6,15 +6,23 @@ import torch
 
 from muzero.config.learner import LearnerConfig
 from muzero.network.base import MuZeroNetwork
+from muzero.network.mlp import MLPNetwork
+from muzero.network.resnet import ResNetNetwork
+from muzero.network.stochastic_mlp import StochasticMLP
+from muzero.network.stochastic_resnet import StochasticResNet
+from muzero.network.value_prefix import ValuePrefixResNet
 
 logger = logging.getLogger(__name__)
+
+_BUILTIN_NETWORKS = (MLPNetwork, ResNetNetwork, StochasticMLP, StochasticResNet, ValuePrefixResNet)
+"""Exact types that contain no user code. Subclasses such as `EncoderNetwork` may."""
 
 
 def check_gradients(network: MuZeroNetwork, config: LearnerConfig) -> None:
     """Looks for trainable parameters without a gradient, after a backward pass.
 
-    Optimizers skip such parameters silently. A custom network only gets a warning, because it
-    may hold parameters that the loss is not meant to use.
+    Optimizers skip such parameters silently. Custom networks and auxiliary losses only get a
+    warning, because they may hold parameters that the loss is not meant to use.
 
     Raises:
         ValueError: If a parameter of a built-in network has no gradient.
@@ -30,7 +38,8 @@ def check_gradients(network: MuZeroNetwork, config: LearnerConfig) -> None:
     if not missing:
         return
     message = f"the loss gives no gradient to {', '.join(missing)}, so they would never be trained"
-    if not type(network).__module__.startswith("muzero."):
+    is_custom = type(network) not in _BUILTIN_NETWORKS
+    if is_custom or all(name.startswith("auxiliary_losses.") for name in missing):
         logger.warning("%s; call requires_grad_(False) on them if that is intended", message)
         return
     raise ValueError(

@@ -5,7 +5,7 @@ import torch
 
 from muzero.config.learner import LearnerConfig
 from muzero.learner import Learner
-from muzero.network import make_network
+from muzero.network import EncoderNetwork, Support, make_network
 from tests.learner.small import BOARD, CASES, FLAT, MLP, RESNET, learner_of
 
 
@@ -31,3 +31,13 @@ def test_unused_parameter_of_a_custom_network_only_warns(make_batch, caplog):
     report = Learner(network, LearnerConfig(num_unroll_steps=3)).step(make_batch(FLAT))
     assert not report.skipped
     assert "no gradient to spare," in caplog.text
+
+
+def test_unused_parameter_of_a_custom_encoder_only_warns(make_batch, caplog):
+    encoder, support = torch.nn.Linear(6, 5), Support(2.0, 9)
+    encoder.spare = torch.nn.Parameter(torch.zeros(1))
+    network = EncoderNetwork(
+        FLAT, encoder=encoder, num_features=5, value_support=support, reward_support=support
+    )
+    assert not Learner(network, LearnerConfig(num_unroll_steps=3)).step(make_batch(FLAT)).skipped
+    assert "no gradient to encoder.spare," in caplog.text
