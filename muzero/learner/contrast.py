@@ -1,37 +1,44 @@
-"""CURL: two changed views of a picture have to find each other among the pictures of a batch (Laskin et al., 2020).
+"""CURL (Laskin et al., 2020): a contrastive loss between two augmented views of each image.
 
-Letters: `B` samples, `*L` shape of a latent.
+Shapes: `B` batch size, `K` unroll steps, `P` projection size.
 """
 
 from copy import deepcopy
 
-import numpy as np
-import numpy.typing as npt
 import torch
 from torch import Tensor
 from torch.nn import functional as F
 
 from muzero.config.learner import LearnerConfig
 from muzero.learner.augment import Augmentation
+from muzero.learner.auxiliary import AuxiliaryOutput
 from muzero.learner.averaging import WeightAverage
-from muzero.network.base import MuZeroNetwork
+from muzero.learner.batch_loss import BatchLoss
+from muzero.learner.inputs import Inputs
+from muzero.network.base import MuZeroNetwork, Unrolled
+from muzero.replay.batch import Batch
 
 TEMPERATURE = 0.1
-"""Of the cosines between two views, before the softmax over the batch."""
+"""Softmax temperature of the cosine similarities between queries and keys."""
 
 
-class Contrast:
-    """The loss, with the averaged weights as the encoder of the second view.
+class Contrast(BatchLoss):
+    """InfoNCE loss: each root's latent state must identify its second view within the batch.
 
-    The network's SimSiam head projects both views; its predictor, which only the first view goes through, stands for CURL's
-    bilinear product.
+    The loss has no trained parameters. `network.simsiam` projects both views, and its predictor,
+    which only the query passes through, takes the place of CURL's bilinear product.
 
     Args:
-        network: Is trained; has a projection.
-        average: Of its weights: CURL's momentum encoder.
-        augmentation: Draws the second view.
-        weight: Of the loss.
+        network: The trained network. It must have a projection.
+        average: Exponential moving average of its weights, used as CURL's momentum encoder.
+        augmentation: Generates the second view.
+        weight: Factor of this term in the total loss.
     """
+
+    _keys: Tensor
+    """`[B, P]` normalized projections of the second views."""
+    _is_duplicate: Tensor
+    """`[B, B]` pairs of different samples of one position, which are not valid negatives."""
 
     def __init__(
         self,
@@ -40,35 +47,32 @@ class Contrast:
         augmentation: Augmentation,
         weight: float,
     ) -> None:
-        self._network, self._average = network, average
-        self._augmentation, self._weight = augmentation, weight
+        super().__init__(weight)
+        self._average, self._augmentation = average, augmentation
         self._encoder = deepcopy(network).eval().requires_grad_(False)
 
-    def __call__(
-        self, latent: Tensor, pictures: Tensor, slot: npt.NDArray[np.int64], step: int
-    ) -> tuple[Tensor, dict[str, Tensor]]:
-        """The weighted mean cross-entropy, and for metrics that without its weight, and how many of the batch find their second view.
+    def begin_step(self, batch: Batch, inputs: Inputs, step: int) -> None:
+        """Encodes the second views with the momentum encoder."""
+        self._encoder.load_state_dict(self._average.state)
+        latent = self._encoder.represent(self._augmentation.second_view(inputs.observation, step))
+        self._keys = F.normalize(self._encoder.project(latent, with_predictor=False).float(), dim=1)
+        # Prioritized replay often samples a position more than once.
+        is_same = torch.from_numpy(batch.slot[:, None] == batch.slot)
+        self._is_duplicate = is_same.fill_diagonal_(False).to(latent.device)
 
-        Args:
-            latent: `[B, *L]` of changed pictures, with its gradient.
-            pictures: `[B, C, H, W]` the same as they came.
-            slot: `[B]` where the positions are stored: prioritised batches hold some twice, which are not told apart.
-            step: Learner step.
-        """
-        query = F.normalize(self._network.project(latent, with_predictor=True).float(), dim=1)
-        with torch.no_grad():
-            self._encoder.load_state_dict(self._average.state)
-            other = self._encoder.represent(self._augmentation.second_view(pictures, step))
-            key = F.normalize(self._encoder.project(other, with_predictor=False).float(), dim=1)
-        logits = query @ key.T / TEMPERATURE
-        own = torch.arange(len(slot), device=logits.device)
-        is_twin = torch.from_numpy(slot[:, None] == slot).to(logits.device)
-        is_twin[own, own] = False
-        logits = logits.masked_fill(is_twin, -torch.inf)
-        loss = F.cross_entropy(logits, own)
-        found = (logits.detach().argmax(1) == own).float().mean()
-        told = {"contrastive_loss": loss.detach(), "contrastive_accuracy": found}
-        return self._weight * loss, told
+    def forward(
+        self, network: MuZeroNetwork, unrolled: Unrolled, inputs: Inputs
+    ) -> AuxiliaryOutput:
+        """Returns `[K+1, B]` cross-entropies, masked to the roots, and the matching `accuracy`."""
+        projection = network.project(unrolled.latents[0], with_predictor=True)
+        logits = F.normalize(projection.float(), dim=1) @ self._keys.T / TEMPERATURE
+        logits = logits.masked_fill(self._is_duplicate, -torch.inf)
+        positive = torch.arange(len(logits), device=logits.device)
+        losses = F.cross_entropy(logits, positive, reduction="none")
+        accuracy = (logits.argmax(1) == positive).float().mean()
+        mask = torch.zeros_like(inputs.value_mask)
+        mask[0] = 1.0
+        return AuxiliaryOutput(losses.expand_as(mask), mask, {"accuracy": accuracy})
 
 
 def make_contrast(
@@ -77,13 +81,18 @@ def make_contrast(
     average: WeightAverage | None,
     augmentation: Augmentation | None,
 ) -> Contrast | None:
-    """What the settings ask for; None if it is nothing. Raises ValueError if something is missing for it."""
+    """Returns the configured loss, or None if its weight is 0.
+
+    Raises:
+        ValueError: If random shifts, the projection or the weight average are turned off.
+    """
     weight = config.contrastive_loss_weight
     if weight == 0.0:
         return None
     if average is None or augmentation is None or config.max_shift == 0 or network.simsiam is None:
         raise ValueError(
-            f"learner.contrastive_loss_weight is {weight:g}: two views of a picture need learner.max_shift above 0, "
-            "their encoders network.projection_size and learner.average_decay above 0; set these, or the weight to 0"
+            f"learner.contrastive_loss_weight is {weight:g}: the contrastive loss needs "
+            "learner.max_shift, network.projection_size and learner.average_decay above 0; "
+            "set these, or set the weight to 0"
         )
     return Contrast(network, average, augmentation, weight)

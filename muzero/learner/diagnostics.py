@@ -127,7 +127,7 @@ def _mean(values: Tensor, mask: Tensor) -> Tensor:
 
 
 @torch.no_grad()
-def read_figures(
+def read_results(
     network: MuZeroNetwork, inputs: Inputs, loss: Loss, scalars: Mapping[str, Tensor]
 ) -> tuple[dict[str, float], npt.NDArray[np.float32]]:
     """Scalars and new priorities `[B]` on the host, in one transfer."""

@@ -18,6 +18,7 @@ from muzero.learner.action_gradient import action_gradient_loss
 from muzero.learner.augment import make_augmentation
 from muzero.learner.auxiliary import check_auxiliary_losses
 from muzero.learner.averaging import WeightAverage
+from muzero.learner.batch_loss import BatchLoss
 from muzero.learner.contrast import make_contrast
 from muzero.learner.diagnostics import (
     ClampWarning,
@@ -25,7 +26,7 @@ from muzero.learner.diagnostics import (
     TrainingDiverged,
     divergence_report,
     loss_metrics,
-    read_figures,
+    read_results,
 )
 from muzero.learner.gradient_check import check_gradients
 from muzero.learner.importance import ImportanceSchedule
@@ -119,7 +120,7 @@ class Learner:
         self.shared = [p.detach() for p in self._parameters] + self.statistics
         """What replicas of the learner may average; the network's own memory."""
         self._weights = loss_weights(config)
-        check_auxiliary_losses(network, config, reserved={*self._weights, "contrastive"})
+        check_auxiliary_losses(network, config, reserved=self._weights)
         self._compute_loss = torch.compile(compute_loss) if config.compile else compute_loss
         self._importance = importance
         self._augment = make_augmentation(self.network, config)
@@ -132,7 +133,11 @@ class Learner:
         if uses_target_network or follows_gradient:
             average = self._average if averages_target else None
             self.target = TargetNetwork(self.network, config.target_network_interval, average)
-        self._contrast = make_contrast(self.network, config, self._average, self._augment)
+        contrast = make_contrast(self.network, config, self._average, self._augment)
+        # Not registered in the network, whose state dict must not hold the momentum encoder.
+        self._extra_losses = {} if contrast is None else {"contrastive": contrast}
+        losses = (*network.auxiliary_losses.values(), *self._extra_losses.values())
+        self._batch_losses = [loss for loss in losses if isinstance(loss, BatchLoss)]
         self._kernels: Callable[[], AbstractContextManager[None]] = nullcontext
         if config.backend == "auto" and self.device.type == "cpu" and not config.compile:
             targets = [] if self.target is None else [self.target.network]
@@ -154,20 +159,151 @@ class Learner:
         return self._inputs(batch) if self.target is None else None
 
     def step(self, batch: Batch, inputs: Inputs | None = None) -> LearnerReport:
-        """Train on one batch; `inputs` is what `prepare` made of it.
+        """Trains on one batch.
+
+        Args:
+            inputs: The result of `prepare(batch)`, if it was called.
 
         Raises:
-            ValueError: A target is NaN or infinite, or the batch lacks what the loss needs.
-            TrainingDiverged: `max_nonfinite_steps` steps in a row had to be skipped.
+            ValueError: If a target is NaN or infinite, or the batch lacks data that the loss needs.
+            TrainingDiverged: If `max_nonfinite_steps` consecutive steps had to be skipped.
         """
         rate = learning_rate(self.config, self.num_steps_done, self.last_step)
-        return self._advance(rate, *self._differentiate(batch, inputs))
+        report, explain = self._compute_gradients(batch, inputs)
+        return self._update(rate, report, explain)
+
+    def _inputs(self, batch: Batch) -> Inputs:
+        """Validates a batch, bootstraps its value targets if needed, and moves it to the device."""
+        check_targets(batch)
+        value = None
+        if batch.bootstrap_observation is not None:
+            if self.target is None:
+                raise ValueError(
+                    "the batch needs bootstrap values, but the learner has no target network: "
+                    "use the same targets.bootstrap for the replay buffer and the learner"
+                )
+            value = self.target.complete(batch, self.device, bfloat16=self._bfloat16)
+        with_next_observation = self.config.uses_next_observation or isinstance(
+            self.network, StochasticNetwork
+        )
+        return to_inputs(batch, value, self.device, with_next_observation=with_next_observation)
+
+    def _compute_gradients(
+        self, batch: Batch, inputs: Inputs | None
+    ) -> tuple[LearnerReport, Callable[[], str]]:
+        """Runs the forward and backward passes, and leaves the gradients in the parameters.
+
+        Returns:
+            The report, and a function that describes what was not finite if the step is skipped.
+        """
+        if inputs is None:
+            inputs = self._inputs(batch)
+        scalars: dict[str, Tensor] = {}
+        if self._importance is not None:
+            exponent = self._importance.exponent(self.num_steps_done, self.last_step)
+            inputs = inputs._replace(weight=self._importance.reweigh(inputs.weight, exponent))
+            scalars["importance_exponent"] = inputs.weight.new_tensor(exponent)
+        # The forward pass updates the BatchNorm statistics, which a skipped step has to undo.
+        saved_buffers = [buffer.clone() for buffer in self._buffers]
+        if self._average is not None:
+            self._average.begin_step()
+
+        with self._kernels():
+            inputs, loss = self._forward(batch, inputs)
+        loss.total.backward()
+        if not self._has_checked_gradients:
+            check_gradients(self.network, self.config)
+            self._has_checked_gradients = True
+        self.synchronization.reduce([loss.total.detach(), *self._gradients(), *self.statistics])
+
+        report = self._report(inputs, loss, scalars)
+        if report.skipped:
+            for buffer, saved in zip(self._buffers, saved_buffers, strict=True):
+                buffer.copy_(saved)
+        norm = report.metrics["gradient_norm"]
+        return report, lambda: divergence_report(self.network, inputs, loss, norm)
+
+    def _forward(self, batch: Batch, original: Inputs) -> tuple[Inputs, Loss]:
+        """Augments the inputs and computes their loss. Returns both."""
+        network, step = self.network, self.num_steps_done
+        inputs = original if self._augment is None else self._augment(original, step)
+        inputs = inputs._replace(reward=network.reward_targets(inputs.reward))
+        with (
+            # Up to torch 2.9, the cache keeps the cast of a weight that was first used under
+            # no_grad, and later uses of that weight then get no gradient (pytorch#65766).
+            torch.autocast(
+                self.device.type, torch.bfloat16, enabled=self._bfloat16, cache_enabled=False
+            ),
+            shared_statistics(network, len(inputs.observation)),
+        ):
+            for batch_loss in self._batch_losses:
+                with torch.no_grad():
+                    batch_loss.begin_step(batch, original, step)
+            loss = self._compute_loss(network, inputs, self._weights, self._extra_losses)
+        if self.config.action_gradient_weight > 0.0:
+            assert loss.policy is not None and self.target is not None
+            term = action_gradient_loss(
+                loss.policy, self.target.network, inputs, discount=self._discount, step=step
+            )
+            loss = loss._replace(total=loss.total + self.config.action_gradient_weight * term)
+        return inputs, loss
+
+    def _report(self, inputs: Inputs, loss: Loss, scalars: dict[str, Tensor]) -> LearnerReport:
+        """Computes the metrics and the new priorities, and decides whether to skip the step."""
+        norm = torch.nn.utils.get_total_norm(self._gradients())
+        scalars = scalars | {"loss": loss.total, "gradient_norm": norm}
+        wants_all = self.num_steps_done % self._metrics_interval == 0
+        if wants_all:
+            scalars |= loss_metrics(self.network, inputs, loss)
+        metrics, priorities = read_results(self.network, inputs, loss, scalars)
+        if wants_all:
+            self._clamp_warning.check(metrics)
+        is_finite = math.isfinite(metrics["loss"]) and math.isfinite(metrics["gradient_norm"])
+        return LearnerReport(metrics, priorities, skipped=not is_finite)
+
+    def _update(
+        self, rate: float, report: LearnerReport, explain: Callable[[], str]
+    ) -> LearnerReport:
+        """Clips and applies the gradients, then updates the weight average and target network."""
+        self.num_steps_done += 1
+        if report.skipped:
+            self._count_skipped(explain)
+        else:
+            self._num_skipped_in_a_row = 0
+            norm, limit = report.metrics["gradient_norm"], self.config.max_gradient_norm
+            if 0.0 < limit < norm:
+                torch._foreach_mul_(self._gradients(), limit / norm)
+            for group in self._optimizer.param_groups:
+                group["lr"] = rate
+            self._optimizer.step()
+            self.synchronization.mix(self.shared)
+            if self._average is not None:
+                self._average.update(self.num_steps_done)
+        self._optimizer.zero_grad(set_to_none=True)
+        if self.target is not None:
+            self.target.follow(self.num_steps_done)
+        progress = {"learning_rate": rate, "skipped_steps": float(self.num_steps_skipped)}
+        return LearnerReport(report.metrics | progress, report.priorities, report.skipped)
+
+    def _gradients(self) -> list[Tensor]:
+        return [p.grad for p in self._parameters if p.grad is not None]
+
+    def _count_skipped(self, explain: Callable[[], str]) -> None:
+        self.num_steps_skipped += 1
+        self._num_skipped_in_a_row += 1
+        if self._num_skipped_in_a_row >= self.config.max_nonfinite_steps:
+            raise TrainingDiverged(
+                f"learner step {self.num_steps_done}: {self._num_skipped_in_a_row} steps in a row "
+                "had a NaN or infinite loss or gradient and were skipped, so the weights are "
+                "unchanged by them. Lower learner.learning_rate or learner.max_gradient_norm.\n"
+                f"{explain()}"
+            )
 
     def gradients(self, batch: Batch) -> tuple[dict[str, Tensor], LearnerReport]:
         """By parameter, for another replica to `apply`; here only the norms' statistics move, and the average of the weights given."""
         if self._average is not None:
             self._average.update(self.num_steps_done)
-        report, _ = self._differentiate(batch, None)
+        report, _ = self._compute_gradients(batch, None)
         gradients = {
             name: parameter.grad
             for name, parameter in self.network.named_parameters()
@@ -187,7 +323,7 @@ class Learner:
             for name, parameter in self.network.named_parameters():
                 if name in gradients:
                     parameter.grad = laid_out_as(parameter, gradients[name])
-        return self._advance(
+        return self._update(
             rate, report, lambda: "  the last was of another replica of the learner"
         )
 
@@ -255,131 +391,3 @@ class Learner:
         self.num_steps_skipped = int(meta["num_steps_skipped"])
         self._num_skipped_in_a_row = int(meta["num_skipped_in_a_row"])
         self._pace.go_on(float(meta.get("seconds", 0.0)))
-
-    def _inputs(self, batch: Batch) -> Inputs:
-        check_targets(batch)
-        value = None
-        if batch.bootstrap_observation is not None:
-            if self.target is None:
-                raise ValueError(
-                    "the batch leaves the bootstrap to the learner, which has no target network: "
-                    "set targets.bootstrap alike for replay and learner"
-                )
-            value = self.target.complete(batch, self.device, bfloat16=self._bfloat16)
-        with_next_observation = self.config.uses_next_observation or isinstance(
-            self.network, StochasticNetwork
-        )
-        return to_inputs(batch, value, self.device, with_next_observation=with_next_observation)
-
-    def _differentiate(
-        self, batch: Batch, inputs: Inputs | None
-    ) -> tuple[LearnerReport, Callable[[], str]]:
-        """Loss and gradients of a batch: of all replicas' shares, where they are reduced.
-
-        Returns what the step tells, and what says why it has to be skipped: the norms' statistics are then as they were.
-        """
-        if inputs is None:
-            inputs = self._inputs(batch)
-        told: dict[str, Tensor] = {}
-        if self._importance is not None:
-            exponent = self._importance.exponent(self.num_steps_done, self.last_step)
-            weight = self._importance.reweigh(inputs.weight, exponent)
-            inputs = inputs._replace(weight=weight)
-            told["importance_exponent"] = weight.new_tensor(exponent)
-        pictures = inputs.observation
-        if self._augment is not None:
-            inputs = self._augment(inputs, self.num_steps_done)
-        inputs = inputs._replace(reward=self.network.reward_targets(inputs.reward))
-        statistics = [buffer.clone() for buffer in self._buffers]
-        if self._average is not None:
-            self._average.begin_step()
-        with (
-            # Up to torch 2.9, the cache keeps the cast of a weight that was first used under
-            # no_grad, and later uses of that weight then get no gradient (pytorch#65766).
-            torch.autocast(
-                self.device.type, torch.bfloat16, enabled=self._bfloat16, cache_enabled=False
-            ),
-            shared_statistics(self.network, len(inputs.observation)),
-            self._kernels(),
-        ):
-            loss = self._compute_loss(self.network, inputs, self._weights)
-            if self._contrast is not None:
-                contrast, contrast_metrics = self._contrast(
-                    loss.latent, pictures, batch.slot, self.num_steps_done
-                )
-                told |= contrast_metrics
-                loss = loss._replace(total=loss.total + contrast)
-        if self.config.action_gradient_weight > 0.0:
-            with self._kernels():
-                loss = loss._replace(total=loss.total + self._action_gradient_loss(loss, inputs))
-        loss.total.backward()
-        if not self._has_checked_gradients:
-            check_gradients(self.network, self.config)
-            self._has_checked_gradients = True
-        gradients = self._gradients()
-        self.synchronization.reduce([loss.total.detach(), *gradients, *self.statistics])
-        told |= {"loss": loss.total, "gradient_norm": torch.nn.utils.get_total_norm(gradients)}
-        wants_metrics = self.num_steps_done % self._metrics_interval == 0
-        if wants_metrics:
-            told |= loss_metrics(self.network, inputs, loss)
-        metrics, priorities = read_figures(self.network, inputs, loss, told)
-        if wants_metrics:
-            self._clamp_warning.check(metrics)
-        norm = metrics["gradient_norm"]
-        is_finite = math.isfinite(metrics["loss"]) and math.isfinite(norm)
-        if not is_finite:
-            for buffer, before in zip(self._buffers, statistics, strict=True):
-                buffer.copy_(before)
-        report = LearnerReport(metrics, priorities, not is_finite)
-        return report, lambda: divergence_report(self.network, inputs, loss, norm)
-
-    def _action_gradient_loss(self, loss: Loss, inputs: Inputs) -> Tensor:
-        assert loss.policy is not None and self.target is not None
-        return self.config.action_gradient_weight * action_gradient_loss(
-            loss.policy,
-            self.target.network,
-            inputs,
-            discount=self._discount,
-            step=self.num_steps_done,
-        )
-
-    def _advance(
-        self, rate: float, report: LearnerReport, explain: Callable[[], str]
-    ) -> LearnerReport:
-        """Make the learner step of the gradients at the parameters, unless it has to be skipped."""
-        self.num_steps_done += 1
-        if report.skipped:
-            self._count_skipped(explain)
-        else:
-            self._num_skipped_in_a_row = 0
-            self._update(rate, report.metrics["gradient_norm"])
-            self.synchronization.mix(self.shared)
-            if self._average is not None:
-                self._average.update(self.num_steps_done)
-        self._optimizer.zero_grad(set_to_none=True)
-        if self.target is not None:
-            self.target.follow(self.num_steps_done)
-        own = {"learning_rate": rate, "skipped_steps": float(self.num_steps_skipped)}
-        return LearnerReport(report.metrics | own, report.priorities, report.skipped)
-
-    def _gradients(self) -> list[Tensor]:
-        return [p.grad for p in self._parameters if p.grad is not None]
-
-    def _update(self, rate: float, gradient_norm: float) -> None:
-        """Clip the gradients' global norm and move the weights."""
-        limit = self.config.max_gradient_norm
-        if 0.0 < limit < gradient_norm:
-            torch._foreach_mul_(self._gradients(), limit / gradient_norm)
-        for group in self._optimizer.param_groups:
-            group["lr"] = rate
-        self._optimizer.step()
-
-    def _count_skipped(self, explain: Callable[[], str]) -> None:
-        self.num_steps_skipped += 1
-        self._num_skipped_in_a_row += 1
-        if self._num_skipped_in_a_row >= self.config.max_nonfinite_steps:
-            raise TrainingDiverged(
-                f"learner step {self.num_steps_done}: {self._num_skipped_in_a_row} steps in a row had a NaN or infinite "
-                "loss or gradient; the weights are those before the first of them. Lower learner.learning_rate or "
-                f"learner.max_gradient_norm.\n{explain()}"
-            )

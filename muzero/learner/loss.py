@@ -14,6 +14,7 @@ from torch.nn import functional as F
 
 from muzero.config.learner import LearnerConfig
 from muzero.learner.auxiliary import AuxiliaryLoss, AuxiliaryOutput, to_part
+from muzero.learner.batch_loss import BatchLoss
 from muzero.learner.chance_loss import chance_parts, following_observations
 from muzero.learner.cross_entropy import Part, two_hot_cross_entropy
 from muzero.learner.inputs import Inputs
@@ -35,6 +36,7 @@ def loss_weights(config: LearnerConfig) -> dict[str, float]:
         "turn": config.turn_loss_weight,
         "consistency": config.consistency_loss_weight,
         "latent": config.latent_loss_weight,
+        "contrastive": config.contrastive_loss_weight,
         "afterstate_value": config.afterstate_value_loss_weight,
         "chance": config.chance_loss_weight,
         "commitment": config.commitment_loss_weight,
@@ -50,8 +52,6 @@ class Loss(NamedTuple):
     """Some of those that `loss_weights` names, and the network's auxiliary losses."""
     unrolled: Unrolled
     """Detached."""
-    latent: Tensor
-    """`[B, *L]` of the root, with its gradient: for losses that stand beside this one."""
     metrics: dict[str, Tensor]
     """Scalars that auxiliary losses report."""
     policy: Tensor | None = None
@@ -65,14 +65,20 @@ def step_weights(num_unroll_steps: int, device: torch.device) -> Tensor:
     return weights
 
 
-def compute_loss(network: MuZeroNetwork, inputs: Inputs, weights: Mapping[str, float]) -> Loss:
+def compute_loss(
+    network: MuZeroNetwork,
+    inputs: Inputs,
+    weights: Mapping[str, float],
+    extra_losses: Mapping[str, AuxiliaryLoss] | None = None,
+) -> Loss:
     """The loss of a batch: mean over samples of importance weight times the sample's unrolled sum.
 
     Masked entries add nothing; the mean is over all samples, whatever is masked in them.
     """
     unrolled = _each(_unroll(network, inputs), lambda part: part.float())
     num_steps, batch_size = inputs.reward.shape
-    scale = step_weights(num_steps, inputs.weight.device) * (inputs.weight / batch_size)
+    per_step = step_weights(num_steps, inputs.weight.device)
+    scale = per_step * (inputs.weight / batch_size)
     edge_scale = scale[1:]
     policy = policy_loss(network, unrolled.policy_logits, inputs.policy, scale * inputs.policy_mask)
     value = two_hot_cross_entropy(
@@ -100,12 +106,14 @@ def compute_loss(network: MuZeroNetwork, inputs: Inputs, weights: Mapping[str, f
         for name, loss in _BUILTIN.items()
         if inputs.next_observation is not None and weights.get(name, 0.0) > 0.0
     }
-    for name, loss in network.auxiliary_losses.items():
+    for name, loss in (*network.auxiliary_losses.items(), *(extra_losses or {}).items()):
         auxiliary[name], weights = loss, {**weights, name: cast(AuxiliaryLoss, loss).weight}
     metrics: dict[str, Tensor] = {}
     for name, loss in auxiliary.items():
         output = AuxiliaryOutput(*loss(network, unrolled, inputs))
-        parts[name] = to_part(name, output, scale)
+        unweighted = isinstance(loss, BatchLoss)
+        loss_scale = per_step.expand_as(scale) / batch_size if unweighted else scale
+        parts[name] = to_part(name, output, loss_scale)
         metrics |= {f"{name}_{key}": x.detach() for key, x in (output.metrics or {}).items()}
     if unrolled.chance is not None:
         parts |= chance_parts(unrolled.chance, inputs, edge_scale, network.value_support)
@@ -113,7 +121,6 @@ def compute_loss(network: MuZeroNetwork, inputs: Inputs, weights: Mapping[str, f
         reduce(add, (weights[name] * part.total for name, part in parts.items())),
         parts,
         _each(unrolled, lambda part: part.detach()),
-        unrolled.latents[0],
         metrics,
         unrolled.policy_logits[0],
     )

@@ -1,6 +1,7 @@
 """CURL's loss: views of one picture find each other, and positions that a batch holds twice are not told apart."""
 
 import dataclasses
+from copy import deepcopy
 
 import numpy as np
 import pytest
@@ -48,28 +49,29 @@ def test_views_of_one_picture_find_each_other() -> None:
     assert np.mean(found[-20:]) > 0.5
 
 
-def test_the_loss_equals_its_formula_and_leaves_twins_out() -> None:
-    learner = make_learner(contrastive_loss_weight=0.5)
-    contrast, network = learner._contrast, learner.network.eval()
-    batch = batch_of_squares(0)
-    pictures = torch.from_numpy(batch.observation).float()
+def test_loss_matches_infonce_without_duplicates_or_importance_weights() -> None:
+    learner, without = (make_learner(contrastive_loss_weight=weight) for weight in (0.5, 0.0))
     slot = np.arange(16)
     slot[3] = 5
+    weight = np.linspace(0.1, 1.0, 16, dtype=np.float32)
+    batch = dataclasses.replace(batch_of_squares(0), slot=slot, weight=weight)
+    inputs = learner.prepare(batch)
     with torch.no_grad():
-        latent = network.represent(pictures)
-        loss, told = contrast(latent, pictures, slot, 7)
-        query = network.project(latent, with_predictor=True)
-        other = learner._augment.second_view(pictures, 7)
-        key = network.project(network.represent(other), with_predictor=False)
+        online, momentum = deepcopy(learner.network), deepcopy(learner.network).eval()
+        latent = online.represent(learner._augment(inputs, 0).observation)
+        query = online.project(latent, with_predictor=True)
+        other = learner._augment.second_view(inputs.observation, 0)
+        key = momentum.project(momentum.represent(other), with_predictor=False)
     losses = []
     for i in range(16):
         others = [j for j in range(16) if j == i or slot[j] != slot[i]]
         cosines = torch.cosine_similarity(query[i][None], key[others]) / 0.1
         losses.append(torch.logsumexp(cosines, 0) - cosines[others.index(i)])
-    assert told["contrastive_loss"].item() == pytest.approx(
-        torch.stack(losses).mean().item(), abs=1e-4
-    )
-    assert loss.item() == pytest.approx(0.5 * told["contrastive_loss"].item())
+    expected, metrics = torch.stack(losses).mean().item(), learner.step(batch).metrics
+    assert metrics["contrastive_loss"] == pytest.approx(expected, abs=1e-4)
+    added = metrics["loss"] - without.step(batch).metrics["loss"]
+    assert added == pytest.approx(0.5 * expected, abs=1e-4)
+    assert learner.acting_weights().keys() == without.acting_weights().keys()
 
 
 @pytest.mark.parametrize(
@@ -77,6 +79,6 @@ def test_the_loss_equals_its_formula_and_leaves_twins_out() -> None:
 )
 def test_what_is_missing_for_it_is_named(missing: dict) -> None:
     with pytest.raises(
-        ValueError, match=r"contrastive_loss_weight is 1: .* need learner.max_shift"
+        ValueError, match=r"contrastive_loss_weight is 1: .* needs learner.max_shift"
     ):
         make_learner(**missing)
