@@ -1,6 +1,6 @@
-"""Random changes of pictures that leave their meaning alone (EfficientZero, DrQ).
+"""Image augmentation by random shifts and intensity changes (DrQ, EfficientZero).
 
-Letters: `B` samples, `K` unrolled steps, `C`, `H`, `W` of a stack of frames.
+Shapes: `B` batch size, `K` unroll steps, `C, H, W` shape of a frame stack.
 """
 
 import torch
@@ -13,39 +13,40 @@ from muzero.network.stochastic import StochasticNetwork
 
 
 class Augmentation:
-    """Shifts and dims the pictures of a batch; what it draws hangs on the learner step alone.
+    """Shifts the images of a batch and scales their intensity, seeded by the learner step.
 
-    A sample has one draw for its root observation and another one for all that follow: frames of a stack, and the
-    observations that the unrolled states are compared with, keep their motion.
+    Each sample gets one random transform for its root observation, and another for all of its next
+    observations. This preserves the motion within a frame stack and between unroll steps.
 
     Args:
-        max_shift: Pictures move by up to so many pixels each way; the border is repeated.
-        intensity: Standard deviation of the factor that a picture is multiplied by, cut at two of them.
+        max_shift: Largest shift in pixels, in each direction. Border pixels are repeated.
+        intensity: Standard deviation of the factor that multiplies an image. The noise is clipped
+            at two standard deviations.
     """
 
     def __init__(self, *, max_shift: int, intensity: float) -> None:
         self._max_shift, self._intensity = max_shift, intensity
 
     def __call__(self, inputs: Inputs, step: int) -> Inputs:
-        """The same batch with other pictures; `step` is the learner step it is for."""
+        """Returns `inputs` with the augmented images for learner step `step`."""
         rng = torch.Generator().manual_seed(step)
-        observation = self._changed(inputs.observation, 1, rng)
+        observation = self._transform(inputs.observation, 1, rng)
         following = inputs.next_observation
         if following is not None:
-            following = self._changed(following, len(inputs.action), rng)
+            following = self._transform(following, len(inputs.action), rng)
         return inputs._replace(observation=observation, next_observation=following)
 
     def second_view(self, images: Tensor, step: int) -> Tensor:
-        """`[B, C, H, W]` as they came, changed by draws of their own."""
-        return self._changed(images, 1, torch.Generator().manual_seed(~step))
+        """Returns an independent augmentation of the original images `[B, C, H, W]`."""
+        return self._transform(images, 1, torch.Generator().manual_seed(~step))
 
-    def _changed(self, images: Tensor, num_steps: int, rng: torch.Generator) -> Tensor:
-        """`[num_steps * B, C, H, W]`, steps first, with one draw for each of the `B` samples."""
+    def _transform(self, images: Tensor, num_steps: int, rng: torch.Generator) -> Tensor:
+        """Augments `[num_steps * B, C, H, W]`, steps first, with one transform per sample."""
         images = images.unflatten(0, (num_steps, -1))
         batch_size = images.shape[1]
         if self._max_shift > 0:
-            most = self._max_shift
-            images = shift(images, torch.randint(-most, most + 1, (2, batch_size), generator=rng))
+            limit = self._max_shift
+            images = shift(images, torch.randint(-limit, limit + 1, (2, batch_size), generator=rng))
         if self._intensity > 0.0:
             noise = torch.randn(batch_size, generator=rng).clamp(-2.0, 2.0)
             factors = (1.0 + self._intensity * noise).to(images.device)
@@ -54,30 +55,37 @@ class Augmentation:
 
 
 def make_augmentation(network: MuZeroNetwork, config: LearnerConfig) -> Augmentation | None:
-    """What the settings ask for; None if it is nothing. Raises ValueError if the network does not read pictures."""
+    """Returns the configured augmentation, or None if it is turned off.
+
+    Raises:
+        ValueError: If the observations are not images, or the network has chance codes.
+    """
     if config.max_shift == 0 and config.intensity_noise == 0.0:
         return None
     shape = network.spec.observation_shape
     if len(shape) != 3 or isinstance(network, StochasticNetwork):
         reason = (
-            f"observations have the shape {list(shape)}, which is no picture"
+            f"observations of shape {list(shape)} are not images"
             if len(shape) != 3
-            else "network.num_chance_codes compares pictures that follow each other as they are"
+            else "network.num_chance_codes needs consecutive images without augmentation"
         )
         raise ValueError(
-            f"learner.max_shift={config.max_shift}, learner.intensity_noise={config.intensity_noise:g}: {reason}; "
-            "set both to 0"
+            f"learner.max_shift={config.max_shift}, "
+            f"learner.intensity_noise={config.intensity_noise:g}: {reason}; set both to 0"
         )
     return Augmentation(max_shift=config.max_shift, intensity=config.intensity_noise)
 
 
 def shift(images: Tensor, offsets: Tensor) -> Tensor:
-    """`[K, B, C, H, W]` where pixel (y, x) shows what was at (y, x) + `offsets[:, b]`, or at the border next to that."""
+    """Shifts images `[K, B, C, H, W]` by `offsets` `[2, B]`, repeating the border.
+
+    Output pixel (y, x) of sample `b` is the input pixel at (y, x) + `offsets[:, b]`.
+    """
     height, width = images.shape[-2:]
     rows, columns = (
         (torch.arange(side) + offset[:, None]).clamp(0, side - 1)
         for side, offset in zip((height, width), offsets, strict=True)
     )
-    places = (rows[:, :, None] * width + columns[:, None]).flatten(1).to(images.device)
+    indices = (rows[:, :, None] * width + columns[:, None]).flatten(1).to(images.device)
     pixels = images.flatten(3)
-    return pixels.gather(3, places[None, :, None].expand_as(pixels)).view_as(images)
+    return pixels.gather(3, indices[None, :, None].expand_as(pixels)).view_as(images)

@@ -1,9 +1,10 @@
-"""An exponential average of the weights, for those who act.
+"""Exponential moving average (EMA) of the weights, which actors use instead of the latest ones.
 
-They use running statistics in place of a batch's own. Behind inputs that are all positive, as pictures are after a ReLU, one step at a
-high learning rate moves a layer's mean by more than its deviation: torch's running average, ten steps behind, then belongs to other
-weights than those that act, and a network that explains 60 % of the values in training explains none when it plays. So averaged weights
-need statistics that are averaged as they are: each step's own, at the same pace.
+Actors normalize with BatchNorm's running statistics. When a layer's inputs are all positive, as
+after a ReLU, one step at a high learning rate can move its mean by more than its standard
+deviation. PyTorch's running statistics lag about ten steps, so they then no longer match the
+weights: a network that explained 60% of the value variance in training explained none when acting.
+The EMA therefore averages each step's batch statistics at the same rate as the weights.
 """
 
 from collections.abc import Mapping
@@ -14,10 +15,11 @@ from torch.nn.modules.batchnorm import _BatchNorm
 
 
 class WeightAverage:
-    """`average <- d * average + (1 - d) * weights` after each update, norm statistics included.
+    """Computes `average = d * average + (1 - d) * weights`, including BatchNorm statistics.
 
-    `d = min(decay, (1 + t) / (10 + t))` at update `t`, so that the untrained weights are forgotten soon. The running statistics of
-    the network's batch norms become those of the newest step alone.
+    At update `t`, `d = min(decay, (1 + t) / (10 + t))`, so that the initial weights are soon
+    forgotten. The network's own BatchNorm layers are changed to keep only the latest step's
+    statistics.
     """
 
     def __init__(self, network: nn.Module, decay: float):
@@ -36,17 +38,17 @@ class WeightAverage:
         ]
         norms = [module for module in network.modules() if isinstance(module, _BatchNorm)]
         for norm in norms:
-            norm.momentum = None  # the mean over all calls since the counter was 0
+            norm.momentum = None  # a cumulative average since the counter was reset
         self._calls = [n.num_batches_tracked for n in norms if n.num_batches_tracked is not None]
 
     def begin_step(self) -> None:
-        """Let the network's norms forget the statistics of the step before."""
+        """Makes the network's BatchNorm layers discard the previous step's statistics."""
         for calls in self._calls:
             calls.zero_()
 
     @torch.no_grad()
     def update(self, num_updates: int) -> None:
-        """Take in the network's weights after `num_updates` updates."""
+        """Updates the average, given the number of optimizer updates so far."""
         decay = min(self.decay, (1.0 + num_updates) / (10.0 + num_updates))
         averages = [average for average, _ in self._pairs]
         torch._foreach_lerp_(averages, [value for _, value in self._pairs], 1.0 - decay)
@@ -54,6 +56,6 @@ class WeightAverage:
             average.copy_(value)
 
     def restore(self, state: Mapping[str, Tensor]) -> None:
-        """Set the average to `state`."""
+        """Sets the average to `state`."""
         for name, value in self.state.items():
             value.copy_(state[name])

@@ -1,8 +1,10 @@
-"""What a network with chance codes adds to the loss (Stochastic MuZero, Antonoglou et al., ICLR 2022, section 4).
+"""The chance loss of Stochastic MuZero (Antonoglou et al., ICLR 2022, section 4).
 
-    L_chance = sum_{k<K}  l_v(z_{t+k}, Q^k)  +  CE(c_{t+k+1}, sigma^k)  +  beta * ||c_{t+k+1} - e_{t+k+1}||^2
+With afterstate value Q, chance distribution sigma, code c and encoder output e, step k adds:
 
-Letters: `B` samples, `K` unrolled steps, `M` codes, `*O` observation shape.
+    l_v(z_{t+k}, Q^k) + CE(c_{t+k+1}, sigma^k) + beta * ||c_{t+k+1} - e_{t+k+1}||^2
+
+Shapes: `B` batch size, `K` unroll steps, `*O` observation shape.
 """
 
 import torch
@@ -15,14 +17,15 @@ from muzero.network.support import Support
 
 
 def following_observations(inputs: Inputs) -> Tensor:
-    """`[K, B, *O]` observations of steps 1 to K in floating point, zero behind an end: there nothing is to be seen.
+    """Returns the floating-point observations `[K, B, *O]` of steps 1 to K, zero after an end.
 
-    Raises ValueError if the batch has none.
+    Raises:
+        ValueError: If the batch has no next observations.
     """
     if inputs.next_observation is None:
         raise ValueError(
-            "the network has chance codes, whose encoder needs the observations of the unrolled steps: build the replay "
-            "buffer with with_next_observation=True"
+            "the network has chance codes, whose encoder needs the observations of the "
+            "unrolled steps: build the replay buffer with with_next_observation=True"
         )
     mask = inputs.observation_mask
     following = inputs.next_observation.to(mask.dtype).unflatten(0, mask.shape)
@@ -30,7 +33,7 @@ def following_observations(inputs: Inputs) -> Tensor:
 
 
 def edge_mask(inputs: Inputs) -> Tensor:
-    """`[K, B]` 1.0 where a move was really made from step k: not behind an end, nor behind a cut."""
+    """Returns a `[K, B]` mask of the real transitions, before any termination or truncation."""
     is_position = torch.cat(
         (torch.ones_like(inputs.observation_mask[:1]), inputs.observation_mask[:-1])
     )
@@ -40,11 +43,12 @@ def edge_mask(inputs: Inputs) -> Tensor:
 def chance_parts(
     unrolled: ChanceUnrolled, inputs: Inputs, scale: Tensor, value_support: Support
 ) -> dict[str, Part]:
-    """The three parts of a batch, summed with weights `scale` `[K, B]`.
+    """Returns the afterstate value, chance and commitment losses, weighted by `scale` `[K, B]`.
 
-    The afterstate's value is a q: its target is that of the position before the action, at which the same player was to
-    move. sigma learns the code that came, and the code learns nothing of sigma; the commitment moves the embedding, not its code.
-    Behind an end both learn that nothing more comes, as value and reward do: searches go on there.
+    An afterstate's value is a Q-value. Its target is the value target of the state before the
+    action, where the same player was to move. sigma is trained on the observed code without sending
+    a gradient to it, and the commitment loss moves the embedding, not the code. Like value and
+    reward, Q and sigma are also trained past the end of a game, because searches continue there.
     """
     mask, value_mask = edge_mask(inputs), inputs.value_mask[:-1]
     known = scale * inputs.reward_mask

@@ -1,4 +1,7 @@
-"""Cross-entropies of heads with distributions. Letters: `...` positions, `S` atoms or actions."""
+"""Cross-entropy losses of the policy, value and reward heads.
+
+Shapes: `B` batch size, `K` unroll steps, `S` atoms or actions.
+"""
 
 from typing import NamedTuple
 
@@ -11,20 +14,22 @@ from muzero.network.support import Support
 
 
 class Part(NamedTuple):
-    """A part of the loss, over the steps and samples of a batch."""
+    """One term of the loss, over the steps and samples of a batch."""
 
     total: Tensor
-    """Scalar to minimise: the scaled sum."""
+    """The weighted sum to minimize, a scalar."""
     each: Tensor
-    """`[K+1, B]`, or `[K, B]` of edges, before masks and weights; without gradient, for metrics."""
+    """Detached losses before weights and masks: `[K+1, B]`, or `[K, B]` for transitions."""
     mask: Tensor
-    """Of the same shape: what metrics are means over."""
+    """The entries of `each` that metrics average over."""
 
 
 def cross_entropy(logits: Tensor, target: Tensor, scale: Tensor) -> tuple[Tensor, Tensor]:
-    """Logits and targets `[..., S]` in float32, and `[...]` -> the scaled sum of the cross-entropies, and these `[...]`.
+    """Computes the cross-entropies of float32 logits and target distributions `[..., S]`.
 
-    Gradients flow from the sum into the logits, and nowhere else.
+    Returns:
+        Their sum weighted by `scale` `[...]`, which has a gradient with respect to the logits, and
+            the detached cross-entropies `[...]`.
     """
     if fuses_cross_entropy(logits):
         return FusedCrossEntropy.apply(logits, target, scale, None)
@@ -35,16 +40,16 @@ def cross_entropy(logits: Tensor, target: Tensor, scale: Tensor) -> tuple[Tensor
 def two_hot_cross_entropy(
     logits: Tensor, scalar: Tensor, scale: Tensor, support: Support
 ) -> tuple[Tensor, Tensor]:
-    """`cross_entropy` of logits `[..., S]` with the two-hot distributions of scalars `[...]`."""
+    """Like `cross_entropy`, with the two-hot encodings of scalars `[...]` as targets."""
     if fuses_cross_entropy(logits):
         return FusedCrossEntropy.apply(logits, scalar, scale, support)
-    index, share = support.locate(scalar)
+    index, upper_weight = support.locate(scalar)
     log_probability = F.log_softmax(logits, -1)
     lower = log_probability.gather(-1, index.unsqueeze(-1)).squeeze(-1)
     upper = log_probability.gather(-1, index.unsqueeze(-1) + 1).squeeze(-1)
-    return scaled_sum(-torch.lerp(lower, upper, share), scale)
+    return scaled_sum(-torch.lerp(lower, upper, upper_weight), scale)
 
 
 def scaled_sum(losses: Tensor, scale: Tensor) -> tuple[Tensor, Tensor]:
-    """Losses `[...]` and scales `[...]` -> the scaled sum, and the losses without gradient."""
+    """Returns the sum of `losses` weighted by `scale`, and the detached losses."""
     return torch.dot(losses.flatten(), scale.flatten()), losses.detach()

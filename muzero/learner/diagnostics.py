@@ -1,4 +1,4 @@
-"""Metrics of a learner step, and the report of a run that diverged. Letters: `B` samples, `K` unrolled steps."""
+"""Metrics of a learner step, and diagnostics for diverged runs. Shapes: `B` batch size."""
 
 import logging
 from collections.abc import Mapping
@@ -18,29 +18,33 @@ from muzero.network.row_actions import entropy
 
 logger = logging.getLogger(__name__)
 
-MOST_CLAMPED = 0.01
-"""Share of a batch's targets that may lie beyond the support without a warning."""
+MAX_CLAMPED_FRACTION = 0.01
+"""Fraction of a batch's targets that may be outside the support without a warning."""
 
 
 class TrainingDiverged(RuntimeError):
-    """Too many steps in a row had a NaN or infinite loss or gradient; the weights are those before them."""
+    """Too many consecutive steps had a NaN or infinite loss or gradient. None was applied."""
 
 
 @dataclass(frozen=True, slots=True)
 class LearnerReport:
-    """What a learner step tells."""
+    """The result of a learner step."""
 
     metrics: dict[str, float]
-    """By name; `loss`, `gradient_norm` and `learning_rate` at every step, the rest every `metrics_interval` steps."""
+    """Metrics by name.
+
+    `loss`, `gradient_norm` and `learning_rate` are present at every step. The losses by term and
+    the diagnostics are present every `metrics_interval` steps.
+    """
     priorities: npt.NDArray[np.float32]
-    """`[B]` new priorities, `|value - value target|` at step 0, both before the update."""
+    """`[B]` new replay priorities: `|value - value target|` at the root, before the update."""
     skipped: bool
-    """A NaN or infinite loss or gradient: nothing was changed, and `priorities` must not be used."""
+    """Whether the loss or gradient was not finite. If so, ignore `priorities`; nothing changed."""
 
 
 @torch.no_grad()
 def loss_metrics(network: MuZeroNetwork, inputs: Inputs, loss: Loss) -> dict[str, Tensor]:
-    """Scalars on the device, by name; masked means, importance weights left out."""
+    """Returns scalar metrics on the device: masked means, without importance weights."""
     metrics = {f"{name}_loss": _mean(part.each, part.mask) for name, part in loss.parts.items()}
     metrics |= loss.metrics
     if "turn" in loss.parts:
@@ -61,20 +65,20 @@ def loss_metrics(network: MuZeroNetwork, inputs: Inputs, loss: Loss) -> dict[str
 def _chance_metrics(loss: Loss) -> dict[str, Tensor]:
     unrolled, mask = loss.unrolled.chance, loss.parts["chance"].mask
     assert unrolled is not None
-    share = (unrolled.code * mask.unsqueeze(-1)).sum((0, 1)) / mask.sum().clamp(min=1.0)
+    fraction = (unrolled.code * mask.unsqueeze(-1)).sum((0, 1)) / mask.sum().clamp(min=1.0)
     return {
         "chance_entropy": _mean(entropy(PLAIN, unrolled.chance_logits), mask),
-        "code_entropy": -torch.special.xlogy(share, share).sum(),
+        "code_entropy": -torch.special.xlogy(fraction, fraction).sum(),
     }
 
 
 def _turn_metrics(inputs: Inputs, loss: Loss) -> dict[str, Tensor]:
     logits = loss.unrolled.turn_logits
     assert logits is not None
-    # As searches read it: the mover moves again where the logit is above 0.
-    right = (logits > 0.0) == (inputs.turn > 0.5)
+    # As in the search, a positive logit means that the same player moves again.
+    correct = (logits > 0.0) == (inputs.turn > 0.5)
     return {
-        "turn_accuracy": _mean(right.float(), inputs.turn_mask),
+        "turn_accuracy": _mean(correct.float(), inputs.turn_mask),
         "turn_repeated_fraction": _mean(inputs.turn, inputs.turn_mask),
     }
 
@@ -105,7 +109,7 @@ def _scalar_metrics(network: MuZeroNetwork, inputs: Inputs, loss: Loss) -> dict[
         "value_mean": _mean(root_value, root_mask),
         "value_target_mean": _mean(root_target, root_mask),
         "value_target_std": variance.sqrt(),
-        # Equal targets leave nothing to explain: 0, where a NaN would poison the row's mean.
+        # Constant targets give 0, because a NaN would spread to the logged mean.
         "explained_variance": torch.where(
             variance > 1e-12, 1.0 - _variance(error, root_mask) / variance.clamp(min=1e-12), 0.0
         ),
@@ -130,7 +134,7 @@ def _mean(values: Tensor, mask: Tensor) -> Tensor:
 def read_results(
     network: MuZeroNetwork, inputs: Inputs, loss: Loss, scalars: Mapping[str, Tensor]
 ) -> tuple[dict[str, float], npt.NDArray[np.float32]]:
-    """Scalars and new priorities `[B]` on the host, in one transfer."""
+    """Returns the scalars and the new priorities `[B]`, moved to the host in one transfer."""
     value = network.value_support.decode(loss.unrolled.value_logits[0])
     priorities = (value - inputs.value[0]).abs()
     numbers = torch.cat([torch.stack(list(scalars.values())), priorities]).cpu().numpy()
@@ -139,31 +143,32 @@ def read_results(
 
 
 class ClampWarning:
-    """Says once of each support that it is too short for what it has to say."""
+    """Warns, once for each support, when too many targets are outside its range."""
 
     def __init__(self, network: MuZeroNetwork) -> None:
-        self._reach = {
+        self._limits = {
             "value": network.value_support.largest,
             "reward": network.reward_support.largest,
         }
 
     def check(self, metrics: Mapping[str, float]) -> None:
-        """Take in the metrics of a step that has all of them."""
-        for name in list(self._reach):
-            share = metrics[f"{name}_clamped_fraction"]
-            if share > MOST_CLAMPED:
+        """Checks the metrics of a step that computed all of them."""
+        for name in list(self._limits):
+            fraction = metrics[f"{name}_clamped_fraction"]
+            if fraction > MAX_CLAMPED_FRACTION:
                 logger.warning(
-                    "%.0f%% of a batch's %s targets lie beyond the support, which ends at %.3g (in training units), and are "
-                    "learned as that: start a run with a smaller env.reward_scale or a larger network.%s_support_max",
-                    100 * share,
+                    "%.0f%% of a batch's %s targets lie beyond the support, which ends at %.3g "
+                    "(in training units), and are clamped to it. Start a run with a smaller "
+                    "env.reward_scale or a larger network.%s_support_max",
+                    100 * fraction,
                     name,
-                    self._reach.pop(name),
+                    self._limits.pop(name),
                     name,
                 )
 
 
 def divergence_report(network: MuZeroNetwork, inputs: Inputs, loss: Loss, norm: float) -> str:
-    """What is not finite, and the ranges of what went in, one line each."""
+    """Lists the non-finite gradients and weights, and the range of each input."""
     lines = [f"  loss {loss.total.item():g}, gradient norm {norm:g}"]
     for name, parameter in network.named_parameters():
         if parameter.grad is not None and not bool(parameter.grad.isfinite().all()):

@@ -1,6 +1,6 @@
-"""Built-in auxiliary losses, which compare unrolled latent states with the observations that followed.
+"""Built-in auxiliary losses that compare unrolled latent states with the next observations.
 
-Letters: `B` samples, `K` unrolled steps, `P` width of the projection.
+Shapes: `B` batch size, `K` unroll steps, `P` projection size.
 """
 
 import torch
@@ -40,10 +40,10 @@ class LatentPrediction(AuxiliaryLoss):
     def forward(
         self, network: MuZeroNetwork, unrolled: Unrolled, inputs: Inputs
     ) -> AuxiliaryOutput:
-        """Returns the `[K, B]` squared errors of unrolled latent states against the real encodings.
+        """Returns the `[K, B]` squared errors of unrolled latents against the real encodings.
 
-        Errors are divided by the variance of the encodings over the batch, so that 1 is the error of
-        predicting their mean, whatever the scale of the latent state.
+        Errors are divided by the variance of the encodings over the batch, so that 1 is the error
+        of predicting their mean, whatever the scale of the latent state.
         """
         assert inputs.next_observation is not None
         with torch.no_grad():
@@ -55,13 +55,15 @@ class LatentPrediction(AuxiliaryLoss):
 
 
 def spread(projections: Tensor, mask: Tensor) -> Tensor:
-    """How far the directions of projections `[N, P]` differ: 1 if they point anywhere, 0 if they are one (SimSiam, section 4.1).
+    """Measures representation collapse in projections `[N, P]` (SimSiam, section 4.1).
+
+    The result is about 1 if their directions are uniformly distributed, and 0 if all are equal.
 
     Args:
-        mask: `[N]`, 0 for those that do not count.
+        mask: `[N]`, 0 for projections to ignore.
     """
     directions = F.normalize(projections.float(), dim=-1)
-    share = (mask / mask.sum().clamp(min=1.0)).unsqueeze(-1)
-    mean = (share * directions).sum(0)
-    deviation = (share * (directions - mean).square()).sum(0).sqrt()
-    return deviation.mean() * directions.shape[-1] ** 0.5
+    weights = (mask / mask.sum().clamp(min=1.0)).unsqueeze(-1)
+    mean = (weights * directions).sum(0)
+    std = (weights * (directions - mean).square()).sum(0).sqrt()
+    return std.mean() * directions.shape[-1] ** 0.5

@@ -1,6 +1,15 @@
-"""One step of training: batch in, better weights and new priorities out.
+"""The training step: from a batch to updated weights and new replay priorities.
 
-Letters: `B` samples, `K` unrolled steps, `*O` observation shape.
+`Learner.step` is the one path for the whole update, and its parts follow it in order:
+
+1. `_inputs` validates the batch, bootstraps its value targets and moves it to the device.
+2. `_compute_gradients` runs `_forward` (augmentation, then the unroll and losses of `loss.py`), the
+backward pass and any all-reduce. `_report` reads the metrics and priorities.
+3. `_update` clips the gradients, steps the optimizer, and updates the weight average and the target
+network.
+
+The fused CPU kernels (`muzero.accel`) and `torch.compile` only replace how the forward and backward
+passes are computed.
 """
 
 import math
@@ -51,27 +60,29 @@ from muzero.weights import copy_state
 
 
 class Learner:
-    """Trains a network; same weights, same batches: same bytes.
+    """Trains a network. The same weights and batches give bit-identical results.
 
-    A step whose loss or gradient is not finite is skipped and counted: weights, norm statistics and optimiser stay as
-    they were. `max_nonfinite_steps` of them in a row raise `TrainingDiverged`.
+    A step with a NaN or infinite loss or gradient is skipped and counted, leaving the weights,
+    BatchNorm statistics and optimizer unchanged. `max_nonfinite_steps` such steps in a row raise
+    `TrainingDiverged`.
 
     Example:
         >>> learner = Learner(network, config, device="cpu")
         >>> report = learner.step(replay.sample(config.batch_size))
 
     Args:
-        network: Is trained in place, and moved to `device`.
-        uses_target_network: There is a copy of the network that is renewed every `target_network_interval` steps. It values
-            the `bootstrap_observation` of batches that have one.
-        averages_target: It copies the averaged weights, if there are any.
-        metrics_interval: Steps between two steps with all metrics, which cost about a tenth of a small step.
-        minutes: Train for so long instead of `num_steps`.
-        importance: Changes the batches' importance weights over the run; None leaves them as they are.
+        network: The network, which is moved to `device` and trained in place.
+        uses_target_network: Whether to keep a target network, updated every
+            `target_network_interval` steps. It evaluates the `bootstrap_observation` of a batch.
+        averages_target: Whether the target network copies the averaged weights, if there are any.
+        metrics_interval: Number of steps between computations of all metrics, which cost about a
+            tenth of a small step.
+        minutes: Training time, which replaces `num_steps` if given.
+        importance: Anneals the importance weights over the run. None leaves them unchanged.
         discount: Discount factor of the Q-values that `action_gradient_weight` differentiates.
 
     Raises:
-        ValueError: Settings are out of their range, or do not go with the network; all are named.
+        ValueError: If settings are out of range or do not fit the network.
     """
 
     def __init__(
@@ -96,16 +107,17 @@ class Learner:
                 "continuous actions; set learner.action_gradient_weight=0"
             )
         self.config, self._discount = config, discount
-        # Null is settled by the builder, which knows the processor.
+        # The runtime resolves None from the hardware before it builds the learner.
         self._bfloat16 = bool(config.bfloat16)
         self.device = torch.device(device)
         if self.device.type == "cpu":
             keep_freed_memory()
         self.network = network.to(self.device).train()
         if len(network.latent_shape) == 3:
-            # Convolutions on the CPU are a sixth faster so, and those in bfloat16 on CUDA need it.
+            # Channels-last convolutions are a sixth faster on a CPU, and bfloat16 on CUDA needs
+            # that format.
             self.network.to(memory_format=torch.channels_last)  # type: ignore[call-overload]
-        self._pace, self._counts_time = Pace(config.num_steps, minutes), minutes is not None
+        self._pace, self._has_time_limit = Pace(config.num_steps, minutes), minutes is not None
         self.num_steps_done = 0
         self.num_steps_skipped = 0
         self._num_skipped_in_a_row = 0
@@ -116,9 +128,9 @@ class Learner:
         kept = self.network.state_dict().keys()
         self._buffers = [buffer for name, buffer in self.network.named_buffers() if name in kept]
         self.statistics = [buffer for buffer in self._buffers if buffer.is_floating_point()]
-        """Running means and variances of the network's norms."""
+        """Running means and variances of the network's BatchNorm layers."""
         self.shared = [p.detach() for p in self._parameters] + self.statistics
-        """What replicas of the learner may average; the network's own memory."""
+        """The tensors that data-parallel replicas may average. They are not copies."""
         self._weights = loss_weights(config)
         check_auxiliary_losses(network, config, reserved=self._weights)
         self._compute_loss = torch.compile(compute_loss) if config.compile else compute_loss
@@ -129,7 +141,7 @@ class Learner:
         if config.average_decay > 0:
             self._average = WeightAverage(self.network, config.average_decay)
         self.target: TargetNetwork | None = None
-        """None unless one is used."""
+        """The target network, or None if there is none."""
         if uses_target_network or follows_gradient:
             average = self._average if averages_target else None
             self.target = TargetNetwork(self.network, config.target_network_interval, average)
@@ -143,18 +155,21 @@ class Learner:
             targets = [] if self.target is None else [self.target.network]
             self._kernels = TrainingKernels(self.network, *targets).applied
         self.synchronization: Synchronization = Alone()
-        """With other replicas of this learner."""
+        """How this learner exchanges gradients or weights with its replicas."""
 
     @property
     def last_step(self) -> int:
-        """The learner step at which training ends, as it looks now."""
+        """The current estimate of the learner step at which training ends."""
         return self._pace.last_step(self.num_steps_done)
 
     def prepare(self, batch: Batch) -> Inputs | None:
-        """The batch on the learner's device, made ahead of `step` by any thread; None where only `step` can do it.
+        """Moves a batch to the device ahead of `step`. Can be called from any thread.
+
+        Returns:
+            The inputs, or None if there is a target network, which only `step` may use.
 
         Raises:
-            ValueError: See `step`.
+            ValueError: If a target is NaN or infinite, or the batch lacks data that the loss needs.
         """
         return self._inputs(batch) if self.target is None else None
 
@@ -300,7 +315,13 @@ class Learner:
             )
 
     def gradients(self, batch: Batch) -> tuple[dict[str, Tensor], LearnerReport]:
-        """By parameter, for another replica to `apply`; here only the norms' statistics move, and the average of the weights given."""
+        """Computes the gradients for a batch without taking an optimizer step.
+
+        Only the BatchNorm statistics and the weight average are updated.
+
+        Returns:
+            The gradients by parameter name and the report, to pass to `apply` on another replica.
+        """
         if self._average is not None:
             self._average.update(self.num_steps_done)
         report, _ = self._compute_gradients(batch, None)
@@ -313,10 +334,10 @@ class Learner:
         return gradients, report
 
     def apply(self, gradients: Mapping[str, Tensor], report: LearnerReport) -> LearnerReport:
-        """Make the learner step of gradients that another replica has computed.
+        """Takes a learner step with the result of `gradients` on another replica.
 
         Raises:
-            TrainingDiverged: See `step`.
+            TrainingDiverged: If `max_nonfinite_steps` consecutive steps had to be skipped.
         """
         rate = learning_rate(self.config, self.num_steps_done, self.last_step)
         if not report.skipped:
@@ -324,11 +345,11 @@ class Learner:
                 if name in gradients:
                     parameter.grad = laid_out_as(parameter, gradients[name])
         return self._update(
-            rate, report, lambda: "  the last was of another replica of the learner"
+            rate, report, lambda: "  the last of them was computed by another learner replica"
         )
 
     def keep_up(self, step: int, last_step: int | None = None) -> None:
-        """Other replicas have brought the run to learner step `step`; `last_step` is where it ends, if they know better."""
+        """Advances to the step that other replicas have reached, and adopts any `last_step`."""
         interval = self.config.target_network_interval
         if self.target is not None and step // interval > self.num_steps_done // interval:
             self.target.follow(0)
@@ -337,13 +358,13 @@ class Learner:
             self._pace = Pace(last_step)
 
     def acting_weights(self) -> dict[str, Tensor]:
-        """State dict of those who act: the average if there is one, else the newest; copies on the CPU."""
+        """Returns a CPU copy of the actors' state dict: the average if any, else the latest."""
         return copy_state(
             self.network.state_dict() if self._average is None else self._average.state
         )
 
     def state(self) -> tuple[dict[str, Tensor], dict[str, Any]]:
-        """Everything that a restored learner needs to go on bit for bit: tensors (copies on the CPU) and JSON."""
+        """Returns the tensors (CPU copies) and JSON metadata that an exact resume needs."""
         parts: dict[str, Mapping[str, Tensor]] = {
             "network": self.network.state_dict(),
             "optimizer": optimizer_tensors(self._optimizer, self.network),
@@ -363,16 +384,20 @@ class Learner:
             "num_skipped_in_a_row": self._num_skipped_in_a_row,
             "optimizer": self.config.optimizer,
         }
-        if self._counts_time:
+        if self._has_time_limit:
             meta["seconds"] = self._pace.seconds
         return copy_state(tensors), meta
 
     def restore(self, tensors: Mapping[str, Tensor], meta: Mapping[str, Any]) -> None:
-        """Go on from `state`. Raises ValueError where the settings do not fit what was saved."""
+        """Restores the result of `state`.
+
+        Raises:
+            ValueError: If the settings do not match the saved state.
+        """
         if meta["optimizer"] != self.config.optimizer:
             raise ValueError(
-                f"learner.optimizer is {self.config.optimizer!r} but the saved state is of {meta['optimizer']!r}; "
-                "resume with the saved optimizer"
+                f"learner.optimizer is {self.config.optimizer!r} but the saved state uses "
+                f"{meta['optimizer']!r}; resume with the saved optimizer"
             )
         parts: dict[str, dict[str, Tensor]] = {}
         for key, value in tensors.items():
@@ -380,14 +405,14 @@ class Learner:
             parts.setdefault(part, {})[name] = value
         self.network.load_state_dict(parts["network"])
         restore_optimizer(self._optimizer, self.network, parts.get("optimizer", {}))
-        # A run may turn these on when it resumes: they then begin with the saved weights.
+        # A resumed run may turn these on. They then start from the saved weights.
         if self._average is not None:
             self._average.restore(parts.get("average", parts["network"]))
         if self.target is not None and "target" in parts:
             self.target.network.load_state_dict(parts["target"])
         elif self.target is not None:
-            self.target.follow(0)  # of the average, where that is what it copies
+            self.target.follow(0)  # copies the average, if it is configured to
         self.num_steps_done = int(meta["num_steps_done"])
         self.num_steps_skipped = int(meta["num_steps_skipped"])
         self._num_skipped_in_a_row = int(meta["num_skipped_in_a_row"])
-        self._pace.go_on(float(meta.get("seconds", 0.0)))
+        self._pace.add_elapsed(float(meta.get("seconds", 0.0)))

@@ -1,6 +1,6 @@
-"""The unrolled loss (MuZero, equation 1; EfficientZero's consistency; Stochastic MuZero's chance loss).
+"""The unrolled loss: MuZero's equation 1, plus the turn, auxiliary and chance losses.
 
-Letters: `B` samples, `K` unrolled steps, `A` actions, `S` atoms, `M` chance codes.
+Shapes: `B` batch size, `K` unroll steps, `A` policy outputs.
 """
 
 from collections.abc import Callable, Mapping
@@ -24,11 +24,11 @@ from muzero.network.base import ChanceUnrolled, MuZeroNetwork, Unrolled
 from muzero.network.stochastic import StochasticNetwork
 
 _BUILTIN = {"consistency": Consistency(), "latent": LatentPrediction()}
-"""Auxiliary losses whose weights are settings; they have no state of their own."""
+"""The stateless built-in auxiliary losses. Their weights are settings."""
 
 
 def loss_weights(config: LearnerConfig) -> dict[str, float]:
-    """All parts that a loss may be made of, with their weights; the metric of a part is `<part>_loss`."""
+    """Returns the weight of each built-in term. A term is logged as `<name>_loss`."""
     return {
         "policy": config.policy_loss_weight,
         "value": config.value_loss_weight,
@@ -44,22 +44,22 @@ def loss_weights(config: LearnerConfig) -> dict[str, float]:
 
 
 class Loss(NamedTuple):
-    """The loss, and what metrics and losses beside it need."""
+    """The loss of a batch, with the intermediate results that the learner needs."""
 
     total: Tensor
-    """Scalar to minimise."""
+    """The scalar to minimize."""
     parts: dict[str, Part]
-    """Some of those that `loss_weights` names, and the network's auxiliary losses."""
+    """The terms by name: the built-in ones in use, and the auxiliary losses."""
     unrolled: Unrolled
-    """Detached."""
+    """The network's outputs, detached."""
     metrics: dict[str, Tensor]
     """Scalars that auxiliary losses report."""
     policy: Tensor | None = None
-    """`[B, A]` the policy at the root, with its gradient."""
+    """`[B, A]` policy outputs at the root, with gradients."""
 
 
 def step_weights(num_unroll_steps: int, device: torch.device) -> Tensor:
-    """`[K+1, 1]`: 1 at the root, 1/K at each unrolled step."""
+    """Returns the `[K+1, 1]` weights of the steps: 1 at the root and 1/K after it."""
     weights = torch.full((num_unroll_steps + 1, 1), 1.0 / num_unroll_steps, device=device)
     weights[0] = 1.0
     return weights
@@ -71,11 +71,16 @@ def compute_loss(
     weights: Mapping[str, float],
     extra_losses: Mapping[str, AuxiliaryLoss] | None = None,
 ) -> Loss:
-    """The loss of a batch: mean over samples of importance weight times the sample's unrolled sum.
+    """Unrolls the network and computes the loss of a batch.
 
-    Masked entries add nothing; the mean is over all samples, whatever is masked in them.
+    A sample's loss is the sum over its steps, times its importance weight. Masked entries add
+    nothing, and the mean is over all samples regardless of their masks.
+
+    Args:
+        weights: The weights of the built-in terms, from `loss_weights`.
+        extra_losses: Auxiliary losses to add to those that the network has registered.
     """
-    unrolled = _each(_unroll(network, inputs), lambda part: part.float())
+    unrolled = _map_tensors(_unroll(network, inputs), lambda part: part.float())
     num_steps, batch_size = inputs.reward.shape
     per_step = step_weights(num_steps, inputs.weight.device)
     scale = per_step * (inputs.weight / batch_size)
@@ -120,7 +125,7 @@ def compute_loss(
     return Loss(
         reduce(add, (weights[name] * part.total for name, part in parts.items())),
         parts,
-        _each(unrolled, lambda part: part.detach()),
+        _map_tensors(unrolled, lambda part: part.detach()),
         metrics,
         unrolled.policy_logits[0],
     )
@@ -133,8 +138,8 @@ def _unroll(network: MuZeroNetwork, inputs: Inputs) -> Unrolled:
     return network.unroll_codes(inputs.observation, inputs.action, following)
 
 
-def _each(unrolled: Unrolled, change: Callable[[Tensor], Tensor]) -> Unrolled:
-    """The answer with every tensor changed."""
+def _map_tensors(unrolled: Unrolled, change: Callable[[Tensor], Tensor]) -> Unrolled:
+    """Returns `unrolled` with `change` applied to every tensor."""
     *parts, chance = unrolled
     if chance is not None:
         chance = ChanceUnrolled(*map(change, chance))

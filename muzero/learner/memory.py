@@ -1,21 +1,21 @@
-"""The C library's allocator, told how a learner uses memory."""
+"""Tunes glibc's allocator for the learner's allocation pattern."""
 
 import ctypes
 from functools import cache
 
 M_TRIM_THRESHOLD = -1
 M_MMAP_THRESHOLD = -3
-MMAP_THRESHOLD_BYTES = 32 * 2**20  # the most that glibc takes
+MMAP_THRESHOLD_BYTES = 32 * 2**20  # glibc's maximum
 TRIM_THRESHOLD_BYTES = 2**30
 
 
 @cache
 def keep_freed_memory() -> bool:
-    """Let this process keep what it frees, up to 1 GiB, and reuse it; False where the C library is not glibc.
+    """Lets this process keep up to 1 GiB of freed memory. Returns False without glibc.
 
-    A learner step on the CPU frees its activations and asks for as much again. By default glibc hands them back to
-    the kernel in between, which then clears thousands of pages per step: a third of the time of a step with supports of 601
-    atoms, measured.
+    Each CPU learner step frees its activations and then allocates as much again. By default, glibc
+    returns that memory to the kernel, which has to zero thousands of pages per step. With supports
+    of 601 atoms, this took a third of the step's time.
     """
     try:
         mallopt = ctypes.CDLL(None).mallopt

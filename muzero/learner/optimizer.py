@@ -1,4 +1,4 @@
-"""Optimisers, and their state by parameter name."""
+"""Creates optimizers, and saves and restores their state by parameter name."""
 
 from typing import Any
 
@@ -9,10 +9,10 @@ from muzero.config.learner import LearnerConfig
 
 
 def make_optimizer(network: nn.Module, config: LearnerConfig) -> torch.optim.Optimizer:
-    """The optimiser of `config`; weight decay is for matrices and kernels alone.
+    """Returns the configured optimizer. Only matrices and kernels get weight decay.
 
-    Biases and the scales of norms (parameters of one axis) are not decayed: pulling them to 0 limits no
-    function, and a decayed norm scale only raises the effective learning rate.
+    Biases and normalization scales (parameters with one axis) are not decayed. Shrinking them does
+    not constrain the function, and a smaller scale only raises the effective learning rate.
     """
     decayed = [p for p in network.parameters() if p.dim() > 1]
     plain = [p for p in network.parameters() if p.dim() <= 1]
@@ -20,7 +20,7 @@ def make_optimizer(network: nn.Module, config: LearnerConfig) -> torch.optim.Opt
         {"params": decayed, "weight_decay": config.weight_decay},
         {"params": plain, "weight_decay": 0.0},
     ]
-    # One kernel for all parameters: 3 to 6 times faster than the loop over them, on the CPU too.
+    # Fused optimizers are 3 to 6 times as fast as a loop over the parameters, also on a CPU.
     if config.optimizer == "sgd":
         return torch.optim.SGD(groups, lr=config.learning_rate, momentum=0.9, fused=True)
     kind = {"adam": torch.optim.Adam, "adamw": torch.optim.AdamW}[config.optimizer]
@@ -28,7 +28,7 @@ def make_optimizer(network: nn.Module, config: LearnerConfig) -> torch.optim.Opt
 
 
 def optimizer_tensors(optimizer: torch.optim.Optimizer, network: nn.Module) -> dict[str, Tensor]:
-    """The optimiser's state as `<parameter>/<quantity>`; empty before the first update."""
+    """Returns the state by `<parameter>/<quantity>`. It is empty before the first update."""
     return {
         f"{name}/{quantity}": value
         for name, parameter in network.named_parameters()
@@ -40,7 +40,7 @@ def optimizer_tensors(optimizer: torch.optim.Optimizer, network: nn.Module) -> d
 def restore_optimizer(
     optimizer: torch.optim.Optimizer, network: nn.Module, tensors: dict[str, Tensor]
 ) -> None:
-    """Set the state that `optimizer_tensors` returned."""
+    """Restores the state that `optimizer_tensors` returned."""
     states: dict[str, dict[str, Tensor]] = {}
     for key, value in tensors.items():
         name, quantity = key.rsplit("/", 1)
@@ -65,7 +65,7 @@ def restore_optimizer(
 
 
 def laid_out_as(parameter: Tensor, value: Tensor) -> Tensor:
-    """A copy laid out in memory as the parameter: fused optimisers walk both side by side without looking at strides."""
+    """Copies `value` into the parameter's memory layout. Fused optimizers ignore strides."""
     if value.shape != parameter.shape:
         return value.clone()
     return torch.empty_like(parameter, requires_grad=False).copy_(value)

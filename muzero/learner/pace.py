@@ -1,21 +1,22 @@
-"""When training ends: after a number of learner steps, or after a time."""
+"""Determines when training ends: after a number of learner steps, or after a time limit."""
 
 import math
 import time
 from collections.abc import Callable
 
-_LEAST_STEPS = 20
-"""Steps from which a speed is told."""
+_MIN_STEPS = 20
+"""Number of steps needed to estimate the training speed."""
 
 
 class Pace:
-    """The learner step at which training will end, which its schedules follow.
+    """Estimates the learner step at which training ends, for the schedules.
 
-    With `minutes` this is where the speed so far leads to: the schedules run through once in that time, whatever the
-    machine does. The clock runs from the first `last_step` on, through evaluations and waits; stops do not count.
+    With `minutes`, the estimate is extrapolated from the speed so far, so the schedules complete
+    within the time limit on any machine. The clock starts at the first call of `last_step`. It
+    includes evaluations and waiting, but not the time between a stop and a resume.
 
     Args:
-        num_steps: Learner steps of a run without `minutes`.
+        num_steps: Number of learner steps of a run without `minutes`.
     """
 
     def __init__(
@@ -32,15 +33,15 @@ class Pace:
 
     @property
     def seconds(self) -> float:
-        """Time that has passed, of the runs before this one too."""
+        """Elapsed training time, including the time before any resume."""
         return self._earlier + max(0.0, self._clock() - self._start)
 
-    def go_on(self, seconds: float) -> None:
-        """Count these seconds as passed."""
+    def add_elapsed(self, seconds: float) -> None:
+        """Adds the time that the run had used before it was resumed."""
         self._earlier += seconds
 
     def last_step(self, step: int) -> int:
-        """The learner step at which training ends, seen from `step`; `step` itself if it is over."""
+        """Returns the estimated last step, given the current one; `step` if time is up."""
         if self._limit is None:
             return self._num_steps
         self._start = min(self._start, self._clock())
@@ -48,8 +49,8 @@ class Pace:
         if now >= self._limit:
             return step
         if self._first is None or step == self._first[1]:
-            self._first = now, step  # until the replay is filled
+            self._first = now, step  # restarts while the replay buffer is filling
         began, first = self._first
-        if step - first < _LEAST_STEPS or now <= began:
+        if step - first < _MIN_STEPS or now <= began:
             return max(self._num_steps, step + 1)
         return step + math.ceil((step - first) / (now - began) * (self._limit - now))

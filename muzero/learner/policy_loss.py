@@ -1,6 +1,6 @@
-"""The policy's part of the loss, for actions that are numbered and for those that are rows.
+"""The policy loss, for discrete, multi-discrete and continuous actions.
 
-Letters: `...` positions, `A` numbers of a policy, `T` of a policy target, `K` sampled actions, `D` numbers of an action.
+Shapes: `A` policy outputs, `T` size of a policy target, `K` sampled actions, `D` action dimensions.
 """
 
 from torch import Tensor
@@ -14,10 +14,14 @@ from muzero.network.row_actions import entropy, log_density
 def policy_loss(
     network: MuZeroNetwork, policy: Tensor, target: Tensor, scale: Tensor
 ) -> tuple[Tensor, Tensor]:
-    """Policies `[..., A]`, targets `[..., T]` and `[...]` -> the scaled sum of the cross-entropies, and these `[...]`.
+    """Computes the cross-entropies of policies `[..., A]` with their targets `[..., T]`.
 
-    With sampled actions a cross-entropy is `-sum_i w_i ln pi(a_i)` (Hubert et al., 2021, section 4). The network's
-    `entropy_bonus` times the policy's entropy is taken off the sum.
+    With sampled actions, the cross-entropy is `-sum_i w_i ln pi(a_i)` (Hubert et al., 2021, section
+    4).
+
+    Returns:
+        Their sum weighted by `scale` `[...]`, minus `network.entropy_bonus` times the equally
+            weighted entropy, and the detached cross-entropies `[...]`.
     """
     actions = network.spec.actions
     if actions.is_row:
@@ -33,7 +37,7 @@ def policy_loss(
 
 
 def split_target(actions: ActionSpec, target: Tensor) -> tuple[Tensor, Tensor]:
-    """Weights `[..., K]` and actions `[..., K, D]` of a target `[..., T]`."""
+    """Splits targets `[..., T]` into weights `[..., K]` and actions `[..., K, D]`."""
     (size,) = actions.shape
     num_samples = target.shape[-1] // (1 + size)
     weights, sampled = target.split((num_samples, num_samples * size), -1)

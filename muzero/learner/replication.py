@@ -1,7 +1,7 @@
-"""Several learners of one run: how their gradients or weights become one.
+"""Data-parallel training: synchronizes the gradients or weights of learner replicas.
 
-Every replica trains the same network. `reduce` stands behind the backward pass, `mix` behind the update; a single learner has
-`Alone`, which does nothing.
+All replicas train the same network. The learner calls `reduce` after the backward pass and `mix`
+after the optimizer step. A single learner uses `Alone`, which does nothing.
 """
 
 import logging
@@ -23,23 +23,24 @@ LOOPBACK = "127.0.0.1"
 
 
 class Synchronization:
-    """What a replica does with the others in each of its learner steps: nothing, unless a subclass says otherwise."""
+    """Hooks for the exchange between replicas in each learner step. By default they do nothing."""
 
     def reduce(self, tensors: list[Tensor]) -> None:
-        """Make loss, gradients and the norms' statistics those of all replicas, in place."""
+        """Averages the loss, gradients and BatchNorm statistics over the replicas, in place."""
 
     def mix(self, shared: list[Tensor]) -> None:
-        """Take in other replicas' weights, behind the update."""
+        """Mixes in other replicas' weights after the optimizer step."""
 
 
 class Alone(Synchronization):
-    """There is no other replica."""
+    """The synchronization of a learner without replicas."""
 
 
 class AllReduce(Synchronization):
-    """Every replica learns from its share of a batch, and all make the same update of the whole.
+    """Synchronous data parallelism: each replica has part of a batch, and all apply one update.
 
-    Where a collective fails, because a replica has died or hangs, the step is made of this replica's share alone.
+    If a collective fails because a replica has died or hangs, the step uses only this replica's
+    part.
 
     Args:
         group: The replicas' process group.
@@ -48,12 +49,12 @@ class AllReduce(Synchronization):
     def __init__(self, group: Any) -> None:
         self._group = group
         self.share = 1.0
-        """This replica's part of the batch; those of all add up to 1."""
+        """This replica's fraction of the batch. The fractions of all replicas sum to 1."""
         self.has_failed = False
-        """Whether a collective has failed: the group is of no more use."""
+        """Whether a collective has failed, which makes the group unusable."""
 
     def reduce(self, tensors: list[Tensor]) -> None:
-        """See `Synchronization`."""
+        """Replaces each tensor by its mean over the replicas, weighted by `share`."""
         if self.has_failed:
             return
         flat = torch.cat([tensor.reshape(-1) for tensor in tensors]).mul_(self.share)
@@ -61,20 +62,20 @@ class AllReduce(Synchronization):
             self._group.allreduce([flat]).wait()
         except RuntimeError as error:
             self.has_failed = True
-            logger.debug("the replicas of the learner could not reduce: %s", error)
+            logger.debug("all-reduce between the learner replicas failed: %s", error)
             return
         write_vector(tensors, flat)
 
 
 class Gossip(Synchronization):
-    """The mean of one's own weights and those of a peer, where the peer has sent any since the last step (GALA)."""
+    """Gossip averaging (GALA): averages the weights with any that a peer has sent."""
 
     def __init__(self) -> None:
         self.received: Vector | None = None
         """The peer's weights; None if there are no new ones."""
 
     def mix(self, shared: list[Tensor]) -> None:
-        """See `Synchronization`."""
+        """Averages `shared` with the received weights, if there are new ones."""
         if self.received is None:
             return
         theirs = torch.tensor(self.received).to(shared[0].device)
@@ -84,16 +85,16 @@ class Gossip(Synchronization):
 
 
 class Meeting(NamedTuple):
-    """Where replicas meet to form a process group."""
+    """Rendezvous address at which replicas form a process group."""
 
     host: str
     port: int
     generation: int
-    """Rises with each group that is formed: a replica that died may have left half of the last one."""
+    """Increases with each new group, so that a dead replica's stale keys are not reused."""
 
 
 class MeetingPlace:
-    """Listens at `host` alone, for as long as it is kept."""
+    """Rendezvous server that listens only on `host`, for as long as this object exists."""
 
     def __init__(self, host: str = LOOPBACK) -> None:
         # Torch's own server would listen on every interface.
@@ -110,7 +111,7 @@ class MeetingPlace:
         )
 
     def next_meeting(self) -> Meeting:
-        """For a new group."""
+        """Returns the rendezvous for a new group."""
         self._generation += 1
         return Meeting(self._host, self._port, self._generation)
 
@@ -118,14 +119,16 @@ class MeetingPlace:
 def join_group(
     meeting: Meeting, rank: int, size: int, device: torch.device, *, host: str, seconds: float
 ) -> Any:
-    """The process group of `size` replicas; waits for all. CPUs reduce by gloo, GPUs, of which each replica has one, by NCCL.
+    """Joins a process group of `size` replicas, and waits for the others.
+
+    CPU replicas use Gloo. GPU replicas, which have one GPU each, use NCCL.
 
     Args:
-        host: This replica's own address, at which the others reach it.
-        seconds: Longest wait for the others, here and in each collective.
+        host: The address at which the other replicas reach this one.
+        seconds: Timeout for joining and for each collective.
 
     Raises:
-        RuntimeError: They have not come.
+        RuntimeError: If the other replicas do not join in time.
     """
     timeout = timedelta(seconds=seconds)
     server = distributed.TCPStore(meeting.host, meeting.port, is_master=False, timeout=timeout)
@@ -143,10 +146,10 @@ def join_group(
 
 
 def in_peer(rank: int, turn: int, present: Sequence[int]) -> int | None:
-    """Whose weights a replica takes in its `turn`-th step; None if it is alone.
+    """Returns the rank whose weights `rank` receives in step `turn`, or None without peers.
 
-    The directed exponential graph: at hops 1, 2, 4, ... around the ring of those that are present, one after the other, so
-    that news reaches `n` replicas in log2(n) steps.
+    This is the directed exponential graph: the distance around the ring of present replicas cycles
+    through 1, 2, 4, ..., so an update reaches `n` replicas in log2(n) steps.
     """
     others = len(present) - 1
     if others < 1:
@@ -156,7 +159,7 @@ def in_peer(rank: int, turn: int, present: Sequence[int]) -> int | None:
 
 
 def spread(vectors: Sequence[Vector]) -> float:
-    """How far replicas are from their mean: root mean square distance, in lengths of the mean."""
+    """Returns the RMS distance of the replicas from their mean, relative to the mean's norm."""
     mean = np.mean(vectors, axis=0)
     distances = [float(np.linalg.norm(vector - mean)) for vector in vectors]
     length = float(np.linalg.norm(mean))
@@ -164,7 +167,7 @@ def spread(vectors: Sequence[Vector]) -> float:
 
 
 def to_vector(tensors: Sequence[Tensor]) -> Vector:
-    """A copy of all as one row of numbers, on the CPU."""
+    """Concatenates copies of the tensors into one flat array on the CPU."""
     if not tensors:
         return np.empty(0, np.float32)
     flat = torch.cat([tensor.detach().reshape(-1) for tensor in tensors])
@@ -173,7 +176,7 @@ def to_vector(tensors: Sequence[Tensor]) -> Vector:
 
 @torch.no_grad()
 def write_vector(tensors: Sequence[Tensor], flat: Tensor) -> None:
-    """Write such a row back to where it came from."""
+    """Copies a flat vector back into the tensors, inverting `to_vector`."""
     start = 0
     for tensor in tensors:
         tensor.copy_(flat[start : start + tensor.numel()].view(tensor.shape))

@@ -1,4 +1,4 @@
-"""Learning rates as pure functions of the learner step: nothing to save, nothing to restore."""
+"""Learning rate schedules. They are pure functions of the learner step, with no saved state."""
 
 import math
 
@@ -6,10 +6,11 @@ from muzero.config.learner import LearnerConfig
 
 
 def learning_rate(config: LearnerConfig, step: int, last_step: int) -> float:
-    """Rate of the update after `step` updates, of `last_step`.
+    """Returns the learning rate after `step` of `last_step` updates.
 
-    Update number `s + 1` of a warm-up of `w` takes `(s + 1) / w` of the rate, so that no update is wasted on a rate of
-    0. The cosine runs from the end of the warm-up to the last step and stays at its end behind it.
+    During a warm-up of `w` steps, step `s` uses the fraction `(s + 1) / w`, so that no update has a
+    rate of 0. Cosine decay runs from the end of the warm-up to the last step, and is constant after
+    it.
     """
     rate = config.learning_rate
     if step < config.warmup_steps:
@@ -26,6 +27,6 @@ def learning_rate(config: LearnerConfig, step: int, last_step: int) -> float:
 
 
 def cosine(step: int, num_steps: int, final: float) -> float:
-    """1 at step 0, `final` from `num_steps` on, half a cosine between."""
+    """Returns a cosine decay from 1 at step 0 to `final` at `num_steps` and after."""
     progress = min(step / num_steps, 1.0) if num_steps > 0 else 1.0
     return final + (1.0 - final) * 0.5 * (1.0 + math.cos(math.pi * progress))

@@ -1,6 +1,6 @@
-"""The target network: bootstrap values that do not chase the weights being trained.
+"""The target network, which provides bootstrap values from delayed weights.
 
-Letters: `B` samples, `K` unrolled steps, `*O` observation shape.
+Shapes: `B` batch size, `K` unroll steps.
 """
 
 from copy import deepcopy
@@ -16,11 +16,11 @@ from muzero.replay.batch import Batch
 
 
 class TargetNetwork:
-    """A copy of the network, renewed every `interval` steps, always in eval mode.
+    """A copy of the network in eval mode, updated every `interval` steps.
 
     Args:
-        average: Is copied in place of the network's own weights: for searches, which single steps and their norm statistics would
-            mislead.
+        average: If given, it is copied instead of the latest weights. Searches need this, because
+            the weights and BatchNorm statistics of a single step are too noisy.
     """
 
     def __init__(self, network: MuZeroNetwork, interval: int, average: WeightAverage | None = None):
@@ -28,11 +28,11 @@ class TargetNetwork:
         self._interval, self._source, self._average = interval, network, average
 
     def version(self, num_steps_done: int) -> int:
-        """The learner step whose weights the copy has after `num_steps_done` steps."""
+        """Returns the learner step of the copied weights, after `num_steps_done` steps."""
         return num_steps_done // self._interval * self._interval
 
     def follow(self, num_steps_done: int) -> None:
-        """Copy the weights if a copy is due after `num_steps_done` steps."""
+        """Copies the weights if an update is due after `num_steps_done` steps."""
         if num_steps_done % self._interval == 0:
             average = self._average
             self.network.load_state_dict(
@@ -41,7 +41,7 @@ class TargetNetwork:
 
     @torch.no_grad()
     def complete(self, batch: Batch, device: torch.device, *, bfloat16: bool) -> Tensor:
-        """`[K+1, B]` value targets: `value + bootstrap_discount * value of bootstrap_observation`."""
+        """Returns `[K+1, B]` targets: `value + bootstrap_discount * V(bootstrap_observation)`."""
         assert batch.bootstrap_observation is not None and batch.bootstrap_discount is not None
         value = to_tensor(batch.value.swapaxes(0, 1), device)
         discount = batch.bootstrap_discount.swapaxes(0, 1)

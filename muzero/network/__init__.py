@@ -1,4 +1,9 @@
-"""Representation, dynamics and prediction networks, and the parts that custom networks are built from."""
+"""Representation, dynamics and prediction networks, in plain PyTorch.
+
+Start with `base.py`, which defines MuZero's three functions and the training unroll, and then read
+`mlp.py` or `resnet.py`. This package also exports the parts that custom networks need. The optional
+kernels in `muzero.accel` are applied to these modules from outside.
+"""
 
 from muzero.network.base import MuZeroNetwork, NetworkOutput, NetworkSpec, Unrolled
 from muzero.network.encoder import EncoderNetwork

@@ -1,6 +1,7 @@
-"""The network's seam: three functions of the paper and the spec they are built from.
+"""The network interface: MuZero's three functions, and the unroll that trains them.
 
-Letters: `B` positions, `A` actions, `S` atoms of a support, `*O` observation shape, `*L` latent shape, `K` unrolled steps.
+Shapes: `B` batch size, `K` unroll steps, `A` actions or policy outputs, `D` action dimensions,
+`S_v` and `S_r` atoms of the value and reward supports, `*O` observation shape, `*L` latent shape.
 """
 
 from abc import ABC, abstractmethod
@@ -19,58 +20,58 @@ from muzero.network.support import Support
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NetworkSpec:
-    """What a network has to know of its environment."""
+    """The properties of an environment that determine a network's inputs and outputs."""
 
     observation_shape: tuple[int, ...]
     """`(features,)` or `(channels, height, width)` of a stacked observation."""
     observation_scale: float = 1.0
     """Observations are multiplied by this after the cast to float: 1/255 for uint8 images."""
     num_actions: int
-    """`A`."""
+    """Number of policy outputs `A`. For discrete actions, this is the number of actions."""
     actions: ActionSpec = PLAIN
-    """What an action is; see `EnvSpec.actions`."""
+    """The action space: discrete, multi-discrete or continuous."""
     action_factors: tuple[int, ...] = ()
-    """See `EnvSpec.action_factors`."""
+    """Sizes of the choices that make up a discrete action; empty if it is not factored."""
     chance_channels: tuple[int, ...] = ()
-    """Places of an observation's first axis that show what chance did last, and nothing else; see `EnvSpec.chance_channels`."""
+    """Indices on an observation's first axis that show only the latest chance outcome."""
     num_players: int = 1
     """1 or 2."""
     has_turn_head: bool = False
     """Whether a player may move twice in a row, so that the network predicts who moves next."""
     return_bounds: tuple[float, float] | None = None
-    """Lowest and highest return in training units; supports that the settings leave open fit them."""
+    """Lowest and highest return, in training units. Supports without a set range fit them."""
 
 
 class NetworkOutput(NamedTuple):
-    """Outputs for `B` positions; logits, as the loss needs them."""
+    """Outputs of one inference step. Values and rewards are logits over their supports."""
 
     latent: Tensor
-    """`[B, *L]` hidden state, scaled to [0, 1]."""
+    """`[B, *L]` latent (hidden) state. The built-in networks scale it to [0, 1]."""
     reward_logits: Tensor | None
-    """`[B, S_r]` reward of the edge that led here; None from `initial_inference`."""
+    """`[B, S_r]` reward of the transition into this state. None from `initial_inference`."""
     value_logits: Tensor
-    """`[B, S_v]` value seen by the player to move."""
+    """`[B, S_v]` value from the point of view of the player to move."""
     policy_logits: Tensor
-    """`[B, A]`; where actions are rows, what `read_policy` gives."""
+    """`[B, A]` logits, or the means and log standard deviations of a continuous policy."""
     turn_logit: Tensor | None
-    """`[B]` logit that the mover of the edge that led here moves again; None without a turn head or edge."""
+    """`[B]` logit that the player who acted moves again. None at a root or without a turn head."""
 
 
 class ChanceUnrolled(NamedTuple):
-    """What a network with chance codes says besides, along `K` unrolled steps; `M` codes."""
+    """Additional outputs of an unroll with `M` chance codes (Stochastic MuZero)."""
 
     chance_logits: Tensor
-    """`[K, B, M]` logits of sigma at the afterstate behind the action of step k."""
+    """`[K, B, M]` logits of the chance distribution sigma after the action of step k."""
     afterstate_value_logits: Tensor
-    """`[K, B, S_v]` value of that afterstate, seen by who acted at step k."""
+    """`[K, B, S_v]` value of that afterstate, for the player who acted at step k."""
     embedding: Tensor
-    """`[K, B, M]` the encoder's answer for the positions k and k+1."""
+    """`[K, B, M]` the chance encoder's output for the observations k and k+1."""
     code: Tensor
-    """`[K, B, M]` the nearest code, one-hot, without gradient: what came."""
+    """`[K, B, M]` one-hot code nearest to the embedding, without gradient: the observed outcome."""
 
 
 class Unrolled(NamedTuple):
-    """A network's answer along `K` unrolled steps."""
+    """Outputs at the root and at `K` unrolled steps."""
 
     latents: Tensor
     """`[K+1, B, *L]`."""
@@ -79,15 +80,15 @@ class Unrolled(NamedTuple):
     value_logits: Tensor
     """`[K+1, B, S_v]`."""
     reward_logits: Tensor
-    """`[K, B, S_r]` of the edges from step k to k+1."""
+    """`[K, B, S_r]` for the transitions from step k to k+1."""
     turn_logits: Tensor | None
-    """`[K, B]` of the same edges; None without a turn head."""
+    """`[K, B]` for the same transitions. None without a turn head."""
     chance: ChanceUnrolled | None = None
-    """Of a network with chance codes; None without."""
+    """None for a network without chance codes."""
 
 
 Step = Callable[[Tensor, Any], tuple[Tensor, Tensor, Tensor | None]]
-"""See `MuZeroNetwork.step`; of any choice."""
+"""A dynamics function like `MuZeroNetwork.step`, whose second input can be of any type."""
 
 
 class MuZeroNetwork(nn.Module, ABC):
@@ -98,11 +99,11 @@ class MuZeroNetwork(nn.Module, ABC):
     reward_support: Support
     latent_shape: tuple[int, ...]
     simsiam: SimSiam | None
-    """Projection of latents for the consistency loss; None until a network is given one."""
+    """Projection head for the consistency and contrastive losses, or None."""
     auxiliary_losses: nn.ModuleDict
     """Custom `muzero.learner.AuxiliaryLoss` terms by name; empty in the built-in networks."""
     entropy_bonus: float
-    """Weight in the loss of the policy's entropy, which it is rewarded for."""
+    """Weight of the policy's entropy, which is subtracted from the loss."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -112,53 +113,67 @@ class MuZeroNetwork(nn.Module, ABC):
 
     @abstractmethod
     def represent(self, observation: Tensor) -> Tensor:
-        """`[B, *O]` of any dtype -> latent `[B, *L]`."""
+        """Representation h: maps observations `[B, *O]` of any dtype to latents `[B, *L]`."""
 
     @abstractmethod
     def step(self, latent: Tensor, action: Tensor) -> tuple[Tensor, Tensor, Tensor | None]:
-        """Latent `[B, *L]` and action `[B]` (int64) or `[B, D]` -> next latent, reward logits `[B, S_r]`, turn logit `[B]` or None."""
+        """Dynamics g: predicts the result of an action.
+
+        Args:
+            latent: `[B, *L]` latent states.
+            action: `[B]` (int64), or `[B, D]` if continuous or multi-discrete.
+
+        Returns:
+            The next latent states `[B, *L]`, reward logits `[B, S_r]`, and logits `[B]` that the
+                same player moves again (None without a turn head).
+        """
 
     @abstractmethod
     def predict(self, latent: Tensor) -> tuple[Tensor, Tensor]:
-        """Latent `[B, *L]` -> policy logits `[B, A]`, value logits `[B, S_v]`."""
+        """Prediction f: returns policy logits `[B, A]` and value logits `[B, S_v]` of latents."""
 
     def project(self, latent: Tensor, with_predictor: bool) -> Tensor:
-        """SimSiam's projection (and predictor) of a latent `[B, *L]` -> `[B, P]` (EfficientZero).
+        """Applies the SimSiam projection, and optionally its predictor, to latents `[B, *L]`.
 
-        Raises ValueError if the network was built without it.
+        Returns:
+            Projections `[B, projection_size]`.
+
+        Raises:
+            ValueError: If the network was built without a projection.
         """
         if self.simsiam is None:
             raise ValueError(
-                "the network has no projection: set network.projection_size above 0, or learner.consistency_loss_weight to 0"
+                "the network has no projection: set network.projection_size above 0, "
+                "or learner.consistency_loss_weight to 0"
             )
         return self.simsiam(latent, with_predictor)
 
     def reward(self, latent: Tensor, reward_logits: Tensor) -> Tensor:
-        """`[B]` reward of the edge behind `latent` `[B, *L]`, of which `step` has given these logits."""
+        """Decodes the rewards `[B]` from the logits that `step` returned for `latent`."""
         return self.reward_support.decode(reward_logits)
 
     def reward_targets(self, reward: Tensor) -> Tensor:
-        """Rewards `[K, B]` of unrolled steps -> what the reward logits have to say of them."""
+        """Converts the rewards `[K, B]` of an unroll into the targets of the reward head."""
         return reward
 
     def halved(self, latent: Tensor) -> Tensor:
-        """The same latent `[B, *L]`, through which half of the gradient flows back."""
+        """Returns `latent` unchanged, with its gradient scaled by 1/2 (MuZero, appendix G)."""
         return halve_gradient(latent)
 
     def scaled(self, observation: Tensor, dtype: torch.dtype) -> Tensor:
-        """Observations of any dtype in floating point, times the spec's scale."""
+        """Casts observations to `dtype` and multiplies them by `spec.observation_scale`."""
         scale = self.spec.observation_scale
         x = observation.to(dtype)
         return x if scale == 1.0 else x * scale
 
     def initial_inference(self, observation: Tensor) -> NetworkOutput:
-        """h, then f."""
+        """Applies representation, then prediction, to observations `[B, *O]`."""
         latent = self.represent(observation)
         policy_logits, value_logits = self.predict(latent)
         return NetworkOutput(latent, None, value_logits, policy_logits, None)
 
     def recurrent_inference(self, latent: Tensor, action: Tensor) -> NetworkOutput:
-        """g, then f."""
+        """Applies dynamics, then prediction, to latents `[B, *L]` and actions."""
         latent, reward_logits, turn_logit = self.step(latent, action)
         policy_logits, value_logits = self.predict(latent)
         return NetworkOutput(latent, reward_logits, value_logits, policy_logits, turn_logit)
@@ -175,15 +190,20 @@ class MuZeroNetwork(nn.Module, ABC):
         return self.reward(latent, output.reward_logits) + discount * value
 
     def unroll(self, observation: Tensor, action: Tensor) -> Unrolled:
-        """Observations `[B, *O]` and actions `[K, B]` or `[K, B, D]` -> the answer along the way, for training.
+        """Unrolls the model for training, from observations `[B, *O]` along `K` actions.
 
-        f runs once over all steps. Gradients are halved on the way from a dynamics call into the latent before it, and
-        only there. Batch norms want it to be inside of `shared_statistics`.
+        Prediction runs once, on all steps together. Gradients are halved where they flow from a
+        dynamics call into its input, and nowhere else. With BatchNorm, call this within
+        `shared_statistics`.
+
+        Args:
+            observation: `[B, *O]` observations at the roots.
+            action: `[K, B]`, or `[K, B, D]` if continuous or multi-discrete.
         """
-        return self._walk(self.represent(observation), action, self.step)
+        return self._unroll_from(self.represent(observation), action, self.step)
 
-    def _walk(self, latent: Tensor, choices: Iterable[Any], step: Step) -> Unrolled:
-        """What follows a latent `[B, *L]` by one choice after the other, `step` being g."""
+    def _unroll_from(self, latent: Tensor, choices: Iterable[Any], step: Step) -> Unrolled:
+        """Applies the dynamics `step` to `latent` once for each choice, then predicts."""
         latents, rewards, turns = [latent], [], []
         for choice in choices:
             latent, reward_logits, turn_logit = step(self.halved(latent), choice)
@@ -191,7 +211,7 @@ class MuZeroNetwork(nn.Module, ABC):
             rewards.append(reward_logits)
             if turn_logit is not None:
                 turns.append(turn_logit)
-        joined = torch.cat(latents)  # keeps channels last, which a stack does not
+        joined = torch.cat(latents)  # unlike stack, cat preserves the channels-last format
         policy_logits, value_logits = self.predict(joined)
         steps = len(latents), len(latent)
         return Unrolled(
@@ -203,13 +223,16 @@ class MuZeroNetwork(nn.Module, ABC):
         )
 
     def prepare_inference(self) -> None:
-        """Fold what can be folded, for good: the network gives the same answers in eval mode and cannot be trained."""
+        """Folds BatchNorm into the preceding layers, in place.
+
+        The outputs in eval mode stay the same, but the network can no longer be trained.
+        """
         for module in self.modules():
             if isinstance(module, ConvNorm):
                 module.fold()
 
     def num_parameters(self) -> int:
-        """Number of trained parameters."""
+        """Returns the number of trainable parameters."""
         return sum(p.numel() for p in self.parameters() if p.requires_grad)
 
     @property

@@ -1,9 +1,10 @@
-"""Layers over actions that are tuples of choices, so that actions which share a choice share what is learned of it.
+"""Layers for factored actions, in which actions that share a choice also share parameters.
 
-An action number is read in mixed radix, the first factor most significant: with the factors (2, 26, 26) of OpenSpiel's
-backgammon, action `a` is the order `a // 676`, and the points `a // 26 % 26` and `a % 26` of two checkers.
+An action index is read in mixed radix, with the first factor most significant. OpenSpiel's
+backgammon has the factors (2, 26, 26): action `a` consists of the dice order `a // 676` and the
+points `a // 26 % 26` and `a % 26` of two checkers.
 
-Letters: `B` positions, `A` actions, `F` the sum of the factors, `W` columns.
+Shapes: `B` batch size, `A` actions, `F` sum of the factors, `W` embedding size.
 """
 
 from math import prod
@@ -14,15 +15,15 @@ from torch.nn import functional as F
 
 
 def choices_of(num_actions: int, factors: tuple[int, ...]) -> Tensor:
-    """`[A, F]` the choices of every action: a one for each factor.
+    """Returns the `[A, F]` concatenated one-hot encodings of each action's choices.
 
     Raises:
-        ValueError: The product of the factors is not the number of actions.
+        ValueError: If the product of the factors is not the number of actions.
     """
     if prod(factors) != num_actions:
         raise ValueError(
-            f"action_factors={factors} make {prod(factors)} actions, and there are {num_actions}; "
-            "leave them empty, or let their product be the number of actions"
+            f"action_factors={factors} make {prod(factors)} actions, but there are "
+            f"{num_actions}; leave them empty, or make their product the number of actions"
         )
     rest = torch.arange(num_actions)
     columns: list[Tensor] = []
@@ -33,9 +34,10 @@ def choices_of(num_actions: int, factors: tuple[int, ...]) -> Tensor:
 
 
 class FactoredRows(nn.Module):
-    """A row per action, as `nn.Embedding` has them: the sum of a row for each of its choices and one of its own.
+    """Action embedding that sums a vector for the action and one for each of its choices.
 
-    The own rows begin at 0; `init_rows` draws those of the choices.
+    The per-action vectors (`own`) start at 0. `init_rows` initializes the per-choice vectors
+    (`shared`).
     """
 
     choices: Tensor
@@ -49,18 +51,18 @@ class FactoredRows(nn.Module):
 
     @property
     def weight(self) -> Tensor:
-        """`[A, W]` all rows."""
+        """The `[A, W]` embedding table, as in `nn.Embedding`."""
         return torch.addmm(self.own, self.choices, self.shared)
 
     def forward(self, action: Tensor) -> Tensor:
-        """Actions `[B]` (int64) -> rows `[B, W]`."""
+        """Embeds actions `[B]` (int64) as `[B, W]`."""
         return torch.addmm(F.embedding(action, self.own), self.choices[action], self.shared)
 
 
 class FactoredLinear(nn.Linear):
-    """A linear layer whose first `A` outputs belong to actions: to each is added what its choices say.
+    """Linear layer whose first `A` outputs are action logits, with shared weights per choice.
 
-    `weight` and `bias` are those of the own outputs; `whole_weight` is the layer's as it acts.
+    `weight` and `bias` hold only the per-output part. `whole_weight` includes the shared part.
     """
 
     choices: Tensor
@@ -74,25 +76,25 @@ class FactoredLinear(nn.Linear):
         self.shared = nn.Parameter(torch.zeros(sum(factors), num_inputs))
 
     def whole_weight(self) -> Tensor:
-        """`[A + ..., inputs]` the matrix that the layer multiplies by."""
+        """Returns the effective weight matrix `[outputs, inputs]`."""
         return torch.addmm(self.weight, self.choices, self.shared)
 
     def forward(self, x: Tensor) -> Tensor:
-        """`[B, inputs]` -> `[B, outputs]`."""
+        """Maps `[B, inputs]` to `[B, outputs]`."""
         return F.linear(x, self.whole_weight(), self.bias)
 
 
 def action_rows(
     num_actions: int, num_columns: int, factors: tuple[int, ...]
 ) -> nn.Embedding | FactoredRows:
-    """A row per action, shared along `factors` where there are any."""
+    """Returns an action embedding, which is factored unless `factors` is empty."""
     if factors:
         return FactoredRows(num_actions, num_columns, factors)
     return nn.Embedding(num_actions, num_columns)
 
 
 def init_rows(rows: nn.Embedding | nn.Linear | FactoredRows, std: float) -> None:
-    """Draw rows of deviation `std`."""
+    """Initializes an embedding so that its vectors have standard deviation `std`."""
     if isinstance(rows, FactoredRows):
         nn.init.normal_(rows.shared, std=std / rows.num_factors**0.5)
     else:
@@ -101,7 +103,7 @@ def init_rows(rows: nn.Embedding | nn.Linear | FactoredRows, std: float) -> None
 
 @torch.no_grad()
 def scale_rows(rows: nn.Embedding | nn.Linear | FactoredRows, scale: Tensor) -> None:
-    """Multiply the columns of all rows by `scale` `[W]`, in place."""
+    """Multiplies every vector of an embedding by `scale` `[W]`, in place."""
     if isinstance(rows, nn.Linear):
         rows.weight.mul_(scale[:, None])
     else:
@@ -113,12 +115,12 @@ def scale_rows(rows: nn.Embedding | nn.Linear | FactoredRows, scale: Tensor) -> 
 def action_outputs(
     num_inputs: int, num_outputs: int, num_actions: int, factors: tuple[int, ...]
 ) -> nn.Linear:
-    """A linear layer whose first outputs are `num_actions` logits, shared along `factors` where there are any."""
+    """Returns a linear layer that starts with the action logits, factored if there are factors."""
     if factors:
         return FactoredLinear(num_inputs, num_outputs, num_actions, factors)
     return nn.Linear(num_inputs, num_outputs)
 
 
 def weight_of(layer: nn.Linear) -> Tensor:
-    """The matrix that a layer multiplies by, factored or not."""
+    """Returns the effective weight matrix of a plain or factored linear layer."""
     return layer.whole_weight() if isinstance(layer, FactoredLinear) else layer.weight

@@ -1,4 +1,7 @@
-"""Parts that networks are built from. Letters: `B` positions, `A` actions, `C` channels, `H` and `W` of the latent."""
+"""Building blocks of the networks.
+
+Shapes: `B` batch size, `A` actions, `D` action dimensions, `C` channels, `H, W` latent image size.
+"""
 
 import math
 from abc import ABC, abstractmethod
@@ -14,13 +17,14 @@ MIN_LATENT_RANGE = 1e-5
 """Lower bound on the range by which `scale_latent` divides."""
 
 MAX_ONE_HOT_ACTIONS = 64
-"""Largest number of actions, and of move types per square, that gets one plane each."""
+"""Largest number of actions that get one plane each. Move types may be twice as many."""
 
 
 def scale_latent(latent: Tensor) -> Tensor:
-    """Scale each position of `[B, L]` or `[B, C, H, W]` to [0, 1] by its own min and max (MuZero, appendix G).
+    """Min-max scales each latent state of a batch to [0, 1] (MuZero, appendix G).
 
-    Planes are scaled together, so that the ratio of two channels survives. A constant latent becomes 0.
+    All channels are scaled together, which preserves their relative sizes. A constant latent
+    becomes 0.
     """
     dims = tuple(range(1, latent.dim()))
     low = latent.amin(dims, keepdim=True)
@@ -37,13 +41,17 @@ class LatentScaling(nn.Module):
 
 
 def halve_gradient(latent: Tensor) -> Tensor:
-    """The same numbers, through which half of the gradient flows back (MuZero, appendix G)."""
-    # One node of the graph. A hook on the latent itself would halve what the heads of this step send back as well.
+    """Returns `latent` unchanged, with its gradient scaled by 1/2 (MuZero, appendix G)."""
+    # This adds a single autograd node. A hook on the latent itself would also halve the gradients
+    # from this step's heads.
     return torch.lerp(latent.detach(), latent, 0.5)
 
 
 def zero_init(layer: nn.Linear, num_outputs: int | None = None) -> nn.Linear:
-    """Zero the weights of the last `num_outputs` outputs (default all), so that a head starts by reading 0."""
+    """Zeroes the weights and biases of the last `num_outputs` outputs (by default, of all).
+
+    A value or reward head then starts at 0, and a policy head starts uniform. Returns `layer`.
+    """
     first = 0 if num_outputs is None else layer.out_features - num_outputs
     with torch.no_grad():
         layer.weight[first:] = 0.0
@@ -52,17 +60,17 @@ def zero_init(layer: nn.Linear, num_outputs: int | None = None) -> nn.Linear:
 
 
 def make_norm(kind: str, num_channels: int) -> nn.Module:
-    """A norm over `[B, C, H, W]`: `batch`, `group` (no batch statistics) or `none`."""
+    """Returns a normalization layer for `[B, C, H, W]`: `batch`, `group` or `none`."""
     if kind == "group":
         return nn.GroupNorm(math.gcd(num_channels, 8), num_channels)
     return StepNorm2d(num_channels) if kind == "batch" else nn.Identity()
 
 
 class ConvNorm(nn.Module):
-    """A convolution and its norm, which `fold` turns into one convolution for inference.
+    """A convolution followed by normalization. `fold` merges the two for inference.
 
     Args:
-        padding: Zeros above and below, left and right; None takes `kernel // 2`.
+        padding: Vertical and horizontal zero padding. Defaults to `kernel // 2`.
     """
 
     def __init__(
@@ -76,7 +84,7 @@ class ConvNorm(nn.Module):
     ):
         super().__init__()
         around = kernel // 2 if padding is None else padding
-        # A bias in front of a norm is subtracted again.
+        # The normalization layer has its own bias.
         self.conv = nn.Conv2d(
             num_inputs, num_outputs, kernel, stride, padding=around, bias=norm == "none"
         )
@@ -84,15 +92,15 @@ class ConvNorm(nn.Module):
         self.norm = make_norm(norm, num_outputs)
 
     def forward(self, x: Tensor) -> Tensor:
-        """`[B, C_in, H, W]` -> `[B, C_out, H / stride, W / stride]`."""
+        """Maps `[B, C_in, H, W]` to `[B, C_out, H / stride, W / stride]`."""
         return self.norm(self.conv(x))
 
     def activated(self, x: Tensor, skip: Tensor | None = None) -> Tensor:
-        """`relu(self(x) + skip)`."""
+        """Computes `relu(self(x) + skip)`."""
         return norm_relu(self.norm, self.conv(x), skip)
 
     def fold(self) -> None:
-        """Move the batch norm's running statistics into the convolution, for good. Other norms stay as they are."""
+        """Folds BatchNorm into the convolution, in place. Other normalizations are kept."""
         if not isinstance(self.norm, nn.BatchNorm2d):
             return
         weight, bias = folded(self.conv, self.norm)
@@ -105,7 +113,7 @@ class ConvNorm(nn.Module):
 def folded(
     layer: nn.Conv2d | nn.Linear, norm: nn.BatchNorm2d | nn.BatchNorm1d
 ) -> tuple[Tensor, Tensor]:
-    """Weight and bias of the one layer that does what `layer` and then `norm` do in eval mode."""
+    """Returns the weight and bias of a layer equal to `layer` followed by `norm` in eval mode."""
     assert norm.running_mean is not None
     scale = norm_scale(norm)
     bias = norm.bias - norm.running_mean * scale
@@ -115,13 +123,13 @@ def folded(
 
 
 def norm_scale(norm: nn.BatchNorm2d | nn.BatchNorm1d) -> Tensor:
-    """`[C]` what a norm multiplies each channel by in eval mode."""
+    """Returns the factors `[C]` that a BatchNorm layer applies in eval mode."""
     assert norm.running_var is not None
     return norm.weight * torch.rsqrt(norm.running_var + norm.eps)
 
 
 class ResidualBlock(nn.Module):
-    """`relu(x + branch(x))`, a branch of two 3x3 convolutions."""
+    """Computes `relu(x + branch(x))`, where the branch has two 3x3 convolutions."""
 
     def __init__(self, num_channels: int, norm: str):
         super().__init__()
@@ -129,15 +137,15 @@ class ResidualBlock(nn.Module):
         self.second = ConvNorm(num_channels, num_channels, 3, norm)
 
     def forward(self, x: Tensor) -> Tensor:
-        """`[B, C, H, W]` -> the same shape; the identity where `x >= 0` and the branch gives 0."""
+        """Applies the block to `[B, C, H, W]`, keeping the shape."""
         return self.second.activated(self.first.activated(x), skip=x)
 
 
 class Planes(nn.Module, ABC):
-    """Actions as planes for a convolution.
+    """Encodes actions as feature planes for a convolution.
 
     Args:
-        shape: `(H, W)`.
+        shape: `(H, W)` of a plane.
     """
 
     num_planes: int
@@ -148,15 +156,15 @@ class Planes(nn.Module, ABC):
 
     @abstractmethod
     def squares(self, action: Tensor) -> Tensor:
-        """Actions `[B]` (int64) or `[B, D]` -> what stands on each square, `[B, H W, num_planes]`."""
+        """Encodes actions `[B]` (int64) or `[B, D]` by square, as `[B, H W, num_planes]`."""
 
     def forward(self, action: Tensor) -> Tensor:
-        """Actions `[B]` (int64) or `[B, D]` -> planes `[B, num_planes, H, W]`, channels last in memory."""
+        """Encodes actions as channels-last planes `[B, num_planes, H, W]`."""
         return self._to_image(self.squares(action))
 
     def append_to(self, latent: Tensor, action: Tensor) -> Tensor:
-        """Latents `[B, C, H, W]` -> `[B, C + num_planes, H, W]`, channels last in memory."""
-        # A concatenation along the channels themselves would fall back to channels first.
+        """Appends the action planes to latents, giving channels-last `[B, C + planes, H, W]`."""
+        # Concatenating along the channel axis would return a channels-first tensor.
         squares = latent.permute(0, 2, 3, 1).flatten(1, 2)
         return self._to_image(torch.cat((squares, self.squares(action).to(latent.dtype)), 2))
 
@@ -165,13 +173,17 @@ class Planes(nn.Module, ABC):
 
 
 class ActionPlanes(Planes):
-    """Actions that are numbered, as planes of zeros and ones; two different actions differ by 1 somewhere.
+    """Encodes discrete actions as binary planes, with a different encoding for each action.
 
-    On a board that keeps its size (`board` true), with `H x W` squares, an action is drawn where it is played:
-    `A = H W` marks the square, `A = H W + 1` too with an empty plane for the pass, `A = W` marks the column,
-    `A = n H W` marks the square and switches on one of `n` planes for the kind of move (square-major, as in
-    OpenSpiel's chess and breakthrough). Any other action switches on a constant plane for each of its choices, where it has
-    `factors`, or else a plane of its own or, if there are more than 64, one for each of its two digits.
+    If the latent has the size of the board (`board=True`), an action marks where it is played:
+
+    - `A = H W` marks the square. So does `A = H W + 1`, with an empty plane for the pass.
+    - `A = W` marks the column.
+    - `A = n H W` marks the square and sets one of `n` planes for the move type. Actions are
+      square-major, as in OpenSpiel's chess and breakthrough.
+
+    Otherwise an action sets constant planes: one per choice if it has `factors`, a single one if
+    there are at most 64 actions, and else one for each of its two digits in base `ceil(sqrt(A))`.
     """
 
     square: Tensor
@@ -208,11 +220,12 @@ class ActionPlanes(Planes):
             digits = (F.one_hot(actions // base, base), F.one_hot(actions % base, base))
             switches = torch.cat(digits, 1).float()
         self.num_planes = square.shape[1] + switches.shape[1]
-        # Channels last, `[A, H W, planes]`; of three axes, so that `Module.to(memory_format=...)` leaves them alone.
+        # The layout is channels-last, `[A, H W, planes]`. With three axes, the buffers are not
+        # affected by `Module.to(memory_format=...)`.
         self.register_buffer("square", square.mT.contiguous(), persistent=False)
         self.register_buffer("switches", switches[:, None], persistent=False)
 
     def squares(self, action: Tensor) -> Tensor:
-        """See `Planes.squares`."""
+        """Encodes actions `[B]` (int64) by square, as `[B, H W, num_planes]`."""
         square = self.square[action]
         return torch.cat((square, self.switches[action].expand(-1, square.shape[1], -1)), 2)

@@ -1,4 +1,7 @@
-"""Fully connected networks. Letters: `B` positions, `A` actions, `L` latent size, `S` atoms, `*O` observation shape."""
+"""Fully connected networks.
+
+Shapes: `B` batch size, `L` latent size, `*O` observation shape.
+"""
 
 from collections.abc import Sequence
 from itertools import pairwise
@@ -18,11 +21,11 @@ from muzero.network.support import Support
 from muzero.network.towers import LeanStem
 
 ACTION_SCALE = 0.5
-"""Deviation of an action's initial row: as loud as a latent of 64 units in [0, 1]."""
+"""Initial standard deviation of action embeddings, to match a latent of 64 units in [0, 1]."""
 
 
 class Trunk(nn.Module):
-    """Hidden layers with a norm and ReLU, whose first takes an offset per position.
+    """Hidden layers with normalization and ReLU. The first can add a per-sample offset.
 
     Args:
         norm: `batch` or `none`.
@@ -31,7 +34,7 @@ class Trunk(nn.Module):
     def __init__(self, num_inputs: int, hidden_sizes: Sequence[int], norm: str = "none"):
         super().__init__()
         self.num_inputs = num_inputs
-        # A bias in front of a norm is subtracted again.
+        # The normalization layer has its own bias.
         self.layers = nn.ModuleList(
             nn.Linear(*pair, bias=norm == "none") for pair in pairwise([num_inputs, *hidden_sizes])
         )
@@ -40,7 +43,7 @@ class Trunk(nn.Module):
         )
 
     def forward(self, x: Tensor, offset: Tensor | None = None) -> Tensor:
-        """`[B, num_inputs]` and offset `[B, hidden_sizes[0]]` -> `[B, hidden_sizes[-1]]`."""
+        """Maps `[B, num_inputs]` and an offset `[B, hidden_sizes[0]]` to the last hidden layer."""
         for layer, norm in zip(self.layers, self.norms, strict=True):
             x = layer(x)
             if offset is not None:
@@ -53,7 +56,7 @@ class Trunk(nn.Module):
         return norm_relu(norm, x)
 
     def fold(self, rows: nn.Embedding | nn.Linear | FactoredRows | None = None) -> None:
-        """Move the norms' running statistics into the layers, and into the `rows` that offsets are taken from, for good."""
+        """Folds BatchNorm, in place, into the layers and the embedding `rows` of the offsets."""
         for index, norm in enumerate(self.norms):
             if not isinstance(norm, StepNorm1d):
                 continue
@@ -68,16 +71,18 @@ class Trunk(nn.Module):
 
 
 class MLPFunctions(MuZeroNetwork):
-    """h, g and f of a fully connected network, a trunk and an output layer each.
+    """Base of the MLP networks: h, g and f each consist of a trunk and an output layer.
 
-    The output layer of g gives the next latent, the reward and, where there is one, the turn; that of f policy and
-    value: one matrix product for all heads of a function.
+    All heads of a function share one matrix multiplication. The output of g holds the next latent
+    state, the reward logits and any turn logit. The output of f holds the policy and value logits.
 
-    Subclasses add what leads from latent to latent, then g and f: a seed means the same weights as long as they are drawn in this order.
+    Subclasses create their own layers and then call `add_dynamics_and_prediction`. Keep this order,
+    because it determines which initial weights a seed gives.
 
     Args:
-        num_channels: Of convolutions in front of h, which shrink pictures by the factor `downsample`; 0 has none.
-        global_pooling: Use a `PooledStem` with `num_channels` channels instead of them.
+        num_channels: Channels of a convolutional encoder before h, or 0 for none.
+        downsample: Factor by which that encoder shrinks images.
+        global_pooling: Whether the encoder is a `PooledStem` instead of a `LeanStem`.
     """
 
     def __init__(
@@ -105,7 +110,7 @@ class MLPFunctions(MuZeroNetwork):
             else:
                 self.stem = LeanStem(num_planes, num_channels, shape, downsample, norm)
                 num_inputs = num_channels * prod(-(-side // downsample) for side in shape)
-            # Twice as fast on a CPU.
+            # Channels-last convolutions are twice as fast on a CPU.
             self.stem.to(memory_format=torch.channels_last)  # type: ignore[call-overload]
         self.value_support = value_support
         self.reward_support = reward_support
@@ -117,7 +122,7 @@ class MLPFunctions(MuZeroNetwork):
         self.representation_output = nn.Linear(hidden_sizes[-1], latent_size)
 
     def add_dynamics_and_prediction(self) -> None:
-        """Make g and f."""
+        """Creates the layers of g and f."""
         spec, (latent_size,), width = self.spec, self.latent_shape, self.hidden_sizes[-1]
         self.dynamics_splits = [latent_size, self.reward_support.size, int(spec.has_turn_head)]
         self.dynamics = self.trunk()
@@ -133,58 +138,60 @@ class MLPFunctions(MuZeroNetwork):
         )
 
     def trunk(self) -> Trunk:
-        """A new one that reads latents."""
+        """Returns a new trunk that takes latent states."""
         return Trunk(self.latent_shape[0], self.hidden_sizes, self.norm)
 
     def represent(self, observation: Tensor) -> Tensor:
-        """`[B, *O]` of any dtype -> latent `[B, L]`."""
+        """Maps observations `[B, *O]` of any dtype to latent states `[B, L]`."""
         x = self.features(observation)
         return self.scale_latent(self.representation_output(self.representation(x)))
 
-    def follow(self, latent: Tensor, offset: Tensor) -> tuple[Tensor, Tensor, Tensor | None]:
-        """g: see `MuZeroNetwork.step`; `offset` `[B, hidden]` is what the choice adds to the first layer."""
+    def apply_dynamics(
+        self, latent: Tensor, offset: Tensor
+    ) -> tuple[Tensor, Tensor, Tensor | None]:
+        """Applies g, given the embedding `offset` `[B, hidden]` of an action or chance code."""
         outputs = self.dynamics_output(self.dynamics(latent, offset))
-        following, reward_logits, turn_logit = torch.split(outputs, self.dynamics_splits, dim=1)
+        next_latent, reward_logits, turn_logit = torch.split(outputs, self.dynamics_splits, dim=1)
         if self.residual_dynamics:
-            following = following + latent
+            next_latent = next_latent + latent
         turn = turn_logit.squeeze(1) if self.spec.has_turn_head else None
-        return self.scale_latent(following), reward_logits, turn
+        return self.scale_latent(next_latent), reward_logits, turn
 
     def predict(self, latent: Tensor) -> tuple[Tensor, Tensor]:
-        """See `MuZeroNetwork.predict`."""
+        """Returns the policy and value logits of latent states `[B, L]`."""
         outputs = self.prediction_output(self.prediction(latent))
         policy_logits, value_logits = torch.split(outputs, self.prediction_splits, dim=1)
         return read_policy(self.spec.actions, policy_logits), value_logits
 
     def prepare_inference(self) -> None:
-        """See `MuZeroNetwork.prepare_inference`."""
+        """Folds BatchNorm into the convolutions and linear layers, in place."""
         super().prepare_inference()
         for module in self.modules():
             if isinstance(module, Trunk):
                 module.fold()
 
     def features(self, observation: Tensor) -> Tensor:
-        """`[B, *O]` of any dtype -> what the representation's trunk reads: flat and scaled `[B, O]`."""
+        """Returns the flat, scaled input of the representation trunk, encoding any image."""
         dtype = self.dynamics_output.weight.dtype
         if self.stem is None:
             return self.scaled(observation.flatten(1), dtype)
-        # Pixels are put in order while they are bytes, and scaled in place: memory is what takes the time here.
+        # This is memory-bound, so reorder the pixels while they are bytes and scale in place.
         pixels = observation.to(memory_format=torch.channels_last)
         x = pixels.to(dtype, copy=True).mul_(self.spec.observation_scale)
-        # Channels last all the way, whose flat form is no copy.
+        # Flattening in channels-last order needs no copy.
         return self.stem(x).permute(0, 2, 3, 1).flatten(1)
 
 
 class MLPNetwork(MLPFunctions):
-    """Fully connected functions, g by an action.
+    """Fully connected MuZero network with deterministic dynamics.
 
     Args:
-        options: Of `MLPFunctions`.
+        options: Arguments of `MLPFunctions`.
     """
 
     def __init__(self, spec: NetworkSpec, **options: Any):
         super().__init__(spec, **options)
-        # A row per action, added to the first layer: its product with a one-hot action, without the zeros.
+        # Adding an embedding to the first layer is equivalent to a one-hot input, and cheaper.
         self.action: nn.Embedding | FactoredRows | RowInput
         if spec.actions.is_row:
             self.action = RowInput(spec.actions, self.hidden_sizes[0])
@@ -195,10 +202,10 @@ class MLPNetwork(MLPFunctions):
         self.add_dynamics_and_prediction()
 
     def step(self, latent: Tensor, action: Tensor) -> tuple[Tensor, Tensor, Tensor | None]:
-        """See `MuZeroNetwork.step`."""
-        return self.follow(latent, self.action(action))
+        """Returns the next latent states, the reward logits and any turn logits."""
+        return self.apply_dynamics(latent, self.action(action))
 
     def prepare_inference(self) -> None:
-        """See `MuZeroNetwork.prepare_inference`."""
+        """Folds BatchNorm into the layers and the action embedding, in place."""
         self.dynamics.fold(self.action)
         super().prepare_inference()

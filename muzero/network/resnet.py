@@ -1,4 +1,8 @@
-"""Convolutional residual networks. Letters: `B` positions, `A` actions, `C, H, W` latent, `S` atoms."""
+"""Convolutional residual networks.
+
+Shapes: `B` batch size, `A` actions, `D` action dimensions, `C, H, W` latent shape, `*O` observation
+shape.
+"""
 
 import math
 from typing import Any
@@ -14,13 +18,14 @@ from muzero.network.support import Support
 from muzero.network.towers import Towers
 
 MAX_TABLE_SIZE = 2**22
-"""Largest number of floats in a table of actions for inference."""
+"""Largest number of floats in the action table that `prepare_inference` precomputes."""
 
 
 class ResNetFunctions(MuZeroNetwork):
-    """h, g and f of a residual network, whose latent keeps the board's (or the shrunk image's) height and width.
+    """Base of the residual networks. A latent has the size of the board or downsampled image.
 
-    Subclasses add g and f behind what they have besides: a seed means the same weights as long as they are drawn in this order.
+    Subclasses create their own layers and then call `add_dynamics_and_prediction`. Keep this order,
+    because it determines which initial weights a seed gives.
     """
 
     latent_shape: tuple[int, int, int]
@@ -46,43 +51,44 @@ class ResNetFunctions(MuZeroNetwork):
     def add_dynamics_and_prediction(
         self, towers: Towers, num_planes: int, num_dynamics_blocks: int
     ) -> None:
-        """Make g, which reads so many planes beside the latent, and f."""
+        """Creates the layers of g, which takes a latent and `num_planes` more planes, and of f."""
         self.dynamics_input = towers.entry(num_planes)
         self.dynamics_blocks = towers.blocks(num_dynamics_blocks)
-        # The turn stands behind the reward.
+        # The turn logit follows the reward logits.
         self.reward_head = towers.head(self.reward_support.size + self.spec.has_turn_head)
         self.policy_head = towers.head(self.spec.num_actions)
         self.value_head = towers.head(self.value_support.size)
 
     def represent(self, observation: Tensor) -> Tensor:
-        """`[B, *O]` of any dtype -> latent `[B, C, H, W]`."""
+        """Maps observations `[B, *O]` of any dtype to latent states `[B, C, H, W]`."""
         x = self.scaled(observation, self.dynamics_input.conv.weight.dtype)
         return self.scale_latent(self.representation(x))
 
     def read_state(self, x: Tensor) -> tuple[Tensor, Tensor, Tensor | None]:
-        """What g gives, see `MuZeroNetwork.step`, from the next state `[B, C, H, W]` before it is scaled."""
+        """Returns the outputs of `step`, given the unscaled next state `[B, C, H, W]`."""
         outputs = self.reward_head(x)
         if not self.spec.has_turn_head:
             return self.scale_latent(x), outputs, None
         return self.scale_latent(x), outputs[:, :-1], outputs[:, -1]
 
     def predict(self, latent: Tensor) -> tuple[Tensor, Tensor]:
-        """See `MuZeroNetwork.predict`."""
+        """Returns the policy and value logits of latent states `[B, C, H, W]`."""
         policy = read_policy(self.spec.actions, self.policy_head(latent))
         return policy, self.value_head(latent)
 
 
 class ResNetNetwork(ResNetFunctions):
-    """Residual towers, g by an action.
+    """Residual MuZero network with deterministic dynamics.
 
     Args:
-        options: Of `ResNetFunctions`.
+        options: Arguments of `ResNetFunctions`.
     """
 
     action_table: Tensor | None
-    """`[A, H W, C]` what the action planes add to the first convolution of g; None while training.
+    """`[A, H W, C]` contribution of each action to the first convolution of g. None in training.
 
-    Where actions are rows of numbers, what each plane adds at height 1, and last what is added whatever the action.
+    For continuous or multi-discrete actions, it has one entry for each action plane set to 1,
+    followed by the bias.
     """
 
     def __init__(
@@ -93,11 +99,11 @@ class ResNetNetwork(ResNetFunctions):
         self.register_buffer("action_table", None, persistent=False)
 
     def step(self, latent: Tensor, action: Tensor) -> tuple[Tensor, Tensor, Tensor | None]:
-        """See `MuZeroNetwork.step`."""
+        """Returns the next latent states, the reward logits and any turn logits."""
         return self.read_state(self.transition(latent, action))
 
     def transition(self, latent: Tensor, action: Tensor) -> Tensor:
-        """The state behind an action `[B, C, H, W]`, before it is scaled."""
+        """Returns the unscaled state `[B, C, H, W]` after an action."""
         if self.action_table is None:
             x = self.dynamics_input.activated(self.action_planes.append_to(latent, action), latent)
         else:
@@ -107,7 +113,7 @@ class ResNetNetwork(ResNetFunctions):
         return state
 
     def added_by(self, action: Tensor) -> Tensor:
-        """Actions `[B]` or `[B, D]` -> what they add to the first convolution of g, `[B, H W, C]`, by the table for inference."""
+        """Returns the contribution `[B, H W, C]` of actions `[B]` or `[B, D]` from the table."""
         table = self.action_table
         assert table is not None
         if isinstance(self.action_planes, ActionPlanes):
@@ -118,14 +124,14 @@ class ResNetNetwork(ResNetFunctions):
 
     @torch.no_grad()
     def prepare_inference(self) -> None:
-        """Fold norms, and tabulate what an action adds to the first convolution of g, which then reads the latent only."""
+        """Folds BatchNorm and precomputes `action_table`, so that g convolves only the latent."""
         super().prepare_inference()
         if isinstance(self.dynamics_input.norm, nn.GroupNorm):
             return
         if self.spec.num_actions * math.prod(self.latent_shape) > MAX_TABLE_SIZE:
             return
         conv = self.dynamics_input.conv
-        assert conv.bias is not None  # no norm, or a folded one
+        assert conv.bias is not None  # there is no normalization, or it has been folded
         latent_weight, action_weight = conv.weight.split(
             [conv.out_channels, self.action_planes.num_planes], 1
         )
@@ -135,8 +141,8 @@ class ResNetNetwork(ResNetFunctions):
             table = F.conv2d(planes.to(dtype), action_weight, conv.bias, padding=1)
         else:
             count = self.action_planes.num_planes
-            each_alone = torch.eye(count + 1, count, device=device, dtype=dtype)
-            planes = each_alone[..., None, None].expand(-1, -1, *self.latent_shape[1:])
+            one_hot = torch.eye(count + 1, count, device=device, dtype=dtype)
+            planes = one_hot[..., None, None].expand(-1, -1, *self.latent_shape[1:])
             table = F.conv2d(planes, action_weight, padding=1)
             table[-1] += conv.bias[:, None, None]
         self.action_table = table.flatten(2).mT.contiguous()

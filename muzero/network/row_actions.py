@@ -1,6 +1,10 @@
-"""Networks for actions that are rows of numbers: what dynamics read of them, and what a policy's numbers mean.
+"""Network inputs and policies for vector actions, which are continuous or multi-discrete.
 
-Letters: `B` positions, `D` numbers of an action, `P` numbers of a policy, `W` columns, `...` any axes.
+The code calls such an action a row (`ActionSpec.is_row`). A continuous policy is a diagonal
+Gaussian squashed by tanh. A multi-discrete policy has one categorical distribution per dimension.
+
+Shapes: `B` batch size, `D` action dimensions, `P` policy outputs, `K` sampled actions, `W`
+embedding size.
 """
 
 import math
@@ -14,17 +18,17 @@ from muzero.envs.actions import ActionSpec
 from muzero.network.layers import Planes
 
 LARGEST_MEAN = 3.0
-"""Of a coordinate before tanh, which takes it to 0.995 of the bound."""
+"""Bound on the Gaussian's mean. After tanh, it is 0.995 of the action bound."""
 LOWEST_LOG_STD, HIGHEST_LOG_STD = -3.0, 0.5
-"""A policy can neither collapse on a point, where its density has no end, nor on the bounds of the box."""
+"""Bounds that keep a policy from collapsing to a point or onto the action bounds."""
 SATURATION = 1e-6
-"""As `mcts.sampled_box` has it: sampled actions keep this distance from the bounds."""
+"""Minimum distance of sampled actions from the bounds, as in `mcts.sampled_box`."""
 _NODES, _WEIGHTS = np.polynomial.hermite_e.hermegauss(16)
 _LOG_2PI = math.log(2.0 * math.pi)
 
 
 class RowInput(nn.Linear):
-    """What an action adds to a layer of `W` units: a row for each choice, or for each coordinate in proportion."""
+    """Linear embedding of continuous actions, or of one-hot multi-discrete actions."""
 
     offsets: Tensor
 
@@ -35,46 +39,47 @@ class RowInput(nn.Linear):
         self.register_buffer("offsets", torch.from_numpy(first), persistent=False)
 
     def forward(self, action: Tensor) -> Tensor:
-        """Actions `[B, D]` -> `[B, W]`."""
+        """Embeds actions `[B, D]` as `[B, W]`."""
         if self.num_choices == 0:
             return F.linear(action.to(self.weight.dtype), self.weight)
         return F.embedding(action.long() + self.offsets, self.weight.t()).sum(1)
 
 
 class RowPlanes(Planes):
-    """A constant plane for each coordinate, as high as that is; or for each option of each choice, 1 or 0."""
+    """Encodes vector actions as constant planes: one per coordinate, or one-hot per choice."""
 
     def __init__(self, actions: ActionSpec, shape: tuple[int, int]):
         super().__init__(shape)
         self._choices, self.num_planes = actions.choices, num_inputs(actions)
 
     def heights(self, action: Tensor) -> Tensor:
-        """Actions `[B, D]` -> how high each plane is, `[B, num_planes]` float32."""
+        """Returns the value of each plane, float32 `[B, num_planes]`, for actions `[B, D]`."""
         if not self._choices:
             return action.float()
         columns = zip(action.long().unbind(1), self._choices, strict=True)
         return torch.cat([F.one_hot(column, count) for column, count in columns], 1).float()
 
     def squares(self, action: Tensor) -> Tensor:
-        """See `Planes.squares`."""
+        """Encodes actions `[B, D]` by square, as `[B, H W, num_planes]`."""
         return self.heights(action)[:, None].expand(-1, math.prod(self._shape), -1)
 
 
 def num_inputs(actions: ActionSpec) -> int:
-    """Numbers that say all of an action that is a row: its coordinates, or one for each option of each choice."""
+    """Returns the size of an encoded action: its coordinates, or the options of all choices."""
     return sum(actions.choices) or actions.num_coordinates
 
 
 def read_policy(actions: ActionSpec, outputs: Tensor) -> Tensor:
-    """The policy's numbers `[..., P]` of a head's outputs: logits as they are; mean and ln of the deviation within bounds.
+    """Converts the outputs `[..., P]` of a policy head into the policy's parameters.
 
-    Outputs of 0 are a policy that covers the box nearly evenly.
+    Logits are returned unchanged. The means and log standard deviations of a continuous policy are
+    bounded, and outputs of 0 give a nearly uniform policy.
     """
     if not actions.num_coordinates:
         return outputs
     mean, log_std = outputs.chunk(2, -1)
     span = HIGHEST_LOG_STD - LOWEST_LOG_STD
-    start = math.log(-LOWEST_LOG_STD / HIGHEST_LOG_STD)  # where the deviation is 1
+    start = math.log(-LOWEST_LOG_STD / HIGHEST_LOG_STD)  # an output of 0 gives a std of 1
     return torch.cat(
         (
             LARGEST_MEAN * torch.tanh(mean / LARGEST_MEAN),
@@ -85,7 +90,7 @@ def read_policy(actions: ActionSpec, outputs: Tensor) -> Tensor:
 
 
 def log_density(actions: ActionSpec, policy: Tensor, rows: Tensor) -> Tensor:
-    """`[..., K]` ln of the probability, or density, that the policy `[..., P]` gives to the actions `rows` `[..., K, D]`."""
+    """Returns the log probability or density `[..., K]` of the actions `rows` `[..., K, D]`."""
     policy = policy.unsqueeze(-2)
     if actions.choices:
         total = torch.zeros(rows.shape[:-1], device=rows.device)
@@ -97,12 +102,16 @@ def log_density(actions: ActionSpec, policy: Tensor, rows: Tensor) -> Tensor:
     squashed = rows.clamp(SATURATION - 1.0, 1.0 - SATURATION)
     scaled = (torch.atanh(squashed) - mean) * torch.exp(-log_std)
     normal = -0.5 * (scaled.square() + _LOG_2PI) - log_std
-    # The slope of tanh is a factor in each dimension, so its ln is summed over them.
+    # Change of variables for tanh, summed over the dimensions.
     return (normal - torch.log1p(-squashed.square())).sum(-1)
 
 
 def entropy(actions: ActionSpec, policy: Tensor) -> Tensor:
-    """`[...]` entropy of the policy `[..., P]`; in a box it is relative to the even one and never above 0."""
+    """Returns the entropy `[...]` of policies `[..., P]`.
+
+    For continuous actions it is relative to the uniform policy, so it is at most 0, and it is
+    computed by Gauss-Hermite quadrature.
+    """
     if not actions.num_coordinates:
         parts = policy.split(actions.choices, -1) if actions.choices else (policy,)
         logs = [F.log_softmax(logits, -1) for logits in parts]
@@ -112,8 +121,8 @@ def entropy(actions: ActionSpec, policy: Tensor) -> Tensor:
         torch.tensor(part, dtype=policy.dtype, device=policy.device)
         for part in (_NODES, _WEIGHTS / _WEIGHTS.sum())
     )
-    drawn = mean.unsqueeze(-1) + torch.exp(log_std).unsqueeze(-1) * node
+    pre_tanh = mean.unsqueeze(-1) + torch.exp(log_std).unsqueeze(-1) * node
     # ln(1 - tanh(u)^2), in a form that does not underflow.
-    log_slope = 2.0 * (math.log(2.0) - drawn - F.softplus(-2.0 * drawn))
+    log_slope = 2.0 * (math.log(2.0) - pre_tanh - F.softplus(-2.0 * pre_tanh))
     gaussian = log_std + 0.5 * (1.0 + _LOG_2PI)
     return (gaussian + (log_slope * weight).sum(-1) - math.log(2.0)).sum(-1)

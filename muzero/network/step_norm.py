@@ -1,6 +1,6 @@
-"""Batch norm for networks that are unrolled in training, and act with one set of statistics.
+"""BatchNorm that shares its statistics across the steps of an unroll.
 
-Letters: `n` rows of a call, `C` channels.
+Shapes: `n` batch size of a call, `C` channels.
 """
 
 from collections.abc import Iterator
@@ -13,13 +13,16 @@ from torch.nn.modules.batchnorm import _BatchNorm
 
 
 def _affine(x: Tensor, scale: Tensor, offset: Tensor) -> Tensor:
-    """`x[n, C, ...] * scale[C] + offset[C]`, in one pass, where a product and a sum would be two: as a batch norm of mean 0 and variance 1."""
+    """Computes `x[n, C, ...] * scale[C] + offset[C]` in one pass, with BatchNorm's kernel."""
     mean, variance = torch.zeros_like(scale), torch.ones_like(scale)
     return torch.batch_norm(x, scale, offset, mean, variance, False, 0.0, 0.0, False)
 
 
 class _Moments(torch.autograd.Function):
-    """`x[n, C, ...]` -> its mean and one over its deviation `[C]`, by the kernels of batch norm: those of `var_mean` take three times as long."""
+    """Computes the mean and inverse standard deviation `[C]` of `x` `[n, C, ...]`.
+
+    It uses BatchNorm's kernels, because `torch.var_mean` takes three times as long.
+    """
 
     @staticmethod
     def forward(ctx: Any, x: Tensor, eps: float) -> tuple[Tensor, Tensor]:
@@ -36,31 +39,32 @@ class _Moments(torch.autograd.Function):
 
 
 class _StepNorm(_BatchNorm):
-    """Batch norm whose statistics are made once in a training step, from the positions that the batch begins with.
+    """BatchNorm that computes its statistics once per training step, on its first call.
 
-    Plain batch norm takes those of every call. Along an unrolled batch the calls differ: the later ones see imagined states, and
-    more and more of what lies behind the end of a game. Those who act have one set of statistics for all calls, so they would act
-    with another network than the one that has learned; where games are short, with none that has learned anything.
+    Standard BatchNorm normalizes each unroll step separately in training, but has one set of
+    running statistics at inference. The steps differ: later ones see imagined states, and more and
+    more states past the end of a game. Actors would therefore use a different function from the
+    trained one, and in short games they would not benefit from training at all.
 
-    Outside of `shared_statistics` a call has its own, as in torch.
+    Outside of `shared_statistics`, this behaves like standard BatchNorm.
     """
 
     num_counted: int | None = None
-    """Rows that the statistics of this step are taken from, the first ones of the first call; None outside of `shared_statistics`."""
+    """Number of leading samples that give the statistics. None outside `shared_statistics`."""
     shared: tuple[Tensor, Tensor] | None = None
-    """Mean and one over the deviation `[C]`, once there are any."""
+    """This step's mean and inverse standard deviation `[C]`, once they are computed."""
 
     def begin_call(self) -> Tensor:
-        """Count a call that makes statistics; the share `[]` that they get in the running ones."""
+        """Counts a batch and returns its scalar weight in the running statistics."""
         assert self.num_batches_tracked is not None
         num_tracked = self.num_batches_tracked.add_(1)
-        # As torch has it: without a momentum the running statistics are the mean over the calls.
+        # As in PyTorch, a momentum of None gives a cumulative average.
         if self.momentum is None:
             return 1.0 / num_tracked.float()
         return torch.full_like(num_tracked, self.momentum, dtype=torch.float32)
 
     def forward(self, x: Tensor) -> Tensor:
-        """`[n, C, ...]` -> the same shape."""
+        """Normalizes `[n, C, ...]`."""
         if not self.training or self.num_counted is None:
             return super().forward(x)
         if self.shared is None:
@@ -72,37 +76,41 @@ class _StepNorm(_BatchNorm):
         return _affine(x, scale, self.bias - mean * scale)
 
     def share(self, counted: Tensor, mean: Tensor, inverse: Tensor) -> None:
-        """Keep the statistics of `counted` for this step's calls, and take them into the running ones."""
+        """Stores the statistics of `counted` for this step, and updates the running ones."""
         assert self.running_mean is not None and self.running_var is not None
         count = counted.numel() // counted.shape[1]
         if count < 2:
-            raise ValueError("batch norm needs more than one position: take a larger batch")
+            raise ValueError("BatchNorm needs more than one sample; increase learner.batch_size")
         with torch.no_grad():
-            share = self.begin_call().to(mean.dtype)
+            momentum = self.begin_call().to(mean.dtype)
             variance = inverse.pow(-2) - self.eps
-            self.running_mean.lerp_(mean, share)
-            self.running_var.lerp_(variance * (count / (count - 1)), share)
+            self.running_mean.lerp_(mean, momentum)
+            self.running_var.lerp_(variance * (count / (count - 1)), momentum)
         self.shared = mean, inverse
 
 
 class StepNorm1d(_StepNorm, nn.BatchNorm1d):
-    """For `[n, C]`."""
+    """BatchNorm for `[n, C]` that shares its statistics across unroll steps."""
 
 
 class StepNorm2d(_StepNorm, nn.BatchNorm2d):
-    """For `[n, C, H, W]`."""
+    """BatchNorm for `[n, C, H, W]` that shares its statistics across unroll steps."""
 
 
 def norm_relu(norm: nn.Module, x: Tensor, skip: Tensor | None = None) -> Tensor:
-    """`relu(norm(x) + skip)` of `[n, C, ...]`, with any norm or an identity; `x` may be overwritten."""
-    # In place: no layer in front needs its own output for the backward pass.
+    """Computes `relu(norm(x) + skip)` for `x` `[n, C, ...]`, which may be overwritten."""
+    # In-place operations are safe, because no preceding layer needs its output for backward.
     y: Tensor = norm(x)
     return (y if skip is None else y.add_(skip)).relu_()
 
 
 @contextmanager
 def shared_statistics(network: nn.Module, batch_size: int) -> Iterator[None]:
-    """Let all calls of a training step share the statistics of its first `batch_size` positions; one inside another changes nothing."""
+    """Makes each `StepNorm` layer use one set of statistics for all calls in this context.
+
+    They come from the first `batch_size` samples of the layer's first call. Nested contexts have no
+    further effect.
+    """
     norms = [module for module in network.modules() if isinstance(module, _StepNorm)]
     if not network.training or not norms or norms[0].num_counted is not None:
         yield

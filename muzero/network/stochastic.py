@@ -1,7 +1,7 @@
 """Networks with chance codes (Stochastic MuZero; Antonoglou et al., ICLR 2022).
 
-Letters: `B` positions, `A` actions, `M` chance codes, `S` atoms, `*O` observation shape, `*L` latent shape, `K` unrolled steps,
-`E` channels that the encoder is shown.
+Shapes: `B` batch size, `K` unroll steps, `M` chance codes, `S_v` value atoms, `E` input channels of
+the chance encoder, `*O` observation shape, `*L` latent shape.
 """
 
 from abc import abstractmethod
@@ -14,56 +14,66 @@ from muzero.network.base import ChanceUnrolled, MuZeroNetwork, NetworkSpec, Unro
 
 
 def num_encoder_channels(spec: NetworkSpec) -> int:
-    """`E`, channels or features that the encoder is shown; see `StochasticNetwork.encode`."""
+    """Returns the number `E` of channels or features that the chance encoder receives."""
     return len(spec.chance_channels) or 2 * spec.observation_shape[0]
 
 
 def nearest_code(embedding: Tensor) -> Tensor:
-    """Embeddings `[..., M]` -> the nearest code, one-hot, of the same shape; the lowest of several.
+    """Quantizes embeddings `[..., M]` to one-hot codes. Ties go to the lowest index.
 
-    The codebook is fixed: its entries are the unit vectors, so the nearest of them is that of the largest entry. The
-    gradient goes straight through: that of the code is taken for that of the embedding (VQ-VAE).
+    The codebook consists of the unit vectors, so the nearest code is that of the largest entry. The
+    gradient uses the straight-through estimator, as in VQ-VAE.
     """
     code = F.one_hot(embedding.argmax(-1), embedding.shape[-1]).to(embedding.dtype)
-    # The difference is 0 exactly, so the code stays exactly one-hot.
+    # The difference is exactly 0, so the code stays exactly one-hot.
     return code + (embedding - embedding.detach())
 
 
 class StochasticNetwork(MuZeroNetwork):
-    """h and f of MuZero, the afterstate dynamics phi and prediction psi, the dynamics g and the encoder e (section 4).
+    """Adds afterstate dynamics phi, afterstate prediction psi and a chance encoder e.
 
-    An action leads from a state to an afterstate, `as = phi(s, a)`; a code drawn from `sigma` leads on from there,
-    `s', r = g(as, c)`, where `sigma, Q = psi(as)`. States and afterstates have one shape. Which code a transition had, the
-    encoder tells: in training it sees what came.
+    An action leads from a state to an afterstate, `as = phi(s, a)`, with `sigma, Q = psi(as)`. A
+    chance code `c` sampled from `sigma` leads to the next state, `s', r = g(as, c)`. States and
+    afterstates have the same shape. In training, the encoder infers the code of each transition
+    from the next observation (section 4 of the paper).
     """
 
     num_chance_codes: int
-    """`M`."""
+    """Number of chance codes `M`."""
 
     @abstractmethod
     def afterstate(self, latent: Tensor, action: Tensor) -> Tensor:
-        """phi: latent `[B, *L]` and action `[B]` (int64) -> afterstate `[B, *L]`, scaled to [0, 1]."""
+        """Applies phi to latents `[B, *L]` and actions `[B]`. The result is scaled to [0, 1]."""
 
     @abstractmethod
     def predict_afterstate(self, afterstate: Tensor) -> tuple[Tensor, Tensor]:
-        """psi: afterstate `[B, *L]` -> chance logits `[B, M]` of sigma, value logits `[B, S_v]` of Q, seen by who acted."""
+        """Applies psi: returns chance logits `[B, M]` and value logits `[B, S_v]`.
+
+        The value Q is from the point of view of the player who acted.
+        """
 
     @abstractmethod
     def outcome(self, afterstate: Tensor, code: Tensor) -> tuple[Tensor, Tensor, Tensor | None]:
-        """g: afterstate `[B, *L]` and one-hot code `[B, M]` -> next latent, reward logits `[B, S_r]`, turn logit `[B]` or None."""
+        """Applies g to afterstates and one-hot codes `[B, M]`. Returns the outputs of `step`."""
 
     @abstractmethod
     def embed(self, seen: Tensor) -> Tensor:
-        """The tower of the encoder: what it is shown of two positions in a row, `[B, E, ...]` -> `[B, M]`; see `encode`."""
+        """Maps the encoder's input `[B, E, ...]`, which `encode` builds, to `[B, M]`."""
 
     def encode(self, before: Tensor, after: Tensor) -> Tensor:
-        """e: observations `[B, *O]` of two positions in a row, in floating point -> embeddings `[B, M]` of what chance did.
+        """Applies e: embeds the chance outcome between consecutive observations as `[B, M]`.
 
-        The encoder sees what changed and what it came to, or, where the environment shows what chance did apart
-        (`NetworkSpec.chance_channels`), that of `after` alone: beside a move that changes much, dice go unnoticed.
-        `after` is zero where the game ended instead. The embeddings are measured from their mean over the `B` pairs: what all
-        have in common, from the beginning or by the gradient of all of them together, would give them one code, which
-        training hardly parts again.
+        The encoder receives `after` and its difference from `before`. If the environment has
+        `chance_channels`, it receives only those channels of `after`, because it would overlook the
+        dice next to a move that changes much of the board.
+
+        The embeddings are centered over the batch. A component common to all of them, from the
+        initialization or from a common gradient, would give them the same code, and training rarely
+        recovers from that.
+
+        Args:
+            before: `[B, *O]` floating-point observations.
+            after: `[B, *O]` the next observations, or zeros where the game ended.
         """
         chance = list(self.spec.chance_channels)
         embedding = self.embed(
@@ -72,7 +82,7 @@ class StochasticNetwork(MuZeroNetwork):
         return embedding - embedding.mean(0)
 
     def step(self, latent: Tensor, action: Tensor) -> tuple[Tensor, Tensor, Tensor | None]:
-        """phi, then g with sigma's most likely code: one future of several, where only one is asked for."""
+        """Applies phi, then g with the most likely code, for callers that need one next state."""
         afterstate = self.afterstate(latent, action)
         chance_logits, _ = self.predict_afterstate(afterstate)
         return self.outcome(afterstate, nearest_code(chance_logits))
@@ -83,10 +93,15 @@ class StochasticNetwork(MuZeroNetwork):
         return self.value_support.decode(value_logits)
 
     def unroll_codes(self, observation: Tensor, action: Tensor, following: Tensor) -> Unrolled:
-        """`unroll` along the codes of what came: observations `[B, *O]`, actions `[K, B]`, those after them `[K, B, *O]`.
+        """Like `unroll`, with the chance codes of the observed transitions.
 
-        `following` is zero behind an end. psi and f run once over all steps. Gradients are halved on the way from a step of the
-        environment into the latent before it, as in `unroll`; the codes' own go to the encoder unhalved.
+        psi and f run once, on all steps together. Gradients are halved once per environment step,
+        as in `unroll`. The gradients of the codes reach the encoder unscaled.
+
+        Args:
+            observation: `[B, *O]` observations at the roots.
+            action: `[K, B]` actions.
+            following: `[K, B, *O]` observations after the actions, or zeros after the game's end.
         """
         observation = observation.to(following.dtype)
         before = torch.cat((observation.unsqueeze(0), following[:-1]))
@@ -103,7 +118,7 @@ class StochasticNetwork(MuZeroNetwork):
             return self.outcome(afterstates[-1], step_code)
 
         choices = zip(action, code, strict=True)
-        unrolled = self._walk(self.represent(observation), choices, step)
+        unrolled = self._unroll_from(self.represent(observation), choices, step)
         chance_logits, value_logits = self.predict_afterstate(torch.cat(afterstates))
         chance = ChanceUnrolled(
             chance_logits.unflatten(0, steps),

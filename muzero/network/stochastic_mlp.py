@@ -1,4 +1,4 @@
-"""Fully connected networks with chance codes. Letters: `B` positions, `M` codes, `L` latent size, `S` atoms, `*O` observation shape."""
+"""Fully connected networks with chance codes."""
 
 from math import prod
 from typing import Any
@@ -14,10 +14,10 @@ from muzero.network.stochastic import StochasticNetwork, num_encoder_channels
 
 
 class StochasticMLP(MLPFunctions, StochasticNetwork):
-    """Fully connected functions, g by a code; phi, psi and e are made like them.
+    """Fully connected Stochastic MuZero network. phi, psi and e are built like g and f.
 
     Args:
-        options: Of `MLPFunctions`.
+        options: Arguments of `MLPFunctions`.
     """
 
     def __init__(self, spec: NetworkSpec, *, num_chance_codes: int, **options: Any):
@@ -28,7 +28,7 @@ class StochasticMLP(MLPFunctions, StochasticNetwork):
             self.hidden_sizes[0],
             self.hidden_sizes[-1],
         )
-        # A row per action or code, added to the first layer, as in `MLPNetwork`.
+        # Embeddings of the action and the code are added to a first layer, as in `MLPNetwork`.
         self.action = action_rows(spec.num_actions, hidden_size, spec.action_factors)
         self.code = nn.Linear(num_chance_codes, hidden_size, bias=False)
         for rows in (self.action, self.code):
@@ -40,34 +40,34 @@ class StochasticMLP(MLPFunctions, StochasticNetwork):
         self.afterstate_prediction_output = zero_init(nn.Linear(width, sum(self.afterstate_splits)))
         self.add_dynamics_and_prediction()
 
-        num_seen = num_encoder_channels(spec) * prod(spec.observation_shape[1:])
-        self.encoder = Trunk(num_seen, self.hidden_sizes, self.norm)
-        # Without a bias, which would be the same for all.
+        num_inputs = num_encoder_channels(spec) * prod(spec.observation_shape[1:])
+        self.encoder = Trunk(num_inputs, self.hidden_sizes, self.norm)
+        # A bias would cancel when the embeddings are centered.
         self.encoder_output = nn.Linear(width, num_chance_codes, bias=False)
 
     def afterstate(self, latent: Tensor, action: Tensor) -> Tensor:
-        """See `StochasticNetwork.afterstate`."""
+        """Returns the afterstates of latent states and actions."""
         outputs = self.afterstate_dynamics_output(
             self.afterstate_dynamics(latent, self.action(action))
         )
         return self.scale_latent(outputs + latent if self.residual_dynamics else outputs)
 
     def predict_afterstate(self, afterstate: Tensor) -> tuple[Tensor, Tensor]:
-        """See `StochasticNetwork.predict_afterstate`."""
+        """Returns the chance logits and value logits of afterstates."""
         outputs = self.afterstate_prediction_output(self.afterstate_prediction(afterstate))
         chance_logits, value_logits = torch.split(outputs, self.afterstate_splits, dim=1)
         return chance_logits, value_logits
 
     def outcome(self, afterstate: Tensor, code: Tensor) -> tuple[Tensor, Tensor, Tensor | None]:
-        """See `StochasticNetwork.outcome`."""
-        return self.follow(afterstate, self.code(code))
+        """Returns the next latent states, reward logits and any turn logits, given the codes."""
+        return self.apply_dynamics(afterstate, self.code(code))
 
     def embed(self, seen: Tensor) -> Tensor:
-        """See `StochasticNetwork.embed`."""
+        """Applies the chance encoder's layers."""
         return self.encoder_output(self.encoder(self.features(seen)))
 
     def prepare_inference(self) -> None:
-        """See `MuZeroNetwork.prepare_inference`."""
+        """Folds BatchNorm into the layers and both embeddings, in place."""
         self.afterstate_dynamics.fold(self.action)
         self.dynamics.fold(self.code)
         super().prepare_inference()

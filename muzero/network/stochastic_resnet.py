@@ -1,4 +1,4 @@
-"""Convolutional residual networks with chance codes. Letters: `B` positions, `M` codes, `C, H, W` latent, `S` atoms."""
+"""Convolutional residual networks with chance codes."""
 
 from typing import Any
 
@@ -12,10 +12,10 @@ from muzero.network.towers import Towers
 
 
 class StochasticResNet(ResNetFunctions, StochasticNetwork):
-    """Residual towers, g by a code, which is a constant plane for each of its entries; phi, psi and e are made like them.
+    """Residual Stochastic MuZero network. g receives a code as one-hot constant planes.
 
     Args:
-        options: Of `ResNetFunctions`.
+        options: Arguments of `ResNetFunctions`.
     """
 
     def __init__(
@@ -36,25 +36,26 @@ class StochasticResNet(ResNetFunctions, StochasticNetwork):
         self.add_dynamics_and_prediction(towers, num_chance_codes, num_dynamics_blocks)
         self.encoder = towers.representation(num_encoder_channels(spec), num_dynamics_blocks)
         self.encoder_head = towers.head(num_chance_codes)
-        # Embeddings that were all 0 would all have one code; a bias would be the same for all.
+        # A zero-initialized output would give every transition the same code, and a bias would
+        # cancel when the embeddings are centered.
         self.encoder_head.output = nn.Linear(towers.head_hidden_size, num_chance_codes, bias=False)
 
     def afterstate(self, latent: Tensor, action: Tensor) -> Tensor:
-        """See `StochasticNetwork.afterstate`."""
+        """Returns the afterstates of latent states and actions."""
         x = self.afterstate_input.activated(self.action_planes.append_to(latent, action), latent)
         return self.scale_latent(self.afterstate_blocks(x))
 
     def predict_afterstate(self, afterstate: Tensor) -> tuple[Tensor, Tensor]:
-        """See `StochasticNetwork.predict_afterstate`."""
+        """Returns the chance logits and value logits of afterstates."""
         return self.chance_head(afterstate), self.afterstate_value_head(afterstate)
 
     def outcome(self, afterstate: Tensor, code: Tensor) -> tuple[Tensor, Tensor, Tensor | None]:
-        """See `StochasticNetwork.outcome`."""
+        """Returns the next latent states, reward logits and any turn logits, given the codes."""
         planes = code.to(afterstate.dtype)[:, :, None, None].expand(-1, -1, *self.latent_shape[1:])
         x = self.dynamics_input.activated(torch.cat((afterstate, planes), 1), afterstate)
         return self.read_state(self.dynamics_blocks(x))
 
     def embed(self, seen: Tensor) -> Tensor:
-        """See `StochasticNetwork.embed`."""
+        """Applies the chance encoder's layers."""
         x = self.scaled(seen, self.dynamics_input.conv.weight.dtype)
         return self.encoder_head(self.encoder(x))

@@ -1,4 +1,7 @@
-"""What residual networks are made of. Letters: `B` positions, `A` actions, `C, H, W` latent, `S` atoms."""
+"""Stems, towers and heads of the residual networks.
+
+Shapes: `B` batch size, `C, H, W` latent shape.
+"""
 
 import math
 from collections.abc import Sequence
@@ -15,7 +18,7 @@ LEAN_STRIDE = 4
 
 
 class Head(nn.Module):
-    """1x1 convolution, hidden layer, outputs that start at 0."""
+    """A 1x1 convolution, a hidden layer and a zero-initialized output layer."""
 
     def __init__(
         self,
@@ -33,29 +36,30 @@ class Head(nn.Module):
         self.output = zero_init(nn.Linear(head_hidden_size, num_outputs))
 
     def forward(self, x: Tensor) -> Tensor:
-        """`[B, C, H, W]` -> `[B, num_outputs]`."""
+        """Maps `[B, C, H, W]` to `[B, num_outputs]`."""
         features = self.conv.activated(x).flatten(1)
         return self.output(self.hidden(features).relu_())
 
 
 class Stem(nn.Sequential):
-    """Layers in a row, with a ReLU behind each `ConvNorm`."""
+    """A sequence of layers in which each `ConvNorm` is followed by a ReLU."""
 
     def forward(self, x: Tensor) -> Tensor:
-        """`[B, C_in, ...]` -> `[B, C, H, W]`."""
+        """Maps images `[B, C_in, ...]` to `[B, C, H, W]`."""
         for layer in self:
             if isinstance(layer, ConvNorm):
                 x = layer.activated(x)
-            # That was its ReLU too, which keeps its place: saved weights are named by places.
+            # `activated` includes the ReLU. The module stays because state-dict keys are indices.
             elif not isinstance(layer, nn.ReLU):
                 x = layer(x)
         return x
 
 
 class Downsample(Stem):
-    """Halves an image `log2(factor)` times: two strided convolutions, then average pooling (MuZero, appendix F).
+    """Halves an image `log2(factor)` times, as in MuZero's Atari network (appendix F).
 
-    The first works at half the channels. Odd sizes are rounded up.
+    The first two halvings are strided convolutions, and the others are average pooling. With more
+    than one halving, the first uses half of the channels. Odd sizes are rounded up.
     """
 
     def __init__(self, num_inputs: int, num_channels: int, factor: int, norm: str):
@@ -74,13 +78,13 @@ class Downsample(Stem):
 
 
 class LeanStem(Stem):
-    """Shrinks an image at little cost: DQN's 8x8 convolution of stride 4, then 3x3 ones that halve what is left.
+    """Cheap downsampling: DQN's 8x8 convolution with stride 4, then 3x3 ones with stride 2.
 
-    The first works at half the channels. Odd sizes are rounded up.
+    If others follow, the first convolution has half of the channels. Odd sizes are rounded up.
 
     Args:
         shape: `(H, W)` of the image.
-        factor: At least 4.
+        factor: Total downsampling factor, at least 4.
     """
 
     def __init__(
@@ -101,11 +105,11 @@ class LeanStem(Stem):
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Towers:
-    """Makes the parts of one network, all of one width and one norm.
+    """Factory for the parts of one network, which share a width and a kind of normalization.
 
     Args:
-        downsample: Of the picture's sides to the latent's; boards keep theirs, 1.
-        stem: What a representation begins with: `residual` or `lean`.
+        downsample: Ratio of the image's size to the latent's. It is 1 for board games.
+        stem: First part of the representation: `residual` (`Downsample`) or `lean` (`LeanStem`).
     """
 
     spec: NetworkSpec
@@ -118,12 +122,12 @@ class Towers:
 
     @property
     def latent_shape(self) -> tuple[int, int, int]:
-        """`(C, H, W)`; odd sizes of the picture are rounded up."""
+        """`(C, H, W)`, with odd image sizes rounded up."""
         height, width = (-(-side // self.downsample) for side in self.spec.observation_shape[1:])
         return self.num_channels, height, width
 
     def representation(self, num_planes: int, num_blocks: int) -> nn.Sequential:
-        """`[B, num_planes, ...]` -> `[B, C, H, W]`."""
+        """Returns a stem and tower that map `[B, num_planes, ...]` to `[B, C, H, W]`."""
         if self.stem == "lean":
             shape = self.spec.observation_shape[1:]
             stem: nn.Module = LeanStem(
@@ -134,7 +138,7 @@ class Towers:
         return nn.Sequential(stem, self.blocks(num_blocks))
 
     def action_planes(self) -> ActionPlanes | RowPlanes:
-        """The planes of actions over a latent; a board that keeps its size has its squares."""
+        """Returns the action encoder. Without downsampling, actions can mark board squares."""
         _, height, width = self.latent_shape
         if self.spec.actions.is_row:
             return RowPlanes(self.spec.actions, (height, width))
@@ -142,15 +146,15 @@ class Towers:
         return ActionPlanes(self.spec.num_actions, height, width, board=is_board, factors=factors)
 
     def entry(self, num_planes: int) -> ConvNorm:
-        """Reads a latent and so many planes beside it: `[B, C + num_planes, H, W]` -> `[B, C, H, W]`."""
+        """Returns a convolution from `[B, C + num_planes, H, W]` to `[B, C, H, W]`."""
         return ConvNorm(self.num_channels + num_planes, self.num_channels, 3, self.norm)
 
     def blocks(self, number: int) -> nn.Sequential:
-        """A tower of so many."""
+        """Returns a tower of `number` residual blocks."""
         return nn.Sequential(*(ResidualBlock(self.num_channels, self.norm) for _ in range(number)))
 
     def head(self, num_outputs: int) -> Head:
-        """What reads numbers off a latent."""
+        """Returns a head that maps a latent state to `num_outputs` outputs."""
         return Head(
             self.latent_shape,
             num_outputs,

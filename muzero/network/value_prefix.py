@@ -1,9 +1,11 @@
-"""The value prefix (EfficientZero, section 4.2): sums of rewards in place of single ones.
+"""The value prefix (EfficientZero, section 4.2): predicting sums of rewards, not single ones.
 
-From an imagined state it is hard to tell in which step exactly a reward falls, and easy to tell that it has fallen by now. So an LSTM
-reads the states along the way and says the sum of the rewards since its last reset. A search gets the difference of two such sums.
+From an imagined state it is hard to predict the exact step of a reward, but easy to predict that it
+has occurred by now. An LSTM therefore reads the states along a path and predicts the sum of the
+rewards since its last reset. The search uses the difference between consecutive sums.
 
-Letters: `B` positions, `K` unrolled steps, `C, H, W` what the residual towers see, `N` units of the LSTM, `S` atoms.
+Shapes: `B` batch size, `K` unroll steps, `C, H, W` image part of a latent, `N` LSTM units, `*L`
+whole latent shape, `*O` observation shape.
 """
 
 import math
@@ -21,7 +23,7 @@ from muzero.network.towers import Towers
 
 
 class PrefixHead(nn.Module):
-    """1x1 convolution, LSTM, hidden layer, outputs that start at 0."""
+    """A 1x1 convolution, an LSTM, a hidden layer and a zero-initialized output layer."""
 
     def __init__(
         self,
@@ -42,22 +44,23 @@ class PrefixHead(nn.Module):
         self.output = zero_init(nn.Linear(head_hidden_size, num_outputs))
 
     def forward(self, x: Tensor, state: tuple[Tensor, Tensor]) -> tuple[Tensor, Tensor, Tensor]:
-        """`[B, C, H, W]` and the LSTM's state, twice `[B, N]` -> `[B, num_outputs]` and its next state."""
-        read = self.conv.activated(x).flatten(1)
-        short, long = self.lstm(read, state)
-        return self.output(F.relu(self.hidden(F.relu(self.norm(short))))), short, long
+        """Returns logits `[B, num_outputs]` and the LSTM's next hidden and cell states `[B, N]`."""
+        features = self.conv.activated(x).flatten(1)
+        hidden, cell = self.lstm(features, state)
+        return self.output(F.relu(self.hidden(F.relu(self.norm(hidden))))), hidden, cell
 
 
 class ValuePrefixResNet(ResNetNetwork):
-    """A residual network whose reward head says the sum of the rewards since the last reset.
+    """Residual network whose reward head predicts the sum of the rewards since the last reset.
 
-    Its latent has more channels than the towers see. They hold what belongs to the way that led here: the LSTM's state, the sum, and the
-    steps since the reset. So it goes with a node through a search, a kept subtree or a checkpoint as any latent does.
+    The latent has extra channels, which the towers do not see. They hold the state of the path that
+    led to it: the LSTM's state, the sum, and the number of steps since the reset. That state thus
+    follows a node through searches, reused subtrees and checkpoints like any other latent.
 
     Args:
-        num_units: `N`.
-        interval: Steps from one reset to the next; the root is the first.
-        options: Of `ResNetNetwork`.
+        num_units: Number of LSTM units `N`.
+        interval: Number of steps between resets. The first reset is at the root.
+        options: Arguments of `ResNetNetwork`.
     """
 
     def __init__(
@@ -65,7 +68,7 @@ class ValuePrefixResNet(ResNetNetwork):
     ):
         super().__init__(spec, towers=towers, **options)
         self.image_shape = self.latent_shape
-        self.reward_head = PrefixHead(  # type: ignore[assignment]  # read in `step` alone
+        self.reward_head = PrefixHead(  # type: ignore[assignment]  # used only in `step`
             self.image_shape,
             self.reward_support.size,
             num_units,
@@ -79,58 +82,58 @@ class ValuePrefixResNet(ResNetNetwork):
         self.latent_shape = (num_channels + num_spare, height, width)
 
     def represent(self, observation: Tensor) -> Tensor:
-        """`[B, *O]` of any dtype -> latent `[B, *L]`, where a sum begins."""
+        """Maps observations `[B, *O]` to latent states `[B, *L]` with a reset path state."""
         image = super().represent(observation)
-        return self._joined(image, image.new_zeros(len(image), 2 * self._num_units + 3))
+        return self._join(image, image.new_zeros(len(image), 2 * self._num_units + 3))
 
     def step(self, latent: Tensor, action: Tensor) -> tuple[Tensor, Tensor, Tensor | None]:
-        """See `MuZeroNetwork.step`; the logits are those of the sum since the last reset, this reward included."""
-        image, way = self._parted(latent)
-        short, long, sums, steps = way.split([self._num_units, self._num_units, 2, 1], 1)
+        """Applies the dynamics. The logits are for the sum up to and including this reward."""
+        image, path = self._split(latent)
+        hidden, cell, sums, steps = path.split([self._num_units, self._num_units, 2, 1], 1)
         x = self.transition(image, action)
-        logits, short, long = self.reward_head(x, (short.contiguous(), long.contiguous()))
+        logits, hidden, cell = self.reward_head(x, (hidden.contiguous(), cell.contiguous()))
         with torch.no_grad():
             total = self.reward_support.decode(logits)
-            # In two parts, whose sum is as good as float32 needs where latents are kept in bfloat16.
-            coarse = total.to(way.dtype)
-            fine = (total - coarse.to(total.dtype)).to(way.dtype)
+            # Store the sum as two terms, to keep its precision when latents are in bfloat16.
+            coarse = total.to(path.dtype)
+            fine = (total - coarse.to(total.dtype)).to(path.dtype)
             sums, steps = torch.stack([coarse, fine], 1), steps + 1.0
-        way = torch.cat([short.to(way.dtype), long.to(way.dtype), sums, steps], 1)
-        goes_on = steps < self._interval
-        return self._joined(self.scale_latent(x), torch.where(goes_on, way, 0.0)), logits, None
+        path = torch.cat([hidden.to(path.dtype), cell.to(path.dtype), sums, steps], 1)
+        continues = steps < self._interval
+        return self._join(self.scale_latent(x), torch.where(continues, path, 0.0)), logits, None
 
     def predict(self, latent: Tensor) -> tuple[Tensor, Tensor]:
-        """See `MuZeroNetwork.predict`."""
-        return super().predict(self._parted(latent)[0])
+        """Returns the policy and value logits, computed from the image part of the latent."""
+        return super().predict(self._split(latent)[0])
 
     def project(self, latent: Tensor, with_predictor: bool) -> Tensor:
-        """See `MuZeroNetwork.project`."""
-        return super().project(self._parted(latent)[0], with_predictor)
+        """Projects the image part of the latent."""
+        return super().project(self._split(latent)[0], with_predictor)
 
     def halved(self, latent: Tensor) -> Tensor:
-        """See `MuZeroNetwork.halved`; the LSTM gets the whole gradient, as in the authors' code."""
+        """Halves the gradient of the image part only, as the authors' code does."""
         num_channels = self.image_shape[0]
         image, rest = latent[:, :num_channels], latent[:, num_channels:]
         return torch.cat([halve_gradient(image), rest], 1)
 
     def reward(self, latent: Tensor, reward_logits: Tensor) -> Tensor:
-        """See `MuZeroNetwork.reward`: this sum less the one before."""
-        _, way = self._parted(latent)
-        before = way[:, 2 * self._num_units : 2 * self._num_units + 2].float().sum(1)
+        """Returns the rewards `[B]`: the predicted sum minus the previous one."""
+        _, path = self._split(latent)
+        before = path[:, 2 * self._num_units : 2 * self._num_units + 2].float().sum(1)
         return self.reward_support.decode(reward_logits) - before
 
     def reward_targets(self, reward: Tensor) -> Tensor:
-        """See `MuZeroNetwork.reward_targets`: `[K, B]` sums since the last reset."""
+        """Returns the `[K, B]` sums of the rewards since the last reset."""
         return torch.cat([part.cumsum(0) for part in reward.split(self._interval)])
 
-    def _parted(self, latent: Tensor) -> tuple[Tensor, Tensor]:
-        """What the towers see, and `[B, 2 N + 3]` what belongs to the way."""
+    def _split(self, latent: Tensor) -> tuple[Tensor, Tensor]:
+        """Splits a latent into its image part and its path state `[B, 2 N + 3]`."""
         num_channels = self.image_shape[0]
-        way = latent[:, num_channels:].flatten(1)
-        return latent[:, :num_channels], way[:, : 2 * self._num_units + 3]
+        path = latent[:, num_channels:].flatten(1)
+        return latent[:, :num_channels], path[:, : 2 * self._num_units + 3]
 
-    def _joined(self, image: Tensor, way: Tensor) -> Tensor:
+    def _join(self, image: Tensor, path: Tensor) -> Tensor:
         num_channels, height, width = self.latent_shape
         num_spare = num_channels - self.image_shape[0]
-        way = F.pad(way, (0, num_spare * height * width - way.shape[1]))
-        return torch.cat([image, way.to(image.dtype).view(-1, num_spare, height, width)], 1)
+        path = F.pad(path, (0, num_spare * height * width - path.shape[1]))
+        return torch.cat([image, path.to(image.dtype).view(-1, num_spare, height, width)], 1)

@@ -1,9 +1,7 @@
-"""A residual network on the CPU for the executor: one call for a whole step.
+"""Compiled CPU evaluator for residual networks, with one kernel call per step.
 
-Images pass all layers in small groups that stay in the cache, channels last, with norms folded into the convolutions;
-policy and value head are computed together.
-
-Letters: `n` rows of a call, `m` of a chunk, `A` actions, `C` channels, `H` and `W` of the latent.
+Channels-last images go through all layers in small chunks that stay in the CPU cache. BatchNorm is
+folded into the convolutions, and the policy and value heads are computed together.
 """
 
 import math
@@ -21,7 +19,7 @@ from muzero.network.value_prefix import ValuePrefixResNet
 
 
 def is_fusable(network: ResNetNetwork) -> bool:
-    """Whether `FusedResNet` can serve a network: one without an LSTM, whose norms fold and whose actions fit a table."""
+    """Return whether a network has no LSTM, no GroupNorm, and actions that fit in a table."""
     return (
         not isinstance(network, ValuePrefixResNet)
         and not isinstance(network.dynamics_input.norm, nn.GroupNorm)
@@ -30,16 +28,16 @@ def is_fusable(network: ResNetNetwork) -> bool:
 
 
 class FusedResNet:
-    """A `ResNetNetwork` on the CPU that `is_fusable`.
+    """Compiled evaluator for a `ResNetNetwork`.
 
-    A row's answer is the same bit for bit whatever rows are beside it; but where the representation shrinks images, torch
-    computes that, for all rows at once. With bfloat16, layers multiply and latents are kept in bfloat16; sums and what the
-    heads say are float32.
+    A sample's outputs are bit-identical whatever else is in the batch, except at the roots of a
+    network that downsamples images, whose representation runs in PyTorch. With bfloat16, the
+    multiplications and the stored latents use bfloat16, while sums and outputs stay in float32.
 
     Args:
-        batch_size: Most rows of a step.
-        bfloat16: Needs a `bfloat16_unit()`.
-        num_threads: Threads that share the rows of a call.
+        batch_size: Maximum batch size.
+        bfloat16: Whether to use bfloat16, which requires AVX512_BF16.
+        num_threads: Number of threads that split each batch.
     """
 
     num_spare_rows = 0
@@ -73,7 +71,7 @@ class FusedResNet:
 
     @torch.inference_mode()
     def initial(self, observation: Tensor, slab: Tensor, rows: Rows | None) -> Answer:
-        """See `Evaluator.initial`."""
+        """Run representation and prediction, and store the latents if `rows` is given."""
         if self._layers.reads_planes:
             inputs = self._unfolded.scaled(observation, torch.float32).contiguous()
         else:
@@ -85,7 +83,7 @@ class FusedResNet:
         return read_answer(answer, self.network.spec.actions)
 
     def recurrent(self, slab: Tensor, rows: Rows) -> Answer:
-        """See `Evaluator.recurrent`."""
+        """Run dynamics and prediction from `rows.source` to `rows.target`."""
         if not isinstance(rows, RowsOfActions):
             return self._step.from_latents(slab, rows)
         with torch.inference_mode():

@@ -20,13 +20,19 @@ def fuses_cross_entropy(logits: Tensor) -> bool:
 
 
 class FusedCrossEntropy(torch.autograd.Function):
-    """Losses and their gradients in one pass: torch's softmax takes tens of nanoseconds per row of a few entries."""
+    """Computes the losses and their gradients in one pass.
+
+    PyTorch's softmax takes tens of nanoseconds per distribution, even for a few entries.
+    """
 
     @staticmethod
     def forward(
         ctx: Any, logits: Tensor, target: Tensor, scale: Tensor, support: Support | None
     ) -> tuple[Tensor, Tensor]:
-        """Logits `[..., S]`; targets `[..., S]`, or scalars `[...]` if there is a support."""
+        """Return the sum of the losses weighted by `scale`, and the losses without gradient.
+
+        `logits` is `[..., S]`. `target` is `[..., S]`, or scalars `[...]` if `support` is given.
+        """
         rows = logits.reshape(-1, logits.shape[-1]).numpy()
         losses, gradient = np.empty(len(rows), np.float32), np.empty(rows.shape, np.float32)
         scales = scale.reshape(-1).numpy()
@@ -50,6 +56,6 @@ class FusedCrossEntropy(torch.autograd.Function):
 
     @staticmethod
     def backward(ctx: Any, *gradients: Tensor) -> tuple[Tensor, None, None, None]:
-        """See `cross_entropy`."""
+        """Return the gradient of the logits."""
         (gradient,) = ctx.saved_tensors
         return gradient * gradients[0], None, None, None

@@ -31,7 +31,7 @@ class Kind(IntEnum):
     PREDICT = 2
     """Observations `[n, *O]` -> logits `[n, A]`, value `[n]`. Trees are unchanged."""
     RECURRENT = 3
-    """Row, parent, action, node `[4, n]` -> logits `[n, A]`; value, reward and discount `[3, n]`."""
+    """Row, parent, action, node `[4, n]` -> logits `[n, A]`; value, reward, discount `[3, n]`."""
     MOVE = 4
     """Row, source node and target node `[3, k]`. Copies latents within each tree."""
     READ = 5
