@@ -1,4 +1,4 @@
-"""Layers whose passes are written out give what torch gives in float64: outputs, gradients, running statistics."""
+"""Fused layers match PyTorch in float64: outputs, gradients and running statistics."""
 
 from contextlib import nullcontext
 from copy import deepcopy
@@ -30,7 +30,7 @@ def one_seeded_thread():
 
 
 def fused_in(result) -> set[str]:
-    """The written-out passes that a result has come through."""
+    """Returns the names of the fused kernels in the autograd graph of `result`."""
     seen, waiting = set(), [result.grad_fn]
     while waiting:
         if (node := waiting.pop()) is not None and node not in seen:
@@ -67,7 +67,7 @@ def assert_equals_torch(module, call, inputs, fused, tolerance=1e-5):
         ((35, 32, 9, 9), 32, 1.5e-4),
     ],
 )
-def test_convolutions_of_boards(shape, num_outputs, tolerance, order):
+def test_toom_cook_convolution_matches_torch(shape, num_outputs, tolerance, order):
     conv = nn.Conv2d(shape[1], num_outputs, 3, padding=1).to(memory_format=order)
     x = torch.randn(shape).relu().contiguous(memory_format=order)
     assert_equals_torch(conv, lambda *both: [convolve(*both)], [x], {CONVOLUTION}, tolerance)
@@ -85,14 +85,14 @@ def test_convolutions_of_boards(shape, num_outputs, tolerance, order):
         ((40, 32, 5, 4), 8, {"kernel_size": 1, "padding": 0}),
     ],
 )
-def test_other_convolutions_are_torchs(shape, num_outputs, options):
+def test_unsupported_convolutions_use_torch(shape, num_outputs, options):
     conv = nn.Conv2d(shape[1], num_outputs, **{"kernel_size": 3, "padding": 1} | options)
     assert_equals_torch(conv, lambda *both: [convolve(*both)], [torch.randn(shape)], set())
 
 
 @pytest.mark.parametrize("num_counted", [12, 8, 5, 20])
 @pytest.mark.parametrize("shape", [(7,), (600,), (8, 6, 7), (1, 3, 3), (5, 1, 1), (3, 48, 48)])
-def test_a_norm_whose_statistics_serve_later_calls(shape, num_counted):
+def test_fused_norm_matches_torch_with_shared_statistics(shape, num_counted):
     norm = (StepNorm1d if len(shape) == 1 else StepNorm2d)(shape[0])
     nn.init.normal_(norm.weight)
     nn.init.normal_(norm.bias)
@@ -107,7 +107,7 @@ def test_a_norm_whose_statistics_serve_later_calls(shape, num_counted):
 
 
 @pytest.mark.parametrize("shape", [(9, 20), (9, 5, 3, 4)])
-def test_scaling_shares_the_gradient_of_equal_ends(shape):
+def test_scaling_splits_the_gradient_among_tied_extremes(shape):
     x = torch.randn(shape).clamp(0.0, 1.0) * 3.0
     assert_equals_torch(LatentScaling(), lambda scale, x: [scale(x)], [x], {SCALING})
 
@@ -127,7 +127,7 @@ BOARD = {"num_channels": 32, "num_blocks": 1, "num_dynamics_blocks": 1}
     ],
     ids=["resnet", "no norm", "group norm", "value prefix", "chance", "chance mlp"],
 )
-def test_whole_networks(config, fused):
+def test_whole_networks_match_torch(config, fused):
     network = moved(config, NetworkSpec(observation_shape=(2, 3, 4), num_actions=4), by=0.05)
     action = torch.randint(4, (2, 32))
 
@@ -138,7 +138,7 @@ def test_whole_networks(config, fused):
             unrolled = network.unroll_codes(seen[0], action, seen[1:])
             return *unrolled[:4], *unrolled.chance
 
-    # Rounding may put one of the ReLUs on its other side, which changes that one's gradient wholly.
+    # Rounding can flip a ReLU, which changes its gradient completely.
     assert_equals_torch(network, unroll, [torch.randn(3, 32, 2, 3, 4)], fused, 2e-2)
 
 
@@ -150,7 +150,7 @@ def through_a_block(x, apply=True):
 
 
 @pytest.mark.parametrize("number", [float("nan"), float("inf")])
-def test_what_is_not_finite_shows_so_that_the_step_is_skipped(number):
+def test_non_finite_inputs_propagate_to_loss_and_gradient(number):
     x = torch.randn(32, 32, 4, 4)
     x[3, 2, 1, 0] = number
     loss = through_a_block(x).sum()
@@ -159,7 +159,7 @@ def test_what_is_not_finite_shows_so_that_the_step_is_skipped(number):
     assert loss.isnan() and x.grad.isnan().any()
 
 
-def test_torch_computes_where_it_is_asked_to_in_bfloat16_and_with_several_threads():
+def test_kernels_are_off_by_default_in_bfloat16_and_with_several_threads():
     x = torch.randn(32, 32, 4, 4)
     assert not fused_in(through_a_block(x, apply=False))
     with torch.autocast("cpu", torch.bfloat16):

@@ -1,4 +1,4 @@
-"""The unroll that is written out gives what modules and autograd give: outputs, gradients, running statistics."""
+"""The fused MLP unroll matches autograd: outputs, gradients and running statistics."""
 
 from contextlib import nullcontext
 from copy import deepcopy
@@ -17,7 +17,7 @@ from muzero.network.step_norm import shared_statistics
 from tests.network.small import moved
 
 SPEC = NetworkSpec(observation_shape=(3, 3), num_actions=5, num_players=2, has_turn_head=True)
-PICTURE = NetworkSpec(observation_shape=(2, 16, 16), observation_scale=0.5, num_actions=3)
+IMAGE = NetworkSpec(observation_shape=(2, 16, 16), observation_scale=0.5, num_actions=3)
 BOX, CHOICES = (
     NetworkSpec(observation_shape=(5,), num_actions=actions.num_parameters, actions=actions)
     for actions in (ActionSpec(num_coordinates=3), ActionSpec(choices=(4, 3, 5)))
@@ -34,20 +34,20 @@ BOX, CHOICES = (
     [
         ({"hidden_sizes": [24]}, SPEC),
         ({"hidden_sizes": [24, 20], "residual_dynamics": True}, SPEC),
-        ({"num_channels": 4, "downsample": 8}, PICTURE),
+        ({"num_channels": 4, "downsample": 8}, IMAGE),
         ({"hidden_sizes": [32]}, BOX),
         ({"hidden_sizes": [32]}, CHOICES),
     ],
-    ids=["one layer", "residual", "pictures", "box", "choices"],
+    ids=["one layer", "residual", "images", "box", "choices"],
 )
-def test_it_equals_modules_and_autograd(monkeypatch, settings, spec, norm, momentum, multiply):
+def test_fused_unroll_matches_autograd(monkeypatch, settings, spec, norm, momentum, multiply):
     monkeypatch.setattr("muzero.accel.training.trunk.choose_product", lambda: multiply)
     fused = moved(MLPConfig(latent_size=12, norm=norm, **settings), spec, by=0.1)
     for module in fused.modules():
         if isinstance(module, _BatchNorm):
             module.momentum = momentum
     plain, rng = deepcopy(fused), np.random.default_rng(2)
-    for _ in range(2):  # running statistics go on from those of the first
+    for _ in range(2):  # the second pass updates the running statistics of the first
         observation = torch.from_numpy(rng.normal(size=(16, *spec.observation_shape))).float()
         action = torch.from_numpy(spec.actions.random(spec.num_actions, (3, 16), rng))
         results = []
@@ -68,7 +68,7 @@ def test_it_equals_modules_and_autograd(monkeypatch, settings, spec, norm, momen
         torch.testing.assert_close(ours, theirs, rtol=1e-5, atol=1e-6, msg=name)
 
 
-def test_running_statistics_serve_outside_of_training():
+def test_eval_mode_uses_running_statistics():
     network = moved(MLPConfig(norm="batch"), SPEC).eval()
     observation, action = torch.randn(4, 3, 3), torch.zeros(2, 4, dtype=torch.int64)
     before = deepcopy(network.state_dict())
@@ -81,7 +81,7 @@ def test_running_statistics_serve_outside_of_training():
 
 
 @pytest.mark.parametrize("norm", ["none", "batch"])
-def test_an_action_that_does_not_exist_is_refused(norm):
+def test_out_of_range_action_is_rejected(norm):
     network = moved(MLPConfig(norm=norm), SPEC)
     with pytest.raises(IndexError, match="0 to 4"), TrainingKernels(network).applied():
         network.unroll(torch.zeros(2, 3, 3), torch.tensor([[0, 5]]))

@@ -1,4 +1,4 @@
-"""Every way to multiply gives the product, and each is taken where it is the fastest."""
+"""All matrix multiplication backends are exact, and the fastest one is selected."""
 
 import ctypes
 from itertools import product
@@ -19,7 +19,7 @@ LAYOUTS = (np.ascontiguousarray, np.asfortranarray, lambda x: np.repeat(x, 2, ax
 def test_products_are_exact_for_any_shape_and_layout_and_touch_nothing_else(multiply):
     rng = np.random.default_rng(0)
     for rows, depth, width in product((1, 12, 29), (1, 128, 261), (1, 15, 32, 97)):
-        # Sums of small whole numbers are the same in any order.
+        # Sums of small integers are exact in any order.
         a, b = rng.integers(-9, 10, (rows, depth)), rng.integers(-9, 10, (depth, width))
         for left, right in product(LAYOUTS, repeat=2):
             room = np.full((rows + 2, width), np.nan, np.float32)
@@ -29,7 +29,7 @@ def test_products_are_exact_for_any_shape_and_layout_and_touch_nothing_else(mult
 
 
 @pytest.mark.parametrize("shapes", [((2, 3), (4, 5), (2, 5)), ((2, 3), (3, 5), (2, 4))])
-def test_tiles_refuse_shapes_that_do_not_fit(shapes):
+def test_tiles_reject_mismatched_shapes(shapes):
     with pytest.raises(ValueError, match="do not fit"):
         multiply_with_tiles(*(np.zeros(shape, np.float32) for shape in shapes))
 
@@ -37,13 +37,13 @@ def test_tiles_refuse_shapes_that_do_not_fit(shapes):
 @pytest.mark.parametrize(
     ("lacks", "chosen"), [(True, multiply_with_tiles), (False, products.multiply_with_torch)]
 )
-def test_one_thread_takes_tiles_where_mkl_lacks_avx512(monkeypatch, lacks, chosen):
+def test_one_thread_uses_tiles_if_mkl_lacks_avx512(monkeypatch, lacks, chosen):
     monkeypatch.setattr(products, "_mkl_lacks_avx512", lambda: lacks)
     monkeypatch.setattr(torch, "get_num_threads", lambda: 1)
     assert products.choose_product() is chosen
 
 
-def test_products_of_numpy_use_as_many_threads_as_torch(monkeypatch):
+def test_numpy_backend_uses_as_many_threads_as_torch(monkeypatch):
     known = products._function(
         np._core._multiarray_umath.__file__, "scipy_openblas_get_corename64_"
     )

@@ -21,7 +21,7 @@ def random_batch(
     with_next_observation: bool = False,
     with_bootstrap: bool = False,
 ) -> Batch:
-    """A batch of random numbers with about every sixth mask at 0."""
+    """Returns a batch of random numbers in which about a sixth of the mask entries are 0."""
     rng = np.random.default_rng(seed)
     shape = spec.observation_shape
 

@@ -1,4 +1,4 @@
-"""Small networks, and learners of them."""
+"""Small networks and learners for tests."""
 
 import torch
 

@@ -1,4 +1,4 @@
-"""Pictures of a training batch, shifted and dimmed, against the same done pixel by pixel."""
+"""Image augmentation, compared with a pixel-by-pixel reference."""
 
 import dataclasses
 
@@ -14,21 +14,21 @@ from muzero.learner.inputs import Inputs, to_inputs
 from muzero.learner.latent_losses import spread
 from muzero.network import NetworkSpec, make_network
 
-PICTURE = NetworkSpec(observation_shape=(2, 9, 7), observation_scale=1 / 255, num_actions=3)
+IMAGE = NetworkSpec(observation_shape=(2, 9, 7), observation_scale=1 / 255, num_actions=3)
 BATCH, STEPS = 6, 3
 
 
 @pytest.fixture
 def inputs(make_batch) -> Inputs:
-    """A batch whose pictures are bytes, and whose following ones are copies of the first."""
-    batch = make_batch(PICTURE, BATCH, STEPS, with_next_observation=True)
+    """A batch of uint8 images whose next observations are copies of the first."""
+    batch = make_batch(IMAGE, BATCH, STEPS, with_next_observation=True)
     frames = np.random.default_rng(1).integers(0, 256, batch.observation.shape).astype(np.uint8)
     following = np.repeat(frames[:, None], STEPS, 1)
     batch = dataclasses.replace(batch, observation=frames, next_observation=following)
     return to_inputs(batch, None, torch.device("cpu"), with_next_observation=True)
 
 
-def test_a_shift_equals_the_one_made_pixel_by_pixel(inputs):
+def test_shift_matches_pixel_by_pixel_reference(inputs):
     offsets = torch.tensor([[-4, 4, 0, -1, 3, -3], [4, -4, 0, 2, -2, -3]])
     (shifted,) = shift(inputs.observation[None], offsets)
     assert shifted.dtype == torch.uint8
@@ -42,7 +42,7 @@ def test_a_shift_equals_the_one_made_pixel_by_pixel(inputs):
     assert torch.equal(shifted[2], inputs.observation[2])
 
 
-def test_a_sample_has_one_draw_for_its_root_and_one_for_what_follows(inputs):
+def test_root_and_next_observations_get_one_transform_each(inputs):
     changed = Augmentation(max_shift=3, intensity=0.1)(inputs, step=5)
     roots, (first, *others) = (
         changed.observation,
@@ -54,14 +54,14 @@ def test_a_sample_has_one_draw_for_its_root_and_one_for_what_follows(inputs):
     assert changed.action is inputs.action
 
 
-def test_draws_hang_on_the_step_alone(inputs):
+def test_randomness_depends_only_on_the_step(inputs):
     change = Augmentation(max_shift=4, intensity=0.05)
     again, other = change(inputs, 7), change(inputs, 8)
     assert torch.equal(change(inputs, 7).observation, again.observation)
     assert not torch.equal(again.observation, other.observation)
 
 
-def test_intensity_multiplies_whole_pictures_by_at_most_two_deviations(inputs):
+def test_intensity_scales_whole_images_within_two_std(inputs):
     inputs = inputs._replace(observation=torch.full((500, 2, 9, 7), 100, dtype=torch.uint8))
     inputs = inputs._replace(next_observation=None)
     bright = Augmentation(max_shift=0, intensity=0.05)(inputs, 0).observation
@@ -71,11 +71,11 @@ def test_intensity_multiplies_whole_pictures_by_at_most_two_deviations(inputs):
     assert 0.04 < factors.std() < 0.055
 
 
-def test_a_learner_trains_on_changed_pictures_only_if_told_to(make_batch):
-    batch = make_batch(PICTURE, BATCH, STEPS)
+def test_learner_augments_only_when_configured(make_batch):
+    batch = make_batch(IMAGE, BATCH, STEPS)
 
     def losses(**settings) -> list[float]:
-        network = make_network(ResNetConfig(num_channels=4, num_blocks=1), PICTURE, 0)
+        network = make_network(ResNetConfig(num_channels=4, num_blocks=1), IMAGE, 0)
         learner = Learner(network, LearnerConfig(num_unroll_steps=STEPS, **settings))
         return [learner.step(batch).metrics["loss"] for _ in range(3)]
 
@@ -83,23 +83,23 @@ def test_a_learner_trains_on_changed_pictures_only_if_told_to(make_batch):
     assert plain == losses()
     changed = losses(max_shift=2)
     assert changed == losses(max_shift=2)
-    assert changed[1:] != plain[1:]  # heads begin at 0, whatever they see
+    assert changed[1:] != plain[1:]  # the heads start at 0 for any input
 
 
 @pytest.mark.parametrize(
     ("network", "shape", "reason"),
     [
-        (MLPConfig(), (5,), "no picture"),
+        (MLPConfig(), (5,), "not images"),
         (MLPConfig(num_chance_codes=2), (2, 9, 7), "network.num_chance_codes"),
     ],
 )
-def test_what_is_no_picture_is_refused(network, shape, reason):
-    spec = dataclasses.replace(PICTURE, observation_shape=shape)
+def test_unsupported_observations_or_networks_are_rejected(network, shape, reason):
+    spec = dataclasses.replace(IMAGE, observation_shape=shape)
     with pytest.raises(ValueError, match=rf"learner.max_shift=4.*{reason}.*set both to 0"):
         Learner(make_network(network, spec, 0), LearnerConfig(max_shift=4))
 
 
-def test_the_spread_is_one_for_any_direction_and_zero_for_one(make_batch):
+def test_spread_is_one_for_uniform_directions_and_zero_for_collapse(make_batch):
     generator = torch.Generator().manual_seed(0)
     anywhere = torch.randn(2000, 64, generator=generator)
     everyone = torch.ones(2000)
@@ -111,15 +111,15 @@ def test_the_spread_is_one_for_any_direction_and_zero_for_one(make_batch):
     assert spread(mixed, some).item() == pytest.approx(spread(anywhere[:500], some[:500]).item())
 
 
-def test_batch_norm_keeps_projections_apart_and_training_says_so(make_batch):
+def test_batch_norm_prevents_collapse_and_spread_is_logged(make_batch):
     config = MLPConfig(
         latent_size=16, hidden_sizes=[32], projection_size=32, projection_norm="batch"
     )
-    network = make_network(config, PICTURE, 0)
+    network = make_network(config, IMAGE, 0)
     settings = LearnerConfig(
         num_unroll_steps=STEPS, consistency_loss_weight=2.0, learning_rate=3e-3
     )
     learner = Learner(network, settings, metrics_interval=1)
-    batches = [make_batch(PICTURE, 32, STEPS, seed=s, with_next_observation=True) for s in range(4)]
+    batches = [make_batch(IMAGE, 32, STEPS, seed=s, with_next_observation=True) for s in range(4)]
     found = [learner.step(batches[step % 4]).metrics["consistency_spread"] for step in range(60)]
     assert min(found) > 0.5

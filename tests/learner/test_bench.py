@@ -1,4 +1,4 @@
-"""The learner's benchmark: plain PyTorch is given the same task, and the figures are what they say."""
+"""The learner benchmark and its plain PyTorch baseline."""
 
 import importlib.util
 import json
@@ -20,7 +20,7 @@ SCRIPTS = Path(__file__).parents[2] / "scripts"
     "config",
     [MLPConfig(), MLPConfig(num_chance_codes=4), ResNetConfig(num_channels=4, num_blocks=1)],
 )
-def test_plain_pytorch_learns_the_same(config: NetworkConfig, make_batch):
+def test_baseline_matches_the_learner(config: NetworkConfig, make_batch):
     spec = importlib.util.spec_from_file_location("rival_torch", SCRIPTS / "rival_torch.py")
     rival = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(rival)
@@ -34,7 +34,7 @@ def test_plain_pytorch_learns_the_same(config: NetworkConfig, make_batch):
 
 
 @pytest.mark.slow
-def test_the_benchmark_tells_speed_share_and_ratio():
+def test_benchmark_reports_speed_fraction_of_peak_and_ratio():
     options = ("--case", "tictactoe", "--against", "torch", "--seconds", "0.2", "--rounds", "1")
     done = subprocess.run(
         [sys.executable, str(SCRIPTS / "bench_learner.py"), *options, "learner.batch_size=64"],

@@ -1,4 +1,4 @@
-"""The chance loss against a naive transcription of the paper in float64, and what its parts may move."""
+"""The chance loss, compared with a float64 transcription of the paper, and its gradient flow."""
 
 import dataclasses
 import math
@@ -44,14 +44,14 @@ def expected_loss(network, batch) -> float:
 
 
 @pytest.mark.parametrize("seed", range(3))
-def test_the_loss_is_the_papers(make_batch, seed: int) -> None:
+def test_loss_matches_the_paper(make_batch, seed: int) -> None:
     batch = make_batch(SPEC, seed=seed, with_next_observation=True)
     network = make(seed)
     loss = compute_loss(network, inputs_of(batch), WITHOUT_CONSISTENCY)
     assert loss.total.item() == pytest.approx(expected_loss(network, batch), rel=1e-5)
 
 
-def test_nothing_is_seen_behind_an_end(make_batch) -> None:
+def test_observations_after_termination_are_zero(make_batch) -> None:
     batch = make_batch(SPEC, with_next_observation=True)
     inputs = inputs_of(batch)
     following = following_observations(inputs)
@@ -65,8 +65,11 @@ def test_nothing_is_seen_behind_an_end(make_batch) -> None:
     assert following.dtype == torch.float32 and following.shape == (3, 8, 2, 3, 3)
 
 
-def test_the_move_that_ends_a_game_counts_and_those_behind_it_do_not(make_batch) -> None:
-    """Rows: goes on; ends with move 1 (reward masks go on behind an end); cut at position 2, of which no move is known."""
+def test_edge_mask_includes_the_final_move_and_nothing_after_it(make_batch) -> None:
+    """The samples continue, terminate with move 1, and are truncated at position 2.
+
+    Reward masks stay 1 after a termination. No move is known from a truncated position.
+    """
     batch = make_batch(SPEC, batch_size=3, with_next_observation=True)
     batch = dataclasses.replace(
         batch,
@@ -79,7 +82,8 @@ def test_the_move_that_ends_a_game_counts_and_those_behind_it_do_not(make_batch)
 @pytest.mark.parametrize(
     ("weight", "moved"),
     [
-        # sigma's loss may not make codes easy to foretell, the commitment is the encoder's alone.
+        # sigma's loss must not make the codes easier to predict, and the commitment loss trains
+        # only the encoder.
         ("chance", {"representation", "action", "afterstate", "dynamics", "code"}),
         ("commitment", {"encoder"}),
         (
@@ -89,8 +93,8 @@ def test_the_move_that_ends_a_game_counts_and_those_behind_it_do_not(make_batch)
         ("reward", {"representation", "action", "afterstate", "dynamics", "code", "encoder"}),
     ],
 )
-def test_what_a_part_of_the_loss_moves(make_batch, weight: str, moved: set[str]) -> None:
-    """Codes of earlier steps stand in the way of everything behind them, but sigma's own are given."""
+def test_each_term_trains_only_its_layers(make_batch, weight: str, moved: set[str]) -> None:
+    """Later steps backpropagate into earlier codes, but sigma's target code is a constant."""
     batch = make_batch(SPEC, with_next_observation=True, num_steps=1 if weight == "chance" else 3)
     network = make()
     compute_loss(network, inputs_of(batch), NO_WEIGHTS | {weight: 1.0}).total.backward()
@@ -100,11 +104,11 @@ def test_what_a_part_of_the_loss_moves(make_batch, weight: str, moved: set[str])
         if parameter.grad is not None and bool(parameter.grad.abs().max() > 0)
     }
     if weight == "chance":
-        moved = moved - {"dynamics", "code"}  # of one step: nothing lies behind the code
+        moved = moved - {"dynamics", "code"}  # with one step, nothing follows the code
     assert found == moved
 
 
-def test_a_batch_without_following_observations_is_refused(make_batch) -> None:
+def test_batch_without_next_observations_is_rejected(make_batch) -> None:
     learner = Learner(make(), LearnerConfig(num_unroll_steps=3))
     with pytest.raises(ValueError, match=r"chance codes.*with_next_observation=True"):
         learner.step(make_batch(SPEC))
@@ -113,7 +117,7 @@ def test_a_batch_without_following_observations_is_refused(make_batch) -> None:
         compute_loss(make(), inputs, WEIGHTS)
 
 
-def test_the_learner_takes_the_weights_of_its_settings_and_tells_of_the_parts(make_batch) -> None:
+def test_learner_weights_and_logs_the_chance_terms(make_batch) -> None:
     batch = make_batch(SPEC, with_next_observation=True)
     weights = {f"{name}_loss_weight": weight for name, weight in WITHOUT_CONSISTENCY.items()}
     network = make()
@@ -126,7 +130,7 @@ def test_the_learner_takes_the_weights_of_its_settings_and_tells_of_the_parts(ma
     assert 0 < metrics["chance_entropy"] <= math.log(NUM_CODES) + 1e-6
 
 
-def test_consistency_and_chance_codes_go_together(make_batch) -> None:
+def test_consistency_loss_works_with_chance_codes(make_batch) -> None:
     batch = make_batch(SPEC, with_next_observation=True)
     loss = compute_loss(make(), inputs_of(batch), WEIGHTS)
     plain = compute_loss(make(), inputs_of(batch), WITHOUT_CONSISTENCY)

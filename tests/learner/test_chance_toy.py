@@ -1,4 +1,4 @@
-"""A coin whose odds hang on the action, learned from samples: codes, probabilities, values, and the search's choice."""
+"""Learns a coin whose bias depends on the action: codes, probabilities, values and search."""
 
 import numpy as np
 import pytest
@@ -16,16 +16,16 @@ from muzero.replay.batch import Batch
 from tests.learner.test_loss import inputs_of
 
 PROBABILITY = np.array([0.7, 0.2])
-"""Of heads, by action. The best outcome is common to both actions: only the odds tell them apart."""
+"""Probability of heads by action. The actions have the same outcomes and differ only in this."""
 REWARD = np.array([1.0, 4.0])
-"""That the second move pays after heads and after tails, whatever it is; it ends the game."""
+"""Reward of any second move, which ends the game, after heads and after tails."""
 EXPECTED = PROBABILITY * REWARD[0] + (1 - PROBABILITY) * REWARD[1]
 SPEC = NetworkSpec(observation_shape=(3,), num_actions=2)
 START = torch.eye(3)[2:]
 
 
 def toss(rng: np.random.Generator, size: int) -> Batch:
-    """Games of two moves as the replay would give them: `K` = 2, the position behind the second move being none."""
+    """Returns a batch of two-move games with `K = 2`, terminal after the second move."""
     action = rng.integers(2, size=(size, 2))
     tails = (rng.random(size) >= PROBABILITY[action[:, 0]]).astype(int)
     seen = np.eye(3, dtype=np.float32)
@@ -57,7 +57,7 @@ def toss(rng: np.random.Generator, size: int) -> Batch:
 
 @torch.no_grad()
 def codes_of(network: StochasticNetwork) -> torch.Tensor:
-    """`[2, M]` codes of heads and of tails, one-hot, each the same in every game of a batch."""
+    """Returns the one-hot codes `[2, M]` of heads and tails, which are the same in every game."""
     batch = inputs_of(toss(np.random.default_rng(9), 256))
     following = following_observations(batch)
     unrolled = network.unroll_codes(batch.observation, batch.action, following)
@@ -101,7 +101,7 @@ def network(request) -> StochasticNetwork:
 
 
 @torch.no_grad()
-def test_codes_tell_the_outcomes_apart_and_sigma_has_their_probabilities(network) -> None:
+def test_codes_distinguish_outcomes_and_sigma_matches_their_probabilities(network) -> None:
     codes = codes_of(network).argmax(1).tolist()
     assert codes[0] != codes[1]
     afterstate = network.afterstate(network.represent(START.expand(2, 3)), torch.tensor([0, 1]))

@@ -1,4 +1,4 @@
-"""CURL's loss: views of one picture find each other, and positions that a batch holds twice are not told apart."""
+"""CURL's contrastive loss."""
 
 import dataclasses
 from copy import deepcopy
@@ -13,7 +13,7 @@ from muzero.learner import Learner
 from muzero.network import NetworkSpec, make_network
 from tests.learner.conftest import random_batch
 
-PICTURE = NetworkSpec(observation_shape=(2, 12, 12), observation_scale=1 / 255, num_actions=3)
+IMAGE = NetworkSpec(observation_shape=(2, 12, 12), observation_scale=1 / 255, num_actions=3)
 SETTINGS = {
     "num_unroll_steps": 1,
     "learning_rate": 3e-3,
@@ -25,28 +25,28 @@ SETTINGS = {
 
 def make_learner(projection_size: int = 16, **settings: float) -> Learner:
     config = MLPConfig(latent_size=32, norm="batch", projection_size=projection_size)
-    network = make_network(config, PICTURE, 0)
+    network = make_network(config, IMAGE, 0)
     return Learner(network, LearnerConfig(**(SETTINGS | settings)), metrics_interval=1)
 
 
 def batch_of_squares(seed: int):
-    """One bright square in each picture, at a place of its own."""
+    """Returns images with one bright square each, all at different positions."""
     rng = np.random.default_rng(seed)
-    made = random_batch(PICTURE, 16, 1, seed=seed)
-    pictures = np.zeros((16, 2, 12, 12), np.uint8)
-    for picture, place in zip(pictures, rng.permutation(16), strict=True):
+    made = random_batch(IMAGE, 16, 1, seed=seed)
+    images = np.zeros((16, 2, 12, 12), np.uint8)
+    for image, place in zip(images, rng.permutation(16), strict=True):
         row, column = 3 * (place // 4), 3 * (place % 4)
-        picture[:, row : row + 3, column : column + 3] = 255
-    return dataclasses.replace(made, observation=pictures)
+        image[:, row : row + 3, column : column + 3] = 255
+    return dataclasses.replace(made, observation=images)
 
 
-def test_views_of_one_picture_find_each_other() -> None:
+def test_training_matches_the_views_of_an_image() -> None:
     learner = make_learner()
-    found = [
+    accuracy = [
         learner.step(batch_of_squares(step)).metrics["contrastive_accuracy"] for step in range(150)
     ]
-    assert np.mean(found[:5]) < 0.3
-    assert np.mean(found[-20:]) > 0.5
+    assert np.mean(accuracy[:5]) < 0.3
+    assert np.mean(accuracy[-20:]) > 0.5
 
 
 def test_loss_matches_infonce_without_duplicates_or_importance_weights() -> None:
@@ -77,7 +77,7 @@ def test_loss_matches_infonce_without_duplicates_or_importance_weights() -> None
 @pytest.mark.parametrize(
     "missing", [{"average_decay": 0.0}, {"max_shift": 0}, {"projection_size": 0}]
 )
-def test_what_is_missing_for_it_is_named(missing: dict) -> None:
+def test_missing_prerequisite_is_rejected(missing: dict) -> None:
     with pytest.raises(
         ValueError, match=r"contrastive_loss_weight is 1: .* needs learner.max_shift"
     ):

@@ -1,4 +1,4 @@
-"""PER's beta over a run, against the formula of the paper: w = (1 / (N P))^beta, divided by the largest of the batch."""
+"""Annealed importance weights, compared with the paper's w = (1 / (N P))^beta / max w."""
 
 import numpy as np
 import pytest
@@ -15,7 +15,7 @@ from muzero.replay.priorities import EPSILON, Priorities
 SPEC = NetworkSpec(observation_shape=(4,), num_actions=3)
 
 
-def test_weights_are_those_of_the_papers_formula_at_every_stage() -> None:
+def test_weights_match_the_paper_at_every_stage() -> None:
     errors = np.array([0.1, 2.0, 0.5, 4.0, 1.0])
     priorities = Priorities(ReplayConfig(prioritized=True, importance_exponent=0.4), 5)
     priorities.set(np.arange(5), errors)
@@ -31,8 +31,8 @@ def test_weights_are_those_of_the_papers_formula_at_every_stage() -> None:
         np.testing.assert_allclose(weight, expected / expected.max(), rtol=1e-5)
 
 
-def test_the_learner_follows_its_own_steps(make_batch) -> None:
-    """A step's loss is that of a batch whose weights have today's exponent."""
+def test_learner_anneals_by_its_step_count(make_batch) -> None:
+    """A step's loss equals that of a batch whose weights already have the current exponent."""
     config = LearnerConfig(num_steps=4, learning_rate=1e-3, num_unroll_steps=3)
     network = MLPConfig(latent_size=8, hidden_sizes=[16])
     annealed, plain = (
@@ -53,6 +53,6 @@ def test_the_learner_follows_its_own_steps(make_batch) -> None:
         )
 
 
-def test_no_exponent_is_reached_from_none() -> None:
+def test_initial_exponent_of_zero_is_rejected() -> None:
     with pytest.raises(ValueError, match="raise it above 0"):
         ImportanceSchedule(0.0, 1.0)

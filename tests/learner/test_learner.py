@@ -24,7 +24,7 @@ from tests.learner.small import (
 
 @pytest.mark.parametrize(("config", "spec"), CASES)
 @pytest.mark.parametrize("optimizer", ["adam", "adamw", "sgd"])
-def test_one_batch_is_learned(make_batch, config, spec, optimizer):
+def test_learner_overfits_one_batch(make_batch, config, spec, optimizer):
     rate = 0.3 if optimizer == "sgd" else 0.02
     learner = learner_of(
         config, spec, optimizer=optimizer, learning_rate=rate, schedule="constant", weight_decay=0.0
@@ -39,7 +39,7 @@ def test_one_batch_is_learned(make_batch, config, spec, optimizer):
     assert last["explained_variance"] > 0.7
 
 
-def test_metrics_have_their_meaning(make_batch):
+def test_metrics_match_their_definitions(make_batch):
     learner, batch = learner_of(), make_batch(FLAT)
     network = learner.network
     with torch.no_grad():
@@ -88,7 +88,7 @@ def test_metrics_have_their_meaning(make_batch):
     np.testing.assert_allclose(report.priorities, abs(root_error), rtol=1e-4, atol=1e-5)
 
 
-def test_targets_beyond_the_support_are_told_once(make_batch, caplog):
+def test_targets_outside_the_support_warn_once(make_batch, caplog):
     batch = make_batch(FLAT)
     batch.reward[:] = 1e6
     learner = Learner(
@@ -115,7 +115,7 @@ def test_metrics_appear_at_their_interval(make_batch):
 
 
 @pytest.mark.parametrize(("config", "spec"), CASES)
-def test_a_step_that_is_not_finite_changes_nothing(make_batch, config, spec):
+def test_non_finite_step_changes_nothing(make_batch, config, spec):
     learner = learner_of(config, spec, average_decay=0.5)
     for seed in range(2):
         learner.step(make_batch(spec, seed=seed))
@@ -142,7 +142,7 @@ def test_an_infinite_gradient_of_a_finite_loss_is_caught(make_batch):
     assert_equal(weights_of(learner), before)
 
 
-def test_too_many_of_them_in_a_row_stop_the_run(make_batch):
+def test_consecutive_non_finite_steps_raise(make_batch):
     learner = learner_of(max_nonfinite_steps=3)
     good, bad = make_batch(FLAT), make_batch(FLAT)
     bad.observation[0, 0] = math.inf
@@ -160,7 +160,7 @@ def test_too_many_of_them_in_a_row_stop_the_run(make_batch):
 
 @pytest.mark.parametrize("name", ["reward", "value", "policy", "weight"])
 @pytest.mark.parametrize("bad", [math.nan, math.inf])
-def test_targets_that_are_not_finite_are_refused_before_anything_happens(make_batch, name, bad):
+def test_non_finite_targets_are_rejected_before_the_step(make_batch, name, bad):
     learner, batch = learner_of(), make_batch(FLAT)
     getattr(batch, name).flat[3] = bad
     before = weights_of(learner)
@@ -197,7 +197,7 @@ def test_bfloat16_trains_close_to_float32(make_batch, config, spec):
 
 
 @pytest.mark.slow
-@pytest.mark.filterwarnings("ignore")  # torch's compiler warns of its own code
+@pytest.mark.filterwarnings("ignore")  # torch.compile warns about its own code
 @pytest.mark.parametrize(("config", "spec"), CASES[:1])
 def test_compiled_training_equals_plain_training(make_batch, config, spec):
     reports = []
@@ -210,7 +210,7 @@ def test_compiled_training_equals_plain_training(make_batch, config, spec):
     np.testing.assert_allclose(reports[1].priorities, reports[0].priorities, rtol=1e-2, atol=1e-3)
 
 
-def test_what_the_batch_lacks_is_named(make_batch):
+def test_missing_batch_data_or_projection_is_explained(make_batch):
     with pytest.raises(ValueError, match="with_next_observation=True"):
         learner_of(consistency_loss_weight=1.0).step(make_batch(FLAT))
     with pytest.raises(ValueError, match="no target network"):
@@ -236,14 +236,14 @@ def test_what_the_batch_lacks_is_named(make_batch):
         ),
     ],
 )
-def test_bad_settings_are_named(settings, message):
+def test_invalid_settings_are_named(settings, message):
     with pytest.raises(ValueError, match=message):
         learner_of(**settings)
 
 
 @pytest.mark.parametrize("optimizer", ["adam", "adamw", "sgd"])
-def test_the_fused_update_equals_the_plain_one_whatever_the_layout(make_batch, optimizer):
-    """Matrices and kernels alone are decayed, biases and norms are not."""
+def test_fused_optimizer_matches_the_plain_one_in_any_memory_layout(make_batch, optimizer):
+    """Only matrices and kernels get weight decay, not biases or normalization scales."""
     settings = {"optimizer": optimizer, "schedule": "constant", "weight_decay": 0.5}
     learner, other = (learner_of(RESNET, BOARD, **settings) for _ in range(2))
     learner.step(make_batch(BOARD))

@@ -20,7 +20,7 @@ from tests.learner.small import (
 
 @pytest.mark.parametrize(("config", "spec"), CASES)
 @pytest.mark.parametrize("optimizer", ["adam", "adamw", "sgd"])
-def test_a_restored_learner_goes_on_bit_for_bit(make_batch, config, spec, optimizer):
+def test_restored_learner_continues_bit_for_bit(make_batch, config, spec, optimizer):
     settings = {
         "uses_target_network": True,
         "optimizer": optimizer,
@@ -40,9 +40,9 @@ def test_a_restored_learner_goes_on_bit_for_bit(make_batch, config, spec, optimi
         half.step(batch)
     tensors, meta = half.state()
     for batch in batches[6:]:
-        half.step(batch)  # the saved state must not follow
+        half.step(batch)  # this must not change the saved state
     other = learner_of(config, spec, seed=99, **settings)
-    other.step(batches[11])  # nor may what the restored learner did before leave a trace
+    other.step(batches[11])  # restoring must discard this step
     other.restore(tensors, meta)
     resumed = [other.step(batch) for batch in batches[6:]]
 
@@ -65,9 +65,9 @@ def test_a_state_before_the_first_step_can_be_restored(make_batch):
     assert_equal(fresh.state()[0], other.state()[0])
 
 
-def test_a_state_of_another_optimizer_or_network_is_refused():
+def test_state_of_another_optimizer_or_network_is_rejected():
     with pytest.raises(
-        ValueError, match=r"learner.optimizer is 'sgd' but the saved state is of 'adam'"
+        ValueError, match=r"learner.optimizer is 'sgd' but the saved state uses 'adam'"
     ):
         learner_of(optimizer="sgd").restore(*learner_of().state())
     with pytest.raises((ValueError, RuntimeError), match="size mismatch"):
@@ -83,7 +83,7 @@ def test_averaging_and_target_network_may_be_turned_on_when_resuming(make_batch)
     other.step(make_batch(FLAT, with_bootstrap=True))
 
 
-def test_the_bootstrap_is_added_by_hand(make_batch):
+def test_bootstrap_matches_manual_computation(make_batch):
     learner = learner_of(uses_target_network=True, target_network_interval=1000, learning_rate=0.1)
     with torch.no_grad():
         for parameter in learner.target.network.parameters():
@@ -103,7 +103,7 @@ def test_the_bootstrap_is_added_by_hand(make_batch):
     np.testing.assert_allclose(report.priorities, abs(expected[:, 0]), rtol=1e-4, atol=1e-5)
 
 
-def test_the_target_network_is_renewed_at_its_interval_and_never_trained(make_batch):
+def test_target_network_is_updated_at_its_interval_and_never_trained(make_batch):
     learner = learner_of(RESNET, BOARD, uses_target_network=True, target_network_interval=3)
     target = learner.target.network
     states = [{name: v.clone() for name, v in target.state_dict().items()}]
@@ -164,7 +164,7 @@ def test_two_runs_give_the_same_bytes(make_batch, config, spec):
     assert_equal(*runs)
 
 
-def test_a_target_network_that_a_resumed_run_turns_on_begins_with_the_average(make_batch):
+def test_target_network_enabled_on_resume_starts_from_the_average(make_batch):
     config, network = LearnerConfig(num_unroll_steps=3, average_decay=0.9), (MLP, FLAT, 0)
     before = Learner(make_network(*network), config)
     for seed in range(3):

@@ -1,4 +1,4 @@
-"""The loss against a naive transcription in float64, and what must not reach it."""
+"""The loss, with and without kernels, compared with a float64 transcription of the papers."""
 
 import dataclasses
 import math
@@ -36,8 +36,8 @@ WEIGHTS = {
 NO_WEIGHTS = dict.fromkeys(WEIGHTS, 0.0)
 
 
-class Answers(nn.Module):
-    """Stands for a network: its answer to an unroll is made of parameters, so that gradients show at the logits."""
+class FakeNetwork(nn.Module):
+    """Fake network whose unroll outputs are parameters, which exposes their gradients."""
 
     def __init__(self, batch_size: int, num_steps: int, seed: int = 0):
         super().__init__()
@@ -96,7 +96,7 @@ def naive_cross_entropy(logits, target) -> float:
 
 
 def naive_loss(network, unrolled: Unrolled, batch, weights: dict[str, float]) -> float:
-    """Sample by sample and step by step: MuZero's equation 1, and what EfficientZero and Stochastic MuZero add to it."""
+    """Computes MuZero's equation 1 and the consistency and chance losses with plain loops."""
     chance = {} if unrolled.chance is None else unrolled.chance._asdict()
     part = {
         name: value.detach().numpy()
@@ -127,7 +127,8 @@ def naive_loss(network, unrolled: Unrolled, batch, weights: dict[str, float]) ->
                     seen, real = part["latents"][k, b] * 2.0, batch.next_observation[b, e] + 1.0
                     cosine = seen @ real / (np.linalg.norm(seen) * np.linalg.norm(real))
                     loss -= weights["consistency"] * batch.observation_mask[b, e] * cosine
-                # Of the step from e to k: behind a cut none is known, behind an end nothing more happens.
+                # The transition from e to k is unknown after a truncation, and absorbing after a
+                # termination.
                 if chance and batch.reward_mask[b, e]:
                     q_loss = value_loss("afterstate_value_logits", (e, b), b, e)
                     embedding = part["embedding"][e, b]
@@ -143,16 +144,16 @@ def naive_loss(network, unrolled: Unrolled, batch, weights: dict[str, float]) ->
 @pytest.mark.parametrize("num_steps", [1, 5])
 def test_loss_and_gradients_equal_those_of_the_transcription(make_batch, num_steps):
     batch = make_batch(SPEC, 7, num_steps, seed=4, with_next_observation=True)
-    answers = Answers(7, num_steps)
+    fake = FakeNetwork(7, num_steps)
 
     def naive() -> float:
-        return naive_loss(answers, answers.unroll(None, None), batch, WEIGHTS)
+        return naive_loss(fake, fake.unroll(None, None), batch, WEIGHTS)
 
-    total = compute_loss(answers, inputs_of(batch), WEIGHTS).total
+    total = compute_loss(fake, inputs_of(batch), WEIGHTS).total
     assert total.item() == pytest.approx(naive(), rel=1e-5)
     total.backward()
     rng = np.random.default_rng(0)
-    for _, parameter in answers.named_parameters():
+    for _, parameter in fake.named_parameters():
         flat, gradient = parameter.data.view(-1), parameter.grad.view(-1)
         for i in rng.integers(0, len(flat), 6).tolist():
             before = flat[i].item()
@@ -172,7 +173,8 @@ def test_no_gradient_flows_into_the_observed_side_of_the_consistency(make_batch)
     loss = compute_loss(network, inputs_of(batch), NO_WEIGHTS | {"consistency": 1.0})
     loss.total.backward()
     assert network.simsiam.predictor[0].weight.grad.any()
-    # Were both sides trained, moving the observed side would move the loss; its gradient is that of the unrolled side.
+    # The gradient must come only from the unrolled side, although the loss also depends on the
+    # observed side.
     observed = network.project(
         network.represent(torch.from_numpy(batch.next_observation).transpose(0, 1).flatten(0, 1)),
         False,

@@ -1,4 +1,4 @@
-"""Averaged weights act with statistics that belong to them."""
+"""The averaged weights get BatchNorm statistics that match them."""
 
 import copy
 import dataclasses
@@ -15,8 +15,8 @@ from tests.learner.conftest import random_batch
 SPEC = NetworkSpec(observation_shape=(200,), num_actions=3)
 
 
-def test_what_acts_sees_the_values_that_training_sees():
-    """Inputs are all positive and the rate is high, so that a layer's mean moves by more than its deviation at every step."""
+def test_acting_weights_predict_the_same_values_as_training():
+    """With positive inputs and a high learning rate, each step moves a mean by over one std."""
     network = make_network(
         MLPConfig(
             norm="batch", value_support_max=2.0, value_support_size=21, support_transform=False

@@ -1,17 +1,17 @@
-"""When training ends, and what the schedules follow."""
+"""The estimate of the last learner step, which the schedules use."""
 
 from muzero.learner.pace import Pace
 from tests.clock import Clock
 
 
-def test_a_number_of_steps_is_the_end_whatever_the_time():
+def test_step_limit_ignores_time():
     clock = Clock()
     pace = Pace(100, clock=clock)
     clock.now = 1e6
     assert pace.last_step(7) == 100
 
 
-def test_a_time_ends_where_the_speed_so_far_leads_to():
+def test_time_limit_extrapolates_the_speed_so_far():
     clock = Clock()
     pace = Pace(10_000, minutes=2.0, clock=clock)
     pace.last_step(0)
@@ -20,14 +20,14 @@ def test_a_time_ends_where_the_speed_so_far_leads_to():
     clock.now = 30.0
     assert pace.last_step(50) == 50 + 5 * 90
     clock.now = 70.0
-    assert pace.last_step(100) == 100 + 2 * 50  # slower since
+    assert pace.last_step(100) == 100 + 2 * 50  # training has slowed down
     clock.now = 119.9
     assert pace.last_step(180) == 181
     clock.now = 120.0
     assert pace.last_step(180) == 180
 
 
-def test_a_stop_does_not_count():
+def test_time_between_stop_and_resume_is_not_counted():
     clock = Clock()
     before = Pace(10, minutes=1.0, clock=clock)
     before.last_step(0)
@@ -35,7 +35,7 @@ def test_a_stop_does_not_count():
     saved = before.seconds
     clock.now = 5_000.0
     after = Pace(10, minutes=1.0, clock=clock)
-    after.go_on(saved)
+    after.add_elapsed(saved)
     after.last_step(2)
     clock.now = 5_014.0
     assert after.last_step(3) > 3

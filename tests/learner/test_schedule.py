@@ -11,7 +11,7 @@ def rates(steps, **settings):
     return [learning_rate(config, step, 100) for step in steps]
 
 
-def test_constant():
+def test_constant_schedule_keeps_the_rate():
     assert rates([0, 50, 1000], schedule="constant") == [0.2, 0.2, 0.2]
 
 
@@ -33,7 +33,7 @@ def test_warm_up_rises_linearly_and_wastes_no_update(schedule):
     assert warm == pytest.approx([0.05, 0.1, 0.15, 0.2])
 
 
-def test_the_cosine_begins_behind_the_warm_up():
+def test_cosine_starts_after_the_warm_up():
     first, middle, last = rates([20, 60, 100], schedule="cosine", warmup_steps=20)
     assert (first, middle, last) == pytest.approx((0.2, 0.1, 0.0), abs=1e-17)
 

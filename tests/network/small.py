@@ -1,4 +1,4 @@
-"""Networks as training leaves them: heads that say something, norms that have seen something."""
+"""Networks that resemble trained ones, with nonzero heads and BatchNorm statistics."""
 
 import numpy as np
 import torch
@@ -10,7 +10,7 @@ from muzero.network import MuZeroNetwork, NetworkSpec, make_network
 def moved(
     config: NetworkConfig, spec: NetworkSpec, seed: int = 0, *, by: float = 0.2
 ) -> MuZeroNetwork:
-    """A network whose weights have been moved from where they start."""
+    """Returns a network with randomly perturbed weights."""
     network = make_network(config, spec, seed)
     generator = torch.Generator().manual_seed(seed + 1)
     with torch.no_grad():
@@ -22,7 +22,7 @@ def moved(
 def trained(
     config: NetworkConfig, spec: NetworkSpec, seed: int = 0, *, by: float = 0.2
 ) -> MuZeroNetwork:
-    """One that is also used to some observations, in eval mode."""
+    """Returns a perturbed network with updated BatchNorm statistics, in eval mode."""
     network = moved(config, spec, seed, by=by)
     observation = torch.from_numpy(observations(spec, 32))
     for _ in range(3):

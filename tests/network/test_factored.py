@@ -1,4 +1,4 @@
-"""Layers that share along the choices of actions, against the same written as one table."""
+"""Layers for factored actions, compared with the equivalent plain tables."""
 
 import numpy as np
 import pytest
@@ -28,19 +28,19 @@ def test_choices_are_the_digits_of_the_number() -> None:
         assert choices[action].tolist() == expected.tolist()
 
 
-def test_factors_that_do_not_make_the_actions_are_refused() -> None:
+def test_factors_with_the_wrong_product_are_rejected() -> None:
     with pytest.raises(
-        ValueError, match=r"action_factors=\(2, 3, 4\) make 24 actions, and there are 25"
+        ValueError, match=r"action_factors=\(2, 3, 4\) make 24 actions, but there are 25"
     ):
         choices_of(25, FACTORS)
 
 
-def test_without_factors_the_layers_are_torchs_own() -> None:
+def test_layers_without_factors_are_standard() -> None:
     assert type(action_rows(5, 3, ())) is torch.nn.Embedding
     assert type(action_outputs(3, 7, 5, ())) is torch.nn.Linear
 
 
-def test_a_row_is_its_own_and_those_of_its_choices() -> None:
+def test_embedding_sums_action_and_choice_vectors() -> None:
     rows = FactoredRows(24, 5, FACTORS)
     init_rows(rows, 0.5)
     with torch.no_grad():
@@ -53,14 +53,14 @@ def test_a_row_is_its_own_and_those_of_its_choices() -> None:
         torch.testing.assert_close(rows(torch.tensor([action]))[0], expected)
 
 
-def test_rows_begin_as_loud_as_they_would_without_factors() -> None:
+def test_initial_embedding_scale_does_not_depend_on_factors() -> None:
     torch.manual_seed(0)
     rows = FactoredRows(24, 4000, FACTORS)
     init_rows(rows, 0.5)
     assert rows.weight.std().item() == pytest.approx(0.5, rel=0.05)
 
 
-def test_what_is_learned_of_an_action_is_learned_of_those_that_share_a_choice() -> None:
+def test_update_generalizes_to_actions_that_share_a_choice() -> None:
     layer = FactoredLinear(3, 26, 24, FACTORS)
     x = torch.ones(1, 3)
     before = layer(x)
@@ -69,11 +69,13 @@ def test_what_is_learned_of_an_action_is_learned_of_those_that_share_a_choice() 
         for parameter in layer.parameters():
             parameter += parameter.grad
     change = (layer(x) - before)[0].tolist()
-    # The bias and the own row give 1 + 3, each shared choice 3.
+    # The bias and the per-action weights contribute 1 + 3, and each shared choice 3.
     assert change[0] == pytest.approx(4.0 + 9.0)
     assert change[1] == pytest.approx(6.0)  # the last digit differs
     assert change[4 + 1] == pytest.approx(3.0)
-    assert change[23] == change[24] == change[25] == pytest.approx(0.0)  # no digit; no action
+    assert (
+        change[23] == change[24] == change[25] == pytest.approx(0.0)
+    )  # no shared digit, or not an action
 
 
 def test_a_factored_layer_multiplies_by_its_whole_weight() -> None:
@@ -86,10 +88,10 @@ def test_a_factored_layer_multiplies_by_its_whole_weight() -> None:
 
 
 @pytest.mark.parametrize("num_chance_codes", [0, 6])
-def test_an_untrained_policy_is_uniform_and_the_average_of_weights_is_a_network(
+def test_untrained_policy_is_uniform_and_weights_can_be_averaged(
     num_chance_codes: int,
 ) -> None:
-    """Sums of rows are linear in the parameters, so averaged parameters give averaged rows."""
+    """Embeddings are linear in the parameters, so averaging parameters averages embeddings."""
     config = MLPConfig(latent_size=10, hidden_sizes=[16], num_chance_codes=num_chance_codes)
     spec = NetworkSpec(observation_shape=(7,), num_actions=24, action_factors=FACTORS)
     first, second = make_network(config, spec, seed=1), make_network(config, spec, seed=2)

@@ -34,7 +34,7 @@ def test_scaling_kernels_equal_autograd(ties):
     x = torch.randn(9, 21, dtype=torch.float64)
     if ties:
         x = x.relu().clamp(max=0.5)
-        x[0] = 0.25  # a constant row meets the guard
+        x[0] = 0.25  # a constant latent uses the minimum range
     x = x.float()
     gradient = torch.randn(9, 21)
 
@@ -48,7 +48,7 @@ def test_scaling_kernels_equal_autograd(ties):
     scaled = scale_latent(reference)
     scaled.backward(gradient)
     assert np.array_equal(latent, scaled.detach().numpy())
-    # The guarded row is scaled up by 1e5: compare relative to it.
+    # The constant latent's gradient is scaled by 1e5, so use a relative tolerance.
     expected = reference.grad.numpy()
     np.testing.assert_allclose(
         result[:, :21], expected, rtol=1e-4, atol=1e-5 * np.abs(expected).max()
@@ -56,7 +56,7 @@ def test_scaling_kernels_equal_autograd(ties):
     assert np.all(result[:, 21:] == 5.0)
 
 
-def test_a_nan_is_not_scaled_away():
+def test_scaling_propagates_nan():
     x = np.random.default_rng(0).normal(size=(1, 64)).astype(np.float32)
     x[0, 17] = np.nan
     latent, spread = np.zeros_like(x), np.zeros(1, np.float32)
@@ -64,7 +64,7 @@ def test_a_nan_is_not_scaled_away():
     assert np.isnan(latent).any()
 
 
-def test_a_residual_block_is_more_than_its_branch():
+def test_residual_block_adds_its_input():
     block = ResidualBlock(4, "none")
     x = torch.rand(2, 4, 3, 3)
     branch = block.second(torch.relu(block.first(x)))
@@ -80,13 +80,13 @@ def test_a_residual_block_is_more_than_its_branch():
         (7, (6, 7), True, 1),  # a column
         (768, (8, 8), True, 13),  # a square and one of 12 moves
         (18, (6, 6), False, 18),  # one plane each
-        (6, (6, 6), False, 6),  # an Atari latent of 6 columns is no board
+        (6, (6, 6), False, 6),  # an Atari latent with 6 columns is not a board
         (1000, (6, 6), False, 64),  # two digits in base 32
         (1027, (5, 5), True, 66),  # no whole number of moves per square
         (1, (4, 4), False, 1),
     ],
 )
-def test_two_actions_differ_by_one_somewhere(num_actions, shape, board, num_planes):
+def test_different_actions_have_different_planes(num_actions, shape, board, num_planes):
     planes = ActionPlanes(num_actions, *shape, board=board)
     drawn = planes(torch.arange(num_actions))
     assert planes.num_planes == num_planes
@@ -100,7 +100,7 @@ def test_a_factored_action_switches_on_a_plane_for_each_choice():
     expected = choices_of(24, (2, 3, 4))
     assert torch.equal(planes, expected[:, :, None, None].expand(-1, -1, 3, 3))
     square = ActionPlanes(9, 3, 3, board=True, factors=(3, 3))
-    assert square.num_planes == 1  # a board's squares say more
+    assert square.num_planes == 1  # board squares take precedence over factors
 
 
 def test_a_board_action_marks_where_it_is_played():

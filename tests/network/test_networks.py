@@ -42,7 +42,7 @@ def observed(spec: NetworkSpec, number: int) -> Tensor:
 
 
 @pytest.mark.parametrize(("config", "spec"), CASES)
-def test_an_untrained_network_answers_in_the_declared_shapes_and_knows_nothing(config, spec):
+def test_untrained_network_has_declared_shapes_and_neutral_outputs(config, spec):
     network = make_network(config, spec, 0)
     root = network.initial_inference(observed(spec, 4))
     step = network.recurrent_inference(root.latent, torch.tensor([0, 1, 2, 0]))
@@ -110,7 +110,7 @@ def test_every_option_changes_the_network(changed):
         )
 
 
-def test_initialisation_follows_the_seed_and_leaves_the_global_generator_alone():
+def test_initialization_is_seeded_and_preserves_the_global_generator():
     torch.manual_seed(11)
     expected = torch.rand(3)
     torch.manual_seed(11)
@@ -134,15 +134,15 @@ def test_observations_are_scaled():
     [*(("residual", 2**n) for n in range(5)), ("lean", 4), ("lean", 8), ("lean", 16)],
 )
 @pytest.mark.parametrize("sides", [(84, 84), (96, 33), (10, 31), (210, 160)])
-def test_stems_shrink_any_picture_by_their_factor(stem, downsample, sides):
+def test_stems_downsample_any_image_by_their_factor(stem, downsample, sides):
     spec = dataclasses.replace(IMAGE, observation_shape=(2, *sides))
     network = make_network(resnet(downsample=downsample, stem=stem, num_blocks=0), spec, 0)
     expected = (8, *(math.ceil(side / downsample) for side in sides))
     assert network.represent(observed(spec, 1)).shape[1:] == network.latent_shape == expected
 
 
-def test_a_lean_stem_against_a_naive_one():
-    """One 8x8 window every 4 pixels, then 3x3 windows every 2, each summed in a loop; without norms."""
+def test_lean_stem_matches_naive_convolution():
+    """The reference loops over 8x8 windows with stride 4, then 3x3 windows with stride 2."""
     network = trained(resnet(num_blocks=0, downsample=8, stem="lean", norm="none"), IMAGE)
     image = observed(IMAGE, 1)[0, :, :32, :24] / 255
 
@@ -175,7 +175,7 @@ def test_projection_and_predictor(config):
 
 
 @pytest.mark.parametrize("config", [mlp(), resnet()])
-def test_a_missing_projection_is_named(config):
+def test_missing_projection_is_explained(config):
     network = make_network(config, BOARD, 0)
     with pytest.raises(ValueError, match=r"network.projection_size"):
         network.project(network.represent(observed(BOARD, 2)), with_predictor=False)
@@ -210,12 +210,12 @@ def test_a_missing_projection_is_named(config):
         (NetworkConfig(kind="transformer"), BOARD, "network.kind is 'transformer'"),
     ],
 )
-def test_settings_that_do_not_fit_are_named(config, spec, setting):
+def test_incompatible_settings_are_named(config, spec, setting):
     with pytest.raises(ValueError, match=setting):
         make_network(config, spec, 0)
 
 
-def test_all_problems_are_told_together():
+def test_all_problems_are_reported_together():
     with pytest.raises(ValueError) as error:
         make_network(mlp(latent_size=0, value_support_size=4), FLAT, 0)
     assert len(str(error.value).splitlines()) == 2
@@ -253,7 +253,7 @@ def test_a_gradient_from_k_steps_ahead_is_halved_k_times(k):
     unrolled.value_logits[k].sum().backward()
     assert unrolled.latents[k].item() == 5.0 * 2.0 * 3.0**k
     assert network.w.grad.item() == 5.0 * 3.0**k * 0.5**k
-    # d of the last call sees the whole gradient, the one before it half, and so on.
+    # The last dynamics call gets the whole gradient, the one before it half, and so on.
     expected = sum(10.0 * 3.0 ** (k - 1) * 0.5**i for i in range(k))
     assert (network.d.grad.item() if k > 0 else 0.0) == expected
 

@@ -1,4 +1,4 @@
-"""Policies over rows of numbers beside the search's own densities, and networks that take rows."""
+"""Policies and network inputs for continuous and multi-discrete actions."""
 
 from dataclasses import replace
 
@@ -38,7 +38,7 @@ def make(actions: ActionSpec, *, config: NetworkConfig | None = None) -> MuZeroN
 
 
 @pytest.mark.parametrize("actions", [BOX, CHOICES], ids=["box", "choices"])
-def test_densities_are_those_that_the_search_samples_by(actions: ActionSpec) -> None:
+def test_densities_match_the_search_samplers(actions: ActionSpec) -> None:
     rng = np.random.default_rng(0)
     sampler = (
         SquashedGaussianSampler([-1] * 3, [1] * 3, 6)
@@ -59,18 +59,18 @@ def test_entropy_is_minus_the_mean_log_density() -> None:
     assert entropy(BOX, policy).item() == pytest.approx(sampled.item(), abs=0.02)
 
 
-def test_the_entropy_of_choices_is_the_sum_of_theirs() -> None:
+def test_multi_discrete_entropy_sums_over_dimensions() -> None:
     assert entropy(CHOICES, torch.zeros(12)).item() == pytest.approx(np.log(4 * 3 * 5), abs=1e-5)
 
 
-def test_a_policy_begins_wide_and_stays_within_bounds() -> None:
+def test_continuous_policy_starts_wide_and_stays_bounded() -> None:
     assert read_policy(BOX, torch.zeros(6)).tolist() == pytest.approx([0.0] * 6, abs=1e-6)
     extreme = read_policy(BOX, torch.tensor([1e4, -1e4, 0.0, 1e4, -1e4, 0.0]))
     assert extreme[:2].tolist() == pytest.approx([LARGEST_MEAN, -LARGEST_MEAN])
     assert extreme[3:5].tolist() == pytest.approx([HIGHEST_LOG_STD, LOWEST_LOG_STD])
 
 
-def test_a_residual_network_reads_a_box_in_proportion_and_each_choice_by_itself() -> None:
+def test_action_planes_are_linear_if_continuous_and_one_hot_if_multi_discrete() -> None:
     heights = RowPlanes(BOX, (2, 2)).heights(torch.tensor([[0.5, -1.0, 0.0]]))
     assert heights.tolist() == [[0.5, -1.0, 0.0]]
     planes = RowPlanes(CHOICES, (2, 2))(torch.tensor([[3, 0, 2]]))
@@ -79,7 +79,7 @@ def test_a_residual_network_reads_a_box_in_proportion_and_each_choice_by_itself(
 
 
 @pytest.mark.parametrize("config", [MLPConfig(), ResNetConfig()], ids=["mlp", "resnet"])
-def test_chance_codes_need_numbered_actions(config: NetworkConfig) -> None:
+def test_chance_codes_require_discrete_actions(config: NetworkConfig) -> None:
     spec = NetworkSpec(observation_shape=(3, 8, 8), num_actions=6, actions=BOX)
     with pytest.raises(ValueError, match=r"num_chance_codes is 4; .* by env.action_bins"):
         make_network(replace(config, num_chance_codes=4), spec, 0)

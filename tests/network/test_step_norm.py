@@ -1,4 +1,4 @@
-"""Batch norm with one set of statistics for all calls of a training step: those who act see what training saw."""
+"""BatchNorm with shared statistics computes the same function in training and in eval mode."""
 
 import pytest
 import torch
@@ -15,14 +15,14 @@ KINDS = {
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_an_unrolled_batch_is_the_same_in_training_and_outside(kind):
-    """Though later steps hardly resemble the first: here all samples are one there, as behind the end of a game."""
+def test_unroll_is_the_same_in_training_and_eval_mode(kind):
+    """This holds even if all samples are equal at later steps, as after the end of a game."""
     size = 16 if "pictures" in kind else 4
     spec = NetworkSpec(observation_shape=(2, size, size), num_actions=3)
     network = make_network(KINDS[kind], spec, seed=0).train()
     norms = [module for module in network.modules() if isinstance(module, StepNorm1d | StepNorm2d)]
     for norm in norms:
-        norm.momentum = 1.0  # the running statistics are the newest
+        norm.momentum = 1.0  # keep only the latest statistics
     generator = torch.Generator().manual_seed(0)
     batch_size = 512
     observation = torch.randn(batch_size, 2, size, size, generator=generator)
@@ -39,7 +39,7 @@ def test_an_unrolled_batch_is_the_same_in_training_and_outside(kind):
     assert norms and all(norm.shared is None for norm in norms)
 
 
-def test_outside_of_a_step_it_is_torchs_batch_norm():
+def test_matches_standard_batch_norm_without_shared_statistics():
     ours, theirs = StepNorm1d(5), torch.nn.BatchNorm1d(5)
     x = torch.randn(9, 5)
     torch.testing.assert_close(ours(x), theirs(x))

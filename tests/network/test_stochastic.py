@@ -1,4 +1,4 @@
-"""Networks with chance codes: the straight-through codes, and the unroll against one written step by step."""
+"""Networks with chance codes: straight-through codes, the encoder and the unroll."""
 
 import pytest
 import torch
@@ -36,7 +36,7 @@ def observations(*sizes: int) -> torch.Tensor:
 def test_the_nearest_code_is_one_hot_and_its_gradient_goes_straight_through() -> None:
     embedding = torch.tensor([[0.2, 0.9, -1.0], [3.0, 3.0, 0.0]], requires_grad=True)
     code = nearest_code(embedding)
-    assert code.tolist() == [[0.0, 1.0, 0.0], [1.0, 0.0, 0.0]]  # the lowest of two alike
+    assert code.tolist() == [[0.0, 1.0, 0.0], [1.0, 0.0, 0.0]]  # ties go to the lower index
     distance = (torch.eye(3)[None] - embedding[:, None]).square().sum(-1)
     assert distance.argmin(1).tolist() == code.argmax(1).tolist()
     weight = torch.tensor([[1.0, -2.0, 0.5], [4.0, 0.0, 7.0]])
@@ -45,7 +45,7 @@ def test_the_nearest_code_is_one_hot_and_its_gradient_goes_straight_through() ->
 
 
 @pytest.mark.parametrize("name", CONFIGS)
-def test_an_untrained_network_expects_all_codes_alike_and_nothing_else(name: str) -> None:
+def test_untrained_network_has_uniform_codes_and_neutral_outputs(name: str) -> None:
     network = make(name, untrained=True)
     latent = network.represent(observations(4))
     afterstate = network.afterstate(latent, torch.arange(4))
@@ -59,13 +59,13 @@ def test_an_untrained_network_expects_all_codes_alike_and_nothing_else(name: str
     assert following.shape == latent.shape
     assert torch.equal(network.reward_support.decode(reward_logits), torch.zeros(4))
     assert turn_logit is not None and torch.equal(turn_logit, torch.zeros(4))
-    # Codes tell states apart.
+    # Different codes lead to different states.
     same = network.outcome(afterstate[:1].expand_as(afterstate), codes)[0].flatten(1)
     assert torch.pdist(same).min() > 1e-3
 
 
 @pytest.mark.parametrize("name", CONFIGS)
-def test_the_encoder_measures_from_the_mean_and_sees_both_positions(name: str) -> None:
+def test_encoder_centers_embeddings_and_uses_both_observations(name: str) -> None:
     network = make(name)
     before, after = observations(6), observations(6, 1).flatten(0, 1)
     embedding = network.encode(before, after)
@@ -77,8 +77,8 @@ def test_the_encoder_measures_from_the_mean_and_sees_both_positions(name: str) -
     torch.testing.assert_close(shift, shift[:1].expand_as(shift))  # the mean, the same for all
 
 
-def test_outcomes_have_different_codes_from_the_beginning() -> None:
-    """Positions that differ in one cell of many, in untrained networks: without the mean taken off, most share a code."""
+def test_untrained_encoder_gives_outcomes_different_codes() -> None:
+    """Without centering, untrained networks give most one-cell changes the same code."""
     apart = []
     for seed in range(10):
         spec = NetworkSpec(observation_shape=(40,), num_actions=2)
@@ -93,7 +93,7 @@ def test_outcomes_have_different_codes_from_the_beginning() -> None:
 
 
 @pytest.mark.parametrize("name", CONFIGS)
-def test_the_encoder_looks_at_nothing_but_what_chance_did_where_that_is_shown(name: str) -> None:
+def test_encoder_uses_only_the_chance_channels_if_there_are_any(name: str) -> None:
     network = make(name, observation_shape=(4, 3, 3), chance_channels=(1, 3))
     generator = torch.Generator().manual_seed(0)
     before, after = torch.randn(2, 6, 4, 3, 3, generator=generator)
@@ -109,46 +109,46 @@ def test_the_encoder_looks_at_nothing_but_what_chance_did_where_that_is_shown(na
 
 
 @pytest.mark.parametrize("name", CONFIGS)
-def test_the_unroll_is_that_of_the_paper_with_halved_gradients(name: str) -> None:
-    """Step by step, in eval mode: batch norm then knows no batches, so the order of calls cannot matter."""
+def test_unroll_matches_the_paper_with_halved_gradients(name: str) -> None:
+    """Runs in eval mode, where the order of the calls cannot affect BatchNorm."""
     network = make(name)
     observation, following = observations(3), observations(2, 3)
     action = torch.tensor([[0, 4, 2], [1, 1, 3]])
 
-    def written_out() -> list[torch.Tensor]:
-        latent, told = network.represent(observation), []
+    def step_by_step() -> list[torch.Tensor]:
+        latent, outputs = network.represent(observation), []
         seen = torch.stack([observation, following[0]]), following
         raw = network.embed(torch.cat((seen[1] - seen[0], seen[1]), 2).flatten(0, 1))
         embeddings = (raw - raw.mean(0)).unflatten(0, (2, 3))
-        told += [latent, *network.predict(latent)]
+        outputs += [latent, *network.predict(latent)]
         for k in range(2):
             embedding = embeddings[k]
             hard = F.one_hot(embedding.argmax(1), NUM_CODES).float()
             code = hard + embedding - embedding.detach()
             afterstate = network.afterstate(0.5 * latent + 0.5 * latent.detach(), action[k])
-            told += [*network.predict_afterstate(afterstate), embedding]
+            outputs += [*network.predict_afterstate(afterstate), embedding]
             latent, reward_logits, turn_logit = network.outcome(afterstate, code)
-            told += [reward_logits, turn_logit, latent, *network.predict(latent)]
-        return told
+            outputs += [reward_logits, turn_logit, latent, *network.predict(latent)]
+        return outputs
 
     def unrolled() -> list[torch.Tensor]:
         out = network.unroll_codes(observation, action, following)
-        told = [out.latents[0], out.policy_logits[0], out.value_logits[0]]
+        outputs = [out.latents[0], out.policy_logits[0], out.value_logits[0]]
         for k in range(2):
-            told += [out.chance.chance_logits[k], out.chance.afterstate_value_logits[k]]
-            told += [out.chance.embedding[k], out.reward_logits[k], out.turn_logits[k]]
-            told += [out.latents[k + 1], out.policy_logits[k + 1], out.value_logits[k + 1]]
+            outputs += [out.chance.chance_logits[k], out.chance.afterstate_value_logits[k]]
+            outputs += [out.chance.embedding[k], out.reward_logits[k], out.turn_logits[k]]
+            outputs += [out.latents[k + 1], out.policy_logits[k + 1], out.value_logits[k + 1]]
             hard = F.one_hot(out.chance.embedding[k].argmax(1), NUM_CODES).float()
             assert torch.equal(out.chance.code[k], hard) and not out.chance.code.requires_grad
-        return told
+        return outputs
 
     gradients = []
-    for told in (written_out, unrolled):
+    for compute in (step_by_step, unrolled):
         network.zero_grad()
-        answers = told()
-        sum((i + 1) * torch.sin(3.0 * x).sum() for i, x in enumerate(answers)).backward()
+        results = compute()
+        sum((i + 1) * torch.sin(3.0 * x).sum() for i, x in enumerate(results)).backward()
         gradients.append(
-            (answers, [p.grad.clone() for p in network.parameters() if p.grad is not None])
+            (results, [p.grad.clone() for p in network.parameters() if p.grad is not None])
         )
     for ours, theirs in zip(*gradients, strict=True):
         for left, right in zip(ours, theirs, strict=True):
@@ -167,7 +167,7 @@ def test_one_step_takes_the_most_likely_code(name: str) -> None:
         torch.testing.assert_close(ours, theirs)
 
 
-def test_a_single_code_is_refused() -> None:
+def test_single_code_is_rejected() -> None:
     with pytest.raises(ValueError, match=r"network\.num_chance_codes is 1; use at least 2"):
         make_network(
             MLPConfig(num_chance_codes=1),

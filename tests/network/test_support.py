@@ -64,7 +64,7 @@ def test_every_finite_scalar_is_encoded_within_the_support(support, x):
 
 
 @pytest.mark.parametrize("x", [math.nan, math.inf, -math.inf])
-def test_what_is_not_finite_is_refused_by_name(x):
+def test_non_finite_scalars_are_rejected_by_name(x):
     with pytest.raises(
         ValueError, match=r"value target has 1 entries that are not finite.*at \(1,\)"
     ):
@@ -90,7 +90,7 @@ def test_saturated_targets_are_counted_and_clamped():
 
 @pytest.mark.parametrize("support", SUPPORTS)
 @pytest.mark.parametrize("level", [0.0, 3.7, -1e4])
-def test_equal_logits_read_exactly_zero(support, level):
+def test_equal_logits_decode_to_exactly_zero(support, level):
     assert support.decode(torch.full((3, support.size), level)).tolist() == [0.0, 0.0, 0.0]
 
 
@@ -102,7 +102,7 @@ def test_decoding_is_done_in_float32():
 
 
 @pytest.mark.parametrize(("largest", "size"), [(0.0, 3), (math.inf, 3), (1.0, 4), (1.0, 1)])
-def test_bad_supports_are_refused(largest, size):
+def test_invalid_supports_are_rejected(largest, size):
     with pytest.raises(ValueError, match=r"support (max|size) is"):
         Support(largest, size)
 

@@ -1,4 +1,4 @@
-"""The value prefix, against the LSTM written out by hand: its sums, its resets, and the rewards that a search gets."""
+"""The value prefix, compared with an explicit LSTM loop: sums, resets and search rewards."""
 
 import pytest
 import torch
@@ -41,7 +41,7 @@ def network_of(**settings) -> ValuePrefixResNet:
 
 
 def naive_sums(network: ValuePrefixResNet, observation: Tensor, actions: Tensor) -> list[Tensor]:
-    """Logits of the sums along `actions` `[K, B]`: towers, LSTM and resets one after the other."""
+    """Returns the logits of the reward sums along `actions` `[K, B]`, computed step by step."""
     image = scale_latent(network.representation(observation))
     head, logits = network.reward_head, []
     short = long = torch.zeros(len(observation), UNITS)
@@ -67,7 +67,7 @@ def game(batch_size: int = 5, length: int = 8) -> tuple[Tensor, Tensor]:
 
 
 @pytest.mark.parametrize("norm", ["batch", "group", "none"])
-def test_unrolled_sums_are_those_of_the_written_out_lstm(norm: str) -> None:
+def test_unrolled_sums_match_explicit_lstm(norm: str) -> None:
     network, (observation, actions) = network_of(norm=norm), game()
     with torch.no_grad():
         unrolled = network.unroll(observation, actions)
@@ -78,7 +78,7 @@ def test_unrolled_sums_are_those_of_the_written_out_lstm(norm: str) -> None:
 
 @pytest.mark.parametrize(("bfloat16", "tolerance"), [(False, 1e-4), (True, 0.05)])
 def test_a_search_gets_single_rewards(bfloat16: bool, tolerance: float) -> None:
-    """Along a path of 8 nodes: each sum less the one before, and alone behind a reset; siblings do not disturb each other."""
+    """Each reward is a difference of sums, or the sum after a reset. Siblings are independent."""
     network, (observation, actions) = network_of(), game()
     with torch.no_grad():
         sums = [network.reward_support.decode(x) for x in naive_sums(network, observation, actions)]
@@ -95,7 +95,7 @@ def test_a_search_gets_single_rewards(bfloat16: bool, tolerance: float) -> None:
         assert abs(other - reward).max() > 1e-4
 
 
-def test_targets_are_sums_that_begin_anew() -> None:
+def test_targets_are_sums_that_restart_at_resets() -> None:
     reward = torch.tensor([[1.0, 0.0], [2.0, 0.0], [0.0, -1.0], [4.0, 0.0], [0.5, 3.0]])
     expected = [[1.0, 0.0], [3.0, 0.0], [3.0, -1.0], [4.0, 0.0], [4.5, 3.0]]
     assert network_of().reward_targets(reward).tolist() == expected
@@ -110,7 +110,7 @@ def test_the_towers_get_half_of_the_gradient_and_the_lstm_all_of_it() -> None:
 
 
 def test_single_rewards_are_learned_from_sums() -> None:
-    """What a search reads after training on one batch are that batch's rewards, across a reset too."""
+    """After overfitting one batch, a search gets that batch's rewards, also across a reset."""
     settings = LearnerConfig(
         num_steps=200,
         num_unroll_steps=5,
@@ -121,7 +121,7 @@ def test_single_rewards_are_learned_from_sums() -> None:
         policy_loss_weight=0.0,
     )
     wide = {"num_channels": 8, "value_prefix_size": 24, "head_hidden_size": 32}
-    # Batch statistics of eight samples would not be those of a search.
+    # BatchNorm statistics of eight samples would differ from those used in a search.
     norms = {"norm": "group", "projection_size": 8, "projection_norm": "batch"}
     network = make_network(config(**wide, **norms), SPEC, 0)
     batch = random_batch(SPEC, 8, 5, with_next_observation=True)
@@ -140,14 +140,14 @@ def test_single_rewards_are_learned_from_sums() -> None:
 
 
 @pytest.mark.parametrize(
-    ("settings", "spec", "said"),
+    ("settings", "spec", "message"),
     [
         ({}, {"num_players": 2}, "rewards of one player"),
         ({"num_chance_codes": 4}, {}, "predict each reward by itself"),
         ({"value_prefix_steps": 0}, {}, "at least 1"),
     ],
 )
-def test_what_does_not_go_with_it_is_named(settings: dict, spec: dict, said: str) -> None:
+def test_unsupported_combinations_are_rejected(settings: dict, spec: dict, message: str) -> None:
     shape = {"observation_shape": (2, 6, 5), "num_actions": 3}
-    with pytest.raises(ValueError, match=said):
+    with pytest.raises(ValueError, match=message):
         make_network(config(**settings), NetworkSpec(**shape, **spec), 0)
