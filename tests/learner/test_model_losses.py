@@ -13,7 +13,7 @@ from muzero.learner.inputs import to_inputs
 from muzero.learner.loss import compute_loss
 from muzero.network import NetworkSpec
 from tests.learner.small import FLAT, MLP, assert_equal, learner_of, weights_of
-from tests.learner.test_loss import CPU, NO_WEIGHTS, Answers
+from tests.learner.test_loss import CPU, NO_WEIGHTS, FakeNetwork
 
 BOX = NetworkSpec(
     observation_shape=(6,), num_actions=4, actions=ActionSpec(num_coordinates=2, num_samples=3)
@@ -21,7 +21,7 @@ BOX = NetworkSpec(
 
 
 def test_latent_loss_is_the_masked_squared_error_relative_to_the_variance(make_batch):
-    batch, network = make_batch(FLAT, with_next_observation=True), Answers(8, 3)
+    batch, network = make_batch(FLAT, with_next_observation=True), FakeNetwork(8, 3)
     inputs = to_inputs(batch, None, CPU, with_next_observation=True)
     inputs.next_observation.requires_grad_()
     network.represent = torch.clone
