@@ -3,14 +3,12 @@
 import math
 from collections.abc import Iterator
 
-from muzero.config.checks.evaluation import evaluation_problems
+from muzero.config.checks.evaluation import evaluation_problems, gatekeeping_problems
 from muzero.config.checks.facts import Facts
-from muzero.config.checks.gatekeeping import gatekeeping_problems
-from muzero.config.checks.league import league_problems
 from muzero.config.checks.learning import learning_problems
 from muzero.config.checks.runtime import runtime_problems
+from muzero.config.checks.selfplay import league_problems, selfplay_problems
 from muzero.config.checks.single import single_problems
-from muzero.config.checks.stages import simulation_problems, temperature_problems
 from muzero.config.networks import MLPConfig, ResNetConfig
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
@@ -61,16 +59,10 @@ def problems(config: Config, facts: Facts | None = None) -> list[str]:
     """One sentence per problem: the setting, its value, what is allowed or what to change."""
     facts = facts or Facts()
     found = list(single_problems(config))
-    for check_one in (
-        _network,
-        _chance_codes,
-        _support,
-        _search,
-        _sampling,
-        _selfplay,
-        learning_problems,
-    ):
+    for check_one in (_network, _chance_codes, _support, _search, _sampling):
         found.extend(check_one(config, facts))
+    found.extend(selfplay_problems(config))
+    found.extend(learning_problems(config, facts))
     found.extend(runtime_problems(config))
     found.extend(evaluation_problems(config))
     found.extend(gatekeeping_problems(config, facts.num_players))
@@ -223,29 +215,3 @@ def _sampling(config: Config, facts: Facts) -> Iterator[str]:
         yield (
             f"network.num_chance_codes is {config.network.num_chance_codes}, but {reason}; set num_chance_codes to 0{way_out}"
         )
-
-
-def _selfplay(config: Config, facts: Facts) -> Iterator[str]:
-    selfplay = config.selfplay
-    yield from temperature_problems(selfplay)
-    yield from simulation_problems(selfplay, config.search)
-    if selfplay.opening_fraction + selfplay.fork_fraction > 1:
-        yield (
-            f"selfplay.opening_fraction is {selfplay.opening_fraction:g} and selfplay.fork_fraction "
-            f"{selfplay.fork_fraction:g}: together they are more than all episodes, 1; lower one of them"
-        )
-    if 0 < selfplay.full_search_fraction < 1:
-        own = selfplay.num_simulations
-        name = "search.num_simulations" if own is None else "selfplay.num_simulations"
-        full = config.search.num_simulations if own is None else own
-        if selfplay.fast_simulations is None:
-            yield (
-                f"selfplay.full_search_fraction is {selfplay.full_search_fraction:g}, so the other moves get a fast search, but "
-                "selfplay.fast_simulations is null; give it a number, such as a fifth of "
-                f"{name}, {full}"
-            )
-        elif selfplay.fast_simulations >= full:
-            yield (
-                f"selfplay.fast_simulations is {selfplay.fast_simulations}; it must be below {name}, {full}, "
-                "or selfplay.full_search_fraction be 1"
-            )
