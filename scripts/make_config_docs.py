@@ -17,15 +17,18 @@ from muzero.config.describe import field_sentences
 from muzero.config.limits import choices_of, range_of
 from muzero.config.schema import VARIANTS, Config
 from muzero.config.store import config_groups
+from muzero.config.tiers import TIERS, all_settings, tier_of
 
 TARGET = Path(__file__).resolve().parents[1] / "docs" / "configuration.md"
 
 HEADER = """# Configuration
 
-<!-- Written by scripts/make_config_docs.py from the classes in muzero/config; `make docs` writes it anew. -->
+<!-- Generated from the classes in muzero/config by `make config-docs`. Do not edit. -->
 
-A command is a list of choices (`group=option`) and values (`section.setting=value`):
+A command selects options of config groups (`group=option`) and overrides single settings
+(`section.setting=value`):
 
+<!-- not run: these are full-length training runs -->
 ```
 muzero-train experiment=tictactoe
 muzero-train env=connect_four network=resnet search.num_simulations=32 seed=1
@@ -33,18 +36,21 @@ muzero-train env=open_spiel env.game=hex env.parameters.board_size=5
 muzero-train env=gym env.id=Acrobot-v1
 ```
 
-- **Order.** Groups come first, then what the environment suggests for other groups (`env=atari` brings
-  `network=resnet_atari`, `targets=td` and so on), then the experiment, then the command line. Later wins.
-- **Look first.** `muzero-train <command> --cfg job` prints the settings composed, `--info defaults-tree` which file each
-  group comes from.
-- **Your own files.** `muzero-train -cd my_conf experiment=mine` reads `my_conf/experiment/mine.yaml` beside ours.
-- **Mistakes.** An unknown setting gets a suggestion; settings that cannot work together are refused before anything starts,
-  all of them at once; settings that have no effect are warned about.
-- **The saved config.** A run's folder holds `config.yaml`, every setting spelt out. `resume=` and the other
-  commands read it; single settings of sections other than `env` and `network` can be changed there.
+- **Precedence.** The group defaults apply first, then the options that the environment selects for
+  other groups (`env=atari` selects `network=resnet_atari`, `targets=td` and so on), then the
+  experiment, then the command line. Later values override earlier ones.
+- **Preview.** `muzero-train <command> --cfg job` prints the composed settings, and
+  `--info defaults-tree` prints the file that each group comes from.
+- **Custom files.** `muzero-train -cd my_conf experiment=mine` loads `my_conf/experiment/mine.yaml`
+  in addition to the built-in files.
+- **Validation.** An unknown setting gets a suggestion. Invalid combinations are reported before
+  training starts, and settings that have no effect produce a warning.
+- **The saved config.** The run directory contains `config.yaml` with the value of every setting.
+  `resume=` and the other commands read it, and accept overrides of single settings outside the
+  `env` and `network` sections.
 
-The columns below: the value that holds if nothing sets the setting, and what is allowed. `null` means "not set".
-An option of a group may bring another value; `--cfg job` shows what a command really uses.
+The tables give the default of the schema; `null` means "not set". A group's option may set another
+value, so use `--cfg job` to see what a command uses.
 """
 
 
@@ -54,7 +60,7 @@ def main() -> None:
     if "--check" not in sys.argv[1:]:
         TARGET.write_text(text, encoding="utf-8")
     elif not TARGET.is_file() or TARGET.read_text(encoding="utf-8") != text:
-        raise SystemExit(f"{TARGET} is out of date: python scripts/make_config_docs.py")
+        raise SystemExit(f"{TARGET} is out of date; run: make config-docs")
 
 
 def page() -> str:
@@ -65,7 +71,7 @@ def page() -> str:
         for name, hint in hints.items()
         if isinstance(hint, type) and dataclasses.is_dataclass(hint)
     }
-    parts = [HEADER, _groups(), "## The run\n\n" + _table("", Config, skip=set(sections))]
+    parts = [HEADER, _tiers(), _groups(), "## The run\n\n" + _table("", Config, skip=set(sections))]
     for section, schema in sections.items():
         parts.append(f"## {section}\n\n{schema.__doc__}\n\n{_table(section, schema)}")
         for kind, variant in VARIANTS.get(section, {}).items():
@@ -92,6 +98,25 @@ def _changed(variant: type[Any], base: type[Any]) -> set[str]:
     }
 
 
+def _tiers() -> str:
+    tiers = {name: tier_of(name) for name in all_settings()}
+    rows = [
+        f"| {tier} | {[*tiers.values()].count(tier)} | {meaning} |"
+        for tier, meaning in TIERS.items()
+    ]
+    core = ", ".join(f"`{name}`" for name, tier in tiers.items() if tier == "core")
+    return "\n".join(
+        [
+            "## Tiers\n",
+            "Every setting is accepted, whatever its tier.\n",
+            "| tier | settings | meaning |",
+            "| --- | --- | --- |",
+            *rows,
+            f"\nThe core settings are {core}.\n",
+        ]
+    )
+
+
 def _groups() -> str:
     rows = [
         f"| `{group}` | {', '.join(f'`{o}`' for o in options)} |"
@@ -103,8 +128,8 @@ def _groups() -> str:
 def _table(section: str, schema: type[Any], skip: set[str] | None = None) -> str:
     return "\n".join(
         [
-            "| setting | type | value | allowed | |",
-            "| --- | --- | --- | --- | --- |",
+            "| setting | tier | type | default | allowed | description |",
+            "| --- | --- | --- | --- | --- | --- |",
             *_rows(section, schema, skip or set()),
             "",
         ]
@@ -122,6 +147,7 @@ def _rows(section: str, schema: type[Any], skip: set[str]) -> Iterator[str]:
         choices = choices_of(field) or (VARIANTS[section] if field.name == "kind" else ())
         cells = [
             f"`{name}`",
+            "**core**" if tier_of(name) == "core" else tier_of(name),
             type_name(hints[field.name]),
             value,
             ", ".join(f"`{choice}`" for choice in choices) or str(range_of(field) or ""),

@@ -20,6 +20,7 @@ from muzero.config.downloaded import check_literal, is_downloaded, restrict
 from muzero.config.schema import VARIANTS, Config
 from muzero.config.sources import read_yaml, register_sources, seek_the_highest
 from muzero.config.suggest import explain_unknown
+from muzero.config.tiers import list_tier
 from muzero.host.durable import replace_file
 
 FIXED_SECTIONS = ("env", "network")
@@ -85,6 +86,7 @@ def register() -> None:
     OmegaConf.register_new_resolver("first", first, replace=True)
     OmegaConf.register_new_resolver("folder_name", folder_name, replace=True)
     OmegaConf.register_new_resolver("choices", choices, replace=True)
+    OmegaConf.register_new_resolver("settings_tier", list_tier, replace=True)
 
 
 def to_config(composed: DictConfig) -> Config:

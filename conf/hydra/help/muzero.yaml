@@ -1,25 +1,31 @@
 app_name: muzero-train
 
 header: |
-  Trains a MuZero-style agent. A command is a list of choices and values:
+  Trains a MuZero-style agent. Arguments are group=option or section.setting=value:
 
     muzero-train experiment=tictactoe                          a complete recipe
-    muzero-train env=connect_four search.num_simulations=32    your own choice
-    muzero-train resume=runs/tictactoe/2030-01-01_12-00-00     continue a run
+    muzero-train env=connect_four search.num_simulations=32    a custom configuration
+    muzero-train resume=runs/tictactoe/2030-01-01_12-00-00     resume a run
 
 footer: |
-  --cfg job                     the settings of a command, composed; with --package search one section
-  --info defaults-tree          which file each group comes from
-  -m seed=1,2,3                 one run per value
-  -cd FOLDER                    a folder with files of your own beside ours, for example FOLDER/experiment/mine.yaml
-  --hydra-help                  what else the command line can do
+  --cfg job                     print the composed settings; add --package search for one section
+  --info defaults-tree          print the file that each group comes from
+  -m seed=1,2,3                 run a sweep, with one run per value
+  -cd DIRECTORY                 also load custom files, such as DIRECTORY/experiment/mine.yaml
+  --hydra-help                  list Hydra's other options
 
-  docs/configuration.md has every setting with its sentence.
+  docs/configuration.md describes every setting.
 
 template: |
   ${hydra.help.header}
   Choices (group=option):
 
   ${choices:}
+
+  ${settings_tier:core}
+
+  ${settings_tier:advanced}
+
+  ${settings_tier:experimental}
 
   ${hydra.help.footer}

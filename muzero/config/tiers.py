@@ -1,0 +1,78 @@
+"""Sorts the settings into core, advanced and experimental, for the reference and `--help`.
+
+A tier only guides the reader: every setting is accepted and supported. A setting that is not
+listed here is advanced.
+"""
+
+import textwrap
+from fnmatch import fnmatchcase
+
+from muzero.config.schema import Config
+from muzero.config.suggest import setting_names
+
+TIERS = {
+    "core": "enough for most runs",
+    "advanced": "paper constants, special environments and operations; the defaults usually fit",
+    "experimental": "tested for correctness, but with little or no measured benefit so far",
+}
+"""The meaning of each tier."""
+
+CORE = {
+    "": "seed run_dir resume",
+    "env": "id game kwargs parameters num_players num_stacked_frames max_episode_steps "
+    "action_repeat reward_scale",
+    "network": "latent_size hidden_sizes num_channels num_blocks target kwargs",
+    "search": "num_simulations dynamics max_num_considered_actions num_sampled_actions",
+    "selfplay": "num_games exploration",
+    "replay": "capacity min_size samples_per_insert max_env_steps prioritized",
+    "targets": "discount td_steps",
+    "learner": "num_steps batch_size num_unroll_steps learning_rate weight_decay value_loss_weight",
+    "reanalyze": "fresh_fraction",
+    "runtime": "device minutes overlap checkpoint_interval address num_workers",
+    "evaluation": "interval games num_simulations opponents",
+    "logger": "tensorboard wandb",
+}
+"""Space-separated names by section."""
+
+EXPERIMENTAL = {
+    "search": "forced_playouts pipelined",
+    "selfplay": "progressive_* full_search_fraction fast_simulations reuse_subtree epsilon",
+    "targets": "correction",
+    "learner": "contrastive_loss_weight sync max_gradient_lag",
+    "runtime": "inference num_inference_servers on_lost_server max_workers controller_seconds",
+    "gatekeeping": "*",
+    "league": "*",
+}
+"""Space-separated names or wildcard patterns by section."""
+
+
+def tier_of(name: str) -> str:
+    """Returns the tier of a setting such as `learner.batch_size`."""
+    section, _, leaf = name.rpartition(".")
+    for tier, listed in (("core", CORE), ("experimental", EXPERIMENTAL)):
+        if any(fnmatchcase(leaf, pattern) for pattern in listed.get(section, "").split()):
+            return tier
+    return "advanced"
+
+
+def all_settings() -> list[str]:
+    """Returns the dotted name of every setting once, in the order of the schema."""
+    names = [name for name in dict.fromkeys(setting_names(Config)) if not name.endswith("*")]
+    sections = {name.rpartition(".")[0] for name in names}
+    return [name for name in names if name not in sections]
+
+
+def list_tier(tier: str) -> str:
+    """Formats the settings of a tier for `--help`, one paragraph per section."""
+    by_section: dict[str, list[str]] = {}
+    for name in all_settings():
+        if tier_of(name) == tier:
+            section, _, leaf = name.rpartition(".")
+            by_section.setdefault(section or "(top level)", []).append(leaf)
+    paragraphs = [
+        textwrap.fill(
+            ", ".join(names), 100, initial_indent=f"  {section:<13}", subsequent_indent=" " * 15
+        )
+        for section, names in by_section.items()
+    ]
+    return "\n".join([f"{tier.capitalize()} settings ({TIERS[tier]}):", "", *paragraphs])

@@ -1,0 +1,37 @@
+"""The core, advanced and experimental tiers of the settings."""
+
+from fnmatch import filter as matching
+
+import pytest
+
+from muzero.cli.hydra_main import hydra_main
+from muzero.config.tiers import CORE, EXPERIMENTAL, all_settings, tier_of
+
+
+def test_every_listed_name_exists_and_is_in_one_tier() -> None:
+    settings = all_settings()
+    for tier, listed in (("core", CORE), ("experimental", EXPERIMENTAL)):
+        for section, patterns in listed.items():
+            for pattern in patterns.split():
+                found = matching(settings, f"{section}.{pattern}".removeprefix("."))
+                assert {tier_of(name) for name in found} == {tier}, (section, pattern)
+
+
+def test_core_tier_stays_small() -> None:
+    assert 40 <= sum(tier_of(name) == "core" for name in all_settings()) <= 60
+
+
+def test_unlisted_setting_is_advanced() -> None:
+    assert tier_of("search.pb_c_init") == tier_of("learner.added_later") == "advanced"
+
+
+def test_help_lists_each_setting_under_its_tier(capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit) as exited:
+        hydra_main(lambda config: None, ["--help"])
+    assert not exited.value.code
+    core, _, rest = capsys.readouterr().out.partition("Advanced settings")
+    advanced, _, experimental = rest.partition("Experimental settings")
+    texts = {"core": core, "advanced": advanced, "experimental": experimental}
+    for name in all_settings():
+        assert name.rpartition(".")[2] in texts[tier_of(name)], name
+    assert "reuse_subtree" not in core + advanced
