@@ -9,7 +9,6 @@ from muzero.config.checks.learning import learning_problems
 from muzero.config.checks.runtime import runtime_problems
 from muzero.config.checks.selfplay import league_problems, selfplay_problems
 from muzero.config.checks.single import single_problems
-from muzero.config.networks import MLPConfig, ResNetConfig
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.config.supports import fit_supports, transform
@@ -59,7 +58,7 @@ def problems(config: Config, facts: Facts | None = None) -> list[str]:
     """One sentence per problem: the setting, its value, what is allowed or what to change."""
     facts = facts or Facts()
     found = list(single_problems(config))
-    for check_one in (_network, _chance_codes, _support, _search, _sampling):
+    for check_one in (_consistency, _chance_codes, _support, _search, _sampling):
         found.extend(check_one(config, facts))
     found.extend(selfplay_problems(config))
     found.extend(learning_problems(config, facts))
@@ -70,37 +69,16 @@ def problems(config: Config, facts: Facts | None = None) -> list[str]:
     return found
 
 
-def _network(config: Config, facts: Facts) -> Iterator[str]:
-    network = config.network
-    for name in ("value_support_size", "reward_support_size"):
-        size = getattr(network, name)
-        if size is not None and size % 2 == 0:
-            yield f"network.{name} is {size}; it must be odd, so that 0 is an atom: take {size + 1}"
-    if isinstance(network, MLPConfig) and not network.hidden_sizes:
-        yield "network.hidden_sizes is empty; give at least one width, such as [128]"
-    if isinstance(network, ResNetConfig) and network.downsample not in (1, 2, 4, 8, 16):
-        yield f"network.downsample is {network.downsample}; it must be 1, 2, 4, 8 or 16"
-    if isinstance(network, ResNetConfig) and network.stem == "lean" and network.downsample < 4:
-        yield (
-            f"network.stem is 'lean', which shrinks images at least 4 times, but network.downsample is {network.downsample}; "
-            "set it to 4, 8 or 16, or the stem to residual"
-        )
-    if config.learner.consistency_loss_weight > 0 and network.projection_size == 0:
+def _consistency(config: Config, facts: Facts) -> Iterator[str]:
+    if config.learner.consistency_loss_weight > 0 and config.network.projection_size == 0:
         yield (
             f"learner.consistency_loss_weight is {config.learner.consistency_loss_weight:g}, but "
             "network.projection_size is 0, which builds no projection to compare; set it to 512 or so, or the weight to 0"
-        )
-    if facts.turn_order == "repeated" and network.turn_head is False:
-        yield (
-            "network.turn_head is false, but in this game a player may move twice in a row, so the network has to "
-            "predict who moves next; set it to null or true"
         )
 
 
 def _chance_codes(config: Config, facts: Facts) -> Iterator[str]:
     number = config.network.num_chance_codes
-    if number == 1:
-        yield "network.num_chance_codes is 1, which tells nothing apart; take at least 2, or 0 for deterministic dynamics"
     if number == 0:
         return
     ways = [

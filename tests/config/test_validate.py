@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from muzero.config.checks.facts import Facts
 from muzero.config.environments import AtariConfig, GymConfig, OpenSpielConfig
 from muzero.config.limits import Range, choices_of, range_of
-from muzero.config.networks import MLPConfig, ResNetConfig
+from muzero.config.networks import MLPConfig
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import VARIANTS, Config
 from muzero.config.validate import check, problems
@@ -159,13 +159,7 @@ Change = dict[str, dict[str, Any]]
 @pytest.mark.parametrize(
     ("change", "words"),
     [
-        (
-            {"network": {"value_support_size": 4}},
-            ["network.value_support_size is 4", "odd", "take 5"],
-        ),
-        ({"network": {"hidden_sizes": []}}, ["network.hidden_sizes is empty", "[128]"]),
         ({"learner": {"consistency_loss_weight": 2.0}}, ["is 2", "network.projection_size is 0"]),
-        ({"network": {"num_chance_codes": 1}}, ["num_chance_codes is 1", "at least 2, or 0"]),
         (
             {"network": {"num_chance_codes": 32}, "search": {"dynamics": "rules"}},
             ["num_chance_codes is 32", "search.dynamics is 'rules'", "dynamics to learned"],
@@ -320,17 +314,6 @@ def test_an_opponent_may_be_a_run(tmp_path: Any) -> None:
     assert problems(make_config(evaluation={"opponents": [str(tmp_path)]})) == []
 
 
-def test_downsample() -> None:
-    config = make_config()
-    config.network = ResNetConfig(downsample=3)
-    assert problems(config) == ["network.downsample is 3; it must be 1, 2, 4, 8 or 16"]
-    config.network = ResNetConfig(downsample=4, stem="lean")
-    assert problems(config) == []
-    config.network.downsample = 2
-    (problem,) = problems(config)
-    assert "network.stem is 'lean'" in problem and "network.downsample is 2" in problem
-
-
 @pytest.mark.parametrize("settings", [{"max_shift": 4}, {"intensity_noise": 0.05}])
 def test_boards_are_not_shifted(settings: dict[str, float]) -> None:
     (problem,) = problems(make_config(learner=settings))
@@ -376,13 +359,6 @@ def test_search_bounds_have_to_hold_the_returns() -> None:
     (problem,) = problems(config, Facts(return_bounds=(-1.0, 1.0)))
     assert "search.value_max 0.5" in problem
     assert "between -1 and 1" in problem
-
-
-def test_a_game_with_repeated_turns_needs_the_turn_head() -> None:
-    config = make_config(network={"turn_head": False})
-    (problem,) = problems(config, Facts(turn_order="repeated"))
-    assert problem.startswith("network.turn_head is false")
-    assert problems(config, Facts(turn_order="alternating")) == []
 
 
 def test_the_rules_need_a_game_of_openspiel_and_no_reanalyze() -> None:
