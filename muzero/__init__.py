@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def __getattr__(name: str) -> Any:
-    # Loaded on first use: importing torch takes seconds, and a look at the version should not.
+    # Imported on first use, because PyTorch takes seconds to load.
     if name == "load_agent":
         from muzero.runtime.players import load_agent
 

@@ -1,9 +1,10 @@
-"""What `import muzero` offers beside `load_agent`. Torch and the environments are loaded on first use."""
+"""The top-level API. PyTorch and the environments are imported on first use."""
 
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any
 
-# Once, before `muzero.train` becomes the function below: a module is made an attribute of its package when it is first imported.
+# Import the submodule before `muzero.train` becomes the function below. Python binds a submodule to
+# its package on the first import, which would otherwise replace the function later.
 import muzero.train as _command
 from muzero.runs import Run
 from muzero.runtime.callbacks import Callback
@@ -15,9 +16,10 @@ if TYPE_CHECKING:
 
 
 def make_env(env: "str | gymnasium.Env[Any, Any]", *settings: str) -> "gymnasium.Env[Any, Any]":
-    """An environment to play in, with Gymnasium's interface: `reset`, `step`, `render`, `close`.
+    """Creates a single environment with Gymnasium's interface: `reset`, `step`, `render`, `close`.
 
-    In games of two one loop makes the moves of both players; `info["to_play"]` says whose it is, and a reward is the mover's own.
+    In two-player games, one loop makes the moves of both players. `info["to_play"]` is the player
+    to move, and each reward belongs to the player who moved.
 
     For the environment of a trained agent, with the settings of its run, use `agent.make_env()`.
 
@@ -28,11 +30,12 @@ def make_env(env: "str | gymnasium.Env[Any, Any]", *settings: str) -> "gymnasium
         >>> env = muzero.make_env("my_games:Key-v0")
 
     Args:
-        env: One of `muzero-train`'s (`env=...`), an id of Gymnasium's, or an environment, to which this adds what `agent.choose` needs.
-        settings: Of the environment, as on the command line.
+        env: An option of `muzero-train env=...`, a Gymnasium id, or an environment, which is
+            wrapped to provide what `agent.choose` needs.
+        settings: Environment settings, as on the command line.
 
     Raises:
-        ValueError: There is no such environment, or a setting is wrong.
+        ValueError: The environment does not exist, or a setting is invalid.
     """
     from muzero.config.compose import compose
     from muzero.config.store import config_groups
@@ -43,7 +46,8 @@ def make_env(env: "str | gymnasium.Env[Any, Any]", *settings: str) -> "gymnasium
     if not isinstance(env, str):
         if settings or not hasattr(env, "observation_space"):
             raise ValueError(
-                f"{env!r}: give the name of an environment, with settings if need be, or an environment of Gymnasium's alone"
+                f"{env!r}: give the name of an environment, optionally with settings, or a "
+                "Gymnasium environment without settings"
             )
         return with_masks(adapted(env))
     is_ours = env in config_groups()["env"]
@@ -57,9 +61,9 @@ def train(
     network: "type[MuZeroNetwork] | None" = None,
     callbacks: Sequence[Callback] = (),
 ) -> Run:
-    """Train an agent, or go on with a run, and return the run when it has come to its end.
+    """Trains an agent or resumes a run, and returns the run when it ends.
 
-    Ctrl-C (in a notebook: interrupt) finishes the step and saves; the run is returned then, too.
+    Ctrl-C, or interrupting a notebook, finishes the current step, saves and returns the run.
 
     Example:
         >>> run = muzero.train("experiment=tictactoe", "learner.num_steps=2000")
@@ -67,19 +71,19 @@ def train(
         >>> muzero.train(f"resume={run.folder}", "learner.num_steps=4000")
 
     Args:
-        settings: As `muzero-train` takes them, each a text.
-        env: A function or class that returns a new Gymnasium or PettingZoo environment at each call;
-            `env.kwargs.name=value` settings are its arguments.
+        settings: Arguments of `muzero-train`, one string each.
+        env: A function or class that returns a new Gymnasium or PettingZoo environment at each
+            call; `env.kwargs.name=value` settings are its arguments.
         network: A custom network class; `network.kwargs.name=value` settings are its arguments.
-        callbacks: Are called with the run's metrics, evaluations and checkpoints, and can stop it.
+        callbacks: Receive the run's metrics, evaluations and checkpoints, and can stop it.
 
     Raises:
-        ValueError: A setting is wrong, or the run cannot begin.
+        ValueError: A setting is invalid, or the run cannot start.
     """
     from muzero.train.from_python import train
 
     return train(settings, env=env, network=network, callbacks=callbacks)
 
 
-# `import muzero.train` gives the function as well: what the command's module offers can be had from it.
+# `import muzero.train` also yields the function, so it must offer the submodule's public names.
 vars(train).update(main=_command.main, train=_command.train)

@@ -1,6 +1,6 @@
-"""Writes docs/configuration.md from the schema: every setting with its type, its value and its sentence.
+"""Generates docs/configuration.md: every setting with its tier, type, default and description.
 
-Run: python scripts/make_config_docs.py [--check]
+Run: make config-docs, or python scripts/make_config_docs.py [--check]
 """
 
 import dataclasses
@@ -55,7 +55,7 @@ value, so use `--cfg job` to see what a command uses.
 
 
 def main() -> None:
-    """Write the page, or with `--check` compare it."""
+    """Writes the page, or with `--check` verifies that it is up to date."""
     text = page()
     if "--check" not in sys.argv[1:]:
         TARGET.write_text(text, encoding="utf-8")
@@ -64,7 +64,7 @@ def main() -> None:
 
 
 def page() -> str:
-    """The whole page."""
+    """Returns the text of the page."""
     hints = typing.get_type_hints(Config)
     sections: dict[str, type[Any]] = {
         name: hint
@@ -81,13 +81,14 @@ def page() -> str:
                 variant, schema
             )
             parts.append(
-                f"### {section}: {kind}\n\n{variant.__doc__}\n\n{_table(section, variant, skip=inherited)}"
+                f"### {section}: "
+                f"{kind}\n\n{variant.__doc__}\n\n{_table(section, variant, skip=inherited)}"
             )
     return "\n".join(parts)
 
 
 def _changed(variant: type[Any], base: type[Any]) -> set[str]:
-    """Inherited settings that a variant gives another default; `kind` goes without saying."""
+    """Returns the inherited settings, other than `kind`, that have another default in a variant."""
     defaults = {field.name: default_of(field) for field in dataclasses.fields(base)}
     return {
         field.name

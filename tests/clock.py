@@ -1,4 +1,4 @@
-"""A clock that the test turns."""
+"""A fake clock that tests advance."""
 
 
 class Clock:

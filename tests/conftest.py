@@ -1,4 +1,4 @@
-"""Shared by all tests: one thread per process, and markers that skip where something is missing."""
+"""Shared test setup: one thread per process, and markers that skip if a dependency is missing."""
 
 import importlib.util
 import os
@@ -7,7 +7,7 @@ import tarfile
 from collections.abc import Iterator
 from pathlib import Path
 
-# Before anything imports torch or numpy: tests run side by side, and each would take every core.
+# Set before torch or numpy is imported: tests run in parallel, and each would use every core.
 for _name in ("OMP_NUM_THREADS", "MKL_NUM_THREADS", "OPENBLAS_NUM_THREADS"):
     os.environ.setdefault(_name, "1")
 
@@ -18,8 +18,8 @@ from muzero.host.garbage import spare_collections  # noqa: E402
 
 spare_collections()
 
-# Property tests take the same examples every time, so that a change is blamed for its own faults alone;
-# `make test-slow` takes fresh ones (HYPOTHESIS_PROFILE=fresh).
+# Property tests use fixed examples, so that a failure is caused by the change under test. `make
+# test-slow` samples new ones (HYPOTHESIS_PROFILE=fresh).
 settings.register_profile("fixed", derandomize=True)
 settings.register_profile("fresh", derandomize=False, print_blob=True)
 settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "fixed"))
@@ -36,7 +36,7 @@ def _has_cuda() -> bool:
 
 @pytest.fixture(autouse=True)
 def keep_denormals() -> Iterator[None]:
-    """A run makes denormal numbers zero in its process; the next test begins with them."""
+    """Restores denormal numbers, which a run flushes to zero in its process."""
     yield
     if "torch" in sys.modules:
         sys.modules["torch"].set_flush_denormal(False)
@@ -44,7 +44,10 @@ def keep_denormals() -> Iterator[None]:
 
 @pytest.fixture
 def released(tmp_path: Path) -> Path:
-    """Runs that the first released format has left: `tictactoe`, `tictactoe_fleet` and `cartpole`, each stopped at learner step 12."""
+    """Runs in the first released format, each stopped at learner step 12.
+
+    They are named `tictactoe`, `tictactoe_fleet` and `cartpole`.
+    """
     with tarfile.open(Path(__file__).with_name("promises") / "format_1.tar.gz") as archive:
         # Python 3.11.3 and before have no filters, and no argument for one.
         archive.extraction_filter = getattr(tarfile, "data_filter", None)
@@ -53,9 +56,10 @@ def released(tmp_path: Path) -> Path:
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Skip tests whose marker asks for a package or a device that is not there.
+    """Skips tests whose marker requires a missing package or device.
 
-    The longest, those with Ray and with whole runs, come first: whoever is left with one at the end keeps the others waiting.
+    The longest tests, those with Ray or whole runs, go first, so that parallel workers finish at
+    about the same time.
     """
     items.sort(
         key=lambda item: (

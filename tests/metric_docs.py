@@ -25,14 +25,14 @@ def documented_rows() -> dict[str, list[str]]:
 
 
 def undocumented(names: Iterable[str]) -> list[str]:
-    """Those names of a row that the document lacks."""
+    """Returns the names in a log record that are not documented."""
     patterns = [re.sub(r"<\w+>", "[^/]+", re.escape(name)) for name in documented_names()]
     known = re.compile("|".join(patterns))
     return sorted(name for name in names if not known.fullmatch(name))
 
 
 def names_in_code() -> dict[str, Path]:
-    """Metric names that stand as whole literals in the packages (names put together are left to real runs)."""
+    """Returns the metric names that are complete string literals in the source."""
     files = [*(ROOT / "muzero").rglob("*.py"), *(ROOT / "reanalyze").rglob("*.py")]
     return {
         name: file

@@ -1,4 +1,4 @@
-"""What `import muzero` offers, used as the README does."""
+"""The top-level API, used as in the README."""
 
 import subprocess
 import sys
@@ -21,28 +21,29 @@ SMOKE = ("experiment=tictactoe", "debug=smoke", "logger.progress=none", "logger.
 
 
 class WithoutState(gymnasium.Wrapper):
-    """Two states of OpenSpiel's never compare as equal, and the checker compares what `info` has."""
+    """Drops the OpenSpiel state from `info`, because the checker cannot compare states."""
 
     def reset(self, *, seed=None, options=None):
         observation, info = self.env.reset(seed=seed, options=options)
         return observation, {**info, "state": None}
 
     def step(self, action):
-        *told, info = self.env.step(action)
-        return *told, {**info, "state": None}
+        *message, info = self.env.step(action)
+        return *message, {**info, "state": None}
 
 
 @pytest.mark.filterwarnings("ignore:.*different from the unwrapped version")
-def test_a_games_environment_is_gymnasiums() -> None:
+def test_board_game_has_the_gymnasium_interface() -> None:
     check_env(WithoutState(muzero.make_env("tictactoe")), skip_render_check=True)
     env = muzero.make_env("tictactoe")
     observation, info = env.reset(seed=1)
     assert info["to_play"] == 0 and info["action_mask"].tolist() == [1] * 9
     rewards = []
     for action in (0, 3, 1, 4, 2):
-        observation, reward, over, cut, info = env.step(action)
+        observation, reward, over, truncated, info = env.step(action)
         rewards.append(reward)
-    assert (rewards, over, cut) == ([0, 0, 0, 0, 1], True, False)  # the mover's own
+    # from the mover's point of view
+    assert (rewards, over, truncated) == ([0, 0, 0, 0, 1], True, False)
     assert not observation.any() and not info["action_mask"].any()
     assert env.render().splitlines()[0] == "xxx" == str(info["state"]).splitlines()[0]
     with pytest.raises(ValueError, match="call reset"):
@@ -58,14 +59,14 @@ def test_chance_is_seeded_and_played_by_the_environment() -> None:
     assert boards[0] == boards[1] != boards[2]
     info = env.reset(seed=3)[1]
     after = env.step(int(info["action_mask"].argmax()))[4]
-    assert after["to_play"] == 0  # not chance's
+    assert after["to_play"] == 0  # not the chance player
 
 
-def test_settings_and_gymnasiums_ids() -> None:
+def test_make_env_accepts_settings_and_gymnasium_ids() -> None:
     assert muzero.make_env("hex", "env.parameters.board_size=4").action_space.n == 16
-    cut = muzero.make_env("CartPole-v1", "env.max_episode_steps=2")
-    cut.reset(seed=0)
-    assert [cut.step(0)[3] for _ in range(2)] == [False, True]
+    truncated = muzero.make_env("CartPole-v1", "env.max_episode_steps=2")
+    truncated.reset(seed=0)
+    assert [truncated.step(0)[3] for _ in range(2)] == [False, True]
     assert muzero.make_env("cartpole").reset(seed=5)[0].shape == (4,)
     with pytest.raises(ValueError, match="CartPol"):
         muzero.make_env("CartPol-v1")
@@ -73,7 +74,7 @@ def test_settings_and_gymnasiums_ids() -> None:
         muzero.make_env(3)  # type: ignore[arg-type]
 
 
-def test_masks_of_a_method_come_with_the_info() -> None:
+def test_action_masks_method_is_exposed_in_info() -> None:
     class Masked(Scripted):
         def action_masks(self) -> np.ndarray:
             return np.array([self.count == 0, True, False])
@@ -86,22 +87,22 @@ def test_masks_of_a_method_come_with_the_info() -> None:
 
 
 @pytest.mark.atari
-def test_an_atari_game_shows_the_agents_frames_and_a_picture_in_colour() -> None:
+def test_atari_env_returns_agent_frames_and_renders_in_colour() -> None:
     env = muzero.make_env("atari", "env.game=pong", "env.max_episode_steps=2")
     first, _ = env.reset(seed=1)
-    frame, score, over, cut, _ = env.step(0)
+    frame, score, over, truncated, _ = env.step(0)
     assert frame.shape == first.shape == (1, 84, 84)
-    assert (score, over, cut) == (0.0, False, False)
+    assert (score, over, truncated) == (0.0, False, False)
     assert env.step(0)[2:4] == (False, True)
     assert env.render().shape == (210, 210, 3)
     env.close()
 
 
-def test_the_agent_of_the_package_plays_a_game_through() -> None:
+def test_builtin_agent_plays_a_whole_game() -> None:
     agent = muzero.load_agent("builtin:connect_four", num_simulations=8, device="cpu")
     env = muzero.make_env("connect_four")
     observation, info = env.reset(seed=1)
-    for _ in range(3):  # both drop into the first column, and three in a row wait for the fourth
+    for _ in range(3):  # both play the first column, until one has three in a row
         env.step(0)
         observation, _, _, _, info = env.step(1)
     move = agent.choose(observation, info)
@@ -123,7 +124,7 @@ def test_the_agent_of_the_package_plays_a_game_through() -> None:
         agent.choose(pyspiel.load_game("tic_tac_toe").new_initial_state())
 
 
-def test_a_batch_is_checked_as_one_position_is() -> None:
+def test_act_validates_a_batch_like_choose() -> None:
     agent = muzero.load_agent("builtin:connect_four", num_simulations=0, device="cpu")
     state = pyspiel.load_game("connect_four").new_initial_state()
     observation, _ = muzero.make_env("connect_four").reset()
@@ -132,14 +133,12 @@ def test_a_batch_is_checked_as_one_position_is() -> None:
     for action in (0, 1, 0, 1, 0, 1, 0):
         over.apply_action(action)
     other = pyspiel.load_game("tic_tac_toe").new_initial_state()
-    for wrong, told in ((over, "the game is over"), (other, "the agent plays connect_four")):
-        with pytest.raises(ValueError, match=told):
+    for wrong, message in ((over, "the game is over"), (other, "the agent plays connect_four")):
+        with pytest.raises(ValueError, match=message):
             agent.act([state, wrong])
 
 
-def test_training_returns_a_run_that_can_go_on(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_train_returns_a_resumable_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     run = muzero.train(*SMOKE, "runtime.overlap=false")
     assert run.folder.parent == Path("runs/tictactoe")
@@ -147,7 +146,8 @@ def test_training_returns_a_run_that_can_go_on(
     metrics = run.metrics
     assert {len(column) for column in metrics.values()} == {metrics.num_rows}
     assert metrics["learner_step"][-1] == 20
-    assert np.isnan(metrics["evaluation/perfect/win_rate"]).any()  # not every row is evaluated
+    # not every record has an evaluation
+    assert np.isnan(metrics["evaluation/perfect/win_rate"]).any()
     assert "ready after" in (run.folder / "train.log").read_text()
     picture = run.plot().save("curves.svg").read_text()
     assert "Losses" in picture and "perfect" in picture
@@ -167,15 +167,15 @@ def test_training_returns_a_run_that_can_go_on(
     ("settings", "message"),
     [
         (("learner.batch=3",), "no setting named 'learner.batch'"),
-        (("tictactoe",), "'tictactoe' is no setting"),
-        ((3,), "3 is no setting"),
-        (("--cfg", "job"), "'--cfg' is no setting"),
+        (("tictactoe",), "'tictactoe' is not a setting"),
+        ((3,), "3 is not a setting"),
+        (("--cfg", "job"), "'--cfg' is not a setting"),
         (("env=cartpole", "evaluation.exhaustive=true"), "set it to false"),
         (("seed=1,2",), "one after the other"),
-        (("resume=nowhere",), "nowhere is no run folder"),
+        (("resume=nowhere",), "nowhere is not a run directory"),
     ],
 )
-def test_what_cannot_be_trained_is_refused_and_leaves_nothing(
+def test_invalid_settings_are_rejected_and_leave_no_files(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, settings: tuple, message: str
 ) -> None:
     monkeypatch.chdir(tmp_path)
@@ -184,8 +184,8 @@ def test_what_cannot_be_trained_is_refused_and_leaves_nothing(
     assert not list(tmp_path.iterdir())
 
 
-def test_the_function_is_not_hidden_by_the_commands_module() -> None:
-    """`muzero.train` names both; each import finds what it means, in any order."""
+def test_train_function_is_not_shadowed_by_its_module() -> None:
+    """`muzero.train` is a function and a module; every import order must work."""
     code = (
         "import muzero.train\nfrom muzero.train import train, main\nimport muzero\n"
         "assert muzero.train is not train, muzero.train\nassert callable(muzero.train)\n"
@@ -199,7 +199,7 @@ def test_the_function_is_not_hidden_by_the_commands_module() -> None:
     )
 
 
-def test_the_commands_function_still_takes_a_config(tmp_path: Path) -> None:
+def test_train_module_function_accepts_a_config(tmp_path: Path) -> None:
     from muzero.train import train
 
     config = compose([*SMOKE, "runtime.overlap=false", "learner.num_steps=3"], str(tmp_path))
@@ -207,7 +207,7 @@ def test_the_commands_function_still_takes_a_config(tmp_path: Path) -> None:
     assert train(config) is None
 
 
-def test_a_run_that_has_had_its_minutes_says_how_to_go_on(
+def test_resume_after_the_time_limit_suggests_more_minutes(
     tmp_path: Path, caplog: pytest.LogCaptureFixture
 ) -> None:
     run = muzero.train(*SMOKE, "runtime.minutes=0.01", f"run_dir={tmp_path / 'run'}").folder
@@ -215,5 +215,5 @@ def test_a_run_that_has_had_its_minutes_says_how_to_go_on(
     for minutes, says_so in ((9, False), (0.01, True)):
         caplog.clear()
         _newest(Builder.of(load_config(run, [f"runtime.minutes={minutes}"])), run)
-        assert f"for {minutes} minutes in all" in caplog.text
+        assert f"for {minutes} minutes in total" in caplog.text
         assert ("runtime.minutes=0.02 trains it for as long again" in caplog.text) == says_so

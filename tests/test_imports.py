@@ -1,4 +1,4 @@
-"""The boundaries between the packages, and what must not be imported where it would be slow."""
+"""Import rules between packages, and modules that must not import slow libraries."""
 
 import subprocess
 import sys
@@ -29,8 +29,8 @@ def test_import_contracts() -> None:
     assert "0 broken" in done.stdout
 
 
-def test_no_files_import_each_other_in_a_circle() -> None:
-    """Not even within functions, where Python lets it pass. A CycleError names the files."""
+def test_there_are_no_import_cycles() -> None:
+    """Includes imports inside functions, which Python tolerates. A CycleError names the files."""
     graph = grimp.build_graph(
         "muzero", "mcts", "reanalyze", exclude_type_checking_imports=True, cache_dir=None
     )
@@ -39,7 +39,7 @@ def test_no_files_import_each_other_in_a_circle() -> None:
     assert order.index("mcts") < order.index("muzero")
 
 
-def test_every_module_has_its_layer() -> None:
+def test_every_package_is_in_a_layer() -> None:
     """A module that no layer names would be bound by no rule."""
     contracts = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["tool"][
         "importlinter"
@@ -63,7 +63,8 @@ def test_every_module_has_its_layer() -> None:
         ("muzero.cli.hydra_main", ["torch", "numba", "ray", "gymnasium", "pyspiel", "numpy"]),
         ("muzero.metrics.progress", ["torch", "numba", "ray"]),
         (
-            "muzero.train muzero.evaluate muzero.inspect_run muzero.play.__main__ muzero.check_environment",
+            "muzero.train muzero.evaluate muzero.inspect_run muzero.play.__main__ "
+            "muzero.check_environment",
             ["torch", "numba", "ray", "gymnasium", "pyspiel"],
         ),
         ("muzero.runtime.collection", ["ray", "pyspiel", "gymnasium", "matplotlib", "tensorboard"]),

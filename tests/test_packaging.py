@@ -1,4 +1,4 @@
-"""The wheel: what is in it, and that it works away from the checkout."""
+"""The wheel has the right contents and works outside the checkout."""
 
 import subprocess
 import sys
@@ -21,7 +21,7 @@ def execute(*command: str, cwd: Path) -> str:
 
 @pytest.fixture(scope="module")
 def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Built from the source distribution, so that both are tried."""
+    """Builds the wheel from the source distribution, which tests both."""
     out = tmp_path_factory.mktemp("dist")
     execute(
         sys.executable, "-m", "build", "--no-isolation", "--outdir", str(out), str(ROOT), cwd=out
@@ -32,19 +32,19 @@ def wheel(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 @pytest.fixture(scope="module")
 def python(wheel: Path, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """An interpreter of a new virtual environment with the wheel, and this one's other packages."""
+    """Returns the Python of a new environment with the wheel and the current dependencies."""
     folder = tmp_path_factory.mktemp("venv")
     execute(sys.executable, "-m", "venv", str(folder), cwd=folder)
     python = folder / "bin" / "python"
     execute(str(python), "-m", "pip", "install", "--no-deps", "--no-index", str(wheel), cwd=folder)
     (site_packages,) = folder.glob("lib/python*/site-packages")
     others = [path for path in sys.path if path.endswith("site-packages")]
-    # A path, not a .pth of theirs: that would bring the checkout's editable install along.
+    # Add the directory but not its .pth files, which would bring in the editable install.
     (site_packages / "others.pth").write_text("\n".join(others) + "\n")
     return python
 
 
-def test_what_is_in_the_wheel(wheel: Path) -> None:
+def test_wheel_contents(wheel: Path) -> None:
     names = set(zipfile.ZipFile(wheel).namelist())
     conf = {
         f"muzero/{path.relative_to(ROOT).as_posix()}" for path in (ROOT / "conf").rglob("*.yaml")
@@ -69,7 +69,10 @@ def test_what_is_in_the_wheel(wheel: Path) -> None:
 
 
 def test_the_wheel_uses_its_own_files(python: Path, tmp_path: Path) -> None:
-    code = "import mcts, muzero, reanalyze; from muzero.config.store import config_dir; print(muzero.__file__, config_dir())"
+    code = (
+        "import mcts, muzero, reanalyze; from muzero.config.store import config_dir; "
+        "print(muzero.__file__, config_dir())"
+    )
     package, conf = execute(str(python), "-c", code, cwd=tmp_path).split()
     assert Path(package).is_relative_to(python.parents[1])
     assert Path(conf) == Path(package).parent / "conf"
@@ -86,7 +89,7 @@ def test_the_wheel_uses_its_own_files(python: Path, tmp_path: Path) -> None:
         "muzero-check-env",
     ],
 )
-def test_commands_answer_to_help(python: Path, tmp_path: Path, command: str) -> None:
+def test_installed_commands_print_help(python: Path, tmp_path: Path, command: str) -> None:
     assert command in execute(str(python.with_name(command)), "--help", cwd=tmp_path)
 
 

@@ -14,11 +14,11 @@ SOURCES = [
     path for package in ("mcts", "muzero", "reanalyze") for path in (ROOT / package).rglob("*.py")
 ]
 MAKERS = {"default_rng", "Generator", "SeedSequence", "PCG64", "BitGenerator"}
-"""What `numpy.random` may be used for; all else of it draws from the global generator."""
+"""Allowed members of `numpy.random`; all others use the global generator."""
 
 
 def dotted(node: ast.expr) -> str:
-    """`numpy.random.seed` as it is written; empty for anything but names."""
+    """Returns a dotted name such as `numpy.random.seed`; empty for other expressions."""
     if isinstance(node, ast.Attribute):
         before = dotted(node.value)
         return f"{before}.{node.attr}" if before else ""
@@ -26,7 +26,7 @@ def dotted(node: ast.expr) -> str:
 
 
 def global_randomness(source: str) -> list[str]:
-    """What a module does that draws from a global generator, or seeds one from the clock or the system."""
+    """Returns a module's uses of global generators and of seeds from the clock or the system."""
     found = []
     for node in ast.walk(ast.parse(source)):
         if isinstance(node, ast.Import):
@@ -62,13 +62,13 @@ def global_randomness(source: str) -> list[str]:
         "torch.manual_seed(int(time.time()))",
     ],
 )
-def test_the_search_for_global_randomness_finds_it(line: str) -> None:
+def test_scan_detects_global_randomness(line: str) -> None:
     assert global_randomness(line)
     assert not global_randomness("rng = np.random.default_rng(seed); rng.random(3)")
 
 
 HARMLESS = {
-    "muzero/envs/open_spiel.py": ["np.random.default_rng"],  # its state is set before it draws
+    "muzero/envs/open_spiel.py": ["np.random.default_rng"],  # its state is set before use
     "muzero/learner/augment.py": ["torch.Generator", "torch.Generator"],  # seeded as it is made
     "muzero/learner/action_gradient.py": ["torch.Generator"],  # likewise
     # Names and tokens, on which no result depends
@@ -81,7 +81,7 @@ HARMLESS = {
 }
 
 
-def test_nothing_draws_from_a_global_generator_or_from_the_clock() -> None:
+def test_source_uses_no_global_or_clock_seeded_generator() -> None:
     found = {
         str(path.relative_to(ROOT)): global_randomness(path.read_text(encoding="utf-8"))
         for path in SOURCES
@@ -89,8 +89,8 @@ def test_nothing_draws_from_a_global_generator_or_from_the_clock() -> None:
     assert {name: what for name, what in found.items() if what} == HARMLESS
 
 
-def test_roles_and_runs_have_seeds_of_their_own() -> None:
-    """Row 42: no role of any of many neighbouring runs shares its seed with another."""
+def test_roles_and_runs_have_distinct_seeds() -> None:
+    """No two roles of many runs with adjacent seeds share a seed."""
     config = compose()
     words = []
     for seed in range(50):

@@ -1,6 +1,6 @@
-"""Commands as a user types them, but in the test's own process: a new one takes seconds for its imports alone.
+"""Runs commands in the test's process, because a new process takes seconds to import.
 
-What is about processes, such as signals, kills and what is imported when, needs real ones.
+Tests of signals, kills and import order need real processes.
 """
 
 import contextlib
@@ -23,26 +23,26 @@ COMMANDS = tomllib.loads(PROJECT.read_text(encoding="utf-8"))["project"]["script
 
 @dataclass(frozen=True, slots=True)
 class Printed:
-    """What a command wrote to its standard output and to its errors."""
+    """A command's standard output and standard error."""
 
     out: str
     err: str
 
     @property
     def all(self) -> str:
-        """Both."""
+        """Both streams."""
         return self.out + self.err
 
     @property
     def result(self) -> Any:
-        """The last line, which many commands write for programs."""
+        """The last line of output, which many commands print as JSON."""
         return json.loads(self.out.splitlines()[-1])
 
 
 def type_command(
     program: str, *arguments: str, folder: Path, keys: str = "", status: int = 0
 ) -> Printed:
-    """Run an installed command, such as `muzero-train`, in `folder`, with `keys` as its standard input."""
+    """Runs a command such as `muzero-train` in `folder`, with `keys` as its standard input."""
     module, _, function = COMMANDS[program].partition(":")
 
     def main() -> None:
@@ -59,7 +59,7 @@ def run_as_command(
     keys: str = "",
     status: int = 0,
 ) -> Printed:
-    """Call `main` as the process of a command would, and check its exit status. Errors with a traceback are raised."""
+    """Calls `main` as a command would and checks its exit status. Unexpected errors are raised."""
     out, err, left = io.StringIO(), io.StringIO(), 0
     with (
         _kept_state(),
@@ -81,7 +81,10 @@ def run_as_command(
 
 @contextlib.contextmanager
 def _absl_follows() -> Iterator[None]:
-    """Let absl's log go where errors go now: hydra ends all that log, and absl's then closes any other stream, such as pytest's own."""
+    """Points absl's log at the current stderr.
+
+    Hydra closes all log handlers, and absl's would then close any other stream, such as pytest's.
+    """
     if "absl.logging" not in sys.modules:
         yield
         return
@@ -96,7 +99,7 @@ def _absl_follows() -> Iterator[None]:
 
 @contextlib.contextmanager
 def _kept_state() -> Iterator[None]:
-    """What a process would take with it at its end: arguments, paths, environment, signal handlers, log, hydra's state."""
+    """Restores the arguments, paths, environment, signal handlers, logging and Hydra's state."""
     argv, stdin, path, environment = sys.argv, sys.stdin, list(sys.path), dict(os.environ)
     numbers = (signal.SIGINT, signal.SIGTERM)
     handlers = {number: signal.getsignal(number) for number in numbers}
@@ -106,7 +109,7 @@ def _kept_state() -> Iterator[None]:
         yield
     finally:
         sys.argv, sys.stdin, sys.path[:] = argv, stdin, path
-        # Ray keeps what it has read of its variables, such as the token, for the life of a process.
+        # Ray caches its environment variables, such as the token, for the life of the process.
         environment |= {name: text for name, text in os.environ.items() if name.startswith("RAY_")}
         os.environ.clear()
         os.environ.update(environment)

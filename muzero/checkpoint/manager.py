@@ -1,6 +1,7 @@
-"""Checkpoints: folders that are either whole or not there, whatever is killed and when.
+"""Writes checkpoints atomically, so that killing the process never leaves a partial one.
 
-A checkpoint is written aside in `step_00001234.tmp`, every file synced, the manifest last, and renamed into place.
+A checkpoint is written to `step_00001234.tmp` with every file synced and the manifest last, and
+then renamed into place.
 """
 
 import json
@@ -30,36 +31,38 @@ logger = logging.getLogger(__name__)
 
 _BEST = "BEST.json"
 _FOLDER = re.compile(r"step_(\d{8,})")
-_ASIDE, _REPLACED = ".tmp", ".replaced"
+_TEMPORARY, _REPLACED = ".tmp", ".replaced"
 
 
 class CheckpointManager:
-    """The checkpoints of a run: the `kept` newest, the first of every `keep_interval` steps for ever, and the best.
+    """Keeps the `kept` newest checkpoints, the first of every `keep_interval` steps, and the best.
 
-    `owner=True` is for the one process that trains in the folder: it removes what a kill has left half written.
-    Others (evaluation, play) read with `owner=False`.
+    `owner=True` is for the one process that trains in the directory; it removes partial writes of a
+    killed process. Readers, such as evaluation and play, use `owner=False`.
     """
 
     def __init__(self, folder: Path, kept: int = 1, keep_interval: int = 0, *, owner: bool = True):
         if kept < 1:
             raise ValueError(
-                f"runtime.checkpoints_kept={kept}: keep at least 1, or a kill could leave none"
+                f"runtime.checkpoints_kept={kept}: keep at least 1, or the run could not be resumed"
             )
         if keep_interval < 0:
             raise ValueError(
-                f"runtime.checkpoint_keep_interval={keep_interval}: use 0 (keep none for ever) or more"
+                f"runtime.checkpoint_keep_interval={keep_interval}: use 0 (keep none permanently) "
+                "or more"
             )
         self.folder = Path(folder)
         self._kept = kept
         self._keep_interval = keep_interval
         self._owner = owner
-        self._sound: dict[int, bool] = {}
+        self._intact: dict[int, bool] = {}
         self.awaited: frozenset[int] = frozenset()
-        """Steps that may yet be marked best: an evaluation goes on, and their checkpoints are kept until then."""
+        """Steps with a pending evaluation. Their checkpoints are kept, as they may become the best.
+        """
         self._writer: ThreadPoolExecutor | None = None
         self._pending: Future[None] | None = None
         self.on_written: Callable[[int, Path], None] = lambda step, path: None
-        """Called by `announce` with each complete checkpoint, before another save can remove it."""
+        """Called by `announce` with each complete checkpoint, before a later save can remove it."""
         self._written: list[int] = []
         if owner:
             self.folder.mkdir(parents=True, exist_ok=True)
@@ -68,14 +71,15 @@ class CheckpointManager:
     def save(
         self, step: int, parts: dict[str, Part], *, background: bool = False, best: bool = False
     ) -> Path:
-        """Write the checkpoint of a learner step, mark it as the best if it is, and remove those that are no longer kept.
+        """Writes a checkpoint, optionally marks it as the best, and removes expired ones.
 
-        With `background` a thread writes; the parts must then be copies that nobody changes. Its failure is raised
-        by the next `save`, `wait` or `close`. A failed save leaves all older checkpoints as they were.
+        With `background`, a thread writes it, so the parts must be copies that are not modified.
+        Its failure is raised by the next `save`, `wait` or `close`. A failed save leaves all older
+        checkpoints intact.
 
         Raises:
-            CheckpointError: the disk is full or fails.
-            ValueError: a part is neither arrays, nor tensors, nor JSON.
+            CheckpointError: The disk is full or fails.
+            ValueError: A part does not consist of arrays, tensors or JSON.
         """
         if not self._owner:
             raise CheckpointError(f"{self.folder} was opened for reading only")
@@ -106,7 +110,7 @@ class CheckpointManager:
 
     @property
     def is_writing(self) -> bool:
-        """Whether a background save is going on."""
+        """Whether a background save is in progress."""
         return self._pending is not None and not self._pending.done()
 
     def close(self) -> None:
@@ -134,13 +138,14 @@ class CheckpointManager:
         return sorted(int(match[1]) for match in matches if match)
 
     def newest_valid(self) -> Checkpoint | None:
-        """Return the newest checkpoint whose every file matches; damaged ones are named in the log and skipped.
+        """Returns the newest intact checkpoint. Damaged ones are logged and skipped.
 
-        A sound checkpoint of an unknown format is an error, as an older one in its place would lose progress unseen.
+        An intact checkpoint of an unknown format is an error, because falling back to an older one
+        would silently lose progress.
         """
         self.wait()
         tried: set[int] = set()
-        # Whoever trains here may save newer ones meanwhile, and remove those that are being looked at.
+        # A training process may save newer checkpoints meanwhile, and remove those being read.
         while untried := [step for step in self.steps() if step not in tried]:
             step = untried[-1]
             tried.add(step)
@@ -154,13 +159,13 @@ class CheckpointManager:
         return None
 
     def load(self, step: int) -> Checkpoint:
-        """Return the checkpoint of a step, verified; CheckpointError tells what is wrong with it."""
+        """Returns the verified checkpoint of a step. Raises CheckpointError if it is unusable."""
         self.wait()
         return self._load(step)
 
     @property
     def best_step(self) -> int | None:
-        """Step that was marked best, if its checkpoint is there."""
+        """The step that is marked as the best, if its checkpoint exists."""
         try:
             step = json.loads((self.folder / _BEST).read_bytes())["step"]
         except FileNotFoundError:
@@ -175,15 +180,16 @@ class CheckpointManager:
         return step if isinstance(step, int) and self._path(step).is_dir() else None
 
     def mark_best(self, step: int) -> None:
-        """Keep the checkpoint of this step until another is marked.
+        """Marks a checkpoint as the best, which keeps it until another is marked.
 
         Raises:
-            CheckpointError: The disk is full or fails, now or in the save that was going on.
+            CheckpointError: The disk is full or fails, now or in a pending background save.
         """
         self.wait()
         if not self._path(step).is_dir():
             raise ValueError(
-                f"{self.folder} has no checkpoint of step {step} to mark as best; it has {self.steps()}"
+                f"{self.folder} has no checkpoint of step {step} to mark as best; it has "
+                f"{self.steps()}"
             )
         try:
             self._mark(step)
@@ -196,7 +202,7 @@ class CheckpointManager:
         replace_file(self.folder / _BEST, json.dumps({"step": step}).encode())
 
     def discard_after(self, step: int) -> None:
-        """Remove checkpoints newer than `step`, for a run that goes on from an older one."""
+        """Removes checkpoints newer than `step`, for a run that resumes from an older one."""
         self.wait()
         for newer in self.steps():
             if newer > step:
@@ -216,9 +222,9 @@ class CheckpointManager:
                     f"checkpoint {path}: its manifest is of step {checkpoint.step}"
                 )
         except CheckpointError:
-            self._sound[step] = False
+            self._intact[step] = False
             raise
-        self._sound[step] = True
+        self._intact[step] = True
         return checkpoint
 
     def _path(self, step: int) -> Path:
@@ -228,26 +234,26 @@ class CheckpointManager:
         self, step: int, kinds: dict[str, str], plans: dict[str, list[PlannedFile]], best: bool
     ) -> None:
         path = self._path(step)
-        aside = path.with_name(path.name + _ASIDE)
+        temporary = path.with_name(path.name + _TEMPORARY)
         needed = sum(file.estimated_bytes for files in plans.values() for file in files)
         free = shutil.disk_usage(self.folder).free
         if needed > free:
             raise CheckpointError(self._disk_full(step, needed, free))
         try:
-            shutil.rmtree(aside, ignore_errors=True)
-            aside.mkdir()
+            shutil.rmtree(temporary, ignore_errors=True)
+            temporary.mkdir()
             parts = {
-                name: ManifestPart(kinds[name], _write_files(aside, files))
+                name: ManifestPart(kinds[name], _write_files(temporary, files))
                 for name, files in plans.items()
             }
-            write_synced(aside / MANIFEST, [Manifest(step, parts, current_versions()).encode()])
-            for folder in (*(entry for entry in aside.iterdir() if entry.is_dir()), aside):
+            write_synced(temporary / MANIFEST, [Manifest(step, parts, current_versions()).encode()])
+            for folder in (*(entry for entry in temporary.iterdir() if entry.is_dir()), temporary):
                 sync_folder(folder)
-            self._put_in_place(aside, path)
+            self._put_in_place(temporary, path)
             if best:
                 self._mark(step)
         except BaseException as error:
-            shutil.rmtree(aside, ignore_errors=True)
+            shutil.rmtree(temporary, ignore_errors=True)
             self._recover()
             if not isinstance(error, OSError):
                 raise
@@ -257,20 +263,20 @@ class CheckpointManager:
             raise CheckpointError(
                 f"checkpoint of step {step} cannot be written to {self.folder}: {error}"
             ) from error
-        self._sound[step] = True
+        self._intact[step] = True
         self._retain(step)
         self._written.append(step)
 
-    def _put_in_place(self, aside: Path, path: Path) -> None:
+    def _put_in_place(self, temporary: Path, path: Path) -> None:
         replaced = path.with_name(path.name + _REPLACED)
         if path.exists():
             os.rename(path, replaced)
-        os.rename(aside, path)
+        os.rename(temporary, path)
         sync_folder(self.folder)
         shutil.rmtree(replaced, ignore_errors=True)
 
     def _recover(self) -> None:
-        """Undo what a kill has interrupted: half a save, half a replacement, half a removal."""
+        """Cleans up after an interrupted save, replacement or removal."""
         for entry in sorted(self.folder.iterdir()):
             if entry.name.endswith(_REPLACED):
                 original = entry.with_name(entry.name.removesuffix(_REPLACED))
@@ -278,23 +284,23 @@ class CheckpointManager:
                     shutil.rmtree(entry)
                 else:
                     os.rename(entry, original)
-            elif entry.name.endswith(_ASIDE) and entry.is_dir():
+            elif entry.name.endswith(_TEMPORARY) and entry.is_dir():
                 shutil.rmtree(entry)
 
     def _retain(self, saved: int) -> None:
-        """Remove checkpoints older than the `kept` newest sound ones, unless something else protects them."""
-        sound: list[int] = []
+        """Removes unprotected checkpoints that are older than the `kept` newest intact ones."""
+        intact: list[int] = []
         steps = self.steps()
         for step in reversed(steps):
-            if len(sound) < self._kept and self._is_sound(step):
-                sound.append(step)
+            if len(intact) < self._kept and self._is_intact(step):
+                intact.append(step)
         protected = {saved, self.best_step} | self.awaited | self._milestones(steps)
         for step in steps:
-            if len(sound) == self._kept and step < sound[-1] and step not in protected:
+            if len(intact) == self._kept and step < intact[-1] and step not in protected:
                 self._remove(step)
 
     def _milestones(self, steps: list[int]) -> set[int]:
-        """The first step of every interval: with several learner steps at a time a run seldom stands at its very beginning."""
+        """Returns the first saved step of each interval, which is rarely its exact start."""
         if self._keep_interval == 0:
             return set()
         first: dict[int, int] = {}
@@ -303,30 +309,31 @@ class CheckpointManager:
         first.pop(0, None)
         return set(first.values())
 
-    def _is_sound(self, step: int) -> bool:
-        if step not in self._sound:
+    def _is_intact(self, step: int) -> bool:
+        if step not in self._intact:
             try:
                 self._load(step)
             except CheckpointError as error:
                 logger.warning("A damaged checkpoint does not count as kept: %s", error)
-        return self._sound[step]
+        return self._intact[step]
 
     def _remove(self, step: int) -> None:
         path = self._path(step)
-        # Renamed first: a kill while the files go must not leave what looks like a damaged checkpoint.
-        aside = path.with_name(path.name + ".removed" + _ASIDE)
+        # Rename first, so that an interrupted removal does not look like a damaged checkpoint.
+        temporary = path.with_name(path.name + ".removed" + _TEMPORARY)
         try:
-            os.rename(path, aside)
-            shutil.rmtree(aside)
+            os.rename(path, temporary)
+            shutil.rmtree(temporary)
         except OSError as error:
             logger.warning("The old checkpoint %s cannot be removed: %s", path, error)
-        self._sound.pop(step, None)
+        self._intact.pop(step, None)
 
     def _disk_full(self, step: int, needed: int, free: int) -> str:
         return (
-            f"disk full: the checkpoint of step {step} needs about {needed:,} bytes, {self.folder} has {free:,} free. "
-            f"Older checkpoints ({self.steps() or 'none'}) are intact. Free some space, lower "
-            "runtime.checkpoints_kept or replay.capacity, or set replay.save_with_checkpoint=false; then resume."
+            f"disk full: the checkpoint of step {step} needs about {needed:,} bytes, {self.folder} "
+            f"has {free:,} free. Older checkpoints ({self.steps() or 'none'}) are intact. Free "
+            "some space, lower runtime.checkpoints_kept or replay.capacity, or set "
+            "replay.save_with_checkpoint=false; then resume."
         )
 
 

@@ -1,4 +1,4 @@
-"""The command line of the smaller commands: `key=value` as hydra has it, typed by a dataclass, without hydra's run folder."""
+"""Parses `key=value` arguments into a dataclass, for the commands that do not use Hydra."""
 
 import dataclasses
 import shlex
@@ -21,11 +21,13 @@ Schema = TypeVar("Schema")
 def parse_arguments(
     arguments: Sequence[str], schema: type[Schema], *, program: str, overrides: bool = True
 ) -> tuple[Schema, list[str]]:
-    """The command's own settings, and the overrides of the run's config for `load_config`.
+    """Returns the command's own settings, and the config overrides for `load_config`.
 
-    A key with a dot, such as `search.num_simulations=64`, is an override, unless `overrides` is False. `--help`
-    prints the schema's sentences and leaves.
-    Raises ValueError for an unknown key, a value of the wrong type, or a setting without value.
+    A key with a dot, such as `search.num_simulations=64`, is an override, unless `overrides` is
+    False. `--help` prints the settings' descriptions and exits.
+
+    Raises:
+        ValueError: A key is unknown, a value has the wrong type, or a required setting is missing.
     """
     if {"-h", "--help"} & set(arguments):
         print(help_text(schema, program, overrides))
@@ -65,7 +67,10 @@ def parse_arguments(
 
 
 def _value_of(argument: str, hint: Any) -> Any:
-    """A setting's value: text literally, since it names folders and files, and the rest as hydra reads it. One item is a list, too."""
+    """Parses a value: text literally, because it may be a path, and anything else as Hydra does.
+
+    A single item is accepted for a list.
+    """
     key, _, text = argument.partition("=")
     is_list = text.startswith("[") and text.endswith("]")
     item = next((typing.get_args(kind)[0] for kind in _kinds(hint) if _is_list(kind)), None)
@@ -80,7 +85,7 @@ def _value_of(argument: str, hint: Any) -> Any:
 
 
 def _kinds(hint: Any) -> tuple[Any, ...]:
-    """The types that a setting may have: `int | None` has two."""
+    """Returns the members of a union type: `int | None` has two."""
     return (hint,) if _is_list(hint) else typing.get_args(hint)
 
 
@@ -90,7 +95,7 @@ def _is_list(hint: Any) -> bool:
 
 
 def help_text(schema: type, program: str, overrides: bool = True) -> str:
-    """Usage, with the sentence of each setting and its value if it is not given."""
+    """Formats the usage, with each setting's description and default."""
     sentences = field_sentences(schema)
     purpose = (schema.__doc__ or "").strip().splitlines()[0]
     fields = dataclasses.fields(schema)
@@ -102,7 +107,8 @@ def help_text(schema: type, program: str, overrides: bool = True) -> str:
         value = default_of(field)
         default = "required" if value == MISSING else f"default {show(value)}"
         lines.append(
-            f"  {field.name:<{width}}  {sentences.get(field.name, '')} [{type_name(hints[field.name])}, {default}]"
+            f"  {field.name:<{width}}  {sentences.get(field.name, '')} "
+            f"[{type_name(hints[field.name])}, {default}]"
         )
     if overrides:
         lines += ["", "Settings of the run's config can be changed too: search.num_simulations=64"]
@@ -110,14 +116,14 @@ def help_text(schema: type, program: str, overrides: bool = True) -> str:
 
 
 def default_of(field: "dataclasses.Field[Any]") -> Any:
-    """A field's value if none is given; MISSING where one has to be."""
+    """Returns a field's default, or MISSING if the field is required."""
     if field.default_factory is not dataclasses.MISSING:
         return field.default_factory()
     return MISSING if field.default is dataclasses.MISSING else field.default
 
 
 def show(value: Any) -> str:
-    """A value as it is written on the command line."""
+    """Formats a value as it is written on the command line."""
     if value is None:
         return "null"
     if isinstance(value, bool):
@@ -128,7 +134,7 @@ def show(value: Any) -> str:
 
 
 def type_name(hint: Any) -> str:
-    """A type as a reader of the docs wants it: `int`, `list[float]`, `int or null`."""
+    """Formats a type for the documentation: `int`, `list[float]`, `int or null`."""
     if hint is type(None):
         return "null"
     arguments = typing.get_args(hint)

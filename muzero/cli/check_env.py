@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Sequence
 
-from muzero.cli.command import answered, fail
+from muzero.cli.command import fail, reporting_errors
 
 
 def main(arguments: Sequence[str] | None = None) -> None:
@@ -18,7 +18,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
             "  muzero-check-env env=gym env.id=my_games:MyGame-v0 env.num_players=2"
         )
         return
-    with answered():
+    with reporting_errors():
         _check(given)
 
 

@@ -1,7 +1,7 @@
-"""What the commands share from their first moment on: Ctrl-C and a user's mistakes end them with a line, not with a traceback.
+"""Error handling for all commands: Ctrl-C and invalid input print a message, not a traceback.
 
-Importing this takes no time, and the commands' modules import nothing at their top that does: so Ctrl-C is answered
-while Python still loads the libraries.
+This module and the commands' modules import nothing slow at the top level, so that Ctrl-C is
+already handled while the libraries load.
 """
 
 import os
@@ -27,7 +27,7 @@ USER_ERROR = 2
 heed_interrupt = raise_if_interrupted  # former name and location
 
 REQUIRED: Any = "???"
-"""Default of a setting that has to be given: omegaconf's `MISSING`, which takes a tenth of a second to import."""
+"""Default of a required setting. It equals OmegaConf's `MISSING`, which takes 0.1 s to import."""
 
 
 def run_command(
@@ -38,8 +38,8 @@ def run_command(
     arguments: Sequence[str] | None = None,
     overrides: bool = True,
 ) -> None:
-    """Run `task(settings, overrides)` with what the command line says; see `parse_arguments` and `answered`."""
-    with answered():
+    """Parses the command line and runs `task(settings, overrides)` inside `reporting_errors`."""
+    with reporting_errors():
         with exit_on_interrupt():
             from muzero.cli.arguments import parse_arguments
 
@@ -48,11 +48,11 @@ def run_command(
 
 
 @contextmanager
-def answered() -> Iterator[None]:
-    """A command's work, imports included.
+def reporting_errors() -> Iterator[None]:
+    """Turns expected errors of a command, including its imports, into messages and exit statuses.
 
-    A ValueError is the user's to mend: its message is printed without a traceback, and the exit status is 2. A file that
-    cannot be read or written is told with its name, and the status is 1. After Ctrl-C it is 130.
+    A ValueError means invalid input: its message is printed and the status is 2. A file that cannot
+    be read or written is reported by name, with status 1. After Ctrl-C the status is 130.
     """
     spare_collections()
     try:
@@ -60,7 +60,7 @@ def answered() -> Iterator[None]:
             yield
     except KeyboardInterrupt as error:
         fail(str(error) or "stopped", INTERRUPTED)
-    except BrokenPipeError:  # whoever reads what is printed, such as `head`, has seen enough
+    except BrokenPipeError:  # the reader of the output, such as `head`, has exited
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
     except ValueError as error:
         if shows_traceback(error):
@@ -69,7 +69,7 @@ def answered() -> Iterator[None]:
     except OSError as error:
         if error.filename is None or os.environ.get("HYDRA_FULL_ERROR") == "1":
             raise
-        fail(f"{error.filename}: {error.strerror}\n(HYDRA_FULL_ERROR=1 shows where)", 1)
+        fail(f"{error.filename}: {error.strerror}\n(HYDRA_FULL_ERROR=1 shows the traceback)", 1)
 
 
 class CommandFailed(SystemExit):
@@ -81,23 +81,27 @@ class CommandFailed(SystemExit):
 
 
 def fail(message: str, status: int = USER_ERROR) -> NoReturn:
-    """Print a mistake of the user's and leave."""
+    """Prints an error message and exits."""
     sys.stdout.flush()
     print(message, file=sys.stderr)
     raise CommandFailed(message, status)
 
 
 def shows_traceback(error: ValueError) -> bool:
-    """Whether an error is more than a wrong setting (a subclass, or raised in custom code) or the trace is asked for."""
+    """Returns whether to print an error's traceback.
+
+    That is the case for subclasses of ValueError, errors in custom code, and `HYDRA_FULL_ERROR=1`.
+    """
     is_unexpected = type(error) is not ValueError or passed_through_user_code(error)
     return is_unexpected or os.environ.get("HYDRA_FULL_ERROR") == "1"
 
 
 def check_checkpoint(checkpoint: str, step: int | None) -> None:
-    """Refuse arguments that name no checkpoint of a run, or two: `newest` or `best`, or a learner step."""
+    """Rejects an invalid `checkpoint`, or one that conflicts with `step`."""
     if checkpoint not in ("newest", "best"):
         raise ValueError(
-            f"checkpoint={checkpoint!r} must be newest or best; step=... takes one by its learner step"
+            f"checkpoint={checkpoint!r} must be newest or best; step=... selects one by its "
+            "learner step"
         )
     if step is not None and checkpoint == "best":
         raise ValueError(f"step={step} and checkpoint=best name two checkpoints; give one")

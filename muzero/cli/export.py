@@ -17,7 +17,9 @@ class ExportArguments:
     run: str = REQUIRED
     """Run directory, or `latest`."""
     to: str = REQUIRED
-    """Directory to create. It holds `config.yaml`, one checkpoint with the acting weights, and a model card, `README.md`. The other commands accept it as a run directory."""
+    """Directory to create. It holds `config.yaml`, one checkpoint with the acting weights, and a
+    model card, `README.md`. The other commands accept it as a run directory.
+    """
     licence: str = "apache-2.0"
     """Licence to state in the model card, as a Hugging Face Hub identifier."""
     checkpoint: str = "newest"
@@ -46,7 +48,7 @@ def export(arguments: ExportArguments, overrides: list[str]) -> None:
     check_checkpoint(arguments.checkpoint, arguments.step)
     run_dir, folder = saved_run(arguments.run), Path(arguments.to)
     if folder.exists():
-        raise ValueError(f"to={folder} is there already; choose a new directory")
+        raise ValueError(f"to={folder} already exists; choose a new directory")
     best = arguments.step is None and arguments.checkpoint == "best"
     weights, step = acting_weights(open_checkpoint(run_dir, arguments.step, best=best))
     card = make_card(run_dir, step, licence=arguments.licence)

@@ -1,4 +1,4 @@
-"""The command line of the training command: hydra's, with our answers to mistakes and our way to resume."""
+"""The Hydra command line of `muzero-train`, with error reporting and support for `resume=`."""
 
 import logging
 import shlex
@@ -39,15 +39,17 @@ from muzero.storage.runs import run_exists, run_folder
 logger = logging.getLogger(__name__)
 
 
-_NOTHING_GIVEN = """\
-Nothing is asked for, so this trains tic-tac-toe: muzero-train experiment=tictactoe. Other things to do:
+_NO_ARGUMENTS = """\
+No arguments given; training tic-tac-toe (muzero-train experiment=tictactoe). See also:
   muzero-train experiment=cartpole                     another recipe
-  muzero-train env=gym env.id=my_games:MyGame-v0       a game of your own
+  muzero-train env=gym env.id=my_games:MyGame-v0       a custom environment
   muzero-play run=builtin:connect_four web=true        play against an agent
   muzero-train --help                                  all choices"""
 
 Adapt = Callable[[Config, Sequence[str], Callable[[list[str]], Config]], Config]
-"""Given a new run's config, its overrides and a function that composes it with further ones, returns the config to use."""
+"""Takes a new run's config, its overrides and a function that composes it again with further
+overrides. Returns the config to use.
+"""
 
 
 def hydra_main(
@@ -56,21 +58,24 @@ def hydra_main(
     complete: Callable[[Config], Config] = lambda config: config,
     adapt: Adapt = lambda config, overrides, recompose: config,
 ) -> None:
-    """Run `task` with the config that the command line asks for; sweeps get the number it returns.
+    """Runs `task` with the config from the command line; sweeps optimize the number it returns.
 
-    A fresh run's config is passed through `adapt`, checked, completed by `complete` and saved before `task` starts; with `resume=<run folder>` the saved one is
-    taken, changed by this command's other overrides, and `config.resume` names the folder. A ValueError
-    is the user's to mend: its message is printed without a traceback and the exit status is 2
-    (`HYDRA_FULL_ERROR=1` shows where it was raised). In a multirun the remaining runs continue after a failure.
+    A new run's config is passed through `adapt`, validated, passed through `complete` and saved
+    before `task` starts. With `resume=<run directory>`, the saved config is loaded and the other
+    overrides are applied to it; `config.resume` is then the directory.
+
+    A ValueError means invalid input: its message is printed and the exit status is 2
+    (`HYDRA_FULL_ERROR=1` shows the traceback). In a multirun, the remaining runs continue after a
+    failure.
     """
     given = list(sys.argv[1:] if arguments is None else arguments)
     if not given:
-        print(_NOTHING_GIVEN, flush=True)
+        print(_NO_ARGUMENTS, flush=True)
 
     prepared, sweep = _prepared(given), Sweep()
     changes: list[str] = []
     if (resumed := _resumed_run(prepared)) is not None:
-        # Hydra would check these against the default config, whose sections may be of other kinds.
+        # Hydra would check these against the default config, whose sections may have other kinds.
         changes = [each for each in given if _is_override(each) and not each.startswith("resume=")]
         prepared = [
             each for each in prepared if each.startswith("resume=") or not _is_override(each)
@@ -131,20 +136,23 @@ def _prepared(arguments: Sequence[str]) -> list[str]:
 
 
 def prepare_arguments(arguments: Sequence[str]) -> list[str]:
-    """Hydra's arguments, checked as far as can be done before it composes anything.
+    """Returns the arguments for Hydra, checked as far as is possible before composition.
 
-    Keys below a free-form setting (`env.parameters.board_size=5`) need no `+`, and `run_dir=` sets hydra's folder.
-    Raises ValueError for an unknown setting, or a `resume=` that cannot be.
+    Keys of a free-form setting (`env.parameters.board_size=5`) need no `+`, and `run_dir=` sets
+    Hydra's output directory.
+
+    Raises:
+        ValueError: A setting is unknown, or `resume=` is invalid.
     """
     if any(argument.startswith("--experimental-rerun") for argument in arguments):
-        raise ValueError("--experimental-rerun would load a pickle; use resume=<run folder>")
+        raise ValueError("--experimental-rerun would load a pickle; use resume=<run directory>")
     arguments = check_overrides(arguments, is_run=run_exists)
     run_dir = _resumed_run(arguments)
     if run_dir is not None:
         if {"-m", "--multirun"} & set(arguments):
             raise ValueError("resume= continues one run and cannot be part of a sweep")
         if any(argument.startswith("run_dir=") for argument in arguments):
-            raise ValueError("resume= continues in its own folder; leave run_dir= out")
+            raise ValueError("resume= continues in the run's own directory; omit run_dir=")
         load_config(run_dir, [argument for argument in arguments if _is_override(argument)])
         arguments = [
             f"resume={quote(str(run_dir))}" if argument.startswith("resume=") else argument
@@ -157,7 +165,7 @@ def prepare_arguments(arguments: Sequence[str]) -> list[str]:
 
 
 def is_sweep() -> bool:
-    """Whether this run is one of several that a command (`-m`) makes one after the other."""
+    """Returns whether this run is part of a multirun (`-m`)."""
     return HydraConfig.initialized() and HydraConfig.get().mode == RunMode.MULTIRUN
 
 
@@ -172,19 +180,19 @@ def _run(
     run_dir, overrides = Path(job.runtime.output_dir), [*job.overrides.task, *changes]
     is_named = any(override.startswith("hydra.run.dir=") for override in job.overrides.hydra)
     start = None if composed.resume else FirstStart(run_dir, is_named=is_named)
-    is_at_work = False
+    has_started = False
     try:
         with plain_interrupt(), RunLock(run_dir):
             config = _config_of(composed, run_dir, overrides, start, new_config)
             for warning in warnings(config):
                 logger.warning(warning)
-            is_at_work = True
+            has_started = True
             return task(config)
     except (Exception, KeyboardInterrupt) as error:
-        has_log = is_at_work and (start is None or start.has_begun)
+        has_log = has_started and (start is None or start.has_begun)
         if start is not None:
-            start.take_back()
-        if not has_log:  # what libraries have to say at the exit has no file any more
+            start.roll_back()
+        if not has_log:  # the log file is gone, but libraries may still log at exit
             root = logging.getLogger()
             for handler in root.handlers:
                 if isinstance(handler, LogFile):
@@ -194,14 +202,15 @@ def _run(
             fail(str(error) or "stopped", INTERRUPTED)
         if isinstance(error, OSError) and error.errno in DISK_FULL:
             fail(
-                f"{run_dir} cannot be written to: {error.strerror}; free some, or take another disk with run_dir=...",
+                f"{run_dir} cannot be written to: {error.strerror}; free some space, or use "
+                "another disk with run_dir=...",
                 1,
             )
         if not isinstance(error, ValueError) or shows_traceback(error):
             raise
         if has_log:
             fail(f"{error}\n(the traceback is in {write_traceback(error)})")
-        fail(f"{error}\n(HYDRA_FULL_ERROR=1 shows where)" if is_at_work else str(error))
+        fail(f"{error}\n(HYDRA_FULL_ERROR=1 shows the traceback)" if has_started else str(error))
 
 
 def _config_of(
@@ -211,7 +220,7 @@ def _config_of(
     start: FirstStart | None,
     new_config: Callable[[DictConfig, list[str]], Config],
 ) -> Config:
-    """The config of a resumed run, or that of a fresh one, which is saved."""
+    """Loads the config of a resumed run, or completes and saves that of a new run."""
     if start is None:
         config = load_config(run_dir, overrides)
         config.resume = str(run_dir)
@@ -228,16 +237,13 @@ def _is_override(argument: str) -> bool:
 
 
 def _resumed_run(arguments: Sequence[str]) -> Path | None:
-    """The folder that `resume=` names.
-
-    Raises ValueError if it is no run folder.
-    """
+    """Returns the directory that `resume=` names, or None. Raises ValueError if it is invalid."""
     for argument in arguments:
         if argument.startswith("resume="):
             value = parse_override(argument).value()
             if value == "":
                 raise ValueError(
-                    "resume= names no run: give its folder, or leave resume= out to start a new one"
+                    "resume= names no run: give its directory, or omit resume= to start a new run"
                 )
             return None if value is None else run_folder(str(value))
     return None

@@ -21,11 +21,16 @@ class InspectArguments:
     run: str | None = None
     """Run directory, `latest`, or `builtin:connect_four` (an agent included in the package)."""
     runs: list[str] | None = None
-    """Instead of `run`: runs to compare on one page, such as [runs/a,runs/b]. A directory selects all runs in it. Seeds of the same settings are plotted as one curve with a band."""
+    """Instead of `run`: runs to compare on one page, such as [runs/a,runs/b]. A directory selects
+    all runs in it. Seeds of the same settings are plotted as one curve with a band.
+    """
     to: str = "runs/comparison.html"
     """`runs`: output file."""
     show: str = "summary"
-    """`summary`, `report` (regenerates the HTML report), `config`, `checkpoints`, `games`, `game` (one stored game), `tree` (a search at a position) or `model` (accuracy of the learned model, and whether search helps)."""
+    """`summary`, `report` (regenerates the HTML report), `config`, `checkpoints`, `games`, `game`
+    (one stored game), `tree` (a search at a position) or `model` (accuracy of the learned model,
+    and whether search helps).
+    """
     file: str | None = None
     """`games`, `game`: file of games; null uses the newest in the run's evaluation directory."""
     index: int = 0
@@ -148,7 +153,7 @@ def _checkpoints(run_dir: Path) -> None:
         size = sum(file.stat().st_size for file in checkpoint.path.rglob("*") if file.is_file())
         best = ", marked best" if step == manager.best_step else ""
         print(
-            f"checkpoint {step}: sound, {size:,} bytes, parts {', '.join(checkpoint.parts)}{best}"
+            f"checkpoint {step}: intact, {size:,} bytes, parts {', '.join(checkpoint.parts)}{best}"
         )
 
 
@@ -223,7 +228,7 @@ def _initial_state(run_dir: Path) -> Any:
     config = load_config(run_dir).env
     if not isinstance(config, OpenSpielConfig):
         raise ValueError(
-            f"{run_dir} has env.kind={config.kind}; only OpenSpiel's games can be replayed"
+            f"{run_dir} has env.kind={config.kind}; only OpenSpiel games can be replayed"
         )
     from muzero.envs.open_spiel import load_game
 
@@ -250,12 +255,13 @@ def _tree(run_dir: Path, arguments: InspectArguments) -> None:
         legal = [] if state.is_terminal() else state.legal_actions()
         if action not in legal:
             raise ValueError(
-                f"moves: action {action} (number {number}) is not legal; legal are {legal}"
+                f"moves: action {action} (number {number}) is not legal; the legal actions are "
+                f"{legal}"
             )
         state.apply_action(action)
     sample_chance(state, np.random.default_rng(0))
     if state.is_terminal():
-        raise ValueError("moves: the game is over there, nothing can be searched")
+        raise ValueError("moves: the game is over after these moves, so there is nothing to search")
     builder = Builder.of(load_config_for_inference(run_dir))
     agent = builder.agent(1, arguments.simulations)
     if agent.settings is None:

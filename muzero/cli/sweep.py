@@ -23,7 +23,7 @@ class Sweep:
         self._folder: Path | None = None
 
     def run(self, job: Callable[[], float | None]) -> float | None:
-        """Returns the objective of Hydra's current job, or the worst possible one if the job fails."""
+        """Returns the objective of Hydra's current job, or the worst possible one if it fails."""
         hydra = HydraConfig.get()
         self._num_runs += 1
         self._folder = Path(hydra.runtime.output_dir).parent

@@ -1,4 +1,4 @@
-"""`muzero-train`: train an agent, or go on with a run."""
+"""`muzero-train`: trains an agent or resumes a run."""
 
 import json
 from pathlib import Path
@@ -11,7 +11,7 @@ from muzero.host.interrupt import INTERRUPTED
 from muzero.host.literal import command_line
 from muzero.host.log_file import write_traceback
 from muzero.train.budget import fit_to_budget
-from muzero.train.preparation import complete, prepare, way_on
+from muzero.train.preparation import complete, prepare, resume_hint
 
 if TYPE_CHECKING:
     from muzero.runtime.launch import Runtime
@@ -23,11 +23,12 @@ def main() -> None:
 
 
 def train(config: Config) -> float | None:
-    """Train `config` to its end; returns the objective of a sweep.
+    """Runs training to the end and returns the objective for sweeps.
 
-    The objective is the last evaluation's mean score, or its mean win rate with draws as halves, higher is better.
+    The objective is the last evaluation's mean score, or its mean win rate with draws counted as
+    half. Higher is better.
     """
-    # Imported here: they take seconds, and `--help` should not.
+    # These take seconds to import, which would slow down `--help`.
     from muzero.runtime.signals import uninterrupted
 
     with uninterrupted():
@@ -48,20 +49,20 @@ def train(config: Config) -> float | None:
     except ValueError as error:
         if shows_traceback(error):
             raise
-        raise ValueError(f"{error}\n{way_on(run_dir)}") from error
-    _tell(runtime, metrics)
+        raise ValueError(f"{error}\n{resume_hint(run_dir)}") from error
+    _print_summary(runtime, metrics)
     if was_asked_to_end() and is_sweep():
         fail("stopped: the sweep ends with this run", INTERRUPTED)
     return objective(metrics)
 
 
 def _stop(run_dir: Path, error: Exception) -> NoReturn:
-    """End a run that cannot go on, with the checkpoint that it can be continued from."""
-    fail(f"{error}\n{way_on(run_dir)}\n(the traceback is in {write_traceback(error)})", 1)
+    """Exits after a fatal error, naming the checkpoint to resume from."""
+    fail(f"{error}\n{resume_hint(run_dir)}\n(the traceback is in {write_traceback(error)})", 1)
 
 
-def _tell(runtime: "Runtime", metrics: dict[str, float]) -> None:
-    """Say what came of it and what to do next; the last line is one JSON object."""
+def _print_summary(runtime: "Runtime", metrics: dict[str, float]) -> None:
+    """Prints the result and the next commands. The last line is a JSON object."""
     step, last = runtime.learner_step, runtime.last_step
     run_dir = runtime.run_dir
     is_saved = any(run_dir.glob("checkpoints/step_*/"))
@@ -69,7 +70,7 @@ def _tell(runtime: "Runtime", metrics: dict[str, float]) -> None:
         print("stopped before there was anything to save: start the run again")
     elif step < last:
         print(f"stopped and saved at learner step {step} of {last}")
-        print("go on:    ", command_line("muzero-train", resume=run_dir))
+        print("resume:   ", command_line("muzero-train", resume=run_dir))
     else:
         print(f"finished {step} learner steps, {runtime.totals.env_steps:,} env steps")
     if is_saved:
@@ -77,5 +78,5 @@ def _tell(runtime: "Runtime", metrics: dict[str, float]) -> None:
         print("play:     ", command_line("muzero-play", run=run_dir, web="true"))
         if (page := run_dir / "report.html").is_file():
             print("curves:   ", page)
-        print("look into:", command_line("muzero-inspect", run=run_dir))
+        print("inspect:  ", command_line("muzero-inspect", run=run_dir))
     print(json.dumps({"run_dir": str(run_dir), "learner_step": step, **metrics}))

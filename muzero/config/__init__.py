@@ -1,1 +1,1 @@
-"""The settings of a run: their schema, the checks, the files and the command line."""
+"""The settings of a run: schema, validation and loading."""

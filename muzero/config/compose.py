@@ -1,4 +1,4 @@
-"""A config from overrides alone, for scripts and tests: what `muzero-train` would run, without a run folder."""
+"""Composes a config as `muzero-train` would, for scripts and tests, without creating a run."""
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
@@ -20,10 +20,10 @@ from muzero.config.validate import check
 
 
 def compose(overrides: Sequence[str] = (), run_dir: str = "runs/composed") -> Config:
-    """The checked config that `muzero-train` would make of `overrides`.
+    """Returns the validated config that `muzero-train` would compose from `overrides`.
 
     Raises:
-        ValueError: If a setting is unknown or cannot work.
+        ValueError: A setting is unknown or invalid.
     """
     config = compose_unchecked(overrides, run_dir)
     check(config)
@@ -44,21 +44,21 @@ def compose_unchecked(overrides: Sequence[str], run_dir: str = "runs/composed") 
     with open_dict(composed):
         composed.run_dir = ""
     config = to_config(composed)
-    config.run_dir = run_dir  # here: `${...}` in a folder's name is no reference
+    config.run_dir = run_dir  # set last, so that `${...}` in a path is not interpolated
     return config
 
 
 def _is_value(override: Override) -> bool:
-    """Whether it is of a single setting, and no sweep, which hydra refuses with advice."""
+    """Whether the override sets a single value. Sweeps are left for Hydra to reject."""
     is_setting = "." in override.key_or_group and not override.is_hydra_override()
     return is_setting and not override.is_sweep_override()
 
 
 @lru_cache
 def _compose_choices(folder: str, choices: tuple[str | None, ...]) -> DictConfig:
-    """What the files say that are chosen; hydra takes a quarter of a second to find and merge them."""
+    """Merges the selected files. Cached, because Hydra takes a quarter of a second for it."""
     with (
-        _apart(),
+        _isolated_hydra(),
         recipe_sources(),
         hydra.initialize_config_dir(version_base="1.3", config_dir=folder),
     ):
@@ -66,8 +66,8 @@ def _compose_choices(folder: str, choices: tuple[str | None, ...]) -> DictConfig
 
 
 @contextmanager
-def _apart() -> Iterator[None]:
-    """Hydra composes for one command in a process; that of `muzero-train` goes on afterwards."""
+def _isolated_hydra() -> Iterator[None]:
+    """Sets Hydra's global state aside, so that a running `muzero-train` is not affected."""
     shared = GlobalHydra.instance()
     before, shared.hydra = shared.hydra, None
     try:

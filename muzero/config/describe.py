@@ -1,4 +1,4 @@
-"""The sentence of each setting: the string literal behind its field in the schema's source."""
+"""Reads the description of each setting: the string literal after its field in the source."""
 
 import ast
 import dataclasses
@@ -8,7 +8,7 @@ from itertools import pairwise
 
 
 def field_sentences(schema: type) -> dict[str, str]:
-    """Sentence by field name, those of base classes included; a field without one is left out."""
+    """Returns the descriptions by field name, including inherited fields that have one."""
     sentences: dict[str, str] = {}
     for base in reversed(schema.__mro__):
         if dataclasses.is_dataclass(base):
@@ -25,10 +25,10 @@ def _own_sentences(schema: type) -> dict[str, str]:
     definition = tree.body[0]
     assert isinstance(definition, ast.ClassDef)
     sentences = {}
-    for statement, behind in pairwise(definition.body):
+    for statement, following in pairwise(definition.body):
         if not (isinstance(statement, ast.AnnAssign) and isinstance(statement.target, ast.Name)):
             continue
-        match behind:
+        match following:
             case ast.Expr(value=ast.Constant(value=str(text))):
                 sentences[statement.target.id] = " ".join(text.split())
     return sentences

@@ -54,7 +54,7 @@ _AUTHORS_OWN = {
 
 
 def is_downloaded(run_dir: Path) -> bool:
-    """Returns whether a directory comes from the hub, through `hf://` or Hugging Face's own tools."""
+    """Returns whether a directory comes from the hub, through `hf://` or Hugging Face's tools."""
     repository = run_dir.resolve().parent
     return (
         (run_dir / MARKER).exists()
@@ -81,8 +81,9 @@ def check_literal(path: Path) -> None:
         else:
             continue
         raise ValueError(
-            f"{path}, line {token.start_mark.line + 1}: {found} is not allowed in a downloaded agent. "
-            "muzero-export writes literal values only; ask the agent's author to export it again."
+            f"{path}, line {token.start_mark.line + 1}: {found} is not allowed in a downloaded "
+            "agent. muzero-export writes literal values only; ask the agent's author to export it "
+            "again."
         )
 
 
@@ -173,7 +174,10 @@ def _is_registered(environment_id: str) -> bool:
 
 
 def _check_installed(module: str, setting: str) -> None:
-    """Raises ValueError for a missing package; a file of its name in the working directory would be imported instead."""
+    """Raises ValueError if the package is missing.
+
+    Otherwise a file of that name in the working directory would be imported instead.
+    """
     distribution, extra = _KNOWN_MODULES[module]
     try:
         metadata.distribution(distribution)

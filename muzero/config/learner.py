@@ -1,4 +1,4 @@
-"""Settings of the learner: loss, optimiser, schedule."""
+"""Settings of the learner."""
 
 from dataclasses import dataclass
 
@@ -7,30 +7,30 @@ from muzero.config.limits import AT_LEAST_0, AT_LEAST_1, FRACTION, POSITIVE, Ran
 
 @dataclass(kw_only=True, slots=True)
 class LearnerConfig:
-    """The learner: loss, optimiser, schedule."""
+    """The learner: losses, optimizer and learning rate schedule."""
 
     num_steps: int = limited(10_000, AT_LEAST_1)
-    """Learner steps of the run."""
+    """Total number of learner steps (gradient updates)."""
     batch_size: int = limited(256, AT_LEAST_1)
-    """Samples per step."""
+    """Samples per learner step."""
     num_unroll_steps: int = limited(5, AT_LEAST_1)
-    """Unrolled steps K of the model."""
+    """Number of steps K that the model is unrolled for."""
     optimizer: str = one_of("adam", "adamw", "sgd", default="adam")
     """`adam`, `adamw` or `sgd` (momentum 0.9)."""
     learning_rate: float = limited(1e-3, POSITIVE)
-    """Highest learning rate."""
+    """Peak learning rate."""
     schedule: str = one_of("constant", "cosine", "step", default="cosine")
     """`constant`, `cosine` (to `final_learning_rate_fraction`) or `step`."""
     warmup_steps: int = limited(0, AT_LEAST_0)
-    """Steps over which the rate rises linearly from 0."""
+    """Steps over which the learning rate rises linearly from 0."""
     final_learning_rate_fraction: float = limited(0.0, FRACTION)
-    """Share of the rate that the cosine ends at."""
+    """`cosine` schedule: final learning rate, as a fraction of the peak."""
     decay_steps: int = limited(100_000, AT_LEAST_1)
     """`step` schedule: steps between two decays."""
     decay_rate: float = limited(0.1, Range(0, 1, low_open=True))
     """`step` schedule: factor of each decay."""
     weight_decay: float = limited(1e-4, AT_LEAST_0)
-    """L2 weight (decoupled under `adamw`)."""
+    """L2 regularization coefficient (decoupled weight decay with `adamw`)."""
     max_gradient_norm: float = limited(5.0, AT_LEAST_0)
     """Global norm that gradients are clipped to; 0 turns clipping off."""
     value_loss_weight: float = limited(0.25, AT_LEAST_0)
@@ -42,43 +42,75 @@ class LearnerConfig:
     consistency_loss_weight: float = limited(0.0, AT_LEAST_0)
     """Weight of the SimSiam consistency loss; needs `network.projection_size`."""
     latent_loss_weight: float = limited(0.0, AT_LEAST_0)
-    """Weight of the latent prediction loss (TD-MPC2): the squared distance between each unrolled latent state and the encoding of the real observation, relative to the variance of those encodings."""
+    """Weight of the latent prediction loss (TD-MPC2): the squared distance between each unrolled
+    latent state and the encoding of the real observation, relative to the variance of those
+    encodings.
+    """
     next_observations: bool = False
-    """Put the observations of the unrolled steps into each batch, for a custom auxiliary loss. The built-in losses that need them do not need this setting."""
+    """Put the observations of the unrolled steps into each batch, for a custom auxiliary loss. The
+    built-in losses that need them do not need this setting.
+    """
     action_gradient_weight: float = limited(0.0, AT_LEAST_0)
-    """Continuous actions: weight of a second policy loss, which follows the gradient of the target network's one-step Q-value with respect to the action, with `network.entropy_bonus`."""
+    """Continuous actions: weight of a second policy loss, which follows the gradient of the target
+    network's one-step Q-value with respect to the action, with `network.entropy_bonus`.
+    """
     contrastive_loss_weight: float = limited(0.0, AT_LEAST_0)
-    """Weight of CURL's loss: two changed views of a picture have to find each other in the batch; needs `max_shift`, `average_decay` and `network.projection_size`."""
+    """Weight of CURL's contrastive loss, which matches two augmented views of each image within the
+    batch. Requires `max_shift`, `average_decay` and `network.projection_size`.
+    """
     max_shift: int = limited(0, AT_LEAST_0)
-    """Pictures are trained on shifted at random by up to so many pixels each way, a stack of frames as one (EfficientZero: 4); 0 is off, and right for boards."""
+    """Random shift augmentation: maximum shift in pixels in each direction, the same for all frames
+    of a stack (EfficientZero uses 4). 0 disables it, as board games require.
+    """
     intensity_noise: float = limited(0.0, Range(0, 0.5, high_open=True))
-    """Pictures are trained on multiplied by 1 plus a normal number of this deviation (EfficientZero: 0.05); 0 is off."""
+    """Intensity augmentation: images are multiplied by 1 plus Gaussian noise with this standard
+    deviation (EfficientZero uses 0.05). 0 disables it.
+    """
     turn_loss_weight: float = limited(1.0, AT_LEAST_0)
-    """Weight of the turn head's loss, where there is one."""
+    """Weight of the turn head's loss, if the network has one."""
     afterstate_value_loss_weight: float = limited(0.25, AT_LEAST_0)
-    """With `network.num_chance_codes`: weight of the loss of afterstates' values."""
+    """With `network.num_chance_codes`: weight of the afterstate value loss."""
     chance_loss_weight: float = limited(1.0, AT_LEAST_0)
-    """With `network.num_chance_codes`: weight of the cross-entropy between the chance distribution sigma and the code that came."""
+    """With `network.num_chance_codes`: weight of the cross-entropy between the chance distribution
+    sigma and the observed code.
+    """
     commitment_loss_weight: float = limited(0.25, AT_LEAST_0)
-    """With `network.num_chance_codes`: weight beta of the squared distance between the encoder's embedding and its code."""
+    """With `network.num_chance_codes`: weight beta of the squared distance between the encoder's
+    embedding and its code.
+    """
     target_network_interval: int = limited(100, AT_LEAST_1)
-    """Steps between two copies of the weights into the target network, where one is used."""
+    """Steps between updates of the target network, if one is used."""
     average_decay: float = limited(0.0, Range(0, 1, high_open=True))
-    """Exponential average of the weights that self-play, reanalyze and evaluation use; 0 uses the newest."""
+    """Decay of the exponential moving average (EMA) of the weights that self-play, reanalyze and
+    evaluation use; 0 uses the newest weights.
+    """
     bfloat16: bool | None = False
-    """Compute the networks in bfloat16 (softmax, losses and weights stay float32); null does where that is faster (residual networks on processors with AVX512_BF16; CUDA from Ampere on)."""
+    """Run the networks in bfloat16; softmax, losses and weights stay in float32. null enables it
+    where it is faster (residual networks on CPUs with AVX512_BF16, Ampere or newer GPUs).
+    """
     backend: str = one_of("auto", "torch", default="auto")
-    """`auto` uses fused forward and backward kernels on a CPU; `torch` uses only PyTorch modules and autograd, to check a suspicious result."""
+    """`auto` uses fused forward and backward kernels on a CPU; `torch` uses only PyTorch modules
+    and autograd, to check a suspicious result.
+    """
     compile: bool = False
     """Compile the learner's networks with torch.compile."""
     replicas: int = limited(1, AT_LEAST_1)
-    """Learners that train beside each other, on a GPU each or on the CPU: processes of this machine, or with `runtime.address` actors on a cluster's nodes; 1 is a single learner."""
+    """Number of data-parallel learners, each on its own GPU or on the CPU. They are processes on
+    this machine, or Ray actors on a cluster with `runtime.address`.
+    """
     sync: str = one_of("allreduce", "gossip", "async", default="allreduce")
-    """How `replicas` stay together: `allreduce` shares each batch out and makes one update of all gradients, as one learner would; with `gossip` (GALA) each has weights of its own and averages them with a peer's; with `async` (A3C) gradients are applied as they come."""
+    """How replicas synchronize. `allreduce` splits each batch and combines the gradients into one
+    update, as a single learner would; with `gossip` (GALA), each replica has its own weights and
+    averages them with a peer's; `async` (A3C) applies gradients as they arrive.
+    """
     max_gradient_lag: int = limited(16, AT_LEAST_0)
-    """With `sync=async`: gradients computed with weights that are more learner steps old are dropped."""
+    """With `sync=async`: gradients are dropped if their weights are more than this many learner
+    steps old.
+    """
     max_nonfinite_steps: int = limited(5, AT_LEAST_1)
-    """Steps in a row with a NaN or infinite loss or gradient (each skipped) after which the run stops."""
+    """The run stops after this many consecutive steps with a NaN or infinite loss or gradient. Each
+    such step is skipped.
+    """
 
     @property
     def uses_next_observation(self) -> bool:

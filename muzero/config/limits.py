@@ -1,4 +1,4 @@
-"""What a single setting may be, said at its field: a range of numbers or a choice of strings."""
+"""Declares the valid values of a setting at its field: a numeric range or a choice of strings."""
 
 import dataclasses
 import math
@@ -43,28 +43,28 @@ FINITE = Range()
 
 
 def limited(default: Value, limits: Range) -> Value:
-    """A field of numbers inside `limits`; null, where the type allows it, is always fine."""
+    """Declares a number within `limits`. null is valid wherever the type allows it."""
     made: Any = dataclasses.field(default=default, metadata={"range": limits})
-    return made  # typed as the value: a dataclass takes it for its field's
+    return made  # typed as the value, so that it matches the field's annotation
 
 
 def limited_list(default: list[Value], limits: Range) -> list[Value]:
-    """A field that is a list of numbers, each inside `limits`."""
+    """Declares a list of numbers, each within `limits`."""
     made: Any = dataclasses.field(default_factory=default.copy, metadata={"range": limits})
     return made
 
 
 def one_of(*choices: str, default: str) -> str:
-    """A field that is one of a few strings."""
+    """Declares a string that must be one of `choices`."""
     made: Any = dataclasses.field(default=default, metadata={"choices": choices})
     return made
 
 
 def range_of(field: "dataclasses.Field[Any]") -> Range | None:
-    """The range of a field's numbers; None if it has none."""
+    """Returns the valid range of a field, or None if it has none."""
     return field.metadata.get("range")
 
 
 def choices_of(field: "dataclasses.Field[Any]") -> tuple[str, ...]:
-    """The strings that a field may be; empty if it has a form of its own, or is no string."""
+    """Returns the choices of a field; empty for free-form text and for other types."""
     return field.metadata.get("choices", ())

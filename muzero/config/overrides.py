@@ -1,4 +1,4 @@
-"""What people type at the training command, in the form that hydra takes; a choice that there is not is answered with what to type."""
+"""Checks overrides, translates them to Hydra's syntax, and suggests fixes for unknown options."""
 
 import difflib
 import re
@@ -11,7 +11,7 @@ from muzero.config.suggest import explain_unknown, free_form_parent, setting_nam
 from muzero.host.literal import quote_folder
 
 RECIPE = "experiment=tictactoe"
-"""What is trained if no game is named."""
+"""The recipe that is used if no environment is named."""
 _WITH_VALUE = {
     *("--cfg", "-c", "--package", "-p", "--info", "-i"),
     *("--config-path", "-cp", "--config-name", "-cn", "--config-dir", "-cd"),
@@ -19,7 +19,7 @@ _WITH_VALUE = {
 _GYM_ID = re.compile(r"(\w+:)?([\w.-]+/)?[\w.-]+-v\d+")
 _ATARI_ID = re.compile(r"(?:ale_py:)?ALE/(\w+?)(?:-v\d+)?")
 _NUMBER = re.compile(r"(?<=[=,])\d+(?=,|$)")
-# With its parameters, which hydra takes for a function.
+# A game with parameters, which Hydra would parse as a function call.
 _GAME = re.compile(r"env\.game=((?!choice\()[\w.:]+\(.*\))")
 
 
@@ -51,7 +51,7 @@ def for_hydra(argument: str) -> str:
     if argument.startswith("run_dir="):
         return f"hydra.run.dir={argument.removeprefix('run_dir=')}"
     if argument.partition("=")[0] in config_groups():
-        # Hydra takes the option's name for a number, and options are no numbers.
+        # Hydra would parse an option such as 2048 as a number, but options must be strings.
         return _NUMBER.sub(r"'\g<0>'", argument)
     if game := _GAME.fullmatch(argument):
         return f"env.game='{game[1]}'"
@@ -59,13 +59,13 @@ def for_hydra(argument: str) -> str:
 
 
 def options_first(arguments: Sequence[str]) -> list[str]:
-    """Options in front of the settings: hydra takes no settings behind an option that follows some."""
-    options, settings = _told_apart(arguments)
+    """Moves options before the settings, because Hydra rejects options between settings."""
+    options, settings = _split_options(arguments)
     return [*options, *settings]
 
 
-def _told_apart(arguments: Sequence[str]) -> tuple[list[str], list[str]]:
-    """Options with their values, and settings."""
+def _split_options(arguments: Sequence[str]) -> tuple[list[str], list[str]]:
+    """Splits the arguments into options, with their values, and settings."""
     options: list[str] = []
     settings: list[str] = []
     remaining = iter(arguments)
@@ -81,13 +81,13 @@ def _told_apart(arguments: Sequence[str]) -> tuple[list[str], list[str]]:
 
 
 def with_recipe(settings: Sequence[str]) -> list[str]:
-    """`RECIPE` before settings that name no game, no recipe and no run."""
+    """Prepends `RECIPE` if the settings name no environment, recipe or run."""
     named = re.compile(r"[~+]*(env|env\.id|env\.game|experiment|resume)=")
     return list(settings) if any(map(named.match, settings)) else [RECIPE, *settings]
 
 
 def with_adapter(arguments: Sequence[str]) -> list[str]:
-    """`env=gym` with an `env.id`, and `env=open_spiel` with an `env.game`, that come without a choice of `env`."""
+    """Prepends `env=gym` for `env.id`, or `env=open_spiel` for `env.game`, if `env` is not set."""
     if any(re.match(r"[~+]*(env|experiment|resume)=", argument) for argument in arguments):
         return list(arguments)
     for setting, adapter in (("env.id=", "env=gym"), ("env.game=", "env=open_spiel")):
@@ -101,11 +101,14 @@ def explain_choice(
     groups: Mapping[str, Sequence[str]],
     is_run: Callable[[str], bool] | None = None,
 ) -> str | None:
-    """What to type instead of the first `group=option` that there is not; None if all are there, or may be in folders of the user's."""
-    own_folders = {"-cd", "--config-dir", "-cp", "--config-path", "hydra.searchpath"}
-    if any(argument.partition("=")[0] in own_folders for argument in arguments):
+    """Returns an error message for the first `group=option` that does not exist, or None.
+
+    Nothing is checked if custom config directories are given, since they may provide the option.
+    """
+    custom_directories = {"-cd", "--config-dir", "-cp", "--config-path", "hydra.searchpath"}
+    if any(argument.partition("=")[0] in custom_directories for argument in arguments):
         return None
-    _, settings = _told_apart(arguments)
+    _, settings = _split_options(arguments)
     for argument in settings:
         group, _, option = argument.partition("=")
         if argument in set(setting_names(Config)) - {*groups}:
@@ -122,33 +125,40 @@ def explain_choice(
             continue
         if option == "null":
             continue
-        return f"there is no {group}={option}; {_instead(group, option, groups)}"
+        return f"there is no {group}={option}; {_suggestion(group, option, groups)}"
     return None
 
 
 def atari_setting(environment_id: str) -> str | None:
-    """`env=atari env.game=space_invaders` for `ALE/SpaceInvaders-v5`; None for what is no game of Atari's."""
+    """Returns `env=atari env.game=space_invaders` for `ALE/SpaceInvaders-v5`; None if not Atari."""
     if not (found := _ATARI_ID.fullmatch(environment_id)):
         return None
     return f"env=atari env.game={re.sub(r'(?<!^)(?=[A-Z])', '_', found[1]).lower()}"
 
 
-def _instead(group: str, option: str, groups: Mapping[str, Sequence[str]]) -> str:
+def _suggestion(group: str, option: str, groups: Mapping[str, Sequence[str]]) -> str:
     known = ", ".join(groups[group])
     if option.endswith((".yaml", ".yml")) and (name := Path(option).stem) not in groups[group]:
-        return f"a custom file belongs in a directory such as my_conf/{group}/; select it with: -cd my_conf {group}={name}"
+        return (
+            f"a custom file belongs in a directory such as my_conf/{group}/; select it with: -cd "
+            f"my_conf {group}={name}"
+        )
     if group == "env" and (setting := atari_setting(option)):
-        return f"games of Atari are {setting}"
+        return f"for this Atari game, use {setting}"
     if group == "env" and _GYM_ID.fullmatch(option):
-        return f"environments of Gymnasium, and your own, are env=gym env.id={option}"
+        return f"for a Gymnasium or custom environment, use env=gym env.id={option}"
     if near := difflib.get_close_matches(option, groups[group], n=2):
         return f"did you mean {' or '.join(f'{group}={name}' for name in near)}? There are {known}"
     if group == "env":
         return (
-            f"a game of OpenSpiel's is env=open_spiel env.game={option}, one of Atari's env=atari env.game={option}. "
-            f"By themselves there are {known}"
+            f"for an OpenSpiel game use env=open_spiel env.game={option}, and for an Atari game "
+            f"env=atari env.game={option}. The presets are {known}"
         )
     if group == "experiment":
-        also = "" if option not in groups["env"] else f"the game alone is env={option}, and "
-        return f"{also}there are recipes for {known}; any other game is chosen by env=..."
+        also = (
+            ""
+            if option not in groups["env"]
+            else f"the environment without a recipe is env={option}, and "
+        )
+        return f"{also}there are recipes for {known}; select any other game with env=..."
     return f"there are {known}"

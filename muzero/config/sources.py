@@ -1,4 +1,4 @@
-"""YAML files, hydra's included, read as people's editors save them."""
+"""Reads YAML files, including Hydra's, in the encodings and layouts that editors produce."""
 
 import io
 import re
@@ -29,16 +29,16 @@ _HYDRA_PACKAGES = ("_global_", "_group_", "_here_", "hydra")
 
 
 def read_yaml(path: Path) -> DictConfig:
-    """The settings in a file.
+    """Returns the settings in a file.
 
     Raises:
-        ValueError: The file cannot be read (file and line are named).
+        ValueError: The file cannot be read. The message names the file and the line.
     """
     return _parse(read_text(path), path)
 
 
 def _parse(text: str, path: Path) -> DictConfig:
-    text = text.replace("\N{NO-BREAK SPACE}", " ")  # copied from a page
+    text = text.replace("\N{NO-BREAK SPACE}", " ")  # pasted from a web page
     try:
         settings = deepcopy(_loaded(text))
     except yaml.YAMLError as error:
@@ -50,21 +50,21 @@ def _parse(text: str, path: Path) -> DictConfig:
     except (OSError, OmegaConfBaseException) as error:  # a bare number; an invalid key or `${`
         raise ValueError(f"{path} cannot be read: {str(error).splitlines()[0]}") from error
     if not isinstance(settings, DictConfig):
-        raise ValueError(f"{path} must hold settings, such as `seed: 1`, one a line")
+        raise ValueError(f"{path} must hold settings, such as `seed: 1`, one per line")
     return settings
 
 
 @lru_cache
 def _loaded(text: str) -> DictConfig | ListConfig:
-    """A command reads the same files again and again, and a copy takes a fifth of the time."""
+    """Parses YAML. Cached, because files are read repeatedly and a copy is five times faster."""
     return OmegaConf.load(io.StringIO(text))
 
 
 class _Files(FileConfigSource):
-    """Hydra's folders of YAML files; hydra itself wants UTF-8 without a mark, and `@package` on the first line."""
+    """Hydra's file source, extended to accept a byte order mark and `@package` after line 1."""
 
     def load_config(self, config_path: str) -> ConfigResult:
-        """The config in a file, and the package that the comments at its top name."""
+        """Loads a file's config and the package named in its leading comments."""
         path = Path(self.path, self._normalize_file_name(config_path)).resolve()
         try:
             text = read_text(path)
@@ -103,12 +103,14 @@ class _Recipes(_Files):
         if package is None and (group not in _SECTIONS or group in settings):
             if not settings:
                 raise ConfigCompositionException(
-                    f"{path} is empty; write settings into it, such as `learner: {{num_steps: 1000}}`"
+                    f"{path} is empty; write settings into it, such as `learner: "
+                    f"{{num_steps: 1000}}`"
                 )
             package = result.header["package"] = "_global_"
         elif package and package.partition(".")[0] not in (*_SECTIONS, *_HYDRA_PACKAGES):
             raise ConfigCompositionException(
-                f"{path}: `# @package {package}` names no section; a recipe begins with `# @package _global_`"
+                f"{path}: `# @package {package}` names no section; a recipe begins with `# "
+                "@package _global_`"
             )
         if package == "_global_":  # a section whose settings are all commented out is null
             for name, value in list(settings.items_ex(resolve=False)):
@@ -119,7 +121,7 @@ class _Recipes(_Files):
 
 @contextmanager
 def recipe_sources() -> Iterator[None]:
-    """Makes Hydra read files as the trainer's recipes. Other Hydra programs in this process are not affected."""
+    """Makes Hydra read files as recipes, without affecting other Hydra programs."""
     types, scheme = SourcesRegistry.instance().types, _Files.scheme()
     before, types[scheme] = types[scheme], _Recipes
     try:
@@ -129,13 +131,13 @@ def recipe_sources() -> Iterator[None]:
 
 
 def register_sources() -> None:
-    """Have hydra read files in this way. Harmless to repeat."""
-    Plugins.instance()  # registers hydra's own, which cannot be replaced by its `register`
+    """Makes Hydra read files with `_Files`. Safe to call repeatedly."""
+    Plugins.instance()  # registers Hydra's sources, which `register` cannot replace
     SourcesRegistry.instance().types[_Files.scheme()] = _Files
 
 
-def seek_the_highest() -> None:
-    """Have Optuna's sweeper, if it is installed, look for the highest result: `train` returns one, the plugin seeks the lowest."""
+def maximize_in_optuna() -> None:
+    """Makes the Optuna sweeper, if installed, maximize the objective; its default is to minimize."""
     store = ConfigStore.instance()
     try:
         optuna = store.load("hydra/sweeper/optuna.yaml")

@@ -1,4 +1,4 @@
-"""Hydra's view of the schema, and the config file of a run: written once, loaded for resume and evaluation."""
+"""Registers the schema with Hydra, and saves and loads the config file of a run."""
 
 import re
 import shlex
@@ -18,30 +18,30 @@ from omegaconf.errors import OmegaConfBaseException, ValidationError
 
 from muzero.config.downloaded import check_literal, is_downloaded, restrict
 from muzero.config.schema import VARIANTS, Config
-from muzero.config.sources import read_yaml, register_sources, seek_the_highest
+from muzero.config.sources import maximize_in_optuna, read_yaml, register_sources
 from muzero.config.suggest import explain_unknown
 from muzero.config.tiers import list_tier
 from muzero.host.durable import replace_file
 
 FIXED_SECTIONS = ("env", "network")
-"""What a run keeps from its start to its end."""
+"""Sections that cannot change during a run."""
 NEVER_FIXED = ("env.max_restarts", "env.vectorization")
-"""But for these, which change no game."""
+"""Exceptions to `FIXED_SECTIONS`, which do not affect the episodes."""
 CONFIG_FILE = "config.yaml"
-_HERE = ("run_dir", "resume")  # of one command, not of the run
+_NOT_SAVED = ("run_dir", "resume")  # these belong to a command and are not saved
 
 
 def config_dir() -> str:
-    """conf/ inside the installed package, or beside it in a checkout."""
+    """Returns the path of conf/: inside the installed package, or next to it in a checkout."""
     package = Path(__file__).resolve().parents[1]
     for candidate in (package / "conf", package.parent / "conf"):
         if (candidate / CONFIG_FILE).is_file():
             return str(candidate)
-    raise FileNotFoundError("no conf/config.yaml inside or beside the muzero package")
+    raise FileNotFoundError("conf/config.yaml was not found inside or next to the muzero package")
 
 
 def config_groups() -> dict[str, list[str]]:
-    """Groups of conf/ and their options, hydra's own left out."""
+    """Returns the config groups and their options, excluding Hydra's own."""
     groups: dict[str, list[str]] = {}
     for path in sorted(Path(config_dir()).glob("*/*.yaml")):
         groups.setdefault(path.parent.name, []).append(path.stem)
@@ -49,14 +49,14 @@ def config_groups() -> dict[str, list[str]]:
 
 
 def first(*values: Any) -> Any:
-    """The first value that is given: `${first:${resume},somewhere/else}`."""
+    """Returns the first value that is set: `${first:${resume},somewhere/else}`."""
     return next((value for value in values if value not in (None, "", "None")), None)
 
 
 def folder_name(key: str, *, _root_: DictConfig) -> str:
-    """A setting's value as the name of a folder, for example `ALE-Pong-v5`; `unnamed` where it is not set.
+    """Returns a setting's value as a directory name such as `ALE-Pong-v5`, or `unnamed` if unset.
 
-    It never fails: hydra needs the run folder before it can say which mandatory setting is missing.
+    It never fails, because Hydra needs the run directory before it can report a missing setting.
     """
     try:
         value = OmegaConf.select(_root_, key)
@@ -66,7 +66,7 @@ def folder_name(key: str, *, _root_: DictConfig) -> str:
 
 
 def choices() -> str:
-    """The groups and their options, one group a line."""
+    """Formats the groups and their options, one group per line."""
     groups = config_groups()
     width = max(map(len, groups))
     return "\n".join(
@@ -75,14 +75,14 @@ def choices() -> str:
 
 
 def register() -> None:
-    """Tell hydra the schemas and the resolvers. Harmless to repeat."""
+    """Registers the schemas and the resolvers with Hydra. Safe to call repeatedly."""
     store = ConfigStore.instance()
     store.store(name="schema", node=Config)
     for section, variants in VARIANTS.items():
         for kind, variant in variants.items():
             store.store(group=f"schema/{section}", name=kind, node=variant)
     register_sources()
-    seek_the_highest()
+    maximize_in_optuna()
     OmegaConf.register_new_resolver("first", first, replace=True)
     OmegaConf.register_new_resolver("folder_name", folder_name, replace=True)
     OmegaConf.register_new_resolver("choices", choices, replace=True)
@@ -90,9 +90,10 @@ def register() -> None:
 
 
 def to_config(composed: DictConfig) -> Config:
-    """The typed config.
+    """Converts a composed config to a `Config`.
 
-    Raises ValueError if a mandatory setting has no value or a value has the wrong type.
+    Raises:
+        ValueError: A required setting has no value, or a value has the wrong type.
     """
     if missing := list(_missing(OmegaConf.to_container(composed, resolve=False))):
         raise ValueError(
@@ -108,16 +109,19 @@ def to_config(composed: DictConfig) -> Config:
 
 
 def save_config(config: Config, run_dir: str | Path, header: str = "") -> Path:
-    """Write `<run_dir>/config.yaml`: whole or not at all, and never over another one.
+    """Writes `<run_dir>/config.yaml` atomically.
 
-    `header` becomes a comment at the top, such as the command line.
-    Raises ValueError if the folder already has one.
+    `header`, such as the command line, becomes a comment at the top.
+
+    Raises:
+        ValueError: The directory already has a config.
     """
     target = Path(run_dir) / CONFIG_FILE
     if target.exists():
         raise ValueError(
-            f"{target.parent} already holds a run: continue it with {shlex.quote(f'resume={target.parent}')}, or choose another folder "
-            "with run_dir=..."
+            f"{target.parent} already holds a run: continue it with "
+            f"{shlex.quote(f'resume={target.parent}')}, or choose another directory with "
+            "run_dir=..."
         )
     target.parent.mkdir(parents=True, exist_ok=True)
     _write(config, target, header.splitlines())
@@ -125,9 +129,10 @@ def save_config(config: Config, run_dir: str | Path, header: str = "") -> Path:
 
 
 def save_changes(config: Config, run_dir: str | Path, learner_step: int) -> list[str]:
-    """Make `config.yaml` hold what a resumed run trains with from a learner step on.
+    """Updates `config.yaml` with the settings that a resumed run uses from a learner step on.
 
-    Returns the changed settings, such as `learner.num_steps: 20 -> 20000`; comments at the top of the file keep them.
+    Returns the changes, such as `learner.num_steps: 20 -> 20000`. They are also recorded in
+    comments at the top of the file.
     """
     target = Path(run_dir) / CONFIG_FILE
     before, after = (plain_settings(each) for each in (load_config(run_dir), config))
@@ -150,7 +155,7 @@ def save_changes(config: Config, run_dir: str | Path, learner_step: int) -> list
 
 
 def history(run_dir: str | Path) -> list[str]:
-    """The command that began a run, and what has been changed since, as `save_changes` notes it."""
+    """Returns the command that started a run, and the changes that `save_changes` has recorded."""
     lines = (
         (Path(run_dir) / CONFIG_FILE)
         .read_text(encoding="utf-8-sig", errors="surrogateescape")
@@ -162,32 +167,35 @@ def history(run_dir: str | Path) -> list[str]:
 
 
 def plain_settings(config: Config) -> dict[str, Any]:
-    """The settings of a run, without those of one command."""
-    return {key: value for key, value in asdict(config).items() if key not in _HERE}
+    """Returns the settings as a dict, without `run_dir` and `resume`."""
+    return {key: value for key, value in asdict(config).items() if key not in _NOT_SAVED}
 
 
 def _write(config: Config, target: Path, header: list[str]) -> None:
-    """Put the file in place, whole or not at all."""
+    """Writes the file atomically."""
     comment = "".join(f"# {line}\n" for line in header)
     text = comment + OmegaConf.to_yaml(OmegaConf.create(plain_settings(config)))
     replace_file(target, text.encode("utf-8", "surrogateescape"))
 
 
 def load_config(run_dir: str | Path, overrides: Sequence[str] = ()) -> Config:
-    """The config that a run was started with, changed by `overrides` such as `learner.num_steps=20000`.
+    """Loads a run's config and applies `overrides`, such as `learner.num_steps=20000`.
 
     The settings of a downloaded agent are restricted first (`muzero.config.downloaded`).
-    Raises ValueError if there is no run, or an override is unknown, of the wrong type, or not allowed to change.
+
+    Raises:
+        ValueError: There is no run, or an override is unknown, has the wrong type or is not
+            allowed.
     """
     run = Path(run_dir)
     path = run / CONFIG_FILE
     if not path.is_file():
-        raise ValueError(f"{run} is no run folder: it has no {CONFIG_FILE}")
+        raise ValueError(f"{run} is not a run directory: it has no {CONFIG_FILE}")
     restricted = _restricted_settings(path) if is_downloaded(run) else None
     try:
         saved = read_yaml(path) if restricted is None else restricted
         if saved.env.kind == "gym" and "preprocessing" not in saved.env:
-            saved.env.preprocessing = "dtype"  # what its weights have learned to see
+            saved.env.preprocessing = "dtype"  # the preprocessing that older runs were trained with
         merged = OmegaConf.merge(_typed_settings(*(saved[name].kind for name in VARIANTS)), saved)
         assert isinstance(merged, DictConfig)
         merged.run_dir, merged.resume = "", None
@@ -197,7 +205,8 @@ def load_config(run_dir: str | Path, overrides: Sequence[str] = ()) -> Config:
     for override in overrides:
         _apply(merged, override, run)
     config = to_config(merged)
-    config.run_dir = config.run_dir or str(run)  # last: `${...}` in a folder's name is no reference
+    # Set last, so that `${...}` in a path is not interpolated.
+    config.run_dir = config.run_dir or str(run)
     return config
 
 
@@ -208,21 +217,21 @@ def _restricted_settings(path: Path) -> DictConfig:
 
 
 def parse_override(text: str) -> Override:
-    """Parse `section.setting=value` as hydra does; raises ValueError if it cannot be."""
+    """Parses `section.setting=value` as Hydra does. Raises ValueError if the syntax is invalid."""
     try:
         return OverridesParser.create().parse_overrides([text])[0]
     except HydraException as error:
         reason = str(error).splitlines()[0]
         raise ValueError(
-            f"{text!r} cannot be read ({reason}); write setting=value, and quote a value with special characters: "
-            "\"setting='my value'\""
+            f"{text!r} cannot be read ({reason}); write setting=value, and quote a value with "
+            "special characters: \"setting='my value'\""
         ) from error
 
 
 def explain_value(arguments: Sequence[str]) -> str | None:
-    """A message for the first `section.setting=value` whose value is of another type than the setting; None if there is none.
+    """Returns an error message for the first override whose value has the wrong type, or None.
 
-    What hydra alone reads is left to it.
+    Syntax that only Hydra understands is skipped.
     """
     groups = config_groups()
     for argument in arguments:
@@ -233,23 +242,23 @@ def explain_value(arguments: Sequence[str]) -> str | None:
             override = parse_override(argument)
         except ValueError:
             continue
-        if not override.is_sweep_override() and (reason := _refusal(key, override.value())):
+        if not override.is_sweep_override() and (reason := _type_error(key, override.value())):
             return f"{argument}: {reason}"
     return None
 
 
-def _refusal(key: str, value: Any) -> str | None:
-    """Why no setting of that name takes `value`; None if one does, or there is none."""
+def _type_error(key: str, value: Any) -> str | None:
+    """Returns why the setting rejects `value`; None if it accepts it or does not exist."""
     section, _, name = key.partition(".")
     reason = None
-    # Which kind of environment, network or runtime is meant is not known yet: hydra finds it out as it composes.
+    # The kind of environment, network or runtime is not known before composition, so try all.
     for schema, own in (
         [(each, name) for each in _typed_kinds(section)]
         if section in VARIANTS
         else [(_typed_settings(), key)]
     ):
         try:
-            OmegaConf.update(schema, own, value)  # it stays in there, and does not matter
+            OmegaConf.update(schema, own, value)  # modifies the cached schema, which is harmless
             return None
         except ValidationError as error:
             reason = str(error).splitlines()[0]
@@ -262,13 +271,13 @@ def _refusal(key: str, value: Any) -> str | None:
 
 @cache
 def _typed_kinds(section: str) -> list[DictConfig]:
-    """A section's settings in each of its kinds, which take values of the right type alone."""
+    """Returns a type-checking config for each kind of a section."""
     return [OmegaConf.structured(kind) for kind in VARIANTS[section].values()]
 
 
 @cache
 def _typed_settings(*chosen: str) -> DictConfig:
-    """Takes values of the right type alone, in sections of the `chosen` kinds. Made once for each, as it takes longer than what it is for."""
+    """Returns a type-checking config with sections of the `chosen` kinds. Cached, as it is slow."""
     kinds = {
         name: variants[kind]()
         for (name, variants), kind in zip(VARIANTS.items(), chosen, strict=False)
@@ -278,7 +287,7 @@ def _typed_settings(*chosen: str) -> DictConfig:
 
 
 def _apply(config: DictConfig, text: str, run: Path) -> None:
-    """Change one value of `config`."""
+    """Applies one override to `config`."""
     override = parse_override(text)
     key = override.key_or_group
     if key == "resume":
@@ -292,7 +301,8 @@ def _apply(config: DictConfig, text: str, run: Path) -> None:
     section = key.partition(".")[0]
     if "." in key and key not in _settings(config) and (section == "runtime" or key in NEVER_FIXED):
         raise ValueError(
-            f"{key} does not apply to the run in {run}, which has {section}.kind={config[section].kind}; leave it out"
+            f"{key} does not apply to the run in {run}, which has "
+            f"{section}.kind={config[section].kind}; leave it out"
         )
     if (
         (section in FIXED_SECTIONS and key not in NEVER_FIXED)
@@ -300,8 +310,8 @@ def _apply(config: DictConfig, text: str, run: Path) -> None:
         or key not in _settings(config)
     ):
         raise ValueError(
-            f"{key} cannot change for the run in {run}: {' and '.join(FIXED_SECTIONS)} are fixed, and of the other "
-            "sections only single settings can change"
+            f"{key} cannot change for the run in {run}: {' and '.join(FIXED_SECTIONS)} are fixed, "
+            "and of the other sections only single settings can change"
         )
     try:
         OmegaConf.update(config, key, override.value())
@@ -310,7 +320,7 @@ def _apply(config: DictConfig, text: str, run: Path) -> None:
 
 
 def _missing(node: Any, prefix: str = "") -> Iterator[str]:
-    """Dotted names of mandatory settings without a value."""
+    """Yields the dotted names of required settings that have no value."""
     for key, value in node.items():
         if isinstance(value, dict):
             yield from _missing(value, f"{prefix}{key}.")
@@ -319,7 +329,7 @@ def _missing(node: Any, prefix: str = "") -> Iterator[str]:
 
 
 def _settings(config: DictConfig) -> set[str]:
-    """Dotted names of single settings, sections left out."""
+    """Returns the dotted names of the settings, excluding sections."""
     names = {"seed", "run_dir"}
     for section in map(str, config):
         values = config[section]

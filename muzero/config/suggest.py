@@ -1,4 +1,4 @@
-"""What the user may have meant by a setting that does not exist."""
+"""Suggestions for settings that do not exist."""
 
 import dataclasses
 import difflib
@@ -14,7 +14,7 @@ _SYNONYMS = {"episodes": "games", "num_episodes": "games", "games": "episodes"}
 
 
 def setting_names(schema: type, prefix: str = "") -> Iterator[str]:
-    """Dotted names of all settings, subclasses of a section included; `x.*` stands for a free-form dict."""
+    """Yields the dotted names of all settings of all kinds; `x.*` stands for a free-form dict."""
     hints = typing.get_type_hints(schema)
     for field in dataclasses.fields(schema):
         kind, name = hints[field.name], prefix + field.name
@@ -29,9 +29,9 @@ def setting_names(schema: type, prefix: str = "") -> Iterator[str]:
 def explain_unknown(
     arguments: Sequence[str], *, schema: type = Config, groups: Iterable[str] = ()
 ) -> str | None:
-    """A message for the first `key=value` whose key is no setting of `schema` and no group; None if all are known.
+    """Returns an error message for the first key that is neither a setting nor a group, or None.
 
-    `+key=`, `~key` and options (`--cfg`) are hydra's business.
+    `+key=`, `~key` and options such as `--cfg` are left to Hydra.
     """
     known, groups = set(setting_names(schema)), set(groups)
     for match in filter(None, map(_KEY.match, arguments)):
@@ -48,7 +48,10 @@ def explain_unknown(
 
 
 def free_form_parent(argument: str, schema: type = Config) -> str | None:
-    """The free-form setting that `argument` sets a key of: `env.parameters` of `env.parameters.size=5`; else None."""
+    """Returns the free-form dict that `argument` sets a key of, or None.
+
+    For `env.parameters.size=5` this is `env.parameters`.
+    """
     match = _KEY.match(argument)
     return _free_form_parent(match[1], set(setting_names(schema))) if match else None
 
@@ -61,7 +64,7 @@ def _free_form_parent(name: str, known: set[str]) -> str | None:
 def _message(name: str, parent: str, leaf: str, known: set[str], groups: set[str]) -> str:
     sections = {k.rpartition(".")[0] for k in known} - {""}
     leaves = {k.rpartition(".")[2] for k in known}
-    # Many sections may have a setting of that name: the nearest of them first.
+    # Several sections may have a setting of that name; list the closest match first.
     hints = sorted(
         (k for k in known if k.rpartition(".")[2] == leaf),
         key=lambda k: (-difflib.SequenceMatcher(None, name, k).ratio(), k),

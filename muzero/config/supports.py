@@ -1,4 +1,4 @@
-"""Supports of value and reward: what the settings say, and what fits the environment where they say nothing."""
+"""Value and reward supports, from the settings and the environment's return bounds."""
 
 import math
 from typing import NamedTuple
@@ -6,25 +6,27 @@ from typing import NamedTuple
 from muzero.config.networks import NetworkConfig
 
 LARGEST_PLAIN = 10.0
-"""Returns of up to so much are not transformed unless asked for: one atom per unit is exact and small."""
+"""Returns up to this size are not transformed by default: one atom per unit is exact and needs few
+atoms.
+"""
 _UNKNOWN_MAX = 300.0  # in transformed units; MuZero, appendix F
 _MOST_ATOMS = 601
 _EPSILON = 0.001
 
 
 class SupportSettings(NamedTuple):
-    """One support, all set."""
+    """The resolved settings of one support."""
 
     max: float
     """Last atom, in transformed units if `transform` is on."""
     size: int
-    """Atoms."""
+    """Number of atoms."""
     transform: bool
     """Whether values are squashed by `transform`."""
 
     @property
     def reach(self) -> float:
-        """The largest number that the support can say."""
+        """The largest value that the support can represent."""
         return inverse_transform(self.max) if self.transform else self.max
 
 
@@ -34,7 +36,7 @@ def transform(value: float) -> float:
 
 
 def inverse_transform(value: float) -> float:
-    """The number that `transform` squashes to `value`."""
+    """Returns the inverse of `transform`."""
     root = (math.sqrt(1 + 4 * _EPSILON * (abs(value) + 1 + _EPSILON)) - 1) / (2 * _EPSILON)
     return math.copysign(root**2 - 1, value)
 
@@ -42,9 +44,10 @@ def inverse_transform(value: float) -> float:
 def fit_supports(
     network: NetworkConfig, return_bounds: tuple[float, float] | None = None
 ) -> tuple[SupportSettings, SupportSettings]:
-    """The supports of value and reward; what the settings leave open fits `return_bounds` (in training units).
+    """Returns the value and reward supports, fitting unset settings to `return_bounds`.
 
-    Where the bounds are unknown MuZero's own supports are taken. A single reward is taken to be no larger than a return.
+    The bounds are in training units. If they are unknown, the supports of the MuZero paper are
+    used. A single reward is assumed to be no larger than a return.
     """
     furthest = None
     if return_bounds is not None and all(map(math.isfinite, return_bounds)):

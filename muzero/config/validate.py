@@ -1,4 +1,8 @@
-"""Checks of a whole config: all that is wrong with it, told together, and settings that have no effect."""
+"""Validates a whole config and reports all of its problems together.
+
+Whether the network's settings fit each other and the environment is checked when the network is
+built, in `muzero.network.factory`.
+"""
 
 import math
 from collections.abc import Iterator
@@ -23,10 +27,13 @@ def check(
     turn_order: str | None = None,
     has_action_rows: bool | None = None,
 ) -> None:
-    """Refuse a config that cannot work.
+    """Rejects an invalid config.
 
-    The environment's facts are as in `EnvSpec`; without them the checks that need them are left out.
-    Raises ValueError with all problems, one a line.
+    The keyword arguments describe the environment, as in `EnvSpec`. Checks that need an omitted one
+    are skipped.
+
+    Raises:
+        ValueError: Lists all problems, one per line.
     """
     facts = Facts(
         num_players=num_players,
@@ -45,17 +52,17 @@ def check(
 
 
 def check_for_playing(config: Config) -> None:
-    """Make a run's config one to play with, not to train, and `check` it.
+    """Adapts a run's config for playing instead of training, and validates it.
 
-    Reanalyze and the pipelined search are turned off: neither is of any use then, and `search.dynamics=rules`, which goes
-    with neither, has to suit every run.
+    Reanalyze and the pipelined search are turned off. Playing uses neither, and
+    `search.dynamics=rules`, which supports neither, must work with every run.
     """
     config.reanalyze.fresh_fraction, config.search.pipelined = 0.0, False
     check(config)
 
 
 def problems(config: Config, facts: Facts | None = None) -> list[str]:
-    """One sentence per problem: the setting, its value, what is allowed or what to change."""
+    """Returns one message per problem, with the setting, its value and how to fix it."""
     facts = facts or Facts()
     found = list(single_problems(config))
     for check_one in (_consistency, _chance_codes, _support, _search, _sampling):
@@ -73,7 +80,8 @@ def _consistency(config: Config, facts: Facts) -> Iterator[str]:
     if config.learner.consistency_loss_weight > 0 and config.network.projection_size == 0:
         yield (
             f"learner.consistency_loss_weight is {config.learner.consistency_loss_weight:g}, but "
-            "network.projection_size is 0, which builds no projection to compare; set it to 512 or so, or the weight to 0"
+            "network.projection_size is 0, so there is no projection head; set it to about 512, "
+            "or the weight to 0"
         )
 
 
@@ -81,7 +89,7 @@ def _chance_codes(config: Config, facts: Facts) -> Iterator[str]:
     number = config.network.num_chance_codes
     if number == 0:
         return
-    ways = [
+    conflicts = [
         (
             config.search.dynamics == "rules",
             "search.dynamics is 'rules', which has no chance nodes",
@@ -89,23 +97,28 @@ def _chance_codes(config: Config, facts: Facts) -> Iterator[str]:
         ),
         (
             config.learner.max_shift > 0 or config.learner.intensity_noise > 0,
-            "learner.max_shift or learner.intensity_noise is above 0, which would hide from a code what chance did",
+            "learner.max_shift or learner.intensity_noise is above 0, which would hide the chance "
+            "outcome from the encoder",
             "both to 0",
         ),
         (
             config.selfplay.reuse_subtree,
-            "selfplay.reuse_subtree is true, but which code a move really had is known in training only",
+            "selfplay.reuse_subtree is true, but the chance code of a real move is known only in "
+            "training",
             "reuse_subtree to false",
         ),
         (
             isinstance(config.runtime, RayRuntimeConfig) and config.runtime.inference == "central",
-            "runtime.inference is 'central', whose server has no afterstates",
+            "runtime.inference is 'central', which does not support afterstates",
             "runtime.inference to local",
         ),
     ]
-    for is_set, reason, way_out in ways:
+    for is_set, reason, fix in conflicts:
         if is_set:
-            yield f"network.num_chance_codes is {number}, and {reason}; set {way_out}, or num_chance_codes to 0"
+            yield (
+                f"network.num_chance_codes is {number}, and {reason}; set {fix}, or "
+                "num_chance_codes to 0"
+            )
 
 
 def _support(config: Config, facts: Facts) -> Iterator[str]:
@@ -120,9 +133,9 @@ def _support(config: Config, facts: Facts) -> Iterator[str]:
     if value.transform:
         needed, unit = transform(furthest), ", in transformed units"
     yield (
-        f"network.value_support_max is {value.max:g} and reaches returns of up to {value.reach:g}, but the "
-        f"environment's lie between {low:g} and {high:g}; set it to at least {math.ceil(needed * 10) / 10:g}{unit}, "
-        "or to null for what fits"
+        f"network.value_support_max is {value.max:g} and covers returns of up to {value.reach:g}, "
+        f"but the environment's returns lie between {low:g} and {high:g}; set it to at least "
+        f"{math.ceil(needed * 10) / 10:g}{unit}, or to null to fit it automatically"
     )
 
 
@@ -130,66 +143,82 @@ def _search(config: Config, facts: Facts) -> Iterator[str]:
     search = config.search
     if search.forced_playouts > 0 and search.kind == "gumbel":
         yield (
-            f"search.forced_playouts is {search.forced_playouts:g}, but search.kind is 'gumbel', whose sequential halving "
-            "decides by itself how often a root action is visited; set forced_playouts to 0, or take search=puct"
+            f"search.forced_playouts is {search.forced_playouts:g}, but search.kind is 'gumbel', "
+            "where sequential halving determines the visits of root actions; set forced_playouts "
+            "to 0, or use search=puct"
         )
     if search.pipelined:
         if config.selfplay.num_games < 2:
             yield (
-                f"search.pipelined is true, which needs two halves, but selfplay.num_games is {config.selfplay.num_games}; "
-                "play at least 2 games, or set pipelined to false"
+                "search.pipelined is true, which needs two halves, but selfplay.num_games is "
+                f"{config.selfplay.num_games}; play at least 2 games, or set pipelined to false"
             )
         if search.dynamics == "rules":
             yield (
-                "search.pipelined is true with search.dynamics='rules', whose moves are made by one thread at a time; set "
-                "pipelined to false"
+                "search.pipelined is true with search.dynamics='rules', whose simulator runs in "
+                "one thread at a time; set pipelined to false"
             )
     if search.dynamics == "rules":
         if config.env.kind != "open_spiel":
             yield (
-                f"search.dynamics is 'rules', but env.kind is {config.env.kind!r}: only OpenSpiel's games have states that a "
-                "search can copy and play on from; set search.dynamics to learned"
+                f"search.dynamics is 'rules', but env.kind is {config.env.kind!r}: only OpenSpiel "
+                "games have states that the search can copy; set search.dynamics to learned"
             )
         if config.reanalyze.fresh_fraction > 0:
             yield (
-                f"reanalyze.fresh_fraction is {config.reanalyze.fresh_fraction:g} with search.dynamics='rules': replay holds "
-                "observations, and the rules cannot play on from these; set fresh_fraction to 0, or dynamics to learned"
+                f"reanalyze.fresh_fraction is {config.reanalyze.fresh_fraction:g} with "
+                "search.dynamics='rules', which is not supported: the replay buffer stores "
+                "observations, not simulator states; set fresh_fraction to 0, or dynamics to "
+                "learned"
             )
     if search.value_min >= search.value_max:
-        yield f"search.value_min is {search.value_min:g}; it must be below search.value_max, {search.value_max:g}"
+        yield (
+            f"search.value_min is {search.value_min:g}; it must be below search.value_max, "
+            f"{search.value_max:g}"
+        )
     elif search.normalization == "bounds" and facts.return_bounds is not None:
         low, high = facts.return_bounds
         if low < search.value_min or high > search.value_max:
             yield (
-                f"search.normalization is 'bounds' with search.value_min {search.value_min:g} and search.value_max "
-                f"{search.value_max:g}, but the environment's returns lie between {low:g} and {high:g}; widen the "
-                "two, or take normalization=tree"
+                f"search.normalization is 'bounds' with search.value_min {search.value_min:g} and "
+                f"search.value_max {search.value_max:g}, but the environment's returns lie between "
+                f"{low:g} and {high:g}; widen the bounds, or use search.normalization=tree"
             )
 
 
 def _sampling(config: Config, facts: Facts) -> Iterator[str]:
-    """What does not go with searches that draw their actions."""
+    """Yields the settings that are not supported with sampled actions."""
     number, selfplay = config.search.num_sampled_actions, config.selfplay
     if facts.has_action_rows:
-        reason, way_out = "actions here are rows of numbers, which searches sample", ""
+        reason, fix = "continuous or multi-discrete actions are sampled by the search", ""
         opens = selfplay.opening_fraction > 0 and selfplay.max_opening_moves > 0
         if opens or (selfplay.fork_fraction > 0 and selfplay.max_fork_moves > 0):
-            yield f"selfplay.opening_fraction or fork_fraction is above 0, but {reason}; set both to 0"
+            yield (
+                f"selfplay.opening_fraction or fork_fraction is above 0, but {reason}; set both to "
+                "0"
+            )
         if config.targets.correction == "vtrace":
-            yield f"targets.correction is 'vtrace', but {reason}, and renewed policies are over others; set it to none"
+            yield (
+                f"targets.correction is 'vtrace', but {reason}, and reanalyze samples different "
+                "ones; set it to none"
+            )
         runtime = config.runtime
         if isinstance(runtime, RayRuntimeConfig) and runtime.inference == "central":
-            yield f"runtime.inference is 'central', whose server takes numbered actions, but {reason}; set it to local"
+            yield (
+                "runtime.inference is 'central', which supports only discrete actions, but "
+                f"{reason}; set it to local"
+            )
     elif number is not None:
         reason = f"search.num_sampled_actions is {number}"
-        way_out = ", or num_sampled_actions to null"
+        fix = ", or num_sampled_actions to null"
     else:
         return
     if config.search.pipelined:
-        yield f"search.pipelined is true, but {reason}; set pipelined to false{way_out}"
+        yield f"search.pipelined is true, but {reason}; set pipelined to false{fix}"
     if selfplay.reuse_subtree:
-        yield f"selfplay.reuse_subtree is true, but {reason}; set reuse_subtree to false{way_out}"
+        yield f"selfplay.reuse_subtree is true, but {reason}; set reuse_subtree to false{fix}"
     if config.network.num_chance_codes > 0:
         yield (
-            f"network.num_chance_codes is {config.network.num_chance_codes}, but {reason}; set num_chance_codes to 0{way_out}"
+            f"network.num_chance_codes is {config.network.num_chance_codes}, but {reason}; set "
+            f"num_chance_codes to 0{fix}"
         )

@@ -25,7 +25,7 @@ class Callback:
         return None
 
     def on_checkpoint(self, step: int, path: Path) -> None:
-        """Called when the checkpoint directory `path` is complete; it is kept until this returns."""
+        """Called when the checkpoint directory `path` is complete. It exists until this returns."""
 
 
 class Callbacks:

@@ -1,4 +1,4 @@
-"""A second process of a local run, which answers calls one at a time."""
+"""A child process of a local run, which serves one method call at a time."""
 
 import importlib
 import os
@@ -32,25 +32,27 @@ class ChildDied(RuntimeError):
 
 
 class ChildTraceback(Exception):
-    """The traceback of an error in a child; the cause of the error that is raised here, for logs."""
+    """The traceback of an error in a child, attached as the cause of the parent's exception."""
 
     def __str__(self) -> str:
         return f"\n{self.args[0]}"
 
 
 class Child:
-    """A process with an object of its own, whose methods are called from here.
+    """A process that hosts one object, whose methods the parent calls.
 
-    The first answer, without a call, says that it is ready. It ends when its pipe is closed, whatever ends this process.
+    Its first response, sent without a request, signals that it is ready. It exits when its pipe
+    closes, however the parent ends.
 
     Args:
-        module: Has a function `service`, which makes the object of a config; its method `close`, if there is one, frees what it
-            holds at the end.
-        who: Whose process it is, for errors, such as "self-play".
-        advice: What is to be done if it dies, for that error.
-        niceness: Added to its niceness once it is ready; the parent waits for its start.
+        module: Name of a module whose function `service(config)` creates the object. The object's
+            `close` method, if it has one, is called at the end.
+        who: The role of the process in error messages, such as "self-play".
+        advice: What the user can do if it dies, for the error message.
+        niceness: Added to its niceness only once it is ready, because the parent waits for it to
+            start.
         timeout_seconds: It is killed if a message to or from it stalls for this long. The time that
-            it takes to compute an answer does not count.
+            it takes to compute a response does not count.
     """
 
     def __init__(
@@ -64,35 +66,36 @@ class Child:
         timeout_seconds: float = 30.0,
     ) -> None:
         self._who, self._advice, self._is_ready = who, advice, False
-        ours, theirs = socket.socketpair()
-        # A fresh interpreter, since multiprocessing's would import the user's main module once more.
-        command = _COMMAND.format(theirs.fileno(), module, niceness)
+        parent_end, child_end = socket.socketpair()
+        # A new interpreter, because multiprocessing would import the user's main module again.
+        command = _COMMAND.format(child_end.fileno(), module, niceness)
         environment = os.environ | {"PYTHONPATH": os.pathsep.join(filter(None, sys.path))}
         self._process = subprocess.Popen(
             [sys.executable, "-c", command],
-            pass_fds=[theirs.fileno()],
+            pass_fds=[child_end.fileno()],
             env=environment,
-            # A terminal's Ctrl-C goes to its own group; and what this process makes, such as environments, ends with it.
+            # A separate group keeps the terminal's Ctrl-C away, and lets its own children, such as
+            # environments, be killed with it.
             process_group=0,
         )
-        theirs.close()
-        self._pipe: Connection[Any, Any] = Connection(os.dup(ours.fileno()))
+        child_end.close()
+        self._pipe: Connection[Any, Any] = Connection(os.dup(parent_end.fileno()))
         try:
-            with ours:
-                _set_timeout(ours, START_SECONDS)  # it reads only after its imports
+            with parent_end:
+                _set_timeout(parent_end, START_SECONDS)  # it reads only after its imports
                 self.send("config", config, registration(config.env))
-                _set_timeout(ours, timeout_seconds)
+                _set_timeout(parent_end, timeout_seconds)
         except BaseException:
             self.close()
             raise
 
     @property
     def pid(self) -> int:
-        """Of the process."""
+        """The process id."""
         return self._process.pid
 
     def get_ready(self) -> None:
-        """Wait until it is ready, if it is not; one that cannot be is ended, and tells why as `receive` does."""
+        """Waits until the child is ready. If it fails to start, raises as `receive` does."""
         if not self._is_ready:
             try:
                 self.receive()
@@ -101,12 +104,12 @@ class Child:
                 raise
 
     def ask(self, name: str, *arguments: Any) -> Any:
-        """Call a method and wait for its answer; raises what `receive` does."""
+        """Calls a method and returns its result. Raises as `receive` does."""
         self.send(name, *arguments)
         return self.receive()
 
     def send(self, name: str, *arguments: Any) -> None:
-        """Call a method; `receive` has the answer. Raises ChildDied."""
+        """Sends a method call, whose result `receive` returns. Raises ChildDied."""
         try:
             self._pipe.send((name, arguments))
         except OSError as error:
@@ -117,16 +120,16 @@ class Child:
         return self._pipe.closed or self._pipe.poll()
 
     def wait(self, seconds: float | None = None) -> bool:
-        """Wait until `has_answered`, or for so long; returns whether it has."""
+        """Waits up to `seconds` for a response and returns whether there is one."""
         return self._pipe.closed or self._pipe.poll(seconds)
 
     def receive(self) -> Any:
-        """Wait for the next answer.
+        """Waits for the next response and returns it.
 
         Raises:
-            ChildDied: It has died.
-            ValueError: A mistake of the user's that it has found, in its own words.
-            RuntimeError: It failed in another way.
+            ChildDied: The child has died.
+            ValueError: The child found invalid input; the message is unchanged.
+            RuntimeError: The child failed in another way.
         """
         try:
             self._pipe.poll(None)  # the timeout applies from the answer's first byte
@@ -139,7 +142,7 @@ class Child:
         return result
 
     def close(self, *, at_once: bool = False) -> None:
-        """End it: when it has answered what it works at, or `at_once`, as while it is being made."""
+        """Stops the child after its current call; immediately with `at_once` or during startup."""
         self._end(at_once=at_once or not self._is_ready)
 
     def _end(self, *, at_once: bool) -> None:
@@ -181,31 +184,31 @@ def _set_timeout(connection: socket.socket, seconds: float) -> None:
 
 
 class Failure(NamedTuple):
-    """An error, on its way to the parent."""
+    """An error in the form that is sent to the parent."""
 
-    is_the_users: bool
+    is_user_error: bool
     text: str
     traceback: str
 
     @classmethod
     def of(cls, error: Exception) -> Self:
-        """The error that is being handled."""
+        """Captures the error that is being handled."""
         # A wrong setting needs no traceback; a decoding error or a fault in custom code does.
-        is_the_users = type(error) is ValueError and not passed_through_user_code(error)
-        text = str(error) if is_the_users else f"{type(error).__name__}: {error}"
-        return cls(is_the_users, text, traceback.format_exc())
+        is_user_error = type(error) is ValueError and not passed_through_user_code(error)
+        text = str(error) if is_user_error else f"{type(error).__name__}: {error}"
+        return cls(is_user_error, text, traceback.format_exc())
 
     def as_error(self, who: str) -> Exception:
-        """What is raised for it in the parent."""
+        """Returns the exception to raise in the parent."""
         error: Exception = RuntimeError(f"{who}'s process failed: {self.text}")
-        if self.is_the_users:
+        if self.is_user_error:
             error = ValueError(self.text)
         error.__cause__ = ChildTraceback(self.traceback)
         return error
 
 
 def serve(file_descriptor: int, module: str, niceness: int) -> None:
-    """The child: answer calls until the pipe is closed."""
+    """Main function of the child: serves calls until the pipe is closed."""
     pipe: Connection[Any, Any] = Connection(file_descriptor)
     try:
         _, (config, known) = pipe.recv()
@@ -220,7 +223,7 @@ def serve(file_descriptor: int, module: str, niceness: int) -> None:
         return
     os.nice(niceness)
     answer: tuple[Failure | None, Any] = (None, None)
-    with suppress(EOFError, OSError):  # nobody listens any more
+    with suppress(EOFError, OSError):  # the parent has closed the pipe
         while True:
             pipe.send(answer)
             name, arguments = pipe.recv()

@@ -1,4 +1,4 @@
-"""The runtime that a config asks for."""
+"""Creates the runtime that a config selects."""
 
 from pathlib import Path
 
@@ -11,10 +11,10 @@ __all__ = ["Runtime", "make_runtime"]
 
 
 def make_runtime(config: Config, run_dir: Path, checkpoint: Checkpoint | None = None) -> Runtime:
-    """The runtime of `runtime.kind`, ready to train; Ray is only imported where it is used.
+    """Returns the runtime for `runtime.kind`, ready to train. Ray is imported only if needed.
 
     Raises:
-        ValueError: If the checkpoint does not fit the config.
+        ValueError: The checkpoint does not fit the config.
     """
     if config.runtime.kind == "local":
         return LocalRuntime(config, run_dir, checkpoint)

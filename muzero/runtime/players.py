@@ -1,4 +1,4 @@
-"""Trained agents from run folders: for opponents in evaluation, and for use in three lines of Python."""
+"""Loads trained agents from run directories, as evaluation opponents and for the Python API."""
 
 import logging
 from collections.abc import Sequence
@@ -47,25 +47,25 @@ def load_config_for_inference(run_dir: str | Path, overrides: Sequence[str] = ()
 
 
 def open_checkpoint(run_dir: Path, step: int | None = None, *, best: bool = False) -> Checkpoint:
-    """The checkpoint of a run at a learner step, the one that did best in training's evaluations, or the newest sound one.
-
-    Reads only.
+    """Opens a run's checkpoint read-only: that of `step`, the best one, or the newest intact one.
 
     Raises:
-        ValueError: If the run has none, or that one is damaged or of a format that this version does not know.
+        ValueError: There is no such checkpoint, or it is damaged or has an unknown format.
     """
     manager = CheckpointManager(run_dir / "checkpoints", owner=False)
     if best:
         step = manager.best_step
         if step is None:
             raise ValueError(
-                f"{run_dir} has no checkpoint marked as the best: training marks one at each evaluation that is better than all "
-                "before; take the newest, or one of the steps " + str(manager.steps())
+                f"{run_dir} has no checkpoint marked as the best: training marks one whenever an "
+                "evaluation improves on all earlier ones; use the newest, or one of the steps "
+                f"{manager.steps()}"
             )
     if step is not None:
         if step not in manager.steps():
             raise ValueError(
-                f"{run_dir} has no checkpoint of learner step {step}; it has {manager.steps() or 'none'}"
+                f"{run_dir} has no checkpoint of learner step {step}; it has "
+                f"{manager.steps() or 'none'}"
             )
         try:
             return manager.load(step)
@@ -85,13 +85,13 @@ def open_checkpoint(run_dir: Path, step: int | None = None, *, best: bool = Fals
 def acting_weights(
     checkpoint: Checkpoint, builder: Builder | None = None
 ) -> tuple[dict[str, Tensor], int]:
-    """The weights that a checkpoint acts with (averaged, if the run averages), and their version.
+    """Returns a checkpoint's acting weights (the EMA, if the run has one) and their version.
 
     Args:
-        builder: Whose environment they have to fit.
+        builder: If given, the weights are checked against its environment.
 
     Raises:
-        ValueError: They do not.
+        ValueError: The weights do not fit the environment.
     """
     if builder is not None:
         check_fit(checkpoint, builder)
@@ -106,10 +106,11 @@ def load_agent(
     batch_size: int = 64,
     device: str = "auto",
 ) -> Agent:
-    """The agent of a run, ready to act.
+    """Loads the agent of a run.
 
-    `choose` takes one position as its environment gives it; `act` takes a batch, of observations of Gymnasium's, states of OpenSpiel's, or
-    observations `[B, *O]` as the network sees them. Both answer with the environment's own numbers of actions.
+    `choose` takes one position as its environment returns it. `act` takes a batch of Gymnasium
+    observations, OpenSpiel states, or preprocessed observations `[B, *O]`. Both return actions in
+    the environment's own action space.
 
     Example:
         >>> agent = load_agent("runs/tictactoe/2026-01-31_12-00-00")
@@ -118,10 +119,12 @@ def load_agent(
         >>> actions = agent.act(observation, legal)  # [B, *O], [B, A] -> [B]
 
     Args:
-        run_dir: Run folder, `latest`, or `builtin:connect_four`: an agent that comes with the package.
-        step: Learner step of the checkpoint; None takes the newest.
-        num_simulations: Simulations per move; None takes the run's evaluation setting, 0 acts by the network alone.
-        batch_size: Positions searched at once; more are cut into pieces.
+        run_dir: A run directory, `latest`, or a built-in agent such as `builtin:connect_four`.
+        step: Learner step of the checkpoint; None uses the newest.
+        num_simulations: Simulations per move; None uses the run's evaluation setting, and 0 acts
+            without search.
+        batch_size: Number of positions searched at once; larger batches are split.
+        device: `auto`, `cpu` or a CUDA device.
     """
     folder = run_folder(run_dir)
     config = load_config(folder)
@@ -138,7 +141,7 @@ def load_agent(
         agent.read_masks = translator.masks
     elif isinstance(config.env, OpenSpielConfig):
         agent.translator = StatesTranslator(agent, config.env)
-        return agent  # a state knows what was before it
+        return agent  # a state contains its history
     else:
         from muzero.evaluation.gym_translator import AtariTranslator
 
@@ -148,19 +151,19 @@ def load_agent(
 
 
 def agent_player(builder: Builder, agent: Agent) -> AgentPlayer:
-    """An agent as a player of its OpenSpiel game."""
+    """Wraps an agent as a player of its OpenSpiel game."""
     from muzero.envs.open_spiel import OpenSpielFrames, load_game  # other games need no OpenSpiel
 
     config = builder.config.env
     if not isinstance(config, OpenSpielConfig):
         raise ValueError(
-            f"env.kind={config.kind}: only OpenSpiel's games can be played against others"
+            f"env.kind={config.kind}: matches against other players need an OpenSpiel game"
         )
     frames = OpenSpielFrames(load_game(config), config)
     return AgentPlayer(agent, frames)
 
 
 def load_player(run_dir: Path) -> AgentPlayer:
-    """A run's newest agent as a player of its OpenSpiel game."""
+    """Loads a run's newest agent as a player of its OpenSpiel game."""
     builder = Builder.of(load_config_for_inference(run_dir))
     return agent_player(builder, load_agent(run_dir))

@@ -1,4 +1,4 @@
-"""SIGTERM and Ctrl-C: once finishes the step and saves, twice stops now."""
+"""Handles SIGTERM and Ctrl-C: the first finishes the step and saves, the second stops at once."""
 
 import signal
 import threading
@@ -8,14 +8,14 @@ from types import FrameType
 
 
 class StopRequested(BaseException):
-    """What `interruptible` ends by. No Exception, so that no environment's handler takes it for a fault of its own."""
+    """Ends an `interruptible` block. Not an Exception, so that no environment catches it."""
 
 
 class GracefulStop:
-    """A context in which the first SIGTERM or SIGINT sets `requested` and the second one interrupts.
+    """Context in which the first SIGTERM or SIGINT sets `requested` and the second interrupts.
 
-    Outside the main thread (a test, a notebook's worker) signals cannot be caught; `requested` then
-    stays settable by `request`.
+    Signals cannot be caught outside the main thread, such as in a notebook's worker. `request`
+    still works there.
     """
 
     def __init__(self, on_request: Callable[[str], None]) -> None:
@@ -29,7 +29,7 @@ class GracefulStop:
         return self._requested
 
     def request(self, reason: str) -> None:
-        """Ask for the end, as the signal does."""
+        """Requests a stop, as a signal does."""
         self._requested = True
         self._on_request(reason)
 
@@ -70,7 +70,7 @@ class GracefulStop:
 
 @contextmanager
 def uninterrupted() -> Iterator[None]:
-    """Short work that Ctrl-C waits for: libraries that start in C++ know no exceptions there, and abort the process."""
+    """Defers Ctrl-C, because an exception while a C++ library loads aborts the process."""
     if threading.current_thread() is not threading.main_thread():
         yield
         return
@@ -84,20 +84,20 @@ def uninterrupted() -> Iterator[None]:
         before(asked[0], None)
 
 
-_running: list[GracefulStop] = []  # signals are the process's, and so is who listens to them
+_running: list[GracefulStop] = []  # global, because signal handlers are per process
 _was_asked = False
 
 
 def was_asked_to_end() -> bool:
-    """Whether a signal has asked this process to end, in a run that may be over by now: a sweep has others behind it."""
+    """Returns whether a signal has stopped any run of this process, so that a sweep can end too."""
     return _was_asked
 
 
 @contextmanager
 def interruptible() -> Iterator[None]:
-    """What may take long and can be begun anew: a stop request ends it at once, by StopRequested.
+    """Marks long, restartable work that a stop request ends immediately with StopRequested.
 
-    Nothing is changed where no `GracefulStop` is running, nor outside the main thread.
+    It has no effect without an active `GracefulStop`, or outside the main thread.
     """
     if not _running or threading.current_thread() is not threading.main_thread():
         yield

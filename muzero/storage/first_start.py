@@ -1,4 +1,4 @@
-"""The folder of a run that begins: a start that fails gives it back, so that the mended command finds it free."""
+"""Cleans up the directory of a run that fails to start, so that a corrected command can use it."""
 
 import contextlib
 import os
@@ -19,24 +19,26 @@ _OURS = (
     "league",
 )
 _HEADER = "# muzero-train"
-_SWEEP = "multirun.yaml"  # hydra's, in the folder above its jobs'
+_SWEEP = "multirun.yaml"  # written by Hydra, in the parent directory of its jobs
 
 
 def check_writable(folder: Path) -> None:
-    """Raises ValueError if a new folder cannot be made there; hydra, which makes it, would answer with a traceback."""
+    """Raises ValueError if the directory cannot be created, where Hydra would print a traceback."""
     folder = folder.absolute()
     there = next(path for path in (folder, *folder.parents) if path.exists())
     if not (there.is_dir() and os.access(there, os.W_OK | os.X_OK)):
         raise ValueError(
-            f"{folder} cannot be made: {there} cannot be written to; go to a folder of your own, or name one with run_dir=..."
+            f"{folder} cannot be created: {there} cannot be written to; change to a writable "
+            "directory, or set run_dir=..."
         )
 
 
 class FirstStart:
-    """What a start has made, until there is a checkpoint or a row of metrics to lose.
+    """Tracks the files of a new run until it has a checkpoint or metrics worth keeping.
 
     Args:
-        is_named: Whether the user has named the folder; one that we have named goes with those above it that are empty.
+        is_named: Whether the user named the directory. A generated one is removed together with its
+            empty parents.
     """
 
     def __init__(self, run_dir: Path, *, is_named: bool) -> None:
@@ -45,13 +47,13 @@ class FirstStart:
 
     @property
     def has_begun(self) -> bool:
-        """Whether the folder holds anything that training has made."""
+        """Whether the directory contains metrics or a checkpoint."""
         metrics = self._run_dir / "metrics.jsonl"
-        has_rows = metrics.is_file() and metrics.stat().st_size > 0
-        return has_rows or any(self._run_dir.glob("checkpoints/step_*"))
+        has_records = metrics.is_file() and metrics.stat().st_size > 0
+        return has_records or any(self._run_dir.glob("checkpoints/step_*"))
 
     def clear(self) -> None:
-        """Make room where a start was killed before it had anything to lose."""
+        """Removes the config of an earlier start that was killed before it produced anything."""
         config = self._run_dir / CONFIG_FILE
         if self.has_begun or not config.is_file():
             return
@@ -59,9 +61,9 @@ class FirstStart:
             config.unlink()
             self._foreign -= set(_OURS)
 
-    def take_back(self) -> None:
-        """Remove what this start has made, if it has not begun."""
-        # A lock is another process's, which refused this one: what is new here is its work.
+    def roll_back(self) -> None:
+        """Removes the files that this start created, unless training has produced results."""
+        # A remaining lock belongs to another process, and so do any new files here.
         if self.has_begun or (self._run_dir / LOCK_FILE).exists():
             return
         for name in set(_OURS) - self._foreign:

@@ -44,7 +44,8 @@ def fetch(name: str) -> Path:
         from huggingface_hub import HfApi, errors
     except ModuleNotFoundError as error:
         raise ValueError(
-            f"run={name} needs the package huggingface_hub, which is missing: pip install 'muzero-trainer[hub]'"
+            f"run={name} needs the package huggingface_hub, which is missing: pip install "
+            "'muzero-trainer[hub]'"
         ) from error
     repository, revision = found[1], found[2] or "main"
     commits = _store() / repository / "commits"
@@ -68,7 +69,8 @@ def fetch(name: str) -> Path:
     ) as error:  # the client's HTTP library, and so its errors, depend on its version
         if not (last_used.is_file() and _is_intact(kept := commits / last_used.read_text())):
             raise ValueError(
-                f"run={name}: the hub cannot be reached ({_reason(error)}), and the agent has not been downloaded before"
+                f"run={name}: the hub cannot be reached ({_reason(error)}), and the agent has not "
+                "been downloaded before"
             ) from error
         logger.warning(
             "%s: the hub cannot be reached (%s); using the earlier download of commit %s",
@@ -149,7 +151,8 @@ def _verify(folder: Path) -> None:
     for file, sha256 in _listed_files(folder):
         if digest_of(folder / file).sha256 != sha256:
             raise ValueError(
-                f"{file} does not match the checksum in its manifest. Try again; if that fails, the upload is damaged"
+                f"{file} does not match the checksum in its manifest. Try again; if that fails, "
+                "the upload is damaged"
             )
 
 
@@ -162,7 +165,7 @@ def _is_intact(folder: Path) -> bool:
 
 
 def _reason(error: Exception) -> str:
-    """Returns the first line of an error's cause; the client wraps HTTP errors in generic advice."""
+    """Returns the first line of an error's cause, which the client wraps in generic advice."""
     if isinstance(error, FileNotFoundError) and isinstance(error.__cause__, Exception):
         error = error.__cause__
     return next(iter(str(error).strip().splitlines()), type(error).__name__)

@@ -1,7 +1,8 @@
-"""One process trains in a run's folder at a time.
+"""Ensures that only one process trains in a run directory at a time.
 
-The kernel's lock on a file ends with its process, however that ends. Where the file system has no locks, or keeps them to one
-machine, whoever trains also changes the file every few seconds, and whoever comes later looks whether it does.
+A kernel file lock is released when its process ends, for whatever reason. Some file systems have no
+locks, or none across machines, so the holder also writes a heartbeat to the file every few seconds,
+and a later process watches for it.
 """
 
 import contextlib
@@ -27,10 +28,10 @@ _TRIES = 10
 
 
 class RunLock:
-    """Holds a run's folder for this process: `with RunLock(run_dir): train()`.
+    """Locks a run directory for this process: `with RunLock(run_dir): train()`.
 
     Raises:
-        ValueError: Another process trains there, or the folder may only be read.
+        ValueError: Another process is training there, or the directory is read-only.
     """
 
     def __init__(self, run_dir: Path) -> None:
@@ -52,8 +53,8 @@ class RunLock:
             if error.errno in DISK_FULL:
                 raise
             raise ValueError(
-                f"{self._folder} cannot be trained in: {error.strerror}. A run that may only be read can be evaluated, inspected "
-                "and played; to go on with it, copy it"
+                f"Cannot train in {self._folder}: {error.strerror}. A read-only run can be "
+                "evaluated, inspected and played; to resume it, copy it first"
             ) from error
         is_ours = before is None
         try:
@@ -63,9 +64,9 @@ class RunLock:
                 self._watch(before)
             is_ours = True
             self._write(0)
-            if not is_locked:  # somebody may have come at the same moment
+            if not is_locked:  # another process may have started at the same time
                 time.sleep(BEAT_SECONDS / 4)
-                self._refuse_if_taken()
+                self._raise_if_taken()
         except BaseException as error:
             if is_ours and not isinstance(error, ValueError):  # a full disk, or Ctrl-C
                 self._path.unlink(missing_ok=True)
@@ -84,46 +85,49 @@ class RunLock:
         os.close(self._file)
 
     def _take(self) -> tuple[dict[str, Any] | None, bool]:
-        """Open and lock the file; returns who left it behind, if anybody, and whether the file system has locks."""
+        """Opens and locks the file. Returns its previous holder, if any, and whether locks work."""
         for _ in range(_TRIES):
             self._file = os.open(self._path, os.O_RDWR | os.O_CREAT, 0o644)
             try:
                 fcntl.flock(self._file, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
                 os.close(self._file)
-                raise self._refusal(self._read()) from None
+                raise self._in_use_error(self._read()) from None
             except OSError:
                 return self._read(), False
             with contextlib.suppress(FileNotFoundError):
                 if os.path.samestat(os.fstat(self._file), os.stat(self._path)):
                     return self._read(), True
-            os.close(self._file)  # who held it has ended meanwhile, and removed it
-        raise self._refusal(None)
+            os.close(self._file)  # its holder has exited and removed it in the meantime
+        raise self._in_use_error(None)
 
     def _watch(self, before: dict[str, Any]) -> None:
-        """Refuse if whoever left the file is alive, which no lock can tell."""
+        """Raises ValueError if the previous holder is alive, which the lock cannot show here."""
         seconds = _SILENT_BEATS * BEAT_SECONDS
         logger.info(
-            "looking for %.0f s whether %s still trains in %s", seconds, _name(before), self._folder
+            "waiting %.0f s to see whether %s is still training in %s",
+            seconds,
+            _name(before),
+            self._folder,
         )
         deadline = time.monotonic() + seconds
         while time.monotonic() < deadline:
             time.sleep(BEAT_SECONDS / 4)
             now = self._read()
-            if now is None:  # it has ended by itself
+            if now is None:  # the holder has exited
                 return
             if now != before:
-                raise self._refusal(now)
+                raise self._in_use_error(now)
 
-    def _refuse_if_taken(self) -> None:
+    def _raise_if_taken(self) -> None:
         now = self._read()
         if now is not None and now.get("token") != self._holder["token"]:
-            raise self._refusal(now)
+            raise self._in_use_error(now)
 
-    def _refusal(self, holder: dict[str, Any] | None) -> ValueError:
+    def _in_use_error(self, holder: dict[str, Any] | None) -> ValueError:
         return ValueError(
-            f"{self._folder} is being trained by {_name(holder)}: wait until it has ended, or stop it with Ctrl-C or SIGTERM, "
-            "which saves it"
+            f"{self._folder} is being trained by {_name(holder)}: wait until it ends, or stop it "
+            "with Ctrl-C or SIGTERM, which saves the run"
         )
 
     def _beat(self) -> None:
@@ -139,7 +143,7 @@ class RunLock:
         os.fsync(self._file)
 
     def _read(self) -> dict[str, Any] | None:
-        # Opened anew: only then does a network file system ask its server.
+        # Reopen the file, because only then does a network file system query its server.
         try:
             holder = json.loads(self._path.read_bytes())
         except (OSError, ValueError):
@@ -154,7 +158,7 @@ def _name(holder: dict[str, Any] | None) -> str:
 
 
 def _boot() -> str:
-    """What tells this machine, since it was started, from all others."""
+    """Returns an identifier of this machine and its current boot."""
     try:
         return Path("/proc/sys/kernel/random/boot_id").read_text(encoding="ascii").strip()
     except OSError:

@@ -1,4 +1,4 @@
-"""Which folder a run is: a path, the newest below a path, or an agent that comes with the package."""
+"""Resolves a run's name (a path, `latest`, `builtin:` or `hf://`) to its directory."""
 
 import difflib
 from pathlib import Path
@@ -13,13 +13,14 @@ _CONFIG = "config.yaml"
 
 
 def run_folder(run: str | Path) -> Path:
-    """The folder of a run, whether or not it is there.
+    """Returns the directory of a run, which need not exist.
 
-    A folder of runs stands for the one of them that was trained last, `latest` for that of all below `runs`; `builtin:<name>` is an agent
-    that comes with the package, `hf://<owner>/<name>` one of Hugging Face's hub.
+    A directory of runs resolves to the most recently trained one, and `latest` to the most recent
+    below `runs`. `builtin:<name>` is an agent included in the package, and `hf://<owner>/<name>`
+    one on the Hugging Face Hub.
 
     Raises:
-        ValueError: If there is no run to be the latest, or no such agent comes with the package or can be had from the hub.
+        ValueError: There is no run for `latest`, no such built-in agent, or the download failed.
     """
     if str(run).startswith(hub.PREFIX):
         return hub.fetch(str(run))
@@ -28,7 +29,8 @@ def run_folder(run: str | Path) -> Path:
         latest = _newest_below(_RUNS)
         if latest is None:
             raise ValueError(
-                f"run={LATEST}: there is no run in {_RUNS.absolute()}; train one by muzero-train, or name a folder"
+                f"run={LATEST}: there is no run in {_RUNS.absolute()}; train one with "
+                "muzero-train, or give a run directory"
             )
         return latest
     if name == str(run):
@@ -40,20 +42,20 @@ def run_folder(run: str | Path) -> Path:
         near = difflib.get_close_matches(name, known, n=1)
         hint = f"; did you mean {PREFIX}{near[0]}?" if near else ""
         raise ValueError(
-            f"{run}: no such agent comes with the package, which has {', '.join(known)}{hint}"
+            f"{run}: no such built-in agent; the package includes {', '.join(known)}{hint}"
         )
     return DIRECTORY / name
 
 
 def saved_run(run: str | Path) -> Path:
-    """The folder of a run that is there.
+    """Returns the directory of an existing run.
 
     Raises:
-        ValueError: If it is not.
+        ValueError: The run does not exist.
     """
     folder = run_folder(run)
     if not (folder / _CONFIG).is_file():
-        raise ValueError(f"run={folder} is no run folder: it has no {_CONFIG}")
+        raise ValueError(f"run={folder} is not a run directory: it has no {_CONFIG}")
     from muzero.config.downloaded import check_literal, is_downloaded  # `--help` needs no YAML
 
     if is_downloaded(folder):  # callers may read the file without `load_config`
@@ -62,7 +64,7 @@ def saved_run(run: str | Path) -> Path:
 
 
 def run_exists(name: str) -> bool:
-    """Whether this names a run that is there."""
+    """Returns whether `name` resolves to an existing run."""
     try:
         return (run_folder(name) / _CONFIG).is_file()
     except ValueError:
@@ -70,7 +72,7 @@ def run_exists(name: str) -> bool:
 
 
 def results_folder(run: str | Path) -> Path:
-    """Where commands write what they find out about a run: its own folder, never the package's."""
+    """Returns the directory for a command's results on a run; never one inside the package."""
     name = str(run)
     if name.startswith(hub.PREFIX):
         return Path("runs", "hub", name.removeprefix(hub.PREFIX))
@@ -79,14 +81,17 @@ def results_folder(run: str | Path) -> Path:
 
 
 def runs_below(folder: Path) -> list[Path]:
-    """All runs in a folder, in those that it holds, and in theirs; of a run itself that alone, as what lies in it is its own."""
+    """Returns the runs up to three levels below a directory, or the directory if it is a run."""
     if (folder / _CONFIG).is_file():
         return [folder]
     return sorted(file.parent for level in _LEVELS for file in folder.glob(f"{level}/{_CONFIG}"))
 
 
 def _newest_below(folder: Path) -> Path | None:
-    """The run below a folder that was trained last; None if there is none. Agents that muzero-export wrote come behind all runs."""
+    """Returns the most recently trained run below a directory, or None.
+
+    Exported agents are considered only if there is no training run.
+    """
 
     def trained(run: Path) -> tuple[bool, float]:
         metrics = run / "metrics.jsonl"

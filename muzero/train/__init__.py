@@ -1,11 +1,11 @@
-"""The training command, for `python -m muzero.train` and `from muzero.train import train`.
+"""Starts a training run, for both `muzero-train` and `muzero.train(...)`.
 
-`muzero.train(...)` is a function of the package's own, which `muzero.api` has; so this module stays light.
+This module is the command's entry point. `muzero.api` imports it, so it must stay light.
 """
 
 from typing import TYPE_CHECKING
 
-from muzero.cli.command import answered
+from muzero.cli.command import reporting_errors
 from muzero.host.interrupt import exit_on_interrupt
 
 if TYPE_CHECKING:
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 def main() -> None:
     """Entry point of the command."""
-    with answered():
+    with reporting_errors():
         with exit_on_interrupt():
             from muzero.cli.train import main
 
@@ -22,7 +22,7 @@ def main() -> None:
 
 
 def train(config: "Config") -> float | None:
-    """Train `config` to its end and say what came of it; see `muzero.cli.train.train`."""
+    """Runs training to the end and prints a summary; see `muzero.cli.train.train`."""
     from muzero.cli.train import train
 
     return train(config)

@@ -1,4 +1,4 @@
-"""Training from Python: what `muzero-train` does with its settings, without its command line."""
+"""Training from Python, with the settings of `muzero-train` and optional Python objects."""
 
 import logging
 import shlex
@@ -31,7 +31,7 @@ from muzero.train.preparation import complete, prepare
 
 logger = logging.getLogger(__name__)
 
-_FILE_FORMAT = "%(asctime)s %(levelname)s %(name)s: %(message)s"  # the command's
+_FILE_FORMAT = "%(asctime)s %(levelname)s %(name)s: %(message)s"  # same as the command
 
 
 def train(
@@ -41,15 +41,15 @@ def train(
     network: Any = None,
     callbacks: Sequence[Callback] = (),
 ) -> Run:
-    """See `muzero.train`."""
-    _refuse_others(settings)
+    """Implements `muzero.train`, which documents the arguments."""
+    _check_settings(settings)
     listeners = Callbacks(callbacks)
     given = {name: _value(settings, name) for name in ("resume", "run_dir")}
     if given["resume"]:
         run_dir = run_folder(given["resume"])
         config = load_config(run_dir, settings)
         bind_to_resumed_run(config, env=env, network=network)
-        return _go_on(run_dir, config, listeners)
+        return _resume(run_dir, config, listeners)
     named = [*env_settings(env, settings), *network_settings(network, settings)]
     settings = with_recipe([*named, *settings])
     config = compose_unchecked(settings)
@@ -68,11 +68,11 @@ def train(
             save_config(config, run_dir, header=shlex.join(["muzero-train", *settings]))
             return _train(config, listeners)
     except BaseException:
-        start.take_back()
+        start.roll_back()
         raise
 
 
-def _go_on(run_dir: Path, config: Config, callbacks: Callbacks) -> Run:
+def _resume(run_dir: Path, config: Config, callbacks: Callbacks) -> Run:
     with RunLock(run_dir), _log(run_dir):
         config.resume = str(run_dir)
         check(config)
@@ -86,18 +86,19 @@ def _train(config: Config, callbacks: Callbacks) -> Run:
     return Run(config.run_dir)
 
 
-def _refuse_others(settings: Sequence[str]) -> None:
+def _check_settings(settings: Sequence[str]) -> None:
     for setting in settings:
         if not isinstance(setting, str) or setting.startswith("-") or "=" not in setting:
             raise ValueError(
-                f"{setting!r} is no setting; give each as on the command line, such as muzero.train('experiment=tictactoe', 'seed=1')"
+                f"{setting!r} is not a setting; give each as on the command line, such as "
+                "muzero.train('experiment=tictactoe', 'seed=1')"
             )
         if parse_override(quote_folder(setting)).is_sweep_override():
             raise ValueError(f"{setting!r} makes several runs; train them one after the other")
 
 
 def _value(settings: Sequence[str], name: str) -> str | None:
-    """What a folder's setting says; the last one counts."""
+    """Returns the last value given for a directory setting, or None."""
     values = [
         parse_override(quote_folder(setting)).value()
         for setting in settings
@@ -113,7 +114,7 @@ def _new_folder(config: Config) -> Path:
 
 @contextmanager
 def _log(run_dir: Path) -> Iterator[None]:
-    """Write the package's log to the run's folder meanwhile, and show it, unless the caller has seen to that."""
+    """Logs to the run directory, and to the console unless the caller has configured logging."""
     package = logging.getLogger("muzero")
     file = LogFile(str(run_dir / "train.log"), delay=True)
     file.setFormatter(logging.Formatter(_FILE_FORMAT))
@@ -145,8 +146,9 @@ def env_settings(factory: Any, settings: Sequence[str]) -> list[str]:
         return []
     if not callable(factory):
         raise ValueError(
-            f"env= takes a function or class that makes an environment, not {factory!r}: a run needs many "
-            "of them. Pass the class itself, or give a registered id as a setting, 'env.id=CartPole-v1'"
+            f"env= takes a function or class that makes an environment, not {factory!r}: a run "
+            "needs many of them. Pass the class itself, or give a registered id as a setting, "
+            "'env.id=CartPole-v1'"
         )
     _reject_conflicts("env", settings, ("env.factory",))
     name = _name(factory)
@@ -163,8 +165,9 @@ def network_settings(network: Any, settings: Sequence[str]) -> list[str]:
         return []
     if not isinstance(network, type):
         raise ValueError(
-            f"network= takes a subclass of MuZeroNetwork, not an instance of {type(network).__name__}: each "
-            "process builds its own copy. Pass arguments as settings, such as 'network.kwargs.depth=4'"
+            "network= takes a subclass of MuZeroNetwork, not an instance of "
+            f"{type(network).__name__}: each process builds its own copy. Pass arguments as "
+            "settings, such as 'network.kwargs.depth=4'"
         )
     _reject_conflicts("network", settings, ("network", "network.target"))
     return ["network=custom", f"network.target={_name(network)}"]

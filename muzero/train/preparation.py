@@ -1,4 +1,4 @@
-"""What comes before training: a config is completed and checked, and its runtime made."""
+"""Completes and checks a config, and builds its runtime."""
 
 import logging
 import time
@@ -18,7 +18,7 @@ logger = logging.getLogger(__name__)
 
 
 def complete(config: Config) -> Config:
-    """The config of a new run, with what it leaves open chosen from what the environment shows."""
+    """Returns a new run's config, with unset settings chosen by probing the environment."""
     from muzero.envs.registry import describe_env, make_spec
     from muzero.runtime.build import scales
     from muzero.runtime.build.probe import Probe
@@ -42,12 +42,12 @@ def complete(config: Config) -> Config:
 
 
 def prepare(config: Config) -> "Runtime":
-    """The runtime of `config`, ready to train; what it is made of is told.
+    """Builds the runtime for `config` and logs a summary of the run.
 
     Raises:
-        ValueError: The run cannot begin, or not go on, as it is asked for.
+        ValueError: The run cannot start or resume with these settings.
     """
-    # Imported here: they take seconds, and `--help` should not.
+    # These take seconds to import, which would slow down `--help`.
     from muzero.config.store import save_changes
     from muzero.config.validate import check
     from muzero.runtime.build.components import Builder
@@ -59,7 +59,8 @@ def prepare(config: Config) -> "Runtime":
     run_dir = Path(config.run_dir)
     if getattr(config.env, "normalize_observations", False) and config.env.interface is None:
         raise ValueError(
-            "env.normalize_observations=true has no statistics yet; start the run with muzero-train or muzero.train(...)"
+            "env.normalize_observations=true has no statistics yet; start the run with "
+            "muzero-train or muzero.train(...)"
         )
     builder = Builder.of(config)
     spec = builder.spec
@@ -78,7 +79,7 @@ def prepare(config: Config) -> "Runtime":
     )
     check_custom_network(builder)
     logger.info(
-        "%s: %s, observation %s; %s network with %s parameters on %s; run folder %s",
+        "%s: %s, observation %s; %s network with %s parameters on %s; run directory %s",
         spec.name,
         spec.actions.described(spec.num_actions),
         list(spec.observation_shape),
@@ -91,7 +92,8 @@ def prepare(config: Config) -> "Runtime":
         logger.info("%s: %s", spec.name, note)
     if config.evaluation.games > 0 and (limit := step_limit(builder)) is not None:
         logger.info(
-            "no time limit is known of %s: evaluated episodes are cut after %s moves (evaluation.max_episode_steps)",
+            "%s has no known time limit: evaluation episodes are truncated after %s moves "
+            "(evaluation.max_episode_steps)",
             spec.name,
             f"{limit:,}",
         )
@@ -115,7 +117,7 @@ def prepare(config: Config) -> "Runtime":
 
 
 def _further_targets(checkpoint: "Checkpoint", builder: "Builder") -> str | None:
-    """What becomes of saved positions if targets reach further ahead than they did when the positions were stored."""
+    """Returns a warning if targets now look further ahead than the saved segments allow."""
     from muzero.replay.segments import tail_length
 
     config, saved = builder.config, checkpoint.json("config")
@@ -126,31 +128,32 @@ def _further_targets(checkpoint: "Checkpoint", builder: "Builder") -> str | None
     if further <= 0 or is_whole or not saved["replay"]["save_with_checkpoint"]:
         return None
     return (
-        f"learner.num_unroll_steps and targets.td_steps reach {further} positions further ahead than before: where the saved replay "
-        f"holds an episode in pieces, the last {further} positions of each piece but the episode's last are not sampled any more"
+        f"learner.num_unroll_steps and targets.td_steps reach {further} positions further ahead "
+        f"than before: in saved episodes that are split into segments, the last {further} "
+        "positions of each segment but the final one are no longer sampled"
     )
 
 
-def way_on(run_dir: Path) -> str:
-    """Where a run that was ended by an error can be continued from, and how."""
+def resume_hint(run_dir: Path) -> str:
+    """Returns a message that says how to resume a run after an error."""
     from muzero.checkpoint import CheckpointManager
 
     steps = CheckpointManager(run_dir / "checkpoints", owner=False).steps()
     if not steps:
         return (
-            f"checkpoints lie in {run_dir}/checkpoints: there is none yet, so start the run again"
+            f"checkpoints are in {run_dir}/checkpoints: there is none yet, so start the run again"
         )
     return (
-        f"checkpoints lie in {run_dir}/checkpoints: the last one is of learner step {steps[-1]}\n"
-        f"go on:     {command_line('muzero-train', resume=run_dir)}"
+        f"checkpoints are in {run_dir}/checkpoints: the last one is from learner step {steps[-1]}\n"
+        f"resume:    {command_line('muzero-train', resume=run_dir)}"
     )
 
 
 def _newest(builder: "Builder", run_dir: Path) -> "Checkpoint":
-    """The checkpoint that a run goes on from.
+    """Returns the checkpoint to resume from.
 
     Raises:
-        ValueError: There is none, or the run as it is asked for cannot go on from it.
+        ValueError: There is none, or it does not fit the config.
     """
     from muzero.runtime.fit import check_data, check_fit
     from muzero.runtime.players import open_checkpoint
@@ -158,30 +161,31 @@ def _newest(builder: "Builder", run_dir: Path) -> "Checkpoint":
     checkpoint = open_checkpoint(run_dir)
     if "learner" not in checkpoint.parts:
         raise ValueError(
-            f"resume={run_dir} holds an agent that muzero-export wrote, without what training needs to go on; "
-            "resume the run that it came from, or train anew with the command at the top of its config.yaml"
+            f"resume={run_dir} holds an agent from muzero-export, which has no training state; "
+            "resume the original run, or retrain with the command at the top of its config.yaml"
         )
     check_fit(checkpoint, builder)
     if (minutes := builder.config.runtime.minutes) is not None:
         check_data(checkpoint, builder)
         logger.info(
-            "continuing from learner step %d, for %g minutes in all", checkpoint.step, minutes
+            "continuing from learner step %d, for %g minutes in total", checkpoint.step, minutes
         )
         if checkpoint.json("learner_state").get("seconds", 0.0) >= 60 * minutes:
-            # Who types the same number again means so many more.
+            # A user who repeats the same number probably means that many more minutes.
             logger.info(
-                "the run has had these minutes: runtime.minutes=%g trains it for as long again",
+                "the run has used up its time: runtime.minutes=%g trains it for as long again",
                 2 * minutes,
             )
         return checkpoint
     last = builder.config.learner.num_steps
     if last < checkpoint.step:
         raise ValueError(
-            f"learner.num_steps={last}, but {run_dir} is at learner step {checkpoint.step} already; give a higher number"
+            f"learner.num_steps={last}, but {run_dir} is at learner step {checkpoint.step} "
+            "already; give a higher number"
         )
     logger.info("continuing from learner step %d of %d", checkpoint.step, last)
     if last == checkpoint.step:
-        logger.info("the run is at its end: learner.num_steps=... trains it for longer")
+        logger.info("the run has finished: learner.num_steps=... trains it for longer")
     else:
         check_data(checkpoint, builder)
     return checkpoint

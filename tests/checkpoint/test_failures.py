@@ -156,7 +156,8 @@ from muzero.checkpoint import CheckpointManager
 manager = CheckpointManager(Path(sys.argv[1]), 2)
 newest = manager.newest_valid()
 for step in itertools.count(0 if newest is None else newest.step + 1):
-    manager.save(step, {"replay": {f"a{i}": np.full(20_000, step) for i in range(5)}}, background=step % 2 == 0)
+    arrays = {f"a{i}": np.full(20_000, step) for i in range(5)}
+    manager.save(step, {"replay": arrays}, background=step % 2 == 0)
     print(step, flush=True)
 """
 

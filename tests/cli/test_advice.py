@@ -48,7 +48,7 @@ class Link(gymnasium.Env):
 
 
 def advice(pattern: str, message: str) -> list[str]:
-    """Returns the words that a shell makes of the advice."""
+    """Splits the advice into arguments as a shell would."""
     found = re.search(pattern, message, re.MULTILINE)
     assert found, message
     return shlex.split(found[1])
@@ -87,9 +87,9 @@ def test_advice_after_a_failed_run_finishes_it(tmp_path, monkeypatch):
     [
         ("hex", r"write (.*)$", "hex"),
         ("CartPole-v1", r"write (.*)$", "CartPole-v1"),
-        ("env=ALE/SpaceInvaders-v5", r"are (env=.*)$", "space_invaders"),
-        ("env=Acrobot-v1", r"are (env=.*)$", "Acrobot-v1"),
-        ("env=breakthrough", r"is (env=open_spiel [^,]*)", "breakthrough"),
+        ("env=ALE/SpaceInvaders-v5", r"use (env=.*)$", "space_invaders"),
+        ("env=Acrobot-v1", r"use (env=.*)$", "Acrobot-v1"),
+        ("env=breakthrough", r"use (env=open_spiel [^,]*)", "breakthrough"),
         ("experiment=conect_four", r"did you mean ([^? ]*)", "connect_four"),
     ],
 )
@@ -115,7 +115,7 @@ def test_every_setting_that_is_not_fixed_can_be_given_with_resume(tmp_path):
 
 
 def messages() -> Iterator[tuple[str, str]]:
-    """Yields the place and text of each string in the package; `{}` stands for a formatted value."""
+    """Yields the location and text of each string in the package, with `{}` for values."""
     for path in sorted((ROOT / "muzero").rglob("*.py")):
         pending = [ast.parse(path.read_text(encoding="utf-8"))]
         while pending:

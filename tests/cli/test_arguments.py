@@ -1,4 +1,4 @@
-"""The command line of the smaller commands."""
+"""Argument parsing for the commands that do not use Hydra."""
 
 import subprocess
 from dataclasses import dataclass, field
@@ -47,7 +47,7 @@ def test_values_are_typed() -> None:
     "name",
     ["Jürgen", "Studie (2)", "lr=0.1", "Kurs, Teil 2", "1e5", "it's", "a\\b'c\\", "[x]", "true"],
 )
-def test_folders_are_taken_literally_and_printed_for_the_shell(name: str) -> None:
+def test_paths_are_literal_and_printed_with_shell_quoting(name: str) -> None:
     line = command_line("muzero-try", run=f"/runs/{name}")
     words = subprocess.run(["sh", "-c", f"printf '%s\\n' {line}"], capture_output=True, check=True)
     program, argument = words.stdout.decode().splitlines()
@@ -58,7 +58,7 @@ def test_folders_are_taken_literally_and_printed_for_the_shell(name: str) -> Non
     assert parse_override(for_hydra).value() == name
 
 
-def test_lists_of_files_are_taken_literally() -> None:
+def test_lists_of_paths_are_literal() -> None:
     given = "files=[a (2).txt, Jürgen/1e5,'b, c.txt']"
     assert parse("run=a", given)[0].files == ["a (2).txt", "Jürgen/1e5", "b, c.txt"]
     assert parse("run='null'", "files=[]")[0] == Arguments(run="null")
@@ -82,19 +82,19 @@ def test_dotted_keys_are_overrides_of_the_run() -> None:
         (["games=3"], r"run has no value; give one with run=\.\.\. \(Run folder\)"),
     ],
 )
-def test_mistakes(arguments: list[str], message: str) -> None:
+def test_invalid_arguments_are_rejected(arguments: list[str], message: str) -> None:
     with pytest.raises(ValueError, match=message):
         parse(*arguments)
 
 
-def test_overrides_can_be_refused() -> None:
+def test_overrides_can_be_disabled() -> None:
     with pytest.raises(ValueError, match="no setting named"):
         parse_arguments(
             ["run=a", "search.num_simulations=3"], Arguments, program="x", overrides=False
         )
 
 
-def test_help(capsys: pytest.CaptureFixture[str]) -> None:
+def test_help_lists_settings_with_type_and_default(capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit) as caught:
         parse("--help")
     assert caught.value.code == 0
@@ -114,7 +114,7 @@ def test_help(capsys: pytest.CaptureFixture[str]) -> None:
     assert "config" not in help_text(Arguments, "x", overrides=False)
 
 
-def test_mistakes_are_told_without_a_traceback(capsys: pytest.CaptureFixture[str]) -> None:
+def test_invalid_input_prints_no_traceback(capsys: pytest.CaptureFixture[str]) -> None:
     def task(settings: Arguments, overrides: list[str]) -> None:
         raise ValueError(f"{settings.run} is empty")
 
@@ -128,7 +128,7 @@ def test_mistakes_are_told_without_a_traceback(capsys: pytest.CaptureFixture[str
         assert capsys.readouterr().err == message + "\n"
 
 
-def test_files_that_cannot_be_had_are_named(
+def test_unreadable_file_is_named_in_the_error(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     def task(settings: Arguments, overrides: list[str]) -> None:
@@ -137,11 +137,11 @@ def test_files_that_cannot_be_had_are_named(
     with pytest.raises(SystemExit) as caught:
         run_command(task, Arguments, program="x", arguments=["run=a"])
     assert caught.value.code == 1
-    told = capsys.readouterr().err
-    assert told.startswith(f"{tmp_path}/missing/a: No such file or directory\n")
+    message = capsys.readouterr().err
+    assert message.startswith(f"{tmp_path}/missing/a: No such file or directory\n")
 
 
-def test_our_own_mistakes_keep_their_traceback(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_internal_errors_keep_their_traceback(monkeypatch: pytest.MonkeyPatch) -> None:
     def task(settings: Arguments, overrides: list[str]) -> None:
         raise UnicodeError("not a user's")
 

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from muzero.cli.command import answered
+from muzero.cli.command import reporting_errors
 from muzero.host.interrupt import raise_if_interrupted
 from muzero.runtime.base import Runtime
 
@@ -18,7 +18,7 @@ COMMANDS = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))[
     "scripts"
 ]
 
-# What an installed command does; the signal comes at the first look for a library.
+# Runs a command as its installed script does, and sends SIGINT at the first import of a library.
 INTERRUPTED = """
 import os, signal, sys
 
@@ -68,15 +68,15 @@ def test_ctrl_c_while_libraries_are_loaded(command: str, library: str) -> None:
         ("muzero-check-env", ["env=tictactoe"]),
     ],
 )
-def test_ctrl_c_while_a_command_is_at_work(command: str, arguments: list[str]) -> None:
+def test_ctrl_c_while_a_command_runs(command: str, arguments: list[str]) -> None:
     done = interrupted(command, "numpy", *arguments)
     assert (done.returncode, done.stderr) == (130, "stopped\n")
     assert done.stdout.splitlines()[-1] == "interrupted at numpy"
 
 
 @pytest.mark.parametrize("command", ["muzero-train", "muzero-check-env"])
-def test_ctrl_c_that_a_library_makes_another_error_of(command: str, tmp_path: Path) -> None:
-    """As pybind11 does with whatever is raised while a module of its own begins."""
+def test_ctrl_c_wrapped_in_another_exception_is_unwrapped(command: str, tmp_path: Path) -> None:
+    """pybind11 wraps any exception that is raised while one of its modules initializes."""
     folder = [f"run_dir={tmp_path / 'run'}"] if command == "muzero-train" else []
     raised = "ImportError('initialization failed') from error"
     done = interrupted(command, "pyspiel", "env=tictactoe", *folder, raised=raised)
@@ -84,16 +84,16 @@ def test_ctrl_c_that_a_library_makes_another_error_of(command: str, tmp_path: Pa
     assert "interrupted at pyspiel" in done.stdout
 
 
-def test_ctrl_c_that_a_library_drops_ends_the_command_before_it_trains(
+def test_swallowed_ctrl_c_ends_the_command_before_training(
     capsys: pytest.CaptureFixture[str],
 ) -> None:
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
     try:
-        with pytest.raises(SystemExit) as ended, answered():
+        with pytest.raises(SystemExit) as ended, reporting_errors():
             with contextlib.suppress(KeyboardInterrupt):
                 signal.raise_signal(signal.SIGINT)
             Runtime.train(None)
-        raise_if_interrupted()  # it is over with the command
+        raise_if_interrupted()  # the interrupt is forgotten when the command ends
     finally:
         signal.signal(signal.SIGINT, before)
     assert (ended.value.code, capsys.readouterr().err) == (130, "stopped\n")

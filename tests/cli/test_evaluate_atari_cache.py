@@ -1,4 +1,4 @@
-"""`muzero-evaluate atari`: which runs are played, and which are known."""
+"""`muzero-evaluate atari` caches the scores of runs."""
 
 from pathlib import Path
 from types import SimpleNamespace
@@ -15,7 +15,7 @@ from muzero.runtime.build.components import Builder
 
 @pytest.fixture
 def played(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[int]:
-    """The seeds of the runs that are played, which is what they score; nothing is."""
+    """Replaces evaluation by a fake that scores a run's seed. Returns the evaluated seeds."""
     seeds: list[int] = []
 
     class Evaluator:
@@ -35,13 +35,13 @@ def played(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[int]:
 
 
 def train(seed: int) -> str:
-    """A run that is newer than those before."""
+    """Creates a run that is newer than the earlier ones."""
     folder = Path("runs", "pong", str(seed))
     save_config(compose(["env=atari", "env.game=pong", f"seed={seed}"]), folder)
     return str(folder)
 
 
-def test_the_latest_run_is_played_though_another_was_the_latest(played: list[int]) -> None:
+def test_cache_is_keyed_by_the_resolved_run(played: list[int]) -> None:
     first = train(3)
     for _ in range(2):
         evaluate_atari(AtariArguments(runs=["latest"], resamples=10), [])
@@ -52,18 +52,18 @@ def test_the_latest_run_is_played_though_another_was_the_latest(played: list[int
     assert played == [3, 4]
 
 
-def test_one_run_by_two_names_is_refused(played: list[int]) -> None:
+def test_same_run_under_two_names_is_rejected(played: list[int]) -> None:
     with pytest.raises(ValueError, match="a run twice: latest is /"):
         evaluate_atari(AtariArguments(runs=["latest", train(3)]), [])
 
 
-def test_a_file_of_something_else_is_named(played: list[int]) -> None:
+def test_invalid_scores_file_is_named_in_the_error(played: list[int]) -> None:
     run, file = train(3), Path("scores", "scores.json")
     file.parent.mkdir()
     for content in ("[", '[{"run": 1}]', "3"):
         file.write_text(content)
         with pytest.raises(
-            ValueError, match=r"^scores/scores\.json holds no scores of runs"
-        ) as told:
+            ValueError, match=r"^scores/scores\.json is not a valid file of scores"
+        ) as raised:
             evaluate_atari(AtariArguments(runs=[run], to="scores"), [])
-        assert type(told.value) is ValueError  # what else is one is shown with its traceback
+        assert type(raised.value) is ValueError  # a subclass would print a traceback

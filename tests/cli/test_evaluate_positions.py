@@ -1,4 +1,4 @@
-"""Positions judged side by side, where one of those who judge dies."""
+"""Parallel grading of positions when a worker process dies."""
 
 import threading
 
@@ -12,7 +12,7 @@ judges: list["Judge"] = []
 
 
 class Judge:
-    """The first one dies, the others work until they are ended."""
+    """Fake worker: the first dies, and the others block until they are closed."""
 
     def __init__(self, *_, **__) -> None:
         self.has_begun = False
@@ -39,8 +39,8 @@ class Judge:
         self.ended.set()
 
 
-def test_a_judge_that_dies_keeps_nobody_waiting(tmp_path, monkeypatch):
-    """Python waits at its end for all threads of a pool, and so would whoever started the evaluation."""
+def test_dead_worker_leaves_no_blocked_thread(tmp_path, monkeypatch):
+    """Python joins all pool threads at exit, so a blocked one would hang the command."""
     pytest.importorskip("bitbully", reason="needs the extra `solver`")
     monkeypatch.setattr(positions, "Child", Judge)
     monkeypatch.setattr(positions, "_CHUNK", 1)

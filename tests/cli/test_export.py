@@ -1,4 +1,4 @@
-"""`muzero-export` where something goes wrong; tests/integration/test_commands.py has what it makes."""
+"""Failures of `muzero-export`; tests/integration/test_commands.py checks its output."""
 
 import shutil
 from pathlib import Path
@@ -23,7 +23,7 @@ def run(tmp_path: Path) -> Path:
     return folder
 
 
-def test_after_a_full_disk_the_same_command_goes_through(
+def test_export_can_be_retried_after_a_full_disk(
     run: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     arguments = ExportArguments(run=str(run), to=str(tmp_path / "agent"))
@@ -36,7 +36,7 @@ def test_after_a_full_disk_the_same_command_goes_through(
     assert (tmp_path / "agent" / "config.yaml").is_file()
 
 
-def test_a_checkpoint_of_another_version_is_told(run: Path, tmp_path: Path) -> None:
+def test_unknown_checkpoint_format_is_reported(run: Path, tmp_path: Path) -> None:
     (path,) = run.glob("checkpoints/step_*")
     rewrite_manifest(path, lambda fields: fields.update(format_version=9))
     with pytest.raises(ValueError, match="its format is version 9, this muzero reads version 1"):

@@ -1,4 +1,4 @@
-"""The training command's line, as a user types it, with a task that prints its config."""
+"""The command line of `muzero-train`, with a task that only prints its config."""
 
 import contextlib
 import io
@@ -72,14 +72,14 @@ def test_a_run_that_cannot_start_leaves_nothing(tmp_path: Path) -> None:
     assert not list(tmp_path.glob("runs/*/*"))
 
 
-def test_a_run_that_had_begun_keeps_the_traceback_of_its_error_in_the_log(tmp_path: Path) -> None:
+def test_error_during_training_writes_its_traceback_to_the_log(tmp_path: Path) -> None:
     _, err = command("seed=14", "run_dir=here", folder=tmp_path, code=2)
     log = tmp_path / "here" / "train.log"
     assert err == f"seed 14 does so later\n(the traceback is in {log})\n"
     assert "in task" in log.read_text()
 
 
-def test_a_full_disk_is_told_in_a_sentence(tmp_path: Path) -> None:
+def test_full_disk_is_reported_without_a_traceback(tmp_path: Path) -> None:
     _, err = command("seed=15", "run_dir=here", folder=tmp_path, code=1)
     assert err.startswith(
         f"{tmp_path / 'here'} cannot be written to: No space left on device; free"
@@ -87,18 +87,18 @@ def test_a_full_disk_is_told_in_a_sentence(tmp_path: Path) -> None:
     assert "Traceback" not in err and not list(tmp_path.iterdir())
 
 
-def test_a_refused_start_leaves_no_folder_and_the_mended_command_starts(tmp_path: Path) -> None:
+def test_failed_start_leaves_no_directory_and_can_be_retried(tmp_path: Path) -> None:
     _, err = command("seed=13", "run_dir=here", folder=tmp_path, code=2)
     assert err.splitlines()[0] == "seed 13 brings bad luck"
     assert not list(tmp_path.iterdir())
-    killed = tmp_path / "here"  # a start that was killed could not take anything back
+    killed = tmp_path / "here"  # a killed start could not clean up
     killed.mkdir()
     (killed / "config.yaml").write_text("# muzero-train seed=13\nseed: 13\n")
     command("seed=3", "run_dir=here", folder=tmp_path)
     assert "seed: 3" in (killed / "config.yaml").read_text()
 
 
-def test_a_sweep_gives_each_job_its_folder(tmp_path: Path) -> None:
+def test_sweep_gives_each_job_a_directory(tmp_path: Path) -> None:
     out, _ = command("-m", "seed=1,2", "learner.num_steps=5", folder=tmp_path)
     jobs = [json.loads(line) for line in out.splitlines() if line.startswith('["')]
     assert [job[1] for job in jobs] == [1, 2]
@@ -108,7 +108,7 @@ def test_a_sweep_gives_each_job_its_folder(tmp_path: Path) -> None:
     assert all((folder / "config.yaml").is_file() for folder in folders)
 
 
-def test_a_refused_sweep_leaves_nothing(tmp_path: Path) -> None:
+def test_failed_sweep_leaves_no_files(tmp_path: Path) -> None:
     for place in ([], ["hydra.sweep.dir=mine"]):
         _, err = command("-m", "seed=13", "learner.batch_size=8,0", *place, folder=tmp_path, code=2)
         assert "seed 13 brings bad luck" in err
@@ -125,7 +125,7 @@ def test_sweep_continues_after_failed_runs_and_lists_them_at_the_end(tmp_path: P
         "3 of 4 runs of the sweep failed:",
         "#0 experiment=tictactoe seed=13",
         "seed 13 brings bad luck",
-        "(HYDRA_FULL_ERROR=1 shows where)",
+        "(HYDRA_FULL_ERROR=1 shows the traceback)",
         "#1 experiment=tictactoe seed=16",
     ]
     assert "KeyError: 'a bug'" in summary and "seed 14 does so later" in summary
@@ -194,7 +194,7 @@ def test_unusable_recipe_is_named_in_the_error(tmp_path, text, message):
     assert message in err
 
 
-def test_help_is_ours_and_leaves_nothing(tmp_path: Path) -> None:
+def test_help_is_custom_and_creates_no_files(tmp_path: Path) -> None:
     out, _ = command("--help", folder=tmp_path)
     assert out.startswith("Trains a MuZero-style agent.")
     assert "  experiment      2048, antichess, atari_100k, backgammon, " in out
@@ -217,34 +217,36 @@ def run(tmp_path: Path) -> Path:
             ["learner.learning_rat=1"],
             r"no setting named 'learner\.learning_rat'; did you mean learner\.learning_rate\?",
         ),
-        (["resume=nowhere"], "nowhere is no run folder"),
+        (["resume=nowhere"], "nowhere is not a run directory"),
         (["resume="], "resume= names no run"),
         (["resume={run}", "network.num_blocks=3"], r"network\.num_blocks cannot change"),
         (["resume={run}", "env=atari"], "env cannot change"),
         (["resume={run}", "runtime.num_workers=2"], "does not apply .* runtime.kind=local"),
         (["experiment=mine.yml"], "-cd my_conf experiment=mine$"),
-        (["resume={run}", "run_dir=x"], "leave run_dir= out"),
+        (["resume={run}", "run_dir=x"], "omit run_dir="),
         (["-m", "resume={run}", "seed=1,2"], "cannot be part of a sweep"),
-        (["resume=a(b"], r"a\(b is no run folder"),
+        (["resume=a(b"], r"a\(b is not a run directory"),
         (["--experimental-rerun=x"], "pickle"),
         (["run_dir={run}/config.yaml/new"], "config.yaml cannot be written to; .* run_dir="),
     ],
 )
-def test_refused_before_hydra_starts(run: Path, arguments: list[str], message: str) -> None:
+def test_invalid_arguments_are_rejected_before_hydra_starts(
+    run: Path, arguments: list[str], message: str
+) -> None:
     with pytest.raises(ValueError, match=message):
         prepare_arguments([argument.format(run=run) for argument in arguments])
 
 
-def test_a_folder_of_somebody_else_is_refused_in_a_sentence(tmp_path, monkeypatch) -> None:
+def test_unwritable_directory_is_rejected(tmp_path, monkeypatch) -> None:
     monkeypatch.chdir(tmp_path)
     prepare_arguments(["seed=1"])
-    monkeypatch.setattr(os, "access", lambda *_: False)  # those who may do anything test it as well
+    monkeypatch.setattr(os, "access", lambda *_: False)  # so that the test also works as root
     with pytest.raises(ValueError, match=f"{tmp_path} cannot be written to"):
         prepare_arguments(["seed=1"])
     prepare_arguments(["--cfg", "job"])  # makes no folder
 
 
-def test_what_hydra_gets(run: Path) -> None:
+def test_arguments_are_translated_for_hydra(run: Path) -> None:
     arguments = ["env=gym", "env.kwargs.a=1", "run_dir=x", "--cfg", "job", "+b=1", f"resume={run}"]
     assert prepare_arguments(arguments[:-1]) == [
         "env=gym",
@@ -258,8 +260,8 @@ def test_what_hydra_gets(run: Path) -> None:
     assert prepare_arguments(["resume=null"]) == ["resume=null"]
 
 
-def test_an_option_may_be_called_by_a_number() -> None:
-    """Hydra itself takes `env=2048` for a number and refuses it; numbers of settings stay numbers."""
+def test_option_name_may_be_a_number() -> None:
+    """Hydra parses `env=2048` as a number and rejects it; numeric settings must stay numbers."""
     arguments = ["env=2048", "experiment=2048,backgammon", "seed=2048", "network=mlp"]
     assert prepare_arguments(arguments) == [
         "env='2048'",
@@ -270,17 +272,17 @@ def test_an_option_may_be_called_by_a_number() -> None:
     assert compose(["experiment=2048"]).env.name == "2048"
 
 
-def test_ctrl_c_while_libraries_load_is_no_other_error() -> None:
-    """Python 3.11 makes a RuntimeError of what is raised where a class names its fields, as dataclasses do."""
+def test_ctrl_c_during_class_creation_is_not_a_runtime_error() -> None:
+    """Python 3.11 wraps an exception in `__set_name__`, as in dataclasses, in a RuntimeError."""
     code = """
 import os, signal
-from muzero.cli.command import answered
+from muzero.cli.command import reporting_errors
 from muzero.host.interrupt import exit_on_interrupt
 signal.signal(signal.SIGINT, signal.default_int_handler)  # a job in the background ignores it
 class Field:
     def __set_name__(self, owner, name):
         os.kill(os.getpid(), signal.SIGINT)
-with answered(), exit_on_interrupt():
+with reporting_errors(), exit_on_interrupt():
     class Settings:
         size = Field()
 """
@@ -290,10 +292,12 @@ with answered(), exit_on_interrupt():
 
 @pytest.mark.parametrize("seconds", [0.1, 1.0, 2.5])
 def test_ctrl_c_before_training_ends_with_one_line(tmp_path: Path, seconds: float) -> None:
-    """Sent to the whole group, as a terminal does, from the command's first line on: before that, the answer is Python's."""
+    """SIGINT goes to the process group, as from a terminal, once the command has started."""
     # A job in the background ignores Ctrl-C.
-    heeds = "import signal; signal.signal(signal.SIGINT, signal.default_int_handler)"
-    command = f"{heeds}; from muzero.train import main; print('begins', flush=True); main()"
+    restore_handler = "import signal; signal.signal(signal.SIGINT, signal.default_int_handler)"
+    command = (
+        f"{restore_handler}; from muzero.train import main; print('begins', flush=True); main()"
+    )
     process = subprocess.Popen(
         [sys.executable, "-c", command, "logger.tensorboard=false", "learner.num_steps=9000"],
         cwd=tmp_path,
@@ -308,5 +312,6 @@ def test_ctrl_c_before_training_ends_with_one_line(tmp_path: Path, seconds: floa
     _, err = process.communicate(timeout=60)
     assert err == "stopped\n"
     assert process.returncode == 130
-    # Within some milliseconds hydra has made the folder and nobody can take it back yet: it is empty then.
+    # For a few milliseconds Hydra has created the directory but nothing can remove it yet; it is
+    # then empty.
     assert not [path for path in tmp_path.rglob("*") if not path.is_dir()]

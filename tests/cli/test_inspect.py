@@ -1,4 +1,4 @@
-"""`muzero-inspect` at runs of unusual games; tests/integration/test_commands.py has the usual ones."""
+"""`muzero-inspect` on unusual games; tests/integration/test_commands.py covers the usual ones."""
 
 from pathlib import Path
 
@@ -11,7 +11,7 @@ from muzero.inspect_run import InspectArguments, inspect
 from muzero.runtime.build.components import Builder
 
 
-def test_a_game_that_chance_begins_has_a_tree(
+def test_tree_of_a_game_that_starts_with_chance(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     config = compose(["env=2048", "network=mlp"])
@@ -19,8 +19,8 @@ def test_a_game_that_chance_begins_has_a_tree(
     with CheckpointManager(tmp_path / "checkpoints") as manager:
         manager.save(1, {"acting": dict(Builder.of(config).network().state_dict())})
     inspect(InspectArguments(run=str(tmp_path), show="tree", simulations=8), [])
-    told = capsys.readouterr().out
-    assert "player 0 to move" in told
-    (variation,) = (line for line in told.splitlines() if line.startswith("principal variation"))
+    output = capsys.readouterr().out
+    assert "player 0 to move" in output
+    (variation,) = (line for line in output.splitlines() if line.startswith("principal variation"))
     names = variation.split(": ")[1].replace("outcome ", "outcome").split()
     assert names[0] in ("Up", "Right", "Down", "Left") and names[1].startswith("outcome")

@@ -1,4 +1,4 @@
-"""A command in the test's own process leaves that process as it was."""
+"""Running a command in the test's process restores the state of that process."""
 
 import sys
 
@@ -7,7 +7,7 @@ import pytest
 from tests.typed import type_command
 
 
-def test_the_log_of_absl_does_not_take_the_tests_output_with_it(tmp_path) -> None:
+def test_absl_logging_does_not_close_the_captured_output(tmp_path) -> None:
     logging = pytest.importorskip("absl.logging")
     handler = logging.get_absl_handler().python_handler
     before = handler.stream

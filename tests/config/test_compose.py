@@ -42,12 +42,12 @@ def test_data_efficient_presets_compose_with_every_adapter(preset: str, env: str
 
 @pytest.mark.parametrize("number", range(max(map(len, PARTS.values()))))
 def test_every_option_composes(number: int) -> None:
-    """Each option at least once, those of different groups together: composing one by one takes long."""
+    """Covers each option at least once, combining groups because composition is slow."""
     chosen = {group: options[number % len(options)] for group, options in PARTS.items()}
     if chosen["env"] in ("2048", "backgammon") and chosen["search"] == "sampled":
-        chosen["search"] = "gumbel"  # chance codes and sampled actions are refused together
+        chosen["search"] = "gumbel"  # chance codes do not support sampled actions
     if chosen["reanalyze"] == "sampled":
-        chosen["runtime"] = "local"  # a fleet makes its batches where no network is
+        chosen["runtime"] = "local"  # a fleet builds batches in a process without a network
     config = compose([part for group, option in chosen.items() for part in choose(group, option)])
     assert isinstance(config, Config)
     kind = chosen["network"].partition("_")[0]
@@ -59,7 +59,7 @@ def test_every_option_composes(number: int) -> None:
 
 
 @pytest.mark.parametrize("experiment", GROUPS["experiment"])
-def test_a_recipe_stands_another_network_and_search(experiment: str) -> None:
+def test_recipe_composes_with_another_network_and_search(experiment: str) -> None:
     own = compose([f"experiment={experiment}"])
     network = "resnet" if own.network.kind == "mlp" else "mlp"
     other = compose([f"experiment={experiment}", f"network={network}", "search=puct"])
@@ -67,14 +67,14 @@ def test_a_recipe_stands_another_network_and_search(experiment: str) -> None:
 
 
 @pytest.mark.parametrize("experiment", ["tictactoe", "pong"])
-def test_a_recipe_stands_the_smoke_profile(experiment: str) -> None:
+def test_recipe_composes_with_the_smoke_profile(experiment: str) -> None:
     config = compose([f"experiment={experiment}", "debug=smoke"])
     assert (config.learner.num_steps, config.learner.batch_size) == (20, 16)
     assert warnings(config) == []
 
 
 @pytest.mark.parametrize("experiment", RECIPES)
-def test_recipes_fit_their_environment_and_set_nothing_in_vain(experiment: str) -> None:
+def test_recipes_fit_their_environment_and_have_no_unused_settings(experiment: str) -> None:
     config = compose([f"experiment={experiment}"])
     spec = make_spec(config.env)
     facts = {
@@ -87,7 +87,7 @@ def test_recipes_fit_their_environment_and_set_nothing_in_vain(experiment: str) 
     assert warnings(config, **facts) == []
 
 
-def test_an_environment_brings_what_suits_it() -> None:
+def test_environment_selects_options_of_other_groups() -> None:
     atari = compose(["env=atari", "env.game=pong"])
     assert (atari.network.kind, atari.network.downsample) == ("resnet", 16)
     assert (atari.targets.discount, atari.replay.prioritized) == (0.997, True)
@@ -114,7 +114,7 @@ def test_free_form_settings_need_no_plus() -> None:
 
 
 def _zeros() -> dict[str, int | float | bool]:
-    """0, 0.0 or False for every setting that may have it and can be set under the defaults."""
+    """Returns 0, 0.0 or False for every setting that accepts it with the default config."""
     zeros: dict[str, int | float | bool] = {}
     settings = {
         f"{section.name}.{field.name}": (typing.get_type_hints(section.type)[field.name], field)
@@ -133,7 +133,7 @@ def _zeros() -> dict[str, int | float | bool]:
             and limits.holds(0)
         ):
             zeros[name] = 0
-    # 0 contradicts other settings here: a range of values, the weight's projection
+    # 0 conflicts with other settings here: the value range, or the consistency weight.
     for name in ("search.value_min", "search.value_max"):
         zeros.pop(name)
     return zeros
@@ -151,14 +151,14 @@ def test_zero_and_false_are_honoured_for_every_setting() -> None:
     ("setting", "advice"),
     [("learner.num_steps=1,2", "use key="), ("learner.num_steps=range(1,3)", "--multirun")],
 )
-def test_a_sweep_is_refused_with_advice(setting: str, advice: str) -> None:
+def test_sweep_is_rejected_with_advice(setting: str, advice: str) -> None:
     with pytest.raises(ValueError, match=advice):
         compose([setting])
 
 
-def test_what_is_composed_again_is_as_it_was() -> None:
+def test_composed_configs_share_no_state() -> None:
     first = compose(["experiment=hex", "env.parameters.board_size=4", "learner.num_steps=700"])
-    first.env.parameters["board_size"] = 3  # the caller's own
+    first.env.parameters["board_size"] = 3  # must not affect the cache
     again = compose(["experiment=hex"])
     assert again.env.parameters != first.env.parameters
     assert again == compose(["experiment=hex"])
@@ -170,13 +170,13 @@ def test_null_unsets_an_optional_setting() -> None:
 
 
 def test_names_of_options_and_settings_are_frozen() -> None:
-    """Users' scripts hold these names: a change here belongs into the changelog."""
+    """Users' scripts depend on these names, so a change must go into the changelog."""
     options = [f"{group}={option}" for group, names in GROUPS.items() for option in names]
     names = sorted(set(setting_names(Config)) - set(GROUPS))
     assert [*options, *names] == FROZEN.read_text(encoding="utf-8").split()
 
 
-def test_own_folder_beside_ours(tmp_path: Path) -> None:
+def test_custom_config_directory_extends_the_builtin_one(tmp_path: Path) -> None:
     from hydra import compose as hydra_compose
     from hydra import initialize_config_dir
 
@@ -192,7 +192,7 @@ def test_own_folder_beside_ours(tmp_path: Path) -> None:
     assert (composed.learner.num_steps, composed.search.num_simulations) == (7, 16)
 
 
-def test_yaml_files_quote_what_yaml_would_take_for_something_else() -> None:
+def test_yaml_files_quote_ambiguous_scalars() -> None:
     """`on`, `off`, `yes` and `no` are booleans to YAML, `010` is 8."""
     for path in Path(config_dir()).rglob("*.yaml"):
         for line in path.read_text(encoding="utf-8").splitlines():

@@ -1,4 +1,4 @@
-"""Settings without effect are told, and those with effect are not."""
+"""Warnings about settings that have no effect or are probably mistakes."""
 
 from typing import Any
 
@@ -49,10 +49,10 @@ def test_the_defaults_warn_of_nothing() -> None:
         ({"learner": {"commitment_loss_weight": 1.0}}, "network.num_chance_codes is 0"),
         (
             {"search": {"cuda_graph": False}, "network": {"num_chance_codes": 8}},
-            "a step of a network with chance codes is not captured",
+            "networks with chance codes do not use CUDA graphs",
         ),
         ({"reanalyze": {"max_target_age": 7}}, "reanalyze.fresh_fraction is 0"),
-        ({"targets": {"correction": "vtrace"}}, "without reanalyze and random moves"),
+        ({"targets": {"correction": "vtrace"}}, "without reanalyze or random actions"),
         ({"gatekeeping": {"threshold": 0.6}}, "gatekeeping.interval is 0"),
         ({"gatekeeping": {"num_simulations": 8}}, "gatekeeping.interval is 0"),
         (
@@ -66,7 +66,7 @@ def test_the_defaults_warn_of_nothing() -> None:
         ),
         (
             {"evaluation": {"noise": 0.5, "stop_early": True}, "search": {"kind": "puct"}},
-            "evaluation.noise draws moves from the visits of whole searches",
+            "evaluation.noise samples moves from the visit counts of complete searches",
         ),
         ({"selfplay": {"opening_fraction": 0.5}}, "selfplay.max_opening_moves is 0"),
         ({"selfplay": {"max_opening_moves": 5}}, "selfplay.opening_fraction is 0"),
@@ -76,7 +76,7 @@ def test_the_defaults_warn_of_nothing() -> None:
         ({"logger": {"wandb_project": "mine"}}, "logger.wandb is false"),
     ],
 )
-def test_idle_settings(change: dict[str, dict[str, Any]], reason: str) -> None:
+def test_unused_setting_produces_a_warning(change: dict[str, dict[str, Any]], reason: str) -> None:
     section, values = next(iter(change.items()))
     name, value = list(values.items())[-1]
     (warning,) = warnings(make_config(**change))
@@ -84,7 +84,7 @@ def test_idle_settings(change: dict[str, dict[str, Any]], reason: str) -> None:
 
 
 @pytest.mark.parametrize("mixes", [{"epsilon": 0.4}, {"exploration": 0.1}])
-def test_corrections_are_for_random_moves_too(mixes: dict[str, float]) -> None:
+def test_correction_has_an_effect_with_random_actions(mixes: dict[str, float]) -> None:
     assert warnings(make_config(targets={"correction": "vtrace"}, selfplay=mixes)) == []
 
 
@@ -98,7 +98,7 @@ def test_games_are_staggered_only_over_a_known_length() -> None:
     assert warnings(config) == []
 
 
-def test_a_fleet_has_ways_of_its_own_to_share_work_and_weights_out() -> None:
+def test_ray_runtime_ignores_max_share_and_weights_interval() -> None:
     config = make_config(
         selfplay={"weights_interval": 5}, reanalyze={"fresh_fraction": 0.1, "max_share": 0.5}
     )
@@ -136,7 +136,11 @@ def test_a_fleet_has_ways_of_its_own_to_share_work_and_weights_out() -> None:
         ({"evaluation": {"opponents": []}}, {"num_players": 2}, ["evaluation=board"]),
         ({"evaluation": {"opponents": [], "games": 0}}, {"num_players": 2}, []),
         ({"learner": {"batch_size": 4_096}}, {}, ["replay.min_size=2000", "more than once"]),
-        ({"gatekeeping": {"interval": 20_000}}, {}, ["learner.num_steps=10000", "never judged"]),
+        (
+            {"gatekeeping": {"interval": 20_000}},
+            {},
+            ["learner.num_steps=10000", "no match is ever played"],
+        ),
         ({"gatekeeping": {"interval": 10_000}}, {}, []),
         ({"targets": {"td_steps": 1_000}}, {"num_players": 2}, ["segment_length=200", "1005"]),
         ({"targets": {"td_steps": 1_000}}, {"num_players": 2, "max_episode_steps": 42}, []),
@@ -144,7 +148,9 @@ def test_a_fleet_has_ways_of_its_own_to_share_work_and_weights_out() -> None:
         ({"learner": {"turn_loss_weight": 0.5}}, {"turn_order": "repeated"}, []),
     ],
 )
-def test_slips(change: dict[str, dict[str, Any]], facts: dict[str, Any], words: list[str]) -> None:
+def test_likely_mistakes_produce_a_warning(
+    change: dict[str, dict[str, Any]], facts: dict[str, Any], words: list[str]
+) -> None:
     found = warnings(make_config(**change), **facts)
     assert len(found) == bool(words), found
     assert all(word in found[0] for word in words), found

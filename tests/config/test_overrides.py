@@ -1,4 +1,4 @@
-"""Commands as people type them: brought to hydra's form, or answered with what to type."""
+"""Overrides are translated for Hydra, or rejected with a suggestion."""
 
 from pathlib import Path
 
@@ -9,7 +9,7 @@ from muzero.config.compose import compose
 from muzero.config.overrides import atari_setting, options_first, with_recipe
 
 
-def test_settings_may_stand_on_both_sides_of_an_option() -> None:
+def test_settings_may_surround_an_option() -> None:
     typed = "experiment=tictactoe --cfg job -m seed=1,2 -cd conf"
     assert options_first(typed.split()) == (
         ["--cfg", "job", "-m", "-cd", "conf", "experiment=tictactoe", "seed=1,2"]
@@ -17,7 +17,7 @@ def test_settings_may_stand_on_both_sides_of_an_option() -> None:
     assert options_first(["--info", "seed=1"]) == ["--info", "seed=1"]  # its value may be left out
 
 
-def test_a_command_that_names_no_game_trains_the_recipe() -> None:
+def test_default_recipe_is_used_without_an_environment() -> None:
     assert with_recipe(["seed=1"]) == ["experiment=tictactoe", "seed=1"]
     for named in ("env=hex", "env.game=hex", "env.id=X-v0", "experiment=hex", "resume=x"):
         assert with_recipe([named]) == [named]
@@ -30,19 +30,23 @@ def test_the_adapter_may_be_left_out() -> None:
 
 
 @pytest.mark.parametrize(
-    ("typed", "told"),
+    ("typed", "message"),
     [
         ("env=breakthrough", "env=open_spiel env.game=breakthrough"),
         ("env=ALE/SpaceInvaders-v5", "env=atari env.game=space_invaders"),
         ("env=my_games:Key-v0", "env=gym env.id=my_games:Key-v0"),
         ("env=tic_tac_toe", r"did you mean env=tictactoe\?"),
         ("experiment=conect_four", r"did you mean experiment=connect_four\?"),
-        ("experiment=go", "the game alone is env=go, and there are recipes for 2048, "),
+        (
+            "experiment=go",
+            "the environment without a recipe is env=go, and there are recipes for 2048, ",
+        ),
         ("network=big", "there are custom, efficientzero, mlp, "),
         ("hex", "'hex' is neither a choice nor a setting; write experiment=hex"),
         (
             "my_games:Nim-v0",
-            "'my_games:Nim-v0' is neither a choice nor a setting; write env=gym env.id=my_games:Nim-v0",
+            "'my_games:Nim-v0' is neither a choice nor a setting; write env=gym "
+            "env.id=my_games:Nim-v0",
         ),
         (
             "learner.num_steps",
@@ -55,12 +59,12 @@ def test_the_adapter_may_be_left_out() -> None:
         ("env.return_bounds=1", r"env.return_bounds=1: it must be a list, such as \[0,1\]"),
     ],
 )
-def test_what_there_is_not_is_answered_with_what_to_type(typed: str, told: str) -> None:
-    with pytest.raises(ValueError, match=told):
+def test_invalid_override_gets_a_suggestion(typed: str, message: str) -> None:
+    with pytest.raises(ValueError, match=message):
         prepare_arguments(["seed=1", typed])
 
 
-def test_a_run_alone_is_answered_with_how_to_go_on(tmp_path: Path, monkeypatch) -> None:
+def test_bare_run_directory_suggests_resume(tmp_path: Path, monkeypatch) -> None:
     (tmp_path / "runs" / "a").mkdir(parents=True)
     monkeypatch.chdir(tmp_path)
     with pytest.raises(ValueError, match="write experiment=tictactoe or seed=1"):
@@ -70,12 +74,12 @@ def test_a_run_alone_is_answered_with_how_to_go_on(tmp_path: Path, monkeypatch) 
         prepare_arguments(["runs/a"])
 
 
-def test_choices_of_the_users_own_folders_are_left_to_hydra() -> None:
+def test_options_from_custom_directories_are_left_to_hydra() -> None:
     typed = ["-cd", "my_conf", "experiment=mine"]
     assert prepare_arguments(typed) == typed
     assert prepare_arguments(["experiment=null"]) == ["experiment=null"]
 
 
-def test_games_of_atari_have_two_names() -> None:
+def test_atari_ids_are_translated_to_settings() -> None:
     assert atari_setting("ale_py:ALE/Pong-v5") == "env=atari env.game=pong"
     assert atari_setting("CartPole-v1") is None

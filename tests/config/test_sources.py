@@ -1,4 +1,4 @@
-"""Experiments and saved configs as people's editors leave them."""
+"""Experiments and saved configs load in the encodings and layouts that editors produce."""
 
 import codecs
 
@@ -33,7 +33,7 @@ def composed(folder, content):
 
 
 @pytest.mark.parametrize("name", SAVED_AS)
-def test_experiments_are_read_like_plain_ones(tmp_path, name):
+def test_experiment_loads_in_any_encoding(tmp_path, name):
     assert composed(tmp_path, SAVED_AS[name]) == {"learner": {"num_steps": 1234}}
 
 
@@ -46,22 +46,22 @@ def test_experiments_are_read_like_plain_ones(tmp_path, name):
         (b"- 1\n- 2\n", r"mine\.yaml must hold settings"),
     ],
 )
-def test_what_cannot_be_read_is_told_with_its_place(tmp_path, content, words):
+def test_unreadable_file_is_reported_with_its_line(tmp_path, content, words):
     with pytest.raises(HydraException, match=words):
         composed(tmp_path, content)
     with pytest.raises(ValueError, match=words):
         read_yaml(tmp_path / "experiment" / "mine.yaml")
 
 
-def test_a_runs_config_is_read_in_the_same_way(tmp_path):
+def test_saved_config_loads_in_any_encoding(tmp_path):
     path = save_config(compose(["seed=7"]), tmp_path)
     path.write_bytes(("\ufeff---\n" + path.read_text()).replace("\n", "\r\n").encode())
     assert path.name == CONFIG_FILE
     assert load_config(tmp_path).seed == 7
 
 
-def test_optuna_seeks_the_highest_result():
-    # As the plugin's own default is.
+def test_optuna_maximizes_the_objective():
+    # The plugin's default.
     node = {"_target_": "optuna", "direction": "minimize", "n_trials": 20}
     ConfigStore.instance().store(group="hydra/sweeper", name="optuna", node=node)
     try:
@@ -76,7 +76,7 @@ def test_optuna_seeks_the_highest_result():
     assert (read.direction, read.n_trials, told.direction) == ("maximize", 20, "minimize")
 
 
-def test_a_file_that_is_read_again_is_as_it_stands(tmp_path):
+def test_modified_file_is_not_read_from_the_cache(tmp_path):
     path = tmp_path / "some.yaml"
     path.write_text("learner: {num_steps: 1}")
     read_yaml(path).learner.num_steps = 5

@@ -14,7 +14,7 @@ RECIPES = ["experiment=tictactoe", "experiment=cartpole", "experiment=pong"]
 
 
 @pytest.mark.parametrize("recipe", RECIPES)
-def test_saved_config_comes_back(recipe: str, tmp_path: Path) -> None:
+def test_saved_config_round_trips(recipe: str, tmp_path: Path) -> None:
     config = compose([recipe, "seed=3"])
     save_config(config, tmp_path / "run")
     loaded = load_config(tmp_path / "run")
@@ -60,7 +60,7 @@ def run(tmp_path: Path, saved: str) -> Path:
 
 
 @pytest.mark.parametrize("name", ["moved", "${HOME}"])
-def test_a_moved_run_knows_its_new_place(run: Path, name: str) -> None:
+def test_moved_run_uses_its_new_directory(run: Path, name: str) -> None:
     moved = run.rename(run.with_name(name))
     assert load_config(moved).run_dir == str(moved)
     assert compose(run_dir=str(moved)).run_dir == str(moved)
@@ -100,13 +100,13 @@ def test_single_settings_change(run: Path) -> None:
         ("learner.num_steps", "cannot be read"),
     ],
 )
-def test_other_changes_are_refused(run: Path, override: str, message: str) -> None:
+def test_changes_to_fixed_settings_are_rejected(run: Path, override: str, message: str) -> None:
     with pytest.raises(ValueError, match=message):
         load_config(run, [override])
 
 
-def test_what_is_no_run_is_told(tmp_path: Path) -> None:
-    with pytest.raises(ValueError, match="is no run folder: it has no config"):
+def test_directory_without_a_config_is_rejected(tmp_path: Path) -> None:
+    with pytest.raises(ValueError, match="is not a run directory: it has no config"):
         load_config(tmp_path / "nowhere")
 
 
@@ -129,7 +129,7 @@ def test_a_config_of_another_version_names_the_setting(run: Path) -> None:
         load_config(run)
 
 
-def test_runs_of_own_environments_from_before_keep_what_they_see(tmp_path: Path) -> None:
+def test_older_gym_runs_keep_their_preprocessing(tmp_path: Path) -> None:
     path = save_config(compose(["env=gym", "env.id=CartPole-v1"]), tmp_path)
     assert load_config(tmp_path).env.preprocessing == "space"
     text = path.read_text(encoding="utf-8")
@@ -137,13 +137,13 @@ def test_runs_of_own_environments_from_before_keep_what_they_see(tmp_path: Path)
     assert load_config(tmp_path).env.preprocessing == "dtype"
 
 
-def test_how_an_environment_is_run_may_change_though_its_game_may_not(tmp_path: Path) -> None:
+def test_env_execution_settings_may_change_on_resume(tmp_path: Path) -> None:
     save_config(compose(["env=gym", "env.id=CartPole-v1"]), tmp_path)
     env = load_config(tmp_path, ["env.max_restarts=3", "env.vectorization=async"]).env
     assert (env.max_restarts, env.vectorization) == (3, "async")
 
 
-def test_missing_game_is_told_by_name() -> None:
+def test_missing_game_is_named_in_the_error() -> None:
     with pytest.raises(
         ValueError, match=r"^env\.game has no value; give one with env\.game=\.\.\.$"
     ):
@@ -169,7 +169,7 @@ def test_folder_name_survives_a_missing_value() -> None:
     assert folder_name("env.name", _root_=root) == "unnamed"
 
 
-def test_first() -> None:
+def test_first_resolver_returns_the_first_set_value() -> None:
     assert first(None, "", "b", "c") == "b"
     assert first(0, 1) == 0
     assert first(None) is None

@@ -59,7 +59,7 @@ def test_known_arguments_pass(argument: str) -> None:
     assert explain_unknown([argument], groups=config_groups()) is None
 
 
-def test_hopeless_names_list_what_there_is() -> None:
+def test_name_without_a_close_match_lists_the_settings() -> None:
     message = explain_unknown(["targets.zzz=1"])
     assert message == (
         "no setting named 'targets.zzz'; the section targets has bootstrap, correction, discount, "

@@ -1,4 +1,4 @@
-"""Supports that the settings leave open fit the environment."""
+"""Unset supports are fitted to the environment's returns."""
 
 import math
 
@@ -16,7 +16,7 @@ def test_transform_and_its_inverse(value: float) -> None:
 
 
 def test_transform_against_the_paper() -> None:
-    """MuZero, appendix F, in its own words: sign(x)(sqrt(|x|+1)-1+eps x)."""
+    """The formula of MuZero, appendix F: sign(x)(sqrt(|x|+1)-1+eps x)."""
     assert transform(500.0) == pytest.approx(math.sqrt(501) - 1 + 0.5)
     assert transform(-3.0) == pytest.approx(-(math.sqrt(4) - 1 + 0.003))
 
@@ -36,7 +36,7 @@ def test_transform_against_the_paper() -> None:
         ((-math.inf, 1.0), (300.0, 601, True)),
     ],
 )
-def test_what_is_open_fits_the_returns(
+def test_unset_supports_fit_the_returns(
     bounds: tuple[float, float] | None, expected: tuple[float, int, bool]
 ) -> None:
     assert fit_supports(MLPConfig(), bounds) == (expected, expected)
@@ -50,7 +50,7 @@ def test_the_fitted_support_reaches_every_return(furthest: float, squashed: bool
     assert 3 <= value.size <= 601
 
 
-def test_what_is_set_wins() -> None:
+def test_explicit_settings_override_the_fit() -> None:
     network = MLPConfig(value_support_max=5.0, reward_support_size=9, support_transform=False)
     assert fit_supports(network, (0.0, 500.0)) == ((5.0, 11, False), (500.0, 9, False))
     assert fit_supports(MLPConfig(support_transform=True), (-1.0, 1.0))[0] == (1.0, 3, True)

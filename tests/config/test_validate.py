@@ -1,4 +1,4 @@
-"""What cannot work is refused with the setting, its value, what is allowed and a way out; all of it at once."""
+"""Invalid configs are rejected with the setting, its value and a fix, all problems at once."""
 
 import math
 import typing
@@ -20,7 +20,7 @@ from muzero.config.validate import check, problems
 
 
 def make_config(**sections: dict[str, Any]) -> Config:
-    """The schema's values for tic-tac-toe with an MLP, changed by `section={setting: value}`."""
+    """Returns the defaults for tic-tac-toe with an MLP, changed by `section={setting: value}`."""
     config = Config(
         env=OpenSpielConfig(game="tic_tac_toe", name="tictactoe"),
         network=MLPConfig(
@@ -37,13 +37,13 @@ def make_config(**sections: dict[str, Any]) -> Config:
     return config
 
 
-def test_the_schema_itself_is_sound() -> None:
+def test_defaults_are_valid() -> None:
     assert problems(make_config()) == []
     check(make_config(), num_players=2, return_bounds=(-1.0, 1.0), max_episode_steps=9)
 
 
 def section_kinds(section: str) -> list[type]:
-    """The classes that a section may have; of the run itself for ""."""
+    """Returns the classes that a section may have; `Config` for the top level."""
     if not section:
         return [Config]
     return (
@@ -72,7 +72,7 @@ FREE_TEXT = {
     *("kind", "name", "game", "id", "device", "address", "num_workers"),
     *("opponents", "wandb_project", "run_dir", "resume", "folder", "player"),
 }
-"""Strings that have a form of their own, or none; `kind` is checked with the section's class."""
+"""Free-form strings. `kind` is checked against the section's class."""
 
 
 def name_of(setting: tuple[str, type, Any, Field[Any]]) -> str:
@@ -80,7 +80,7 @@ def name_of(setting: tuple[str, type, Any, Field[Any]]) -> str:
 
 
 def config_with(setting: tuple[str, type, Any, Field[Any]], value: Any) -> Config:
-    """Sound but for this setting."""
+    """Returns a valid config in which only this setting is changed."""
     config, (section, kind, _, field) = make_config(), setting
     if section in VARIANTS and type(getattr(config, section)) is not kind:
         setattr(config, section, kind(**({"name": "x"} if section == "env" else {})))
@@ -98,7 +98,7 @@ def test_every_number_has_a_range_and_every_string_its_choices() -> None:
     for setting in all_settings():
         _, _, hint, field = setting
         if typing.get_origin(hint) is dict:
-            continue  # the adapter knows what its game takes
+            continue  # validated by the environment adapter
         kinds = leaf_types(hint)
         assert bool(range_of(field)) == bool(kinds & {int, float}), name_of(setting)
         is_text = bool(choices_of(field)) or field.name in FREE_TEXT
@@ -123,7 +123,7 @@ def test_every_range_is_checked(outside: float) -> None:
         assert any(line.startswith(f"{name} is ") for line in found), name
 
 
-def test_two_views_of_a_picture_need_all_that_makes_them() -> None:
+def test_contrastive_loss_requires_shift_ema_and_projection() -> None:
     found = problems(make_config(learner={"contrastive_loss_weight": 2.0}))
     missing = ("learner.max_shift", "learner.average_decay", "network.projection_size")
     for line, name in zip(found, missing, strict=True):
@@ -222,7 +222,11 @@ Change = dict[str, dict[str, Any]]
         ({"gatekeeping": {"interval": 100, "threshold": 0.5}}, []),
         (
             {"selfplay": {"opening_fraction": 0.7, "fork_fraction": 0.4}},
-            ["selfplay.opening_fraction is 0.7", "selfplay.fork_fraction 0.4", "more than all"],
+            [
+                "selfplay.opening_fraction is 0.7",
+                "selfplay.fork_fraction 0.4",
+                "sum must be at most 1",
+            ],
         ),
         (
             {"selfplay": {"full_search_fraction": 0.25}},
@@ -321,7 +325,7 @@ def test_boards_are_not_shifted(settings: dict[str, float]) -> None:
     assert f"learner.{name} is {value}" in problem and "set both to 0" in problem
 
 
-def test_a_kind_has_to_fit_its_section() -> None:
+def test_kind_must_match_the_section_class() -> None:
     config = make_config(env={"kind": "gym"}, network={"kind": "resnet"})
     assert problems(config) == [
         "env.kind is 'gym', but the section is a OpenSpielConfig; choose env=...",
@@ -376,13 +380,13 @@ def test_the_rules_need_a_game_of_openspiel_and_no_reanalyze() -> None:
         assert problem.endswith("set search.dynamics to learned")
 
 
-def test_capacity_knows_how_long_episodes_are() -> None:
+def test_capacity_check_uses_the_episode_length() -> None:
     config = make_config(replay={"min_size": 10, "capacity": 20}, targets={"td_steps": 1_000})
     assert problems(config, Facts(max_episode_steps=9)) == []
     assert len(problems(config)) == 1
 
 
-def test_all_problems_are_told_together() -> None:
+def test_all_problems_are_reported_together() -> None:
     config = make_config(
         learner={"batch_size": 0}, search={"kind": "x"}, replay={"min_size": 9, "capacity": 8}
     )
@@ -421,7 +425,7 @@ def test_other_environments_pass(make_env: Callable[..., Any]) -> None:
         ({"max_workers": 8, "address": "auto", "num_workers": "4"}, "runtime.num_workers is 4"),
     ],
 )
-def test_a_fleet_that_cannot_work_is_refused(change: dict[str, Any], named: str) -> None:
+def test_invalid_ray_settings_are_rejected(change: dict[str, Any], named: str) -> None:
     config = make_config()
     config.runtime = RayRuntimeConfig(**change)
     (problem,) = problems(config)
@@ -438,7 +442,7 @@ def test_a_fleet_that_cannot_work_is_refused(change: dict[str, Any], named: str)
         ("selfplay", {"num_games": 1}, "selfplay.num_games is 1"),
     ],
 )
-def test_what_central_inference_cannot_serve_is_refused(
+def test_central_inference_rejects_unsupported_features(
     section: str, change: dict[str, Any], named: str
 ) -> None:
     config = make_config(**{section: change})
@@ -467,26 +471,24 @@ def test_gatekeeping_needs_a_match_in_either_runtime() -> None:
 
 
 @pytest.mark.parametrize(
-    ("change", "way_out"),
+    ("change", "fix"),
     [
         ({"search": {"pipelined": True}}, "set pipelined to false"),
         ({"selfplay": {"reuse_subtree": True}}, "set reuse_subtree to false"),
         ({"network": {"num_chance_codes": 32}}, "set num_chance_codes to 0"),
     ],
 )
-def test_what_does_not_go_with_sampled_actions_is_refused(
-    change: dict[str, Any], way_out: str
-) -> None:
+def test_sampled_actions_reject_unsupported_features(change: dict[str, Any], fix: str) -> None:
     config = make_config(**change)
     assert problems(config) == []
     (problem,) = problems(config, Facts(has_action_rows=True))
-    assert "rows of numbers" in problem and problem.endswith(way_out)
+    assert "continuous or multi-discrete" in problem and problem.endswith(fix)
     config.search.num_sampled_actions = 20
     (problem,) = problems(config)
-    assert problem.endswith(f"{way_out}, or num_sampled_actions to null")
+    assert problem.endswith(f"{fix}, or num_sampled_actions to null")
 
 
-def test_rows_of_numbers_have_no_random_openings_and_no_central_inference() -> None:
+def test_continuous_actions_reject_openings_and_central_inference() -> None:
     config = make_config(selfplay={"opening_fraction": 0.5, "max_opening_moves": 3})
     config.runtime = RayRuntimeConfig(inference="central")
     assert problems(config) == []

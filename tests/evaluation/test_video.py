@@ -77,7 +77,7 @@ def test_unsupported_formats_and_board_games_are_rejected() -> None:
 
 def test_video_with_positions_is_rejected() -> None:
     arguments = EvaluateArguments(run="builtin:connect_four", positions="builtin", video="a.gif")
-    with pytest.raises(ValueError, match="video: without a meaning with positions"):
+    with pytest.raises(ValueError, match="video: not supported with positions"):
         evaluate(arguments, [])
 
 

@@ -9,9 +9,9 @@ import atexit, gc, sys, weakref
 atexit.register(lambda: print("frozen", gc.get_freeze_count() > 10_000))  # runs last
 before = gc.get_threshold()
 import muzero
-from muzero.cli.command import answered
+from muzero.cli.command import reporting_errors
 print("changed by import", gc.get_threshold() != before)
-with answered():
+with reporting_errors():
     print("changed by command", gc.get_threshold() != before)
 
 class Circle: ...

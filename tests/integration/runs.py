@@ -1,4 +1,4 @@
-"""Small runs that tests of the commands look at, and what `muzero-evaluate` says of them, all in the test's own process."""
+"""Trains and evaluates small runs in the test's process."""
 
 import json
 from pathlib import Path
@@ -13,7 +13,7 @@ from tests.runtime.runs import make_run
 
 
 def train(folder: Path, recipe: str, *settings: str, stop_after: int | None = None) -> Path:
-    """A run of a recipe, its smoke profile changed by `settings`; one that is there already goes on."""
+    """Trains a recipe with the smoke profile and `settings`, or resumes an existing run."""
     is_new = not folder.exists()
     runtime = make_run(folder, recipe, *settings)
     if is_new:

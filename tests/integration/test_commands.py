@@ -12,7 +12,7 @@ import pytest
 
 from tests.typed import Printed, type_command
 
-# Without a process beside this one, which would take seconds to start.
+# No second process, which would take seconds to start.
 SMOKE = ("debug=smoke", "logger.tensorboard=false", "runtime.overlap=false")
 
 
@@ -35,7 +35,7 @@ def inspect(run: Path, *arguments: str, status: int = 0) -> Printed:
     return type_command("muzero-inspect", f"run={run}", *arguments, folder=run, status=status)
 
 
-def test_a_run_folder_holds_what_the_design_says(trained):
+def test_run_directory_has_the_documented_files(trained):
     names = {path.name for path in trained.iterdir()}
     assert {"config.yaml", "train.log", "metrics.jsonl", "checkpoints", "evaluation"} <= names
 
@@ -56,8 +56,8 @@ def test_evaluating_twice_prints_the_same(trained):
     assert first == second
 
 
-def test_baselines_tell_what_is_due_to_the_search(trained):
-    """Row 100: search on an untrained network already plays, so it stands beside the trained one."""
+def test_baselines_separate_network_and_search(trained):
+    """Search plays well even with an untrained network, so that baseline is reported too."""
     asked = ("opponent=random", "games=40")
     printed = evaluate(trained, *asked, "simulations=50", "baselines=true")
     baselines = printed.result["baselines"]
@@ -74,7 +74,7 @@ def test_another_run_as_opponent(trained):
 
 
 def test_inspect_shows_checkpoints_games_and_a_tree(trained):
-    assert "checkpoint 20: sound" in inspect(trained).out
+    assert "checkpoint 20: intact" in inspect(trained).out
     games = inspect(trained, "show=games").out
     assert "won" in games or "lost" in games
     assert "player 0" in inspect(trained, "show=game").out
@@ -82,20 +82,20 @@ def test_inspect_shows_checkpoints_games_and_a_tree(trained):
     assert json.loads(inspect(trained, "show=tree", "format=json").out)
 
 
-def test_a_step_without_checkpoint_is_refused_with_those_there_are(trained):
-    refusal = evaluate(trained, "step=7", status=2).err
-    assert "no checkpoint of learner step 7; it has [" in refusal
+def test_missing_step_is_rejected_with_the_available_steps(trained):
+    error = evaluate(trained, "step=7", status=2).err
+    assert "no checkpoint of learner step 7; it has [" in error
 
 
-def test_a_damaged_step_is_refused_with_those_there_are(trained, tmp_path):
+def test_damaged_step_is_rejected_with_the_available_steps(trained, tmp_path):
     run_dir = shutil.copytree(trained, tmp_path / "run")
     (damaged,) = run_dir.glob("checkpoints/step_00000020/acting.safetensors")
     damaged.write_bytes(damaged.read_bytes()[:-1])
-    refusal = evaluate(run_dir, "step=20", status=2).err
-    assert damaged.name in refusal and "there are checkpoints of [" in refusal
+    error = evaluate(run_dir, "step=20", status=2).err
+    assert damaged.name in error and "there are checkpoints of [" in error
 
 
-def test_an_exported_agent_plays_as_its_run_does_and_cannot_be_trained_on(trained, tmp_path):
+def test_exported_agent_plays_like_its_run_and_cannot_be_resumed(trained, tmp_path):
     agent = tmp_path / "agent"
     export = ("muzero-export", f"run={trained}", f"to={agent}")
     written = type_command(*export, folder=tmp_path).result
@@ -111,14 +111,14 @@ def test_an_exported_agent_plays_as_its_run_does_and_cannot_be_trained_on(traine
     assert theirs == ours
     assert "sound" in inspect(agent).out
     assert evaluate(agent, f"opponent={agent}", "games=4").result["games"] == 4
-    refusal = type_command("muzero-train", f"resume={agent}", folder=tmp_path, status=2)
-    assert "resume the run that it came from" in refusal.err
-    assert "is there already" in type_command(*export, folder=tmp_path, status=2).err
+    error = type_command("muzero-train", f"resume={agent}", folder=tmp_path, status=2)
+    assert "resume the original run" in error.err
+    assert "already exists" in type_command(*export, folder=tmp_path, status=2).err
 
 
-def test_inspect_refuses_an_illegal_move_by_name(trained):
-    refusal = inspect(trained, "show=tree", "moves=[4,4]", status=2).err
-    assert "action 4 (number 1) is not legal" in refusal
+def test_inspect_rejects_an_illegal_move(trained):
+    error = inspect(trained, "show=tree", "moves=[4,4]", status=2).err
+    assert "action 4 (number 1) is not legal" in error
 
 
 def test_three_lines_of_python_load_an_agent(trained):
@@ -134,7 +134,7 @@ def test_three_lines_of_python_load_an_agent(trained):
 
 
 def wait_for_checkpoints(folder: Path, count: int) -> list[Path]:
-    """The run's checkpoint folders, once there are so many."""
+    """Waits until the run has `count` checkpoints and returns their directories."""
     deadline = time.monotonic() + 120
     while time.monotonic() < deadline:
         found = sorted(folder.glob("runs/*/*/checkpoints/step_????????"))
@@ -146,7 +146,7 @@ def wait_for_checkpoints(folder: Path, count: int) -> list[Path]:
 
 @pytest.fixture
 def long_run(tmp_path):
-    """The process of a run without an end, which has just saved its second checkpoint."""
+    """Starts an endless run and returns its process after the second checkpoint."""
     settings = (*SMOKE, "learner.num_steps=100000", "evaluation.interval=0")
     command = (sys.executable, "-m", "muzero.train", "experiment=tictactoe", *settings)
     with subprocess.Popen(
@@ -173,7 +173,7 @@ def test_a_signal_saves_and_exits_cleanly(tmp_path, long_run):
     assert newest.name == f"step_{result['learner_step']:08d}"
 
 
-def test_a_killed_run_goes_on_from_its_last_checkpoint(tmp_path, long_run):
+def test_killed_run_resumes_from_its_last_checkpoint(tmp_path, long_run):
     long_run.kill()
     long_run.communicate(timeout=60)
     newest = wait_for_checkpoints(tmp_path, 2)[-1]
@@ -202,7 +202,7 @@ def test_a_damaged_newest_checkpoint_is_named_and_the_one_before_is_used(trained
     assert printed.result["learner_step"] == 25
 
 
-def test_resume_refuses_another_game_and_a_folder_without_a_run(tmp_path, trained):
+def test_resume_rejects_another_game_and_a_missing_run(tmp_path, trained):
     for arguments, word in (
         ((f"resume={trained}", "env=connect_four"), "env"),
         (("resume=nowhere",), "nowhere"),
@@ -216,8 +216,8 @@ def test_cuda_without_cuda_is_an_error(tmp_path):
     if torch.cuda.is_available():
         pytest.skip("this machine has CUDA")
     settings = ("experiment=tictactoe", *SMOKE, "runtime.device=cuda")
-    refusal = type_command("muzero-train", *settings, folder=tmp_path, status=2).err
-    assert "runtime.device=cuda" in refusal
+    error = type_command("muzero-train", *settings, folder=tmp_path, status=2).err
+    assert "runtime.device=cuda" in error
 
 
 SMALL_PICTURES = ("env.screen_size=32", "network.num_channels=4", "network.num_blocks=1")

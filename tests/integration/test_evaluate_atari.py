@@ -40,16 +40,16 @@ def runs(tmp_path_factory: pytest.TempPathFactory) -> list[str]:
     return folders
 
 
-def told(monkeypatch, capsys, *arguments: str) -> tuple[str, dict]:
+def run_command(monkeypatch, capsys, *arguments: str) -> tuple[str, dict]:
     monkeypatch.setattr(sys, "argv", ["muzero-evaluate", *arguments])
     command.main()
     *lines, last = capsys.readouterr().out.splitlines()
     return "\n".join(lines), json.loads(last)
 
 
-def test_scores_are_told_kept_and_drawn(runs, tmp_path: Path, monkeypatch, capsys) -> None:
+def test_scores_are_printed_cached_and_plotted(runs, tmp_path: Path, monkeypatch, capsys) -> None:
     asked = ("atari", f"runs=[{','.join(runs)}]", "games=2", f"to={tmp_path}", "resamples=50")
-    text, final = told(monkeypatch, capsys, *asked)
+    text, final = run_command(monkeypatch, capsys, *asked)
     by_run = {Path(score["run"]).name: score for score in final["runs"]}
     assert set(by_run) == {"pong_0", "pong_1", "boxing_2"}
     boxing = human_normalised("boxing", by_run["boxing_2"]["score"])
@@ -64,25 +64,27 @@ def test_scores_are_told_kept_and_drawn(runs, tmp_path: Path, monkeypatch, capsy
         raise AssertionError("played again")
 
     monkeypatch.setattr("muzero.runtime.periodic_evaluation.evaluator.RunEvaluator.evaluate", never)
-    _, again = told(monkeypatch, capsys, *asked)
+    _, again = run_command(monkeypatch, capsys, *asked)
     assert again["runs"] == final["runs"]
 
 
-def test_an_episode_is_filmed(runs, tmp_path: Path, monkeypatch, capsys) -> None:
+def test_episode_is_recorded_as_a_video(runs, tmp_path: Path, monkeypatch, capsys) -> None:
     path = tmp_path / "boxing.gif"
-    _, final = told(monkeypatch, capsys, f"run={runs[2]}", f"video={path}")
+    _, final = run_command(monkeypatch, capsys, f"run={runs[2]}", f"video={path}")
     assert final["steps"] == 20 and path.stat().st_size > 1_000
 
 
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (("runs=[builtin:connect_four]",), "is no game of Atari"),
+        (("runs=[builtin:connect_four]",), "is not an Atari game"),
         (("runs=[]",), "at least one run"),
-        (("runs=[nowhere]",), "nowhere is no run folder"),
+        (("runs=[nowhere]",), "nowhere is not a run directory"),
     ],
 )
-def test_mistakes_are_named(arguments, message, tmp_path: Path, monkeypatch, capsys) -> None:
+def test_invalid_arguments_are_rejected(
+    arguments, message, tmp_path: Path, monkeypatch, capsys
+) -> None:
     monkeypatch.setattr(sys, "argv", ["muzero-evaluate", "atari", *arguments, f"to={tmp_path}"])
     with pytest.raises(SystemExit) as stopped:
         command.main()

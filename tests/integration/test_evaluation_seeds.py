@@ -1,4 +1,4 @@
-"""What an evaluation's number rests on: games that differ, and seeds that picked nothing (peers, rows 96 and 99)."""
+"""Evaluations count only distinct games, and the best checkpoint is evaluated on new seeds."""
 
 import logging
 from pathlib import Path
@@ -37,8 +37,8 @@ def openings(folder: Path) -> list[tuple]:
     return [(record.setup.seed, record.setup.opening) for record in read_records(file)]
 
 
-def best_by_the_rows(run_dir: Path) -> int:
-    """The first of the best evaluations, as the metrics tell them."""
+def best_in_metrics(run_dir: Path) -> int:
+    """Returns the first step with the best evaluation in the metrics."""
     scores = {row["learner_step"]: objective(row) for row in read_rows(run_dir / "metrics.jsonl")}
     evaluated = {step: score for step, score in scores.items() if score is not None}
     return max(evaluated, key=lambda step: (evaluated[step], -step))
@@ -50,7 +50,7 @@ def test_training_marks_the_best_of_its_evaluations_and_keeps_it(run_dir):
         len([row for row in read_rows(run_dir / "metrics.jsonl") if objective(row) is not None])
         == 6
     )
-    assert manager.best_step == best_by_the_rows(run_dir)
+    assert manager.best_step == best_in_metrics(run_dir)
     assert open_checkpoint(run_dir, best=True).step == manager.best_step
 
 
@@ -58,7 +58,7 @@ def test_a_resumed_run_remembers_the_best(tmp_path, run_dir):
     stopped = runs.train(tmp_path / "run", *GAME, *EVALUATED, stop_after=10)
     runs.train(stopped, *GAME, *EVALUATED)
     manager = CheckpointManager(stopped / "checkpoints", owner=False)
-    assert manager.best_step == best_by_the_rows(stopped) == best_by_the_rows(run_dir)
+    assert manager.best_step == best_in_metrics(stopped) == best_in_metrics(run_dir)
 
 
 def test_a_run_that_was_never_evaluated_has_no_best(tmp_path, capsys):
@@ -71,13 +71,13 @@ def test_the_best_checkpoint_is_evaluated_on_seeds_that_did_not_pick_it(run_dir,
     step = CheckpointManager(run_dir / "checkpoints", owner=False).best_step
     result, printed = report(run_dir, capsys, "checkpoint=best")
     assert (result["checkpoint"], result["learner_step"], result["seeds"]) == ("best", step, [1])
-    assert "none of which training's evaluations have used" in printed
+    assert "which no evaluation during training has used" in printed
     in_training = openings(run_dir / "evaluation" / f"step_{step:08d}")
     fresh = openings(run_dir / "evaluation" / f"command_step_{step:08d}_seed_1")
     assert len(fresh) == len(in_training) == 12
     assert not {seed for seed, _ in fresh} & {seed for seed, _ in in_training}
     assert [opening for _, opening in fresh] != [opening for _, opening in in_training]
-    # Without being asked for others, a step is evaluated as training did it.
+    # By default a step is evaluated with the seed used during training.
     again, _ = report(run_dir, capsys, f"step={step}")
     assert again["seeds"] is None
     assert openings(run_dir / "evaluation" / f"command_step_{step:08d}") == in_training
@@ -107,7 +107,7 @@ def test_baselines_are_evaluated_with_the_same_seeds(run_dir, capsys):
     result, printed = report(run_dir, capsys, "seeds=[1,2]", "baselines=true")
     for one in result["baselines"].values():
         assert [each["seed"] for each in one["by_seed"]] == [1, 2]
-    assert "the network alone: seed 2: against random" in printed
+    assert "the network without search: seed 2: against random" in printed
 
 
 @pytest.mark.parametrize(
@@ -120,7 +120,7 @@ def test_baselines_are_evaluated_with_the_same_seeds(run_dir, capsys):
         (("checkpoint=best", "step=4"), "name two checkpoints"),
     ],
 )
-def test_slips_are_told(run_dir, capsys, arguments, words):
+def test_invalid_arguments_are_rejected(run_dir, capsys, arguments, words):
     with pytest.raises(ValueError, match=words):
         report(run_dir, capsys, *arguments)
 
@@ -129,7 +129,7 @@ FEW = ("evaluation.max_opening_moves=0", "evaluation.min_distinct_games=11")
 
 
 def test_the_command_fails_if_too_few_games_differ(run_dir, capsys):
-    """The network alone against itself: one game in each seat, however many are asked for."""
+    """Without search or openings, self-play has only one distinct game per side."""
     itself = ("simulations=0", f"opponent={run_dir}")
     result, _ = report(run_dir, capsys, *itself, FEW[0])
     assert (result["games"], result["games_played"]) == (2, 12)
@@ -140,11 +140,11 @@ def test_the_command_fails_if_too_few_games_differ(run_dir, capsys):
         "raise evaluation.max_opening_moves (now 0) or evaluation.games (now 12)",
     ):
         assert words in str(failure.value)
-    assert "2 different games (10 duplicates left out)" in capsys.readouterr().out
+    assert "2 distinct games (10 duplicates left out)" in capsys.readouterr().out
     report(run_dir, capsys, *itself, "evaluation.max_opening_moves=4", FEW[1])
 
 
-def test_training_warns_of_too_few_games_and_goes_on(tmp_path, caplog):
+def test_training_warns_of_too_few_distinct_games_and_continues(tmp_path, caplog):
     itself = runs.train(tmp_path / "rival", *GAME, "learner.num_steps=2", "evaluation.games=0")
     with caplog.at_level(logging.WARNING):
         run_dir = runs.train(

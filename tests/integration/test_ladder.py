@@ -73,7 +73,7 @@ def test_a_ladder_rates_checkpoints_and_fixed_players(run_dir, steps, capsys, mo
     assert not [p for p in (run_dir / "evaluation").rglob("*") if p.name.endswith(".tmp")]
 
 
-def test_without_matplotlib_the_csv_alone_is_written(run_dir, steps, capsys, monkeypatch):
+def test_only_the_csv_is_written_without_matplotlib(run_dir, steps, capsys, monkeypatch):
     monkeypatch.setattr("muzero.cli.evaluate.ladder.can_draw", lambda: False)
     arguments = (f"run={run_dir}", "games=4", "players=[random]", "checkpoints=2", "simulations=0")
     result, printed = ladder(capsys, monkeypatch, *arguments)
@@ -100,7 +100,7 @@ def test_damaged_checkpoints_are_left_out_by_name(run_dir, steps, capsys, monkey
     arguments = (f"run={run_dir}", "games=4", "players=[random]", "simulations=0")
     result, _ = ladder(capsys, monkeypatch, *arguments)
     assert [player["player"] for player in result["players"]] == [steps[0], steps[2], "random"]
-    assert "Left out a damaged checkpoint" in caplog.text and damaged.name in caplog.text
+    assert "Skipped a damaged checkpoint" in caplog.text and damaged.name in caplog.text
 
 
 @pytest.mark.parametrize(
@@ -114,17 +114,17 @@ def test_damaged_checkpoints_are_left_out_by_name(run_dir, steps, capsys, monkey
         (("games=0",), "games=0 must be at least 1"),
         (("checkpoints=0",), "checkpoints=0 must be at least 1"),
         (("playrs=[random]",), "playrs"),
-        (("checkpoints=1", "players=[]"), "nobody to play"),
+        (("checkpoints=1", "players=[]"), "a ladder needs two entrants"),
     ],
 )
-def test_slips_are_told(run_dir, capsys, monkeypatch, arguments, words):
+def test_invalid_arguments_are_rejected(run_dir, capsys, monkeypatch, arguments, words):
     with pytest.raises(SystemExit) as leaving:
         ladder(capsys, monkeypatch, f"run={run_dir}", "simulations=0", *arguments)
     assert leaving.value.code == 2
     assert words in "".join(capsys.readouterr())
 
 
-def test_help_is_the_ladders(capsys, monkeypatch):
+def test_help_describes_the_ladder_subcommand(capsys, monkeypatch):
     with pytest.raises(SystemExit) as leaving:
         ladder(capsys, monkeypatch, "--help")
     assert leaving.value.code == 0

@@ -41,7 +41,7 @@ def test_the_report_of_several_files(run_dir, files, capsys):
             assert list(grades) == ["mistake_rate", "perfect_move_rate", "value_error"]
             assert 0.0 <= grades["mistake_rate"] <= 1.0 - grades["perfect_move_rate"]
             assert 0.0 < grades["value_error"] < 2.0
-    # 99 copies of one position, and 8 of another: each kind is answered alike.
+    # 99 copies of one position and 8 of another; copies get the same move.
     assert round(result["files"]["one.txt"]["network"]["perfect_move_rate"] * 107) in (
         0,
         8,
@@ -54,7 +54,7 @@ def test_the_report_of_several_files(run_dir, files, capsys):
     assert again["files"]["one.txt"] == result["files"]["one.txt"]
 
 
-def test_the_network_by_itself(run_dir, files, capsys):
+def test_zero_simulations_grade_only_the_network(run_dir, files, capsys):
     result, _ = report(run_dir, capsys, f"positions={files[1]}", "simulations=0", "processes=1")
     assert list(result["files"]["two.txt"]) == ["positions", "network"]
 
@@ -72,17 +72,20 @@ def test_the_rules_search_finds_a_win_at_once(run_dir, files, capsys):
         (("positions=",), "positions='' must be a file"),
         (("positions=[]",), r"positions=\[\] must be a file"),
         (("positions=none.txt",), r"none\.txt cannot be read"),
-        (("positions=builtin", "games=3", "opponent=random"), "opponent, games: without a meaning"),
+        (
+            ("positions=builtin", "games=3", "opponent=random"),
+            "opponent, games: not supported with positions",
+        ),
         (("positions=builtin", "processes=0"), "processes=0 must be at least 1"),
         (("positions=[builtin,builtin]",), "names a file twice"),
     ],
 )
-def test_slips_are_told(run_dir, capsys, arguments, words):
+def test_invalid_arguments_are_rejected(run_dir, capsys, arguments, words):
     with pytest.raises(ValueError, match=words):
         report(run_dir, capsys, *arguments)
 
 
-def test_bad_lines_are_told_before_anything_is_searched(run_dir, files, capsys):
+def test_invalid_lines_are_reported_before_searching(run_dir, files, capsys):
     files[1].write_text("444444 1\n4448 1\n", encoding="utf-8")
     with pytest.raises(ValueError, match=r"two\.txt, line 2: '4448' must be columns"):
         report(run_dir, capsys, f"positions={files[1]}", "processes=1")
@@ -94,6 +97,6 @@ def test_a_missing_solver_names_the_extra(run_dir, monkeypatch, capsys):
         report(run_dir, capsys, "positions=builtin")
 
 
-def test_other_games_are_refused(released, capsys):
+def test_other_games_are_rejected(released, capsys):
     with pytest.raises(ValueError, match=r"positions of connect four .* the run plays tic"):
         report(released / "tictactoe", capsys, "positions=builtin")

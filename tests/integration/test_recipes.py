@@ -1,4 +1,4 @@
-"""Every shipped recipe runs (peers, rows 40, 48, 76, 78 and 92)."""
+"""Every shipped recipe runs."""
 
 from pathlib import Path
 
@@ -9,13 +9,15 @@ from muzero.config.compose import compose
 from muzero.config.environments import AtariConfig
 from muzero.envs.registry import make_spec
 from muzero.replay.storage import Storage
+from muzero.runtime.build.components import Builder
 from muzero.runtime.local import LocalRuntime
+from muzero.runtime.players import open_checkpoint
 from tests.recipes import RECIPES
 
 
 @pytest.mark.parametrize("experiment", RECIPES)
-def test_a_recipe_plays_learns_and_is_evaluated(experiment: str, tmp_path: Path) -> None:
-    """With its own environment, network, loss and reanalyze; only sizes are small."""
+def test_recipe_updates_its_weights_and_is_evaluated(experiment: str, tmp_path: Path) -> None:
+    """Uses the recipe's environment, network, loss and reanalyze settings, at a small size."""
     small = [
         "learner.num_steps=6",
         "learner.batch_size=4",
@@ -29,8 +31,8 @@ def test_a_recipe_plays_learns_and_is_evaluated(experiment: str, tmp_path: Path)
         "replay.samples_per_insert=1",
         "reanalyze.batch_size=4",
         "reanalyze.max_target_age=0",
-        "learner.target_network_interval=2",  # whose weights search the samples, in some recipes
-        "runtime.overlap=false",  # the processes are the same in all recipes, and have tests of their own
+        "learner.target_network_interval=2",  # some recipes reanalyze with the target network
+        "runtime.overlap=false",  # overlap does not depend on the recipe
         "logger.progress=none",
         "logger.tensorboard=false",
     ]
@@ -38,7 +40,12 @@ def test_a_recipe_plays_learns_and_is_evaluated(experiment: str, tmp_path: Path)
     recipe = compose([f"experiment={experiment}"])
     runtime = LocalRuntime(config, tmp_path)
     metrics = runtime.train()
-    assert runtime.learner_step == 6 and metrics
+    assert runtime.learner_step == 6 and metrics["evaluation/learner_step"] == 6
+    trained = open_checkpoint(tmp_path).tensors("acting")
+    assert all(tensor.isfinite().all() for tensor in trained.values())
+    initial = Builder.of(config).network().named_parameters()
+    changed = [not trained[name].equal(parameter.cpu()) for name, parameter in initial]
+    assert sum(changed) > len(changed) / 2
     # The smoke profile makes a recipe small but takes nothing out of it.
     assert (config.reanalyze.fresh_fraction > 0) == (recipe.reanalyze.fresh_fraction > 0)
     assert config.learner.consistency_loss_weight == recipe.learner.consistency_loss_weight
@@ -49,7 +56,7 @@ def test_a_recipe_plays_learns_and_is_evaluated(experiment: str, tmp_path: Path)
 
 @pytest.mark.parametrize("experiment", RECIPES)
 def test_a_recipe_fits_a_machine_of_eight_gigabytes(experiment: str) -> None:
-    """Rows 76 and 78: its replay, which is nearly all of its memory."""
+    """Checks the replay buffer, which takes nearly all of a run's memory."""
     config = compose([f"experiment={experiment}"])
     spec = make_spec(config.env)
     storage = Storage(spec, 64)
@@ -60,8 +67,8 @@ def test_a_recipe_fits_a_machine_of_eight_gigabytes(experiment: str) -> None:
 
 
 @pytest.mark.parametrize("options", [["experiment=pong"], ["env=atari", "env.game=breakout"]])
-def test_atari_sees_motion(options: list[str]) -> None:
-    """Row 48: a still image has no velocity."""
+def test_atari_stacks_frames(options: list[str]) -> None:
+    """A single frame does not show velocity."""
     env = compose(options).env
     assert isinstance(env, AtariConfig)
     assert env.num_stacked_frames >= 4

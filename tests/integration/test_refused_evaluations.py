@@ -1,4 +1,4 @@
-"""What `muzero-evaluate` and `muzero-inspect` were asked for is done or refused, never replaced; results are printed wherever they can be written."""
+"""Unsupported evaluations are rejected, never silently replaced by others."""
 
 import json
 import shutil
@@ -16,7 +16,7 @@ register()
 
 @pytest.fixture(scope="module")
 def own_game(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """The folder of a run of a two-player game that is a Gymnasium class."""
+    """Returns a run of a two-player Gymnasium environment."""
     return muzero.train(
         "env=gym",
         "env.id=TwoPlayers-v0",
@@ -32,23 +32,23 @@ def own_game(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.mark.parametrize("opponent", ["rollout:50", "perfect", "alphabeta:2"])
-def test_an_opponent_that_cannot_be_had_is_refused(own_game: Path, opponent: str) -> None:
+def test_unsupported_opponent_is_rejected(own_game: Path, opponent: str) -> None:
     with pytest.raises(ValueError, match=f"has {opponent}, but .* only be played against random"):
         evaluate(EvaluateArguments(run=str(own_game), opponent=opponent, games=2), [])
 
 
-def test_lines_of_all_replies_are_refused_where_there_are_none(own_game: Path) -> None:
-    with pytest.raises(ValueError, match="needs a two-player game of OpenSpiel's"):
+def test_exhaustive_evaluation_is_rejected_outside_openspiel(own_game: Path) -> None:
+    with pytest.raises(ValueError, match="needs a two-player OpenSpiel game"):
         evaluate(EvaluateArguments(run=str(own_game), exhaustive=True, games=2), [])
 
 
-def test_an_opponent_is_refused_where_there_is_one_player(released: Path) -> None:
+def test_opponent_is_rejected_for_a_single_player(released: Path) -> None:
     with pytest.raises(ValueError, match="CartPole-v1 has one player"):
         evaluate(EvaluateArguments(run=str(released / "cartpole"), opponent="random"), [])
 
 
 @pytest.mark.parametrize("show", ["games", "game"])
-def test_files_that_hold_no_games_are_told(released: Path, tmp_path: Path, show: str) -> None:
+def test_invalid_games_file_is_reported(released: Path, tmp_path: Path, show: str) -> None:
     run, other = str(released / "tictactoe"), tmp_path / "other.txt"
     other.write_text("no game\n")
     for file, words in (
@@ -60,12 +60,12 @@ def test_files_that_hold_no_games_are_told(released: Path, tmp_path: Path, show:
             inspect(InspectArguments(run=run, show=show, file=str(file)), [])
 
 
-def test_a_run_that_cannot_be_written_to_is_evaluated_all_the_same(
+def test_read_only_run_can_be_evaluated(
     released: Path, capsys: pytest.CaptureFixture[str], caplog: pytest.LogCaptureFixture
 ) -> None:
     run = released / "tictactoe"
     shutil.rmtree(run / "evaluation")
-    (run / "evaluation").write_text("")  # whoever runs the test, no folder can be made there
+    (run / "evaluation").write_text("")  # a file here blocks the directory, even for root
     evaluate(EvaluateArguments(run=str(run), opponent="random", games=4), [])
     printed = capsys.readouterr().out
     assert json.loads(printed.splitlines()[-1])["games"] == 4

@@ -1,4 +1,4 @@
-"""What the commands say of a run and its results (peers, rows 45, 85, 90, 99 and 100), called in this process."""
+"""What the commands report about a run and its results."""
 
 from pathlib import Path
 
@@ -29,8 +29,8 @@ def report(run_dir: Path, capsys: pytest.CaptureFixture[str], *arguments: str) -
     return runs.report(run_dir, capsys, "opponent=random", *arguments)
 
 
-def test_the_network_alone_and_the_search_are_told_apart(run_dir, capsys, monkeypatch):
-    """Rows 90 and 100: 0 simulations means none, and the report says what was evaluated."""
+def test_report_states_the_number_of_simulations(run_dir, capsys, monkeypatch):
+    """0 simulations means no search, and the report says which was evaluated."""
     import muzero.evaluation.agent as agent
 
     searches, run = [], agent.run
@@ -45,8 +45,8 @@ def test_the_network_alone_and_the_search_are_told_apart(run_dir, capsys, monkey
     assert default["simulations"] == 4
 
 
-def test_false_is_not_taken_for_nothing(run_dir, capsys):
-    """Row 90: the run's config says true, the command line false."""
+def test_false_overrides_true_in_the_config(run_dir, capsys):
+    """The run's config says true, and the command line false."""
     asked, _ = report(run_dir, capsys, "games=2")
     assert "losing_lines" in asked
     quick, _ = report(run_dir, capsys, "games=2", "exhaustive=false")
@@ -54,7 +54,7 @@ def test_false_is_not_taken_for_nothing(run_dir, capsys):
 
 
 def test_another_seed_evaluates_other_games(run_dir, capsys):
-    """Row 99: a checkpoint that one evaluation picked can be evaluated again on games that it has not seen."""
+    """A checkpoint selected by one evaluation can be evaluated again on other games."""
     records = {}
     for seed in (0, 1):
         result, _ = report(run_dir, capsys, "games=20", "exhaustive=false", f"seed={seed}")
@@ -67,7 +67,7 @@ def test_another_seed_evaluates_other_games(run_dir, capsys):
 
 
 def test_conditions_of_a_score_are_printed(run_dir, capsys):
-    """Row 45: whatever decides what a score means."""
+    """The environment's settings determine what a score means."""
     _, printed = report(run_dir, capsys, "games=2", "exhaustive=false")
     assert "environment: " in printed and "game=tic_tac_toe" in printed
     atari = conditions(compose(["env=atari", "env.game=pong"]).env)
@@ -84,8 +84,8 @@ def test_conditions_of_a_score_are_printed(run_dir, capsys):
         assert condition in atari
 
 
-def test_the_device_is_told_at_the_start(tmp_path, caplog, monkeypatch):
-    """Row 85: also what `auto` has chosen."""
+def test_device_is_logged_at_startup(tmp_path, caplog, monkeypatch):
+    """Includes the device that `auto` selected."""
     import torch
 
     monkeypatch.setattr(torch.cuda, "is_available", lambda: False)

@@ -1,4 +1,4 @@
-"""With the exact rules as its model the search finds what a solver finds, given simulations enough."""
+"""With the exact rules and enough simulations, the search agrees with a solver."""
 
 import numpy as np
 import pytest
@@ -17,7 +17,7 @@ BATCH = 256
 
 
 class NoOpinion:
-    """All actions alike, every position worth nothing: what is found is found by the search."""
+    """Returns a uniform prior and zero values, so that only the search finds good moves."""
 
     needs_observations = False
 
@@ -55,7 +55,7 @@ def config(game, **parameters):
 
 
 def positions_of(settings, every, least_moves=0):
-    """Every so many of all positions at which somebody is to move, behind so many moves or more."""
+    """Returns evenly spaced non-terminal positions that have a minimum number of moves."""
     solution = solve(load_game(settings))
     states = [state for state in solution.positions if state.move_number() >= least_moves]
     return [Position(solution, state) for state in states[::every]]
@@ -107,7 +107,8 @@ def assert_all_found(settings, kind, *, every, least_moves=0, rollouts=0, wins, 
             print(f"{settings.game} {settings.parameters} {kind}: missed {missed}")
             return
     pytest.fail(
-        f"missed {missed} with {BUDGETS} simulations, among them\n{positions[0].state}\n{positions[0].good}"
+        f"missed {missed} with {BUDGETS} simulations, among "
+        f"them\n{positions[0].state}\n{positions[0].good}"
     )
 
 
@@ -125,7 +126,7 @@ def test_wins_and_blocks_of_a_small_connect_four(kind):
 
 @pytest.mark.parametrize("kind", ["puct", "gumbel"])
 def test_boxes_where_a_player_moves_twice_in_a_row(kind):
-    # Who wins is decided by the last box: from an early position everything behind it has to be seen.
+    # The last box decides the game, so the search has to see to the end.
     game = config("dots_and_boxes")
     assert_all_found(game, kind, every=20, least_moves=6, wins=100, blocks=20)
 

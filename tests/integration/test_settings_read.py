@@ -1,4 +1,4 @@
-"""Every setting of every section is read by the code that the section is for (peers, row 88)."""
+"""Every setting is read by the code that its section configures."""
 
 import dataclasses
 import sys
@@ -35,7 +35,7 @@ RUNS = [
         "league.min_copy_steps=1",
         "league.verification_fraction=0.65",
         "selfplay.weights_interval=1",
-        "replay.samples_per_insert=0.25",  # so that games go on during so few steps
+        "replay.samples_per_insert=0.25",  # so that self-play continues during these few steps
     ),
     (
         "experiment=cartpole",
@@ -52,12 +52,12 @@ ELSEWHERE = {
     "LearnerConfig.sync",  # with several learners: tests/runtime/replicas
     "LearnerConfig.max_gradient_lag",
     "RuntimeConfig.replica_timeout_seconds",
-    "LearnerConfig.max_nonfinite_steps",  # behind a step that is not finite: test_learner
+    "LearnerConfig.max_nonfinite_steps",  # after a non-finite step: test_learner
     "LoggerConfig.wandb_project",  # where wandb is on: test_metrics
     "SearchSettings.chance_value",  # in games with chance: test_chance_games
     "RuntimeConfig.kind",  # there is one runtime
     "RuntimeConfig.memory_limit_gb",  # before the run is made: test_memory
-    "GymConfig.channels",  # of pictures: test_gym_frames
+    "GymConfig.channels",  # for images: test_gym_frames
     "GymConfig.normalize_observations",  # before the run is made: test_normalization
     "AtariConfig.interface",  # by make_spec, for every adapter: test_interface
     "GymConfig.stochastic",  # before the run is made: test_scales
@@ -77,7 +77,7 @@ def fields_of(*schemas: Any) -> set[str]:
 
 
 def watch(section: Any, seen: set[str]) -> None:
-    """Note what our code reads of a section; neither what only checks it nor what walks over all of it."""
+    """Records which settings the trainer reads, excluding validation and generic traversals."""
     schema = type(section)
     names = {field.name for field in dataclasses.fields(schema)}
 
@@ -100,12 +100,12 @@ def watch(section: Any, seen: set[str]) -> None:
 
 
 def test_every_setting_is_read_in_a_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Section by section: that `num_simulations` of the search is read says nothing about that of reanalyze."""
+    """Tracked per section, since `num_simulations`, for example, exists in several."""
     seen: set[str] = set()
     make, sections = build.search_settings, set()
 
     def watched_settings(*arguments: Any, **options: Any) -> SearchSettings:
-        # To be copied from the section into the search's own record is not to be used.
+        # Copying a setting into `SearchSettings` does not count as using it.
         settings = make(*arguments, **options)
         watch(settings, seen)
         return settings
@@ -117,7 +117,7 @@ def test_every_setting_is_read_in_a_run(tmp_path: Path, monkeypatch: pytest.Monk
             [
                 recipe,
                 "debug=smoke",
-                "runtime.overlap=false",  # in another process nobody could watch
+                "runtime.overlap=false",  # reads in another process cannot be recorded
                 "logger.progress=none",
                 *rest,
                 "learner.num_steps=4",

@@ -1,4 +1,4 @@
-"""Ctrl-C reaches every process of a command, as from a terminal: it ends within seconds, in a line, and nothing is lost."""
+"""Ctrl-C sent to a command's process group ends it within seconds, without losing anything."""
 
 import os
 import signal
@@ -11,14 +11,14 @@ import pytest
 
 from muzero.runtime.players import open_checkpoint
 
-# A shell's background jobs ignore Ctrl-C, and so would all that a test there starts.
+# Background jobs of a shell ignore Ctrl-C, and so would processes started by a test in one.
 HEEDS_CTRL_C = """
 import runpy, signal
 signal.signal(signal.SIGINT, signal.default_int_handler)
 runpy.run_module("muzero.{}", run_name="__main__", alter_sys=True)
 """
 PATIENCE_SECONDS = 120.0  # until there is something to interrupt
-ENDS_WITHIN_SECONDS = 20.0  # on a machine that does other things as well
+ENDS_WITHIN_SECONDS = 20.0  # on a busy machine
 
 
 def interrupt(
@@ -29,7 +29,7 @@ def interrupt(
     code: int,
     by: signal.Signals = signal.SIGINT,
 ) -> tuple[str, str]:
-    """Interrupt a command behind the first line that has `sign`; returns what it wrote then, and its errors."""
+    """Interrupts a command after the first line with `sign`; returns its later output."""
     errors = folder / "errors"
     with (
         errors.open("w") as file,
@@ -65,7 +65,7 @@ def interrupt(
         pytest.param(("positions=builtin", "simulations=3000", "processes=2"), id="processes"),
     ],
 )
-def test_an_evaluation_ends_in_a_line(tmp_path: Path, arguments: tuple[str, ...]) -> None:
+def test_interrupted_evaluation_prints_one_line(tmp_path: Path, arguments: tuple[str, ...]) -> None:
     if "positions=builtin" in arguments:
         pytest.importorskip("bitbully", reason="needs the extra `solver`")
     _, errors = interrupt(
@@ -79,7 +79,7 @@ def test_an_evaluation_ends_in_a_line(tmp_path: Path, arguments: tuple[str, ...]
     assert errors == "stopped\n"
 
 
-def test_environments_in_processes_of_their_own_outlive_it_until_the_run_is_saved(
+def test_env_subprocesses_survive_until_the_run_is_saved(
     tmp_path: Path,
 ) -> None:
     rest, errors = interrupt(
@@ -118,13 +118,11 @@ def test_a_sweep_ends_with_the_run_that_is_stopped(tmp_path: Path) -> None:
         code=130,
     )
     assert errors == "stopped: the sweep ends with this run\n"
-    assert "go on: " in rest
+    assert "resume: " in rest
     assert [path.name for path in (tmp_path / "sweep").glob("*/checkpoints")] == ["checkpoints"]
 
 
-def test_the_page_of_an_environment_that_draws_ends_by_sigterm(
-    tmp_path: Path, released: Path
-) -> None:
+def test_play_server_of_a_rendering_env_exits_on_sigterm(tmp_path: Path, released: Path) -> None:
     pytest.importorskip("pygame")
     interrupt(
         "play",

@@ -1,6 +1,6 @@
-"""What modules offer: functions, classes and their public members, with the parameters of what can be called.
+"""Lists the public functions, classes and members of modules, with their parameters.
 
-`python -m tests.promises.offered`, run with a released version, writes what that version promises.
+Running `python -m tests.promises.offered` with a released version prints its public API.
 """
 
 import importlib
@@ -45,7 +45,7 @@ MODULES = (
 
 
 def offered(modules: tuple[str, ...] = MODULES) -> dict[str, inspect.Signature | None]:
-    """Signatures by name, `mcts.Search.result`; None of what is no function."""
+    """Returns signatures by name, such as `mcts.Search.result`; None for non-callables."""
     return {
         name: _signature(value)
         for module in modules
@@ -54,7 +54,7 @@ def offered(modules: tuple[str, ...] = MODULES) -> dict[str, inspect.Signature |
 
 
 def _members(module: Any) -> Iterator[tuple[str, Any]]:
-    """What a module offers, and the public members of its classes that are our own."""
+    """Yields a module's public names, and the public members that its classes define here."""
     own = [
         name
         for name, value in vars(module).items()
@@ -73,7 +73,7 @@ def _members(module: Any) -> Iterator[tuple[str, Any]]:
 
 
 def _signature(value: Callable[..., Any]) -> inspect.Signature | None:
-    if inspect.isabstract(value):  # nobody can call it, as with a protocol
+    if inspect.isabstract(value):  # cannot be instantiated, like a protocol
         return inspect.signature(lambda *args, **kwargs: None)
     try:
         return inspect.signature(value) if callable(value) else None
@@ -82,7 +82,7 @@ def _signature(value: Callable[..., Any]) -> inspect.Signature | None:
 
 
 def written(name: str, signature: inspect.Signature | None) -> str:
-    """A line such as `mcts.run(search, model, *, seed=...)`: names and kinds, without types and values."""
+    """Formats a signature without types and defaults: `mcts.run(search, model, *, seed=...)`."""
     if signature is None:
         return name
     parameters = [

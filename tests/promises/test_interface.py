@@ -1,4 +1,4 @@
-"""The functions, commands, settings and metrics of the released versions (ef90e79, 18f48a9) keep working.
+"""The functions, commands, settings and metrics of releases ef90e79 and 18f48a9 keep working.
 
 The text files in this directory list them. Lines are added for each release and never removed.
 """
@@ -26,7 +26,7 @@ def promised(name: str) -> list[str]:
     return (HERE / name).read_text(encoding="utf-8").splitlines()
 
 
-def test_a_script_of_then_runs_unchanged(released: Path, tmp_path: Path) -> None:
+def test_script_written_for_a_release_runs_unchanged(released: Path, tmp_path: Path) -> None:
     programs = os.pathsep.join([str(Path(sys.executable).parent), os.environ["PATH"]])
     done = subprocess.run(
         [sys.executable, str(HERE / "script.py"), str(released / "tictactoe"), str(tmp_path)],
@@ -40,7 +40,7 @@ def test_a_script_of_then_runs_unchanged(released: Path, tmp_path: Path) -> None
 
 
 def calls(signature: inspect.Signature) -> list[tuple[tuple[str, ...], dict[str, str]]]:
-    """Ways to call a function: with all that it takes, in order and by name, and with what it needs alone."""
+    """Returns calls with all arguments by position, all by name, and only the required ones."""
     named, in_order = {}, []
     for name, parameter in signature.parameters.items():
         if parameter.kind is parameter.KEYWORD_ONLY:
@@ -56,15 +56,15 @@ def calls(signature: inspect.Signature) -> list[tuple[tuple[str, ...], dict[str,
     return [(tuple(in_order), named), ((), everything), ((), needed)]
 
 
-def arrives(signature: inspect.Signature, call: tuple[tuple[str, ...], dict[str, str]]) -> Any:
-    """The parameters that a call fills; what is wrong with it if it is refused."""
+def bound(signature: inspect.Signature, call: tuple[tuple[str, ...], dict[str, str]]) -> Any:
+    """Returns the arguments that a call binds, or the error message if it is invalid."""
     try:
         return signature.bind(*call[0], **call[1]).arguments
     except TypeError as error:
         return str(error)
 
 
-def test_functions_take_what_they_took() -> None:
+def test_released_signatures_stay_compatible() -> None:
     now, broken = offered(), {}
     for line in promised("functions.txt"):
         name, bracket, parameters = line.partition("(")
@@ -75,12 +75,12 @@ def test_functions_take_what_they_took() -> None:
             signature = now[name]
             assert signature is not None, name
             for call in calls(then):
-                if (found := arrives(signature, call)) != arrives(then, call):
+                if (found := bound(signature, call)) != bound(then, call):
                     broken[name] = f"{parameters} is now {signature}: {found}"
     assert broken == {}
 
 
-def test_calls_that_no_longer_fit_are_found() -> None:
+def test_incompatible_signatures_are_detected() -> None:
     def then(a, b=1, *, c): ...
 
     def gone(a, *, c): ...
@@ -93,7 +93,7 @@ def test_calls_that_no_longer_fit_are_found() -> None:
 
     fits = {
         each.__name__: all(
-            arrives(inspect.signature(each), call) == arrives(inspect.signature(then), call)
+            bound(inspect.signature(each), call) == bound(inspect.signature(then), call)
             for call in calls(inspect.signature(then))
         )
         for each in (gone, moved, demanding, grown)
@@ -101,15 +101,15 @@ def test_calls_that_no_longer_fit_are_found() -> None:
     assert fits == {"gone": False, "moved": False, "demanding": False, "grown": True}
 
 
-def test_options_and_settings_have_their_names() -> None:
+def test_released_options_and_settings_exist() -> None:
     options = {f"{group}={option}" for group, names in config_groups().items() for option in names}
     assert set(promised("settings.txt")) - options - set(setting_names(Config)) == set()
 
 
 @pytest.mark.parametrize("line", sorted({*promised("commands.txt")} - {*commands()}))
-def test_commands_can_be_typed(line: str, tmp_path: Path) -> None:
+def test_released_commands_are_accepted(line: str, tmp_path: Path) -> None:
     check_command(line, tmp_path)
 
 
-def test_metrics_have_their_names() -> None:
+def test_released_metrics_are_still_documented() -> None:
     assert set(promised("metrics.txt")) - set(documented_names()) == set()

@@ -1,4 +1,4 @@
-"""Runs that were saved in the first released format are inspected, evaluated, played and resumed."""
+"""Runs in the first released format can be inspected, evaluated, played and resumed."""
 
 from pathlib import Path
 
@@ -11,7 +11,7 @@ from tests.typed import type_command
 def test_a_run_is_inspected_and_played(released: Path) -> None:
     run_dir = released / "tictactoe"
     summary = type_command("muzero-inspect", f"run={run_dir}", folder=released).out
-    assert "checkpoint 12: sound" in summary and "marked best" in summary
+    assert "checkpoint 12: intact" in summary and "marked best" in summary
     assert "learner/loss: " in summary
     played = type_command("muzero-play", f"run={run_dir}", folder=released, keys="4\nq\n")
     assert "The agent plays o(" in played.out
@@ -25,7 +25,7 @@ def test_a_run_is_inspected_and_played(released: Path) -> None:
     ],
 )
 def test_an_agent_plays_as_it_did(released: Path, name: str, expected: dict) -> None:
-    """The numbers are those that the version printed which saved the runs."""
+    """The expected numbers were printed by the version that saved the runs."""
     arguments = (f"run={name}", "games=4")
     report = type_command("muzero-evaluate", *arguments, folder=released).result
     assert report | expected == report
@@ -36,7 +36,8 @@ def test_an_agent_plays_as_it_did(released: Path, name: str, expected: dict) -> 
     [
         ("tictactoe", 22),
         ("cartpole", 22),
-        # The fleet's limiter lets the learner sample what is stored for 20 steps more: behind them it needs new games.
+        # The fleet's rate limiter allows 20 more steps on the stored data; after that it needs new
+        # games.
         pytest.param("tictactoe_fleet", 60, marks=[pytest.mark.ray, pytest.mark.slow]),
     ],
 )
@@ -55,5 +56,5 @@ def test_a_run_goes_on(released: Path, name: str, num_steps: int) -> None:
     added = rows[len(before) :]
     assert added[-1]["learner_step"] == num_steps
     assert added[-1]["env_steps"] > before[-1]["env_steps"]
-    if name != "tictactoe_fleet":  # what a fleet's rows hold depends on the clock
+    if name != "tictactoe_fleet":  # a fleet's log records depend on timing
         assert set().union(*before) - set().union(*added) == set()

@@ -187,7 +187,7 @@ def test_inspect_regenerates_the_report(board: Path, capsys: pytest.CaptureFixtu
     [
         ({}, "give either run="),
         ({"run": "a", "runs": ["b"]}, "give either run="),
-        ({"runs": ["nowhere"]}, "no run folder"),
+        ({"runs": ["nowhere"]}, "not a run directory"),
         ({"runs": ["nowhere"], "to": "a.png"}, "must end in .html"),
     ],
 )

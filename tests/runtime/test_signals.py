@@ -7,7 +7,7 @@ import pytest
 from muzero.runtime.signals import uninterrupted
 
 
-def test_ctrl_c_waits_for_what_must_not_be_interrupted():
+def test_uninterrupted_defers_ctrl_c():
     before = signal.signal(signal.SIGINT, signal.default_int_handler)
     done = []
     try:

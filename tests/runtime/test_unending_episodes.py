@@ -1,4 +1,4 @@
-"""Environments that nothing ends: evaluations come to an end, say so, and never cost a checkpoint."""
+"""Evaluation of endless environments is truncated with a warning, and never delays a save."""
 
 import gymnasium
 import numpy as np
@@ -15,7 +15,7 @@ from tests.runtime.runs import make_run
 
 
 class Room(gymnasium.Env):
-    """Costs a point a step, for ever."""
+    """Gives a reward of -1 at every step, forever."""
 
     observation_space = spaces.Box(0, 1, (2,), np.float32)
     action_space = spaces.Discrete(2)
@@ -28,7 +28,7 @@ class Room(gymnasium.Env):
 
 
 class Shift(Room):
-    """Cuts its episodes itself, which Gymnasium is not told."""
+    """Truncates its own episodes, without declaring a limit to Gymnasium."""
 
     def reset(self, *, seed=None, options=None):
         self.steps = 0
@@ -48,23 +48,23 @@ def make(run_dir, *overrides):
     return make_run(run_dir, "env=gym", "env.id=Unending-v0", *overrides)
 
 
-def test_an_evaluation_is_cut_and_the_user_told(tmp_path, monkeypatch, caplog):
+def test_endless_evaluation_is_truncated_with_a_warning(tmp_path, monkeypatch, caplog):
     monkeypatch.setattr(evaluator, "STEP_LIMIT", 70)
     metrics = make(tmp_path, "evaluation.max_episode_steps=null").train()
     assert metrics["evaluation/score_mean"] == -70
-    assert "2 evaluated episodes were cut after 70 moves" in caplog.text
-    assert "evaluation.max_episode_steps=... sets another limit" in caplog.text
+    assert "2 evaluation episodes were truncated after 70 moves" in caplog.text
+    assert "evaluation.max_episode_steps=... to change this limit" in caplog.text
     caplog.clear()
     assert make(tmp_path / "own", "evaluation.max_episode_steps=9").train()[
         "evaluation/score_mean"
     ] == pytest.approx(-9)
-    assert "were cut" not in caplog.text
+    assert "were truncated" not in caplog.text
 
 
-def test_an_environment_that_cuts_its_episodes_itself_is_not_said_to_be_endless(tmp_path, caplog):
+def test_self_truncating_environment_gives_no_warning(tmp_path, caplog):
     settings = ("env.id=Shift-v0", "evaluation.max_episode_steps=null", "env.action_repeat=1")
     assert make(tmp_path, *settings).train()["evaluation/score_mean"] == -5
-    assert "were cut" not in caplog.text
+    assert "were truncated" not in caplog.text
 
 
 def test_a_due_checkpoint_is_saved_before_an_evaluation_that_may_take_long(tmp_path, monkeypatch):
@@ -82,7 +82,7 @@ def test_a_due_checkpoint_is_saved_before_an_evaluation_that_may_take_long(tmp_p
     assert read_rows(tmp_path / "metrics.jsonl")[-1]["evaluation/learner_step"] == 20
 
 
-def test_a_film_comes_to_an_end(tmp_path, monkeypatch, capsys):
+def test_video_of_an_endless_episode_is_truncated(tmp_path, monkeypatch, capsys):
     pytest.importorskip("PIL")
     monkeypatch.setattr(evaluator, "STEP_LIMIT", 7)
     settings = ("env=gym", "env.id=Unending-v0", "debug=smoke", "evaluation.max_episode_steps=null")

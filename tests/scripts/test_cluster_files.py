@@ -39,17 +39,20 @@ def test_ray_up_example_matches_rays_schema() -> None:
     assert node_type["max_workers"] == node_type["min_workers"] == 2
 
 
-def test_ray_up_example_starts_head_and_workers() -> None:
+def test_ray_accepts_the_start_commands_and_workers_join_the_heads_port() -> None:
+    start = pytest.importorskip("ray.scripts.scripts").start
     config = load("ray_up.yaml")
-    assert len(config["provider"]["worker_ips"]) == config["max_workers"]
-    (head,) = [text for text in config["head_start_ray_commands"] if "--head" in text]
-    (worker,) = [text for text in config["worker_start_ray_commands"] if "ray start" in text]
-    assert "--autoscaling-config=~/ray_bootstrap_config.yaml" in head
-    assert "--address=$RAY_HEAD_IP:6379" in worker and "--port=6379" in head
-    for text in (head, worker):
-        assert "\n" not in text.strip()
-        assert "OMP_NUM_THREADS=1" in text
+
+    def parsed(role: str) -> dict[str, Any]:
+        (text,) = [text for text in config[f"{role}_start_ray_commands"] if "ray start" in text]
         subprocess.run(["bash", "-n", "-c", text], check=True)
+        assert "\n" not in text.strip()  # a line break would end the command
+        return start.make_context("start", shlex.split(text.partition("ray start")[2])).params
+
+    head, worker = parsed("head"), parsed("worker")
+    assert head["head"] and head["autoscaling_config"] and not worker["head"]
+    assert worker["address"] == f"$RAY_HEAD_IP:{head['port']}"
+    assert len(config["provider"]["worker_ips"]) == config["max_workers"]
 
 
 def test_ray_up_and_kuberay_examples_require_a_token() -> None:

@@ -1,4 +1,4 @@
-"""One process trains in a folder at a time, whatever the file system knows of locks."""
+"""Only one process trains in a directory at a time, with or without file system locks."""
 
 import errno
 import fcntl
@@ -32,13 +32,13 @@ def quick(monkeypatch: pytest.MonkeyPatch) -> None:
 
 @pytest.fixture
 def no_locks(monkeypatch: pytest.MonkeyPatch) -> None:
-    def refuse(file: int, operation: int) -> None:
+    def fail(file: int, operation: int) -> None:
         raise OSError(errno.ENOLCK, "No locks available")
 
-    monkeypatch.setattr(fcntl, "flock", refuse)
+    monkeypatch.setattr(fcntl, "flock", fail)
 
 
-def test_ctrl_c_while_it_is_taken_leaves_no_file(
+def test_ctrl_c_during_acquisition_leaves_no_lock_file(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     def interrupt(file: int) -> None:
@@ -50,7 +50,7 @@ def test_ctrl_c_while_it_is_taken_leaves_no_file(
     assert list(tmp_path.iterdir()) == []
 
 
-def test_the_lock_dies_with_its_process(tmp_path: Path) -> None:
+def test_lock_is_released_when_its_process_dies(tmp_path: Path) -> None:
     with subprocess.Popen(
         [sys.executable, "-c", HOLD, str(tmp_path)], stdout=subprocess.PIPE, text=True
     ) as holder:
@@ -64,30 +64,28 @@ def test_the_lock_dies_with_its_process(tmp_path: Path) -> None:
     assert not list(tmp_path.iterdir())
 
 
-def test_without_locks_whoever_lives_is_seen_by_the_file_it_changes(
-    tmp_path: Path, no_locks: None
-) -> None:
+def test_heartbeat_detects_the_holder_without_locks(tmp_path: Path, no_locks: None) -> None:
     with RunLock(tmp_path), pytest.raises(ValueError, match="is being trained by"):
         RunLock(tmp_path).__enter__()
     with RunLock(tmp_path):
         pass
 
 
-def test_a_refused_start_takes_nothing_of_the_others(tmp_path: Path) -> None:
-    """Without locks it takes a while to see that somebody trains, whose first files come meanwhile."""
+def test_rejected_start_keeps_the_holders_files(tmp_path: Path) -> None:
+    """Without locks, detecting the holder takes a while, during which it may create files."""
     run = tmp_path / "run"
     run.mkdir()
     with RunLock(run):
         refused = FirstStart(run, is_named=True)
         (run / "config.yaml").touch()
-        refused.take_back()
+        refused.roll_back()
         assert (run / "config.yaml").exists()
-    refused.take_back()
+    refused.roll_back()
     assert not run.exists()
 
 
 @pytest.mark.parametrize("lives", [True, False])
-def test_another_machine_is_watched_though_the_lock_is_free(tmp_path: Path, lives: bool) -> None:
+def test_holder_on_another_machine_is_detected_by_heartbeat(tmp_path: Path, lives: bool) -> None:
     other = {"host": "elsewhere", "boot": "another", "pid": 7, "token": "t", "beat": 1}
     path, ended = tmp_path / LOCK_FILE, threading.Event()
     path.write_text(json.dumps(other))
@@ -111,24 +109,22 @@ def test_another_machine_is_watched_though_the_lock_is_free(tmp_path: Path, live
             assert json.loads(path.read_text())["boot"] != "another"
 
 
-def test_a_folder_that_may_only_be_read_is_told(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    def refuse(*_: object) -> int:
+def test_read_only_directory_is_reported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    def fail(*_: object) -> int:
         raise OSError(errno.EROFS, "Read-only file system")
 
-    monkeypatch.setattr(lock.os, "open", refuse)
+    monkeypatch.setattr(lock.os, "open", fail)
     with pytest.raises(ValueError, match=r"Read-only file system.*can be evaluated"):
         RunLock(tmp_path).__enter__()
 
 
-def test_a_full_disk_is_no_other_process_and_leaves_no_lock(
+def test_full_disk_is_reported_as_such_and_leaves_no_lock(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    def refuse(*_: object) -> int:
+    def fail(*_: object) -> int:
         raise OSError(errno.ENOSPC, "No space left on device")
 
-    monkeypatch.setattr(lock.os, "pwrite", refuse)
+    monkeypatch.setattr(lock.os, "pwrite", fail)
     with pytest.raises(OSError, match="No space left"):
         RunLock(tmp_path).__enter__()
     assert not list(tmp_path.iterdir())

@@ -1,4 +1,4 @@
-"""Names of runs: paths, and agents that come with the package."""
+"""Resolving run names: paths, `latest` and built-in agents."""
 
 import os
 from pathlib import Path
@@ -12,7 +12,7 @@ from muzero.storage.runs import builtin_agents, results_folder, run_folder
 
 @pytest.fixture
 def agents(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """A package with one agent, for a game of its own."""
+    """Replaces the built-in agents by a single one, `nim`."""
     monkeypatch.setattr(runs, "DIRECTORY", tmp_path)
     monkeypatch.setattr("muzero.host.builtin_agents.DIRECTORY", tmp_path)
     (tmp_path / "nim").mkdir()
@@ -26,15 +26,15 @@ def test_a_path_is_a_run(agents: Path) -> None:
     assert run_folder(Path("builtin")) == Path("builtin")
 
 
-def test_an_agent_of_the_package_is_found_and_never_written_to(agents: Path) -> None:
+def test_builtin_agent_is_found_and_never_written_to(agents: Path) -> None:
     assert builtin_agents() == ["nim"]
     assert run_folder("builtin:nim") == agents / "nim"
     assert results_folder("builtin:nim") == Path("runs/builtin/nim")
 
 
 @pytest.mark.parametrize("name", ["nimm", "", "..", "nim/../nim", "/etc"])
-def test_what_does_not_come_with_the_package_is_refused(agents: Path, name: str) -> None:
-    with pytest.raises(ValueError, match="no such agent comes with the package, which has nim"):
+def test_unknown_builtin_agent_is_rejected(agents: Path, name: str) -> None:
+    with pytest.raises(ValueError, match="no such built-in agent; the package includes nim"):
         run_folder(f"builtin:{name}")
 
 
@@ -47,13 +47,13 @@ def test_a_near_miss_gets_a_hint(agents: Path) -> None:
         compose(["evaluation.opponents=['builtin:nimm']"])
 
 
-def test_an_agent_of_the_package_is_an_opponent(agents: Path) -> None:
+def test_builtin_agent_is_a_valid_opponent(agents: Path) -> None:
     assert compose(["evaluation.opponents=['builtin:nim']"]).evaluation.opponents == ["builtin:nim"]
 
 
 @pytest.fixture
 def trained(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Runs of two games below `runs`, of which b was begun last and a trained last."""
+    """Runs of two games below `runs`; b was started last and a was trained last."""
     monkeypatch.chdir(tmp_path)
     for seconds, name in enumerate(("tictactoe/a", "tictactoe/b", "hex/c", "sweeps/day/0")):
         run = Path("runs", name)
@@ -65,7 +65,7 @@ def trained(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     return Path("runs")
 
 
-def test_the_latest_run_and_the_newest_of_a_folder(trained: Path) -> None:
+def test_latest_and_directories_resolve_to_the_last_trained_run(trained: Path) -> None:
     assert run_folder("latest") == run_folder("runs") == trained / "tictactoe" / "a"
     assert run_folder("runs/hex") == results_folder("runs/hex") == trained / "hex" / "c"
     assert run_folder("runs/sweeps") == trained / "sweeps" / "day" / "0"
@@ -73,7 +73,7 @@ def test_the_latest_run_and_the_newest_of_a_folder(trained: Path) -> None:
     assert run_folder("runs/chess") == Path("runs/chess")
 
 
-def test_an_exported_agent_is_not_the_run_that_was_trained_last(trained: Path) -> None:
+def test_training_runs_take_precedence_over_exported_agents(trained: Path) -> None:
     agent = trained / "tictactoe" / "a" / "agent"
     (agent / "checkpoints").mkdir(parents=True)
     (agent / "config.yaml").touch()  # now

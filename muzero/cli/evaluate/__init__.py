@@ -1,1 +1,1 @@
-"""`muzero-evaluate`: matches, episodes, solved positions, Elo ladders, Atari scores and videos."""
+"""`muzero-evaluate`: matches, episodes, solved positions, Elo ladders, Atari scores, videos."""

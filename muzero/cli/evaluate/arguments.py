@@ -13,13 +13,19 @@ class EvaluateArguments:
     run: str = REQUIRED
     """Run directory, `latest`, or `builtin:connect_four` (an agent included in the package)."""
     checkpoint: str = "newest"
-    """`newest`, or `best`: the checkpoint with the best evaluation during training, which is then evaluated on different games."""
+    """`newest`, or `best`: the checkpoint with the best evaluation during training, which is then
+    evaluated on different games.
+    """
     step: int | None = None
     """Learner step of the checkpoint; null uses `checkpoint`."""
     seeds: list[int] | None = None
-    """Evaluation seeds that training does not use, such as [1,2,3]. Shows each result and their mean, min and max. null uses training's seed (with `checkpoint=best`: [1])."""
+    """Evaluation seeds that training does not use, such as [1,2,3]. Shows each result and their
+    mean, min and max. null uses training's seed (with `checkpoint=best`: [1]).
+    """
     opponent: str | None = None
-    """`random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, or another run (a directory, or `builtin:connect_four`); null uses the run's opponents."""
+    """`random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, or another run (a
+    directory, or `builtin:connect_four`); null uses the run's opponents.
+    """
     games: int | None = None
     """Games per opponent, or episodes; null uses the run's `evaluation.games`."""
     simulations: int | None = None
@@ -27,13 +33,19 @@ class EvaluateArguments:
     exhaustive: bool | None = None
     """For small games, evaluate all positions and all replies; null uses the run's setting."""
     positions: Any = None
-    """File of connect four positions with exact scores, a list [a.txt,b.txt], or `builtin`. Measures the agent's mistakes at these positions instead of playing games (extra `solver`)."""
+    """File of connect four positions with exact scores, a list [a.txt,b.txt], or `builtin`.
+    Measures the agent's mistakes at these positions instead of playing games (extra `solver`).
+    """
     video: str | None = None
-    """File ending in .gif or .webp. Plays one episode and saves it as an animation that shows the search's value and action (Atari and Gymnasium; extra `plots`)."""
+    """File ending in .gif or .webp. Plays one episode and saves it as an animation that shows the
+    search's value and action (Atari and Gymnasium; extra `plots`).
+    """
     processes: int | None = None
     """`positions`: number of parallel search processes; null uses one per core."""
     baselines: bool = False
-    """Also evaluate the trained network without search, and the same search with an untrained network, to separate their contributions."""
+    """Also evaluate the trained network without search, and the same search with an untrained
+    network, to separate their contributions.
+    """
     threads: int = 1
     """CPU threads of torch."""
 
@@ -43,17 +55,27 @@ class LadderArguments:
     """Rate a run's checkpoints and fixed players by playing them against each other."""
 
     run: str = REQUIRED
-    """Run directory. `evaluation/elo.csv` and, with the extra `plots`, `evaluation/elo.png` are written there."""
+    """Run directory. `evaluation/elo.csv` and, with the extra `plots`, `evaluation/elo.png` are
+    written there.
+    """
     checkpoints: int = 8
-    """Number of checkpoints to rate, spread evenly over the steps (`runtime.checkpoint_keep_interval` keeps checkpoints from all of training)."""
+    """Number of checkpoints to rate, spread evenly over the steps
+    (`runtime.checkpoint_keep_interval` keeps checkpoints from all of training).
+    """
     players: list[str] = field(default_factory=lambda: ["random", "rollout:100"])
-    """Fixed players: `random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, or other runs (directories, or `builtin:connect_four`)."""
+    """Fixed players: `random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, or other
+    runs (directories, or `builtin:connect_four`).
+    """
     anchor: str = "random"
     """The player rated 0: one of `players`, or a checkpoint such as `"step 2000"`."""
     games: int = 40
-    """Games per pairing, with sides swapped. Each checkpoint plays the next two, and each fixed player plays three checkpoints."""
+    """Games per pairing, with sides swapped. Each checkpoint plays the next two, and each fixed
+    player plays three checkpoints.
+    """
     simulations: int | None = None
-    """Simulations per move of the checkpoints; null uses the run's setting, and 0 plays without search."""
+    """Simulations per move of the checkpoints; null uses the run's setting, and 0 plays without
+    search.
+    """
     threads: int = 1
     """CPU threads of torch."""
 
@@ -65,13 +87,17 @@ class AtariArguments:
     runs: list[str] = REQUIRED
     """Run directories. Several runs of one game count as its seeds."""
     checkpoint: str = "newest"
-    """`newest`, or `best`: the checkpoint with the best evaluation during training. Published results use the newest."""
+    """`newest`, or `best`: the checkpoint with the best evaluation during training. Published
+    results use the newest.
+    """
     games: int = 100
     """Complete games that each run plays."""
     simulations: int | None = None
     """Simulations per move; null uses the run's setting, and 0 plays without search."""
     to: str = "runs/atari"
-    """Directory for `scores.json`, which caches the runs already scored, and for `profiles.png` (extra `plots`)."""
+    """Directory for `scores.json`, which caches the runs already scored, and for `profiles.png`
+    (extra `plots`).
+    """
     resamples: int = 10_000
     """Number of bootstrap resamples."""
     threads: int = 1

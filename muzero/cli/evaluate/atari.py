@@ -158,8 +158,8 @@ def _scores(arguments: AtariArguments, overrides: list[str], file: Path) -> list
             known = [RunScore(**entry) for entry in json.loads(file.read_text("utf-8"))]
         except (TypeError, ValueError) as error:
             raise ValueError(
-                f"{file} holds no scores of runs ({error}): remove it, or name another folder by "
-                "to=..."
+                f"{file} is not a valid file of scores ({error}): remove it, or choose another "
+                "directory with to=..."
             ) from error
     # `latest` and a directory of runs refer to different runs over time, so resolve them.
     folders = {run: saved_run(run).resolve() for run in arguments.runs}
@@ -170,7 +170,7 @@ def _scores(arguments: AtariArguments, overrides: list[str], file: Path) -> list
     for run, config in configs.items():
         if not isinstance(config.env, AtariConfig):
             raise ValueError(
-                f"runs: {run} is a run of {config.env.name}, which is no game of Atari"
+                f"runs: {run} is a run of {config.env.name}, which is not an Atari game"
             )
         human_normalised(config.env.game, 0.0)  # rejects games without reference scores
         config.evaluation.games = arguments.games

@@ -67,7 +67,7 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
     check_for_playing(config)
     builder = Builder.of(config)
     if arguments.positions is not None and (unfit := _unfit_for_positions(arguments)):
-        raise ValueError(f"{', '.join(unfit)}: without a meaning with positions=...; leave out")
+        raise ValueError(f"{', '.join(unfit)}: not supported with positions=...; omit them")
     _reject_unsupported(arguments, overrides, builder)
     best = arguments.step is None and arguments.checkpoint == "best"
     weights, version = acting_weights(open_checkpoint(run_dir, arguments.step, best=best), builder)
@@ -98,9 +98,9 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
         )
         return
     if seeds is None:
-        print("with the seed of training's own evaluations; seeds=[1] takes another")
+        print("with the seed of the evaluations during training; seeds=[1] uses a new one")
     else:
-        print(f"with seeds {seeds}, none of which training's evaluations have used")
+        print(f"with seeds {seeds}, which no evaluation during training has used")
     folder = results_folder(arguments.run) / "evaluation" / f"command_step_{version:08d}"
     final: dict[str, Any] = {
         "run": str(run_dir),
@@ -111,8 +111,8 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
     }
     final |= _evaluated(builder, weights, version, seeds, folder=folder)
     if arguments.baselines:
-        alone = Builder.of(replace(config, evaluation=replace(evaluation, num_simulations=0)))
-        network = _evaluated(alone, weights, version, seeds, "the network alone")
+        no_search = Builder.of(replace(config, evaluation=replace(evaluation, num_simulations=0)))
+        network = _evaluated(no_search, weights, version, seeds, "the network without search")
         start = builder.network().state_dict()
         untrained = _evaluated(builder, start, 0, seeds, "the same search, untrained network")
         final["baselines"] = {"network": network, "untrained": untrained}
@@ -231,8 +231,9 @@ def describe(report: dict[str, Any]) -> str:
         )
     )
     line = (
-        f"against {report['opponent']}: {results} of {report['games']} different games "
-        f"({report['duplicate_games']} duplicates left out), in brackets the rates' 95 % intervals"
+        f"against {report['opponent']}: {results} of {report['games']} distinct games "
+        f"({report['duplicate_games']} duplicates left out); brackets show 95 % confidence "
+        "intervals"
     )
     if "losing_lines" in report:
         line += (

@@ -101,7 +101,7 @@ def ladder(arguments: LadderArguments, overrides: list[str]) -> None:
             )
     except OSError as error:
         drawn = False
-        print(f"{folder} cannot be written to ({error.strerror}): the table above is all there is")
+        print(f"{folder} cannot be written to ({error.strerror}): the ratings were not saved")
     final = {
         "run": str(run_dir),
         "anchor": arguments.anchor,
@@ -145,8 +145,7 @@ def play_ladder(
     builder = Builder.of(config)
     if not isinstance(config.env, OpenSpielConfig) or builder.spec.num_players != 2:
         raise ValueError(
-            "a ladder needs a game of OpenSpiel for two players, and the run plays "
-            f"{builder.spec.name}"
+            f"a ladder needs a two-player OpenSpiel game, but the run plays {builder.spec.name}"
         )
     game = load_game(config.env)
     fixed: dict[str, Player] = {name: make_opponent(name, game, load_player) for name in players}
@@ -154,7 +153,9 @@ def play_ladder(
     entrants = [Entrant(f"step {step}", step) for step in checkpoints]
     entrants += [Entrant(name) for name in players]
     if len(entrants) < 2:
-        raise ValueError(f"{run_dir} has one checkpoint, and players=[] is empty: nobody to play")
+        raise ValueError(
+            f"{run_dir} has one checkpoint and players=[] is empty, but a ladder needs two entrants"
+        )
     ladder = Ladder(entrants, anchor)
     seats = [_Seat(builder, checkpoints) for _ in range(2)]
     for old in folder.glob("games_*.jsonl"):
@@ -221,7 +222,7 @@ def _load_checkpoints(
         try:
             weights[step] = acting_weights(manager.load(step), builder)
         except CheckpointError as error:
-            logger.warning("Left out a damaged checkpoint: %s", error)
+            logger.warning("Skipped a damaged checkpoint: %s", error)
     if not weights:
         raise ValueError(f"{run_dir} has no checkpoint that can be used")
     return weights

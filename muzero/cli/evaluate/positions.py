@@ -34,7 +34,7 @@ from muzero.runtime.child import Child
 from muzero.runtime.players import agent_player
 from muzero.weights import Arrays, to_tensors
 
-_ADVICE = "start the evaluation again; processes=1 takes less memory"
+_ADVICE = "start the evaluation again; processes=1 uses less memory"
 _CHUNK = 100  # fixed, so that results do not depend on the number of processes
 
 Judged = tuple[ScoreArray, Answers, Answers | None]
@@ -217,7 +217,9 @@ def _judge_all(
         yield from map(alone.judge, chunks)
         return
     config = replace(config, runtime=replace(config.runtime, learner_threads=1))
-    children = [Child(__name__, config, who="a judge", advice=_ADVICE) for _ in range(processes)]
+    children = [
+        Child(__name__, config, who="a grading worker", advice=_ADVICE) for _ in range(processes)
+    ]
     threads = ThreadPoolExecutor(processes)
     free: SimpleQueue[Child] = SimpleQueue()
 

@@ -1,1 +1,1 @@
-"""What may be wrong with a config, section by section; `muzero.config.validate` asks them all."""
+"""Checks of a config, section by section. `muzero.config.validate` runs them all."""

@@ -1,4 +1,4 @@
-"""Settings that are legal and do nothing, or not what they seem to."""
+"""Warnings about valid settings that have no effect or are probably mistakes."""
 
 import dataclasses
 from collections.abc import Iterator
@@ -67,7 +67,10 @@ def warnings(
     max_episode_steps: int | None = None,
     turn_order: str | None = None,
 ) -> list[str]:
-    """One sentence per setting that was changed without effect, and per likely slip. Arguments as in `check`."""
+    """Returns a warning for each changed setting without effect, and for each likely mistake.
+
+    The keyword arguments describe the environment, as in `check`.
+    """
     facts = Facts(
         num_players=num_players,
         return_bounds=return_bounds,
@@ -80,14 +83,14 @@ def warnings(
         for name in names
         if _is_changed(config, name)
     ]
-    return idle + list(_slips(config, facts))
+    return idle + list(_likely_mistakes(config, facts))
 
 
 def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str]]:
-    """Settings that nothing reads under this config, and why."""
+    """Yields the settings that this config does not use, with the reason."""
     search, learner, is_fleet = config.search, config.learner, config.runtime.kind == "ray"
     if search.kind == "gumbel":
-        yield _PUCT_ONLY, "search.kind is gumbel, which samples by its own noise"
+        yield _PUCT_ONLY, "search.kind is gumbel, which explores with Gumbel noise"
     else:
         yield _GUMBEL_ONLY, f"search.kind is {search.kind}"
     if search.normalization != "bounds":
@@ -132,18 +135,19 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
     if config.network.num_chance_codes == 0:
         yield _CODES_ONLY, "network.num_chance_codes is 0"
     elif config.runtime.device != "cpu":
-        yield ("search.cuda_graph",), "a step of a network with chance codes is not captured"
+        yield ("search.cuda_graph",), "networks with chance codes do not use CUDA graphs"
     if config.reanalyze.fresh_fraction == 0:
         yield _REANALYZE_ONLY, "reanalyze.fresh_fraction is 0"
         if config.selfplay.epsilon == 0 and config.selfplay.exploration == 0:
-            reason = (
-                "without reanalyze and random moves, all moves are those of the stored policies"
-            )
+            reason = "without reanalyze or random actions, the data match the stored policies"
             yield ("targets.correction",), reason
     elif config.reanalyze.searches_samples:
         yield ("reanalyze.max_share",), "reanalyze.positions is sampled"
     elif is_fleet:
-        yield ("reanalyze.max_share",), "runtime.kind is ray, whose controller shares the work out"
+        yield (
+            ("reanalyze.max_share",),
+            "runtime.kind is ray, where the controller allocates the work",
+        )
     if config.targets.search_value_age is None:
         yield ("targets.search_value_start",), "targets.search_value_age is null"
     if config.gatekeeping.interval == 0:
@@ -151,12 +155,14 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
         if is_fleet:
             yield (
                 ("selfplay.weights_interval",),
-                "runtime.kind is ray, whose workers take the newest weights with every lease (runtime.publish_seconds)",
+                "runtime.kind is ray, whose workers take the newest weights with every lease "
+                "(runtime.publish_seconds)",
             )
     else:
         yield (
             ("selfplay.weights_interval",),
-            f"gatekeeping.interval is {config.gatekeeping.interval}, and self-play takes weights when they are accepted",
+            f"gatekeeping.interval is {config.gatekeeping.interval}, and self-play takes weights "
+            "when they are accepted",
         )
     if config.selfplay.full_search_fraction == 1:
         yield ("selfplay.fast_simulations",), "selfplay.full_search_fraction is 1"
@@ -165,7 +171,7 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
     if search.kind != "gumbel" and config.evaluation.noise_for(facts.num_players or 2) > 0:
         yield (
             ("evaluation.stop_early",),
-            "evaluation.noise draws moves from the visits of whole searches",
+            "evaluation.noise samples moves from the visit counts of complete searches",
         )
     for pair in _OPENINGS:
         for name, other in (pair, pair[::-1]):
@@ -174,11 +180,12 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
     if not config.logger.wandb:
         yield ("logger.wandb_project", "logger.wandb_mode"), "logger.wandb is false"
     if facts.num_players is not None and facts.max_episode_steps is None:
-        yield ("env.staggered",), "no length of episodes is known; set env.max_episode_steps"
+        yield ("env.staggered",), "the episode length is unknown; set env.max_episode_steps"
     elif config.env.kind == "open_spiel" and config.env.max_episode_steps is None:
         yield ("env.staggered",), "board games end by their rules; set env.max_episode_steps"
     if facts.num_players == 1:
-        # With its default, evaluation.opponents was not asked for; an empty list is what one player wants.
+        # An empty evaluation.opponents is correct for one player, and the default was not
+        # requested.
         yield (
             tuple(name for name in _BOARD_ONLY if _value(config, name)),
             "the environment has one player",
@@ -187,8 +194,8 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
         yield ("learner.turn_loss_weight",), "there is no turn head: nobody moves twice in a row"
 
 
-def _slips(config: Config, facts: Facts) -> Iterator[str]:
-    """What is legal but hardly meant."""
+def _likely_mistakes(config: Config, facts: Facts) -> Iterator[str]:
+    """Yields warnings about valid settings that are probably unintended."""
     search, selfplay, replay = config.search, config.selfplay, config.replay
     if search.kind == "gumbel" and search.max_num_considered_actions is not None:
         for name, own in (
@@ -197,40 +204,47 @@ def _slips(config: Config, facts: Facts) -> Iterator[str]:
         ):
             if own is not None and own < search.max_num_considered_actions:
                 yield (
-                    f"{name}.num_simulations={own} is below search.max_num_considered_actions="
-                    f"{search.max_num_considered_actions}: only {own} actions can be considered at the root"
+                    f"{name}.num_simulations={own} is below "
+                    f"search.max_num_considered_actions={search.max_num_considered_actions}: only "
+                    f"{own} actions can be considered at the root"
                 )
-    for share, moves in _OPENINGS:
-        if facts.num_players == 1 and _value(config, share) > 0 and _value(config, moves) > 0:
+    for fraction, moves in _OPENINGS:
+        if facts.num_players == 1 and _value(config, fraction) > 0 and _value(config, moves) > 0:
             yield (
-                f"{share} and {moves} begin episodes with random actions, which is meant "
+                f"{fraction} and {moves} begin episodes with random actions, which is meant "
                 "for two-player games; this environment has one player"
             )
     if facts.num_players == 2 and not config.evaluation.opponents and config.evaluation.games > 0:
-        yield "evaluation.opponents is empty: a two-player game is evaluated against nobody; try evaluation=board"
+        yield (
+            "evaluation.opponents is empty, so this two-player game is not evaluated; try "
+            "evaluation=board"
+        )
     if config.gatekeeping.interval > config.learner.num_steps:
         yield (
-            f"gatekeeping.interval={config.gatekeeping.interval} is above learner.num_steps={config.learner.num_steps}: "
-            "newer weights are never judged, and self-play keeps the weights that it began with"
+            f"gatekeeping.interval={config.gatekeeping.interval} is above "
+            f"learner.num_steps={config.learner.num_steps}: no match is ever played, and self-play "
+            "keeps the initial weights"
         )
     yield from _stale_targets(config)
     if config.targets.search_value_age is not None and config.reanalyze.fresh_fraction == 0:
         yield (
-            f"targets.search_value_age={config.targets.search_value_age} makes old searches the value targets, which nothing renews "
-            "with reanalyze.fresh_fraction=0; try reanalyze.positions=sampled reanalyze.fresh_fraction=1"
+            f"targets.search_value_age={config.targets.search_value_age} uses old search values as "
+            "targets, which are never refreshed with reanalyze.fresh_fraction=0; try "
+            "reanalyze.positions=sampled reanalyze.fresh_fraction=1"
         )
     yield from _biased_values(config)
     if config.learner.batch_size > replay.min_size:
         yield (
-            f"learner.batch_size={config.learner.batch_size} is above replay.min_size={replay.min_size}: the first "
-            "batches hold positions more than once"
+            f"learner.batch_size={config.learner.batch_size} is above "
+            f"replay.min_size={replay.min_size}: the first batches hold positions more than once"
         )
     context = config.targets.td_steps + config.learner.num_unroll_steps
     unending = facts.max_episode_steps is None or facts.max_episode_steps > selfplay.segment_length
     if facts.num_players is not None and unending and context > selfplay.segment_length:
         yield (
-            f"selfplay.segment_length={selfplay.segment_length} is below its context of {context} positions "
-            "(targets.td_steps + learner.num_unroll_steps): long episodes are stored several times over; lengthen it"
+            f"selfplay.segment_length={selfplay.segment_length} is below its context of {context} "
+            "positions (targets.td_steps + learner.num_unroll_steps): long episodes are stored "
+            "several times over; lengthen it"
         )
 
 
@@ -246,10 +260,11 @@ def _biased_values(config: Config) -> Iterator[str]:
 
 
 def _stale_targets(config: Config) -> Iterator[str]:
-    """A share of fresh targets that reanalyze cannot reach within its share of the searches.
+    """Warns if reanalyze cannot reach `fresh_fraction` within its fraction of the searches.
 
-    Of `capacity` positions those count as fresh that were played or searched within `max_target_age` learner steps. Each
-    position played allows `max_share / (1 - max_share)` others, and a move of all games at most one batch of them.
+    A position is fresh if it was played or searched within the last `max_target_age` learner steps.
+    Each position played allows `max_share / (1 - max_share)` positions to be reanalyzed, and each
+    step of all environments allows at most one batch.
     """
     reanalyze, replay, learner = config.reanalyze, config.replay, config.learner
     if reanalyze.fresh_fraction == 0 or reanalyze.searches_samples:
@@ -257,15 +272,17 @@ def _stale_targets(config: Config) -> Iterator[str]:
     searched = reanalyze.max_share / (1 - reanalyze.max_share)
     if config.runtime.kind == "local":
         searched = min(searched, reanalyze.batch_size / config.selfplay.num_games)
-    played = learner.batch_size / replay.samples_per_insert  # in a learner step
+    played = learner.batch_size / replay.samples_per_insert  # per learner step
     fresh = reanalyze.max_target_age * played * (1 + searched)
     held = min(replay.capacity, replay.min_size + learner.num_steps * played)
     if fresh < 0.9 * reanalyze.fresh_fraction * held:
         yield (
-            f"reanalyze.fresh_fraction={reanalyze.fresh_fraction:g} is out of reach: with replay.samples_per_insert="
-            f"{replay.samples_per_insert:g}, reanalyze.max_share={reanalyze.max_share:g} and reanalyze.batch_size="
-            f"{reanalyze.batch_size} about {fresh / held:.0%} of {held:.0f} positions are fresh in the end; "
-            "reanalyze.positions=sampled makes the targets of every batch anew"
+            f"reanalyze.fresh_fraction={reanalyze.fresh_fraction:g} is out of reach: with "
+            f"replay.samples_per_insert={replay.samples_per_insert:g}, "
+            f"reanalyze.max_share={reanalyze.max_share:g} and "
+            f"reanalyze.batch_size={reanalyze.batch_size} about {fresh / held:.0%} of {held:.0f} "
+            "positions are fresh in the end; reanalyze.positions=sampled refreshes the targets of "
+            "every batch"
         )
 
 
@@ -275,7 +292,7 @@ def _value(config: Config, name: str) -> Any:
 
 
 def _is_changed(config: Config, name: str) -> bool:
-    """Whether a setting differs from its schema's value."""
+    """Whether a setting differs from its default in the schema."""
     section, _, leaf = name.partition(".")
     part = getattr(config, section)
     field = next(field for field in dataclasses.fields(part) if field.name == leaf)

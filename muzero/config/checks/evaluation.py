@@ -12,31 +12,38 @@ _FIXED = ("random", "perfect")
 
 
 def evaluation_problems(config: Config) -> Iterator[str]:
-    """What keeps an agent from being evaluated, one sentence each."""
-    wished, games = config.evaluation.min_distinct_games, config.evaluation.games
-    if wished is not None and 0 < games < wished:
-        yield f"evaluation.min_distinct_games is {wished}; it must be at most evaluation.games, {games}"
+    """Yields a message for each problem in the `evaluation` section."""
+    minimum, games = config.evaluation.min_distinct_games, config.evaluation.games
+    if minimum is not None and 0 < games < minimum:
+        yield (
+            f"evaluation.min_distinct_games is {minimum}; it must be at most evaluation.games, "
+            f"{games}"
+        )
     builtin = [PREFIX + name for name in builtin_agents()]
     for opponent in config.evaluation.opponents:
         kind, colon, number = opponent.partition(":")
         if kind in _COUNTED and colon:
             if not (number.isdecimal() and int(number) >= 1):
-                yield f"evaluation.opponents has {opponent!r}; after {kind}: comes a number of {_COUNTED[kind]}, at least 1"
+                yield (
+                    f"evaluation.opponents has {opponent!r}; after {kind}: comes a number of "
+                    f"{_COUNTED[kind]}, at least 1"
+                )
         elif opponent not in (*_FIXED, *builtin) and not (Path(opponent) / "config.yaml").is_file():
             known = [*_FIXED, "rollout:100", "alphabeta:4", *builtin]
             near = difflib.get_close_matches(opponent, known, n=1)
             hint = f"; did you mean {near[0]}?" if near else ""
             yield (
-                f"evaluation.opponents has {opponent!r}, which is neither random, rollout:<simulations>, alphabeta:<depth>, perfect nor "
-                f"a run (a folder, or {', '.join(builtin)}){hint}"
+                f"evaluation.opponents has {opponent!r}, which is neither random, "
+                "rollout:<simulations>, alphabeta:<depth>, perfect nor a run (a directory, or "
+                f"{', '.join(builtin)}){hint}"
             )
 
 
 def gatekeeping_problems(config: Config, num_players: int | None) -> Iterator[str]:
-    """What keeps a candidate from being judged, one sentence each.
+    """Yields a message for each problem in the `gatekeeping` section.
 
     Args:
-        num_players: Of the environment; None where unknown.
+        num_players: The environment's number of players; None if unknown.
     """
     gate = config.gatekeeping
     if gate.interval == 0:
@@ -44,22 +51,23 @@ def gatekeeping_problems(config: Config, num_players: int | None) -> Iterator[st
     name = f"gatekeeping.interval is {gate.interval}"
     if config.env.kind != "open_spiel":
         yield (
-            f"{name}, but env.kind is {config.env.kind!r}: candidates are judged by matches at OpenSpiel's games for two "
-            "players; set the interval to 0"
+            f"{name}, but env.kind is {config.env.kind!r}: gatekeeping matches need a two-player "
+            "OpenSpiel game; set the interval to 0"
         )
     elif num_players == 1:
         yield (
-            f"{name}, but this environment has one player: there is no match by which a candidate could be judged; set the "
-            "interval to 0"
+            f"{name}, but this environment has one player, and gatekeeping matches need two; set "
+            "the interval to 0"
         )
     if gate.games % 2 == 1:
         yield (
-            f"gatekeeping.games is {gate.games}; it must be even, since every opening is played once in each seat: take "
-            f"{gate.games + 1}"
+            f"gatekeeping.games is {gate.games}; it must be even, since every opening is played "
+            f"once from each side: use {gate.games + 1}"
         )
     age = config.replay.max_behaviour_age
     if age is not None:
         yield (
-            f"replay.max_behaviour_age is {age} while {name}: while candidates are rejected, what is played with the accepted "
-            "weights would soon be too old to be sampled, and training stand still; set max_behaviour_age to null"
+            f"replay.max_behaviour_age is {age} and {name}: while candidates are rejected, data "
+            "from the accepted weights would become too old to sample and training would block; "
+            "set max_behaviour_age to null"
         )

@@ -15,8 +15,9 @@ def selfplay_problems(config: Config) -> Iterator[str]:
     yield from _progressive_simulations(selfplay, config.search)
     if selfplay.opening_fraction + selfplay.fork_fraction > 1:
         yield (
-            f"selfplay.opening_fraction is {selfplay.opening_fraction:g} and selfplay.fork_fraction "
-            f"{selfplay.fork_fraction:g}: together they are more than all episodes, 1; lower one of them"
+            f"selfplay.opening_fraction is {selfplay.opening_fraction:g} and "
+            f"selfplay.fork_fraction {selfplay.fork_fraction:g}: their sum must be at most 1; "
+            "lower one of them"
         )
     if 0 < selfplay.full_search_fraction < 1:
         own = selfplay.num_simulations
@@ -24,52 +25,56 @@ def selfplay_problems(config: Config) -> Iterator[str]:
         full = config.search.num_simulations if own is None else own
         if selfplay.fast_simulations is None:
             yield (
-                f"selfplay.full_search_fraction is {selfplay.full_search_fraction:g}, so the other moves get a fast search, but "
-                "selfplay.fast_simulations is null; give it a number, such as a fifth of "
-                f"{name}, {full}"
+                f"selfplay.full_search_fraction is {selfplay.full_search_fraction:g}, so the other "
+                "moves get a fast search, but selfplay.fast_simulations is null; give it a "
+                f"number, such as a fifth of {name}, {full}"
             )
         elif selfplay.fast_simulations >= full:
             yield (
-                f"selfplay.fast_simulations is {selfplay.fast_simulations}; it must be below {name}, {full}, "
-                "or selfplay.full_search_fraction be 1"
+                f"selfplay.fast_simulations is {selfplay.fast_simulations}; it must be below "
+                f"{name}, {full}, unless selfplay.full_search_fraction is 1"
             )
 
 
 def _temperatures(config: SelfPlayConfig) -> Iterator[str]:
-    """What is wrong with the temperatures, one sentence each."""
+    """Yields the problems of the temperature schedule."""
     stages, steps = len(config.temperatures), config.temperature_steps
     if stages == 0:
         yield "selfplay.temperatures is empty; give at least one temperature, such as [1.0]"
     elif len(steps) != stages - 1:
         yield (
-            f"selfplay.temperature_steps has {len(steps)} entries for {stages} selfplay.temperatures; it must have "
-            f"{stages - 1}, the learner step at which each next temperature begins"
+            f"selfplay.temperature_steps has {len(steps)} entries for {stages} "
+            f"selfplay.temperatures; it must have {stages - 1}, the learner step at which each "
+            "next temperature begins"
         )
     if _does_not_increase(steps):
         yield f"selfplay.temperature_steps is {steps}; its steps must increase"
 
 
 def _progressive_simulations(config: SelfPlayConfig, search: SearchConfig) -> Iterator[str]:
-    """What is wrong with progressive simulations, one sentence each."""
+    """Yields the problems of the progressive simulation schedule."""
     stages, steps = config.progressive_simulations, config.progressive_steps
     if len(steps) != len(stages):
         yield (
-            f"selfplay.progressive_steps has {len(steps)} entries for {len(stages)} selfplay.progressive_simulations; it must "
-            "have as many, the learner step at which each of these stages ends"
+            f"selfplay.progressive_steps has {len(steps)} entries for {len(stages)} "
+            "selfplay.progressive_simulations; it must have as many, the learner step at which "
+            "each of these stages ends"
         )
     if _does_not_increase(steps):
         yield f"selfplay.progressive_steps is {steps}; its steps must increase"
     if _does_not_increase(stages):
         yield (
-            f"selfplay.progressive_simulations is {stages}; its numbers must increase from stage to stage"
+            f"selfplay.progressive_simulations is {stages}; its numbers must increase from stage "
+            "to stage"
         )
     own = config.num_simulations
     name = "search.num_simulations" if own is None else "selfplay.num_simulations"
     final = search.num_simulations if own is None else own
     if stages and max(stages) >= final:
         yield (
-            f"selfplay.progressive_simulations is {stages}; all must be below {name}, {final}, which holds when the last of "
-            "these stages is over and is what the search has room for; raise it, or leave the large ones out"
+            f"selfplay.progressive_simulations is {stages}; all must be below {name}, {final}, "
+            "which applies after the last stage and sets the size of the tree; raise it, or "
+            "remove the larger entries"
         )
 
 
@@ -78,42 +83,50 @@ def _does_not_increase(numbers: list[int]) -> bool:
 
 
 def league_problems(config: Config, num_players: int | None) -> Iterator[str]:
-    """What keeps a run from playing in a league, one sentence each.
+    """Yields a message for each problem in the `league` section.
 
     Args:
-        num_players: Of the environment; None where unknown.
+        num_players: The environment's number of players; None if unknown.
     """
     league = config.league
     if league.folder is None:
         return
     name = f"league.folder is {league.folder!r}"
     if num_players == 1:
-        yield f"{name}, but this environment has one player, who meets nobody; set league.folder to null"
+        yield (
+            f"{name}, but this environment has one player, and a league needs two; set "
+            "league.folder to null"
+        )
     if config.selfplay.reuse_subtree:
         yield (
-            f"{name} and selfplay.reuse_subtree is true, but a search cannot go on in the tree of another player's network; "
-            "set reuse_subtree to false"
+            f"{name} and selfplay.reuse_subtree is true, but a search cannot reuse a tree built "
+            "with another player's network; set reuse_subtree to false"
         )
     if isinstance(config.runtime, RayRuntimeConfig) and config.runtime.inference == "central":
         yield (
-            f"{name} and runtime.inference is 'central', whose servers have the newest weights only; set runtime.inference to "
-            "local"
+            f"{name} and runtime.inference is 'central', whose servers have the newest weights "
+            "only; set runtime.inference to local"
         )
     if league.player is not None and not re.fullmatch(r"\w[\w-]*", league.player):
-        yield f"league.player is {league.player!r}; it names a folder: use letters, digits, _ and - alone"
+        yield (
+            f"league.player is {league.player!r}; it is used as a directory name, so use only "
+            "letters, digits, _ and -"
+        )
     if league.max_copy_steps < league.min_copy_steps:
         yield (
-            f"league.max_copy_steps is {league.max_copy_steps}; it must be at least league.min_copy_steps, "
-            f"{league.min_copy_steps}"
+            f"league.max_copy_steps is {league.max_copy_steps}; it must be at least "
+            f"league.min_copy_steps, {league.min_copy_steps}"
         )
-    shares = league.self_play_fraction + league.verification_fraction
-    if shares > 1 + 1e-9:
+    total = league.self_play_fraction + league.verification_fraction
+    if total > 1 + 1e-9:
         yield (
-            f"league.self_play_fraction is {league.self_play_fraction:g} and league.verification_fraction "
-            f"{league.verification_fraction:g}: together they are more than all games, 1; lower one of them"
+            f"league.self_play_fraction is {league.self_play_fraction:g} and "
+            f"league.verification_fraction {league.verification_fraction:g}: their sum must be at "
+            "most 1; lower one of them"
         )
     if league.decay < 1 and league.min_games >= 1 / (1 - league.decay):
         yield (
-            f"league.min_games is {league.min_games}, which is never reached: with league.decay {league.decay:g} the games of "
-            f"two players weigh less than {1 / (1 - league.decay):g} together; lower the one or raise the other"
+            f"league.min_games is {league.min_games}, which is never reached: with league.decay "
+            f"{league.decay:g} the decayed count of games stays below {1 / (1 - league.decay):g}; "
+            "lower min_games or raise decay"
         )

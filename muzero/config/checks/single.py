@@ -1,4 +1,4 @@
-"""What is wrong with a single setting, whatever the others are; `limits` has what its field says of it."""
+"""Checks each setting by itself, against the range or choices declared at its field."""
 
 import dataclasses
 import difflib
@@ -10,7 +10,7 @@ from muzero.config.schema import VARIANTS, Config
 
 
 def settings(config: Any, prefix: str = "") -> Iterator[tuple[str, Any, "dataclasses.Field[Any]"]]:
-    """Dotted name, value and field of every single setting."""
+    """Yields the dotted name, value and field of every setting."""
     for field in dataclasses.fields(config):
         value = getattr(config, field.name)
         if dataclasses.is_dataclass(value):
@@ -20,18 +20,24 @@ def settings(config: Any, prefix: str = "") -> Iterator[tuple[str, Any, "datacla
 
 
 def single_problems(config: Config) -> Iterator[str]:
-    """One sentence for each setting that has a wrong value."""
+    """Yields a message for each setting that has an invalid value."""
     for section, kinds in VARIANTS.items():
         part = getattr(config, section)
         if part.kind not in kinds:
             yield _no_choice(f"{section}.kind", part.kind, tuple(kinds))
         elif type(part) is not kinds[part.kind]:
-            yield f"{section}.kind is {part.kind!r}, but the section is a {type(part).__name__}; choose {section}=..."
+            yield (
+                f"{section}.kind is {part.kind!r}, but the section is a {type(part).__name__}; "
+                f"choose {section}=..."
+            )
     yield from field_problems(config)
 
 
 def field_problems(config: Any, prefix: str = "") -> Iterator[str]:
-    """One sentence for each setting that its field does not allow; of a section, whose name is `prefix`, or of a whole config."""
+    """Yields a message for each value that its field does not allow.
+
+    `config` is a whole config, or a section whose name is given in `prefix`.
+    """
     for name, value, field in settings(config, prefix):
         choices, limits = choices_of(field), range_of(field)
         if choices and value is not None and value not in choices:

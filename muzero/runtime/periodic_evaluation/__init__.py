@@ -1,1 +1,1 @@
-"""Evaluation of a run's weights: periodic evaluation, gatekeeping, ladders, solved positions."""
+"""Evaluation during a run: scheduling, the worker, gatekeeping and the no-progress warning."""

@@ -140,20 +140,17 @@ def unfit_settings(builder: Builder) -> str | None:
         return None
     if config.evaluation.exhaustive:
         return (
-            "evaluation.exhaustive=true needs a two-player game of OpenSpiel's, whose positions "
-            f"can be listed; {spec.name} is none: set it to false"
+            "evaluation.exhaustive=true needs a two-player OpenSpiel game, whose positions can be "
+            f"enumerated; set it to false for {spec.name}"
         )
     if others := [name for name in config.evaluation.opponents if name != "random"]:
-        reason, way_out = "has one player, and no opponents", "[]"
+        reason, fix = "has one player, and no opponents", "[]"
         if spec.num_players == 2:
             reason = (
-                "can only be played against random moves: all others need a game of OpenSpiel's"
+                "can only be played against random moves: other opponents need an OpenSpiel game"
             )
-            way_out = "[random]"
-        return (
-            f"evaluation.opponents has {', '.join(others)}, but {spec.name} {reason}; "
-            f"take {way_out}"
-        )
+            fix = "[random]"
+        return f"evaluation.opponents has {', '.join(others)}, but {spec.name} {reason}; use {fix}"
     return None
 
 
@@ -232,26 +229,26 @@ def cut_short(report: Mapping[str, Any]) -> str | None:
     if "step_limit" not in report or number == 0:
         return None
     return (
-        f"{number} evaluated episodes were cut after {report['step_limit']:,} moves: the "
-        "environment has no time limit, and without noise an agent may repeat itself for ever. "
-        "evaluation.max_episode_steps=... sets another limit, env.max_episode_steps=... of a new "
-        "run one for training too"
+        f"{number} evaluation episodes were truncated after {report['step_limit']:,} moves: the "
+        "environment has no time limit, and an agent without noise may loop forever. Set "
+        "evaluation.max_episode_steps=... to change this limit, or env.max_episode_steps=... in a "
+        "new run to limit training episodes too"
     )
 
 
 def too_few_distinct(reports: Sequence[dict[str, Any]], config: EvaluationConfig) -> str | None:
     """Returns a message if fewer games differ than `evaluation.min_distinct_games`, or None."""
-    wished = config.min_distinct_games
+    minimum = config.min_distinct_games
     found = [
         f"only {report['games']} of {report['games_played']} games against {report['opponent']} "
         "differ"
         for report in reports
-        if wished is not None and "games_played" in report and report["games"] < wished
+        if minimum is not None and "games_played" in report and report["games"] < minimum
     ]
     if not found:
         return None
     return (
-        f"evaluation.min_distinct_games={wished}, but {', '.join(found)}; raise "
+        f"evaluation.min_distinct_games={minimum}, but {', '.join(found)}; raise "
         f"evaluation.max_opening_moves (now {config.max_opening_moves}) or evaluation.games (now "
         f"{config.games}), or ask for fewer"
     )

@@ -175,8 +175,8 @@ class Gatekeeper:
         self._config, self._run = config.gatekeeping, config
         if not isinstance(config.env, OpenSpielConfig) or builder.spec.num_players != 2:
             raise ValueError(
-                f"gatekeeping.interval={self._config.interval} needs a game of OpenSpiel for two "
-                f"players, and the run plays {builder.spec.name}; set it to 0"
+                f"gatekeeping.interval={self._config.interval} needs a two-player OpenSpiel game, "
+                f"but the run plays {builder.spec.name}; set it to 0"
             )
         from muzero.envs.open_spiel import load_game  # other games need no OpenSpiel
 

@@ -108,7 +108,9 @@ class Evaluations:
     ) -> dict[str, float] | None:
         """Returns the metrics of a finished evaluation; None if there is none.
 
-        With `waits`, blocks until a pending evaluation finishes.        Args:
+        With `waits`, blocks until a pending evaluation finishes.
+
+        Args:
             learner_step: The learner's current step, whose weights may not be saved yet. None if
                 all evaluated weights have been saved.
         """

@@ -1,4 +1,4 @@
-"""The evaluation worker, run in turn with training or concurrently in its own process.
+"""The evaluation worker, which blocks training or runs concurrently in its own process.
 
 A fleet runs it in a Ray actor.
 """
@@ -21,7 +21,7 @@ from muzero.weights import Arrays, to_tensors
 NICENESS = 10
 """Niceness of a local run's evaluation process, so that it uses only spare CPU time."""
 
-_ADVICE = "what it evaluated stays without a result, and the next evaluation gets another process"
+_ADVICE = "its evaluation has no result, and the next evaluation starts a new process"
 
 
 @dataclass(frozen=True, slots=True)

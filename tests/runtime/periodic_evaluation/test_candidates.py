@@ -1,4 +1,4 @@
-"""Which weights are judged and which are used: fake learners and judges, no process."""
+"""Scheduling of gatekeeping matches, with a fake learner and judge."""
 
 import json
 from collections.abc import Callable
@@ -16,7 +16,7 @@ def published(version: int) -> Candidate:
 
 
 class Fleet:
-    """A learner that publishes after every step, and a judge that takes its time, in learner steps."""
+    """A learner that publishes after every step, and a judge whose matches last several steps."""
 
     def __init__(self, judge: Callable[[Match], bool], *, duration: int = 1) -> None:
         self.candidates = Candidates(INTERVAL)
@@ -25,7 +25,7 @@ class Fleet:
         self._ends_at = 0
         self.step = 0
         self.matches: list[tuple[int, int]] = []
-        """Versions of both sides, in order of their beginnings."""
+        """Versions of both sides of each match, in starting order."""
         self.used: list[int] = []
         """Version in use after each step."""
         self._house(0)
@@ -74,7 +74,7 @@ def test_a_judge_that_rejects_all_leaves_the_first_weights_in_use():
     }
 
 
-def test_a_judge_that_accepts_all_puts_each_in_the_place_of_the_one_before():
+def test_accepted_candidate_replaces_the_previous_weights():
     fleet = Fleet(lambda _: True, duration=2)
     fleet.train(35)
     assert fleet.matches == [(10, 0), (20, 10), (30, 20)]
@@ -88,7 +88,8 @@ def test_while_a_slow_judge_plays_only_the_newest_candidate_waits():
     fleet = Fleet(lambda match: match.candidate.version == 10, duration=35)
     fleet.train(44)
     assert fleet.matches == [(10, 0)] and fleet.used == [0] * 44
-    # Of 20, 30 and 40, which came meanwhile, the last one is left; it meets the weights in use by then.
+    # Of 20, 30 and 40, which arrived meanwhile, only the last plays, against the weights then in
+    # use.
     fleet.train(1)
     assert fleet.matches == [(10, 0), (40, 10)] and fleet.used[-1] == 10
     fleet.train(35)
@@ -109,7 +110,7 @@ def test_a_match_whose_judge_died_is_played_again_before_a_newer_candidate():
 
 
 def test_weights_that_are_no_newer_are_no_candidates():
-    """The learner may publish seldom, or go on from an older checkpoint."""
+    """The learner may publish rarely, or resume from an older checkpoint."""
     candidates = Candidates(INTERVAL)
     candidates.nominate(published(0))
     for version in (0, 7, 7, 5):
@@ -126,7 +127,7 @@ def test_weights_that_are_no_newer_are_no_candidates():
     assert candidates.next_match() is None
 
 
-def test_several_multiples_between_two_looks_are_one_candidate():
+def test_several_intervals_between_polls_give_one_candidate():
     candidates = Candidates(INTERVAL)
     candidates.nominate(published(0))
     candidates.note_steps(0, 35)
@@ -138,7 +139,7 @@ def test_several_multiples_between_two_looks_are_one_candidate():
 
 
 @pytest.mark.parametrize("pending", ["nothing", "due", "playing", "waiting"])
-def test_a_continued_run_has_the_weights_in_use_and_makes_up_for_the_candidate_that_was_not_judged(
+def test_restore_keeps_the_weights_and_renominates_a_pending_candidate(
     pending,
 ):
     fleet = Fleet(lambda _: True, duration={"playing": 9, "waiting": 25}.get(pending, 1))
@@ -166,7 +167,7 @@ def test_a_continued_run_has_the_weights_in_use_and_makes_up_for_the_candidate_t
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_whatever_happens_only_what_won_its_match_is_used(seed):
+def test_only_accepted_weights_are_used_in_random_schedules(seed):
     rng = np.random.default_rng(seed)
     candidates, running, won, step = Candidates(INTERVAL), None, {0}, 0
     candidates.nominate(published(0))

@@ -1,4 +1,4 @@
-"""A local run's evaluations: beside training they do not stop it, and none of what they find is lost."""
+"""Background evaluations of a local run do not block training, and no result is lost."""
 
 import errno
 import os
@@ -50,7 +50,7 @@ def report(wins: int) -> dict:
 
 
 class LateEvaluation:
-    """Stands for a process beside training: an outcome comes at every twelfth look; the first task wins most."""
+    """Fake evaluation: a result arrives every twelfth poll, and the first is the best."""
 
     def __init__(self, builder: Builder) -> None:
         self.tasks: list[Task] = []
@@ -83,7 +83,7 @@ class LateEvaluation:
 
 @pytest.fixture
 def late(monkeypatch):
-    """Those that runs have made, the newest last."""
+    """Returns the fakes that runs have created, oldest first."""
     made = []
     monkeypatch.setattr(
         "muzero.runtime.periodic_evaluation.outcomes.BlockingEvaluation",
@@ -101,7 +101,7 @@ def outcomes(run_dir: Path) -> list[tuple[int, float]]:
     ]
 
 
-def test_what_comes_late_is_told_with_its_own_step_and_can_still_be_the_best(tmp_path, late):
+def test_late_result_is_logged_with_its_step_and_can_be_the_best(tmp_path, late):
     """One checkpoint is kept, and newer ones come while the oldest is evaluated."""
     settings = ("learner.num_steps=40", "evaluation.interval=10")
     runtime = make_run(tmp_path, *SMALL, *settings, "runtime.checkpoint_interval=2")
@@ -110,7 +110,7 @@ def test_what_comes_late_is_told_with_its_own_step_and_can_still_be_the_best(tmp
     row = next(
         row for row in read_rows(tmp_path / "metrics.jsonl") if "evaluation/learner_step" in row
     )
-    assert row["learner_step"] == 21  # the twelfth look
+    assert row["learner_step"] == 21  # the twelfth poll
     manager = CheckpointManager(tmp_path / "checkpoints", owner=False)
     assert manager.best_step == 10
     assert manager.steps() == [10, 40]
@@ -118,21 +118,21 @@ def test_what_comes_late_is_told_with_its_own_step_and_can_still_be_the_best(tmp
 
 def begin_one(tmp_path, checkpoints: CheckpointManager) -> tuple[Evaluations, list]:
     """Learner step 10 is evaluated, and its checkpoint being written."""
-    told: list[str] = []
+    logged: list[str] = []
     found = Evaluations(
         compose([*SMALL, *SMOKE]).evaluation,
         tmp_path,
         checkpoints,
         SimpleNamespace(shows_images=False),
-        lambda text, _: told.append(text),
+        lambda text, _: logged.append(text),
         LateEvaluation(None),
     )
     found.begin(10, {})
     checkpoints.save(10, {"state": {}}, background=True)
-    return found, told
+    return found, logged
 
 
-def test_an_outcome_may_come_before_its_checkpoint_is_written(tmp_path, monkeypatch):
+def test_result_may_arrive_before_its_checkpoint_is_written(tmp_path, monkeypatch):
     """A large replay takes longer to write than a few short games to play."""
     write = CheckpointManager._write
 
@@ -147,19 +147,19 @@ def test_an_outcome_may_come_before_its_checkpoint_is_written(tmp_path, monkeypa
         assert checkpoints.best_step == 10
 
 
-def test_a_full_disk_costs_the_mark_of_the_best_and_not_the_run(tmp_path, monkeypatch):
+def test_full_disk_while_marking_the_best_does_not_end_the_run(tmp_path, monkeypatch):
     def fail(*_) -> None:
         raise OSError(errno.ENOSPC, "No space left on device")
 
     with CheckpointManager(tmp_path / "checkpoints") as checkpoints:
-        found, told = begin_one(tmp_path, checkpoints)
+        found, logged = begin_one(tmp_path, checkpoints)
         checkpoints.wait()
         monkeypatch.setattr("muzero.checkpoint.manager.replace_file", fail)
         assert found.take(11, waits=True) is not None
-    assert "step 10 cannot be marked as the best" in told[-1] and "No space left" in told[-1]
+    assert "step 10 cannot be marked as the best" in logged[-1] and "No space left" in logged[-1]
 
 
-def test_while_one_goes_on_only_the_newest_waits(tmp_path, late, caplog):
+def test_only_the_newest_task_is_queued(tmp_path, late, caplog):
     caplog.set_level("INFO")
     runtime = make_run(tmp_path, *SMALL, "learner.num_steps=14", "evaluation.interval=2")
     runtime.train()
@@ -168,7 +168,7 @@ def test_while_one_goes_on_only_the_newest_waits(tmp_path, late, caplog):
     assert [int(text.split()[2]) for text in lost] == [4, 6, 8, 10]
 
 
-def test_what_was_due_when_a_run_was_stopped_is_evaluated_by_the_resumed_one(tmp_path, late):
+def test_resumed_run_finishes_pending_evaluations(tmp_path, late):
     settings = ("learner.num_steps=30", "evaluation.interval=10")
     runtime = make_run(tmp_path, *SMALL, *settings)
     runtime.stop_after(14)
@@ -185,7 +185,7 @@ def test_what_was_due_when_a_run_was_stopped_is_evaluated_by_the_resumed_one(tmp
     assert CheckpointManager(tmp_path / "checkpoints", owner=False).best_step == 10
 
 
-def test_a_process_beside_training_finds_what_this_one_would(tmp_path):
+def test_background_and_blocking_evaluation_agree(tmp_path):
     settings = ("runtime.overlap=true", "learner.num_steps=40", "evaluation.interval=20")
     runtime = make_run(tmp_path, *SMALL, *settings, "runtime.checkpoint_keep_interval=10")
     last = runtime.train()
@@ -203,7 +203,7 @@ def test_a_process_beside_training_finds_what_this_one_would(tmp_path):
     assert runtime.evaluations._evaluation.child._process.poll() is not None  # it has ended
 
 
-def test_runs_of_the_same_name_are_opponents_of_their_own():
+def test_opponent_runs_with_the_same_name_get_separate_metrics():
     results = {"runs/a/best": 3, "runs/b/best": 1, "random": 4}
     reports = [
         {"opponent": name, "games": 4, "wins": wins, "draws": 0, "losses": 4 - wins}
@@ -232,48 +232,49 @@ def test_a_killed_process_costs_one_evaluation(tmp_path):
     def task(step: int) -> Task:
         return Task(step, weights, tmp_path / str(step), False)
 
-    beside, here = BackgroundEvaluation(config), BlockingEvaluation(builder)
+    background, here = BackgroundEvaluation(config), BlockingEvaluation(builder)
     try:
-        beside.prepare()
-        assert beside.begin(task(1)) is None
-        os.kill(beside.child.pid, signal.SIGSTOP)  # so that it cannot be done before it is killed
-        assert beside.take() is None and beside.due == [1]
-        assert beside.begin(task(2)) is None and beside.begin(task(3)) == 2
-        assert beside.due == [1, 3]
-        os.kill(beside.child.pid, signal.SIGKILL)
+        background.prepare()
+        assert background.begin(task(1)) is None
+        # so that it cannot be done before it is killed
+        os.kill(background.child.pid, signal.SIGSTOP)
+        assert background.take() is None and background.due == [1]
+        assert background.begin(task(2)) is None and background.begin(task(3)) == 2
+        assert background.due == [1, 3]
+        os.kill(background.child.pid, signal.SIGKILL)
         with pytest.raises(ChildDied, match=r"evaluation's process died \(exit code -9\)"):
-            beside.take(waits=True)
-        assert beside.due == [3]
-        step, evaluated = beside.take(waits=True)
+            background.take(waits=True)
+        assert background.due == [3]
+        step, evaluated = background.take(waits=True)
         here.begin(task(3))
         assert (step, evaluated) == here.take()
-        assert beside.due == [] and beside.take(waits=True) is None
+        assert background.due == [] and background.take(waits=True) is None
     finally:
-        beside.close()
+        background.close()
 
 
-def test_an_outcome_that_has_come_in_is_not_lost_with_the_process(tmp_path):
-    """It dies between its answer and the task that waits."""
+def test_received_result_survives_the_death_of_the_process(tmp_path):
+    """The process dies after its response and before the queued task."""
     config = compose([*SMALL, *SMOKE])
     weights = to_arrays(Builder.of(config).network().state_dict())
-    beside = BackgroundEvaluation(config)
+    background = BackgroundEvaluation(config)
     try:
-        beside.prepare()
+        background.prepare()
         for step in (1, 2):
-            beside.begin(Task(step, weights, tmp_path / str(step), False))
-        assert beside.child._pipe.poll(60)  # the first answer is there
-        os.kill(beside.child.pid, signal.SIGKILL)
-        os.waitid(os.P_PID, beside.child.pid, os.WEXITED | os.WNOWAIT)
-        step, _ = beside.take(waits=True)
-        assert step == 1 and beside.due == [2]
+            background.begin(Task(step, weights, tmp_path / str(step), False))
+        assert background.child._pipe.poll(60)  # the first answer is there
+        os.kill(background.child.pid, signal.SIGKILL)
+        os.waitid(os.P_PID, background.child.pid, os.WEXITED | os.WNOWAIT)
+        step, _ = background.take(waits=True)
+        assert step == 1 and background.due == [2]
         with pytest.raises(ChildDied):
-            beside.take(waits=True)
-        assert beside.due == []
+            background.take(waits=True)
+        assert background.due == []
     finally:
-        beside.close()
+        background.close()
 
 
-def test_an_opponent_that_cannot_be_had_is_refused_before_training_begins(tmp_path, monkeypatch):
+def test_unsupported_opponent_is_rejected_before_training(tmp_path, monkeypatch):
     def gather_here(config) -> LocalGatherer:  # self-play's process would only be waited for
         return LocalGatherer(Builder.of(config))
 

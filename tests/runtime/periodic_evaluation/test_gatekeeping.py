@@ -1,4 +1,4 @@
-"""Gatekeeping: newer weights play against those in use, and only what wins becomes self-play's."""
+"""Gatekeeping: self-play adopts new weights only if they beat the current ones."""
 
 from pathlib import Path
 
@@ -16,7 +16,7 @@ from muzero.runtime.players import open_checkpoint
 from muzero.weights import StateDict, WeightStore
 from tests.runtime.test_local_resume import assert_same_bytes, without_clock
 
-# By the rules a search finds what wins at once, whatever its network says of the rest.
+# With the exact rules, the search finds immediate wins with any network.
 BOARD = (
     "experiment=tictactoe",
     "debug=smoke",
@@ -25,7 +25,8 @@ BOARD = (
     "search.num_simulations=16",
     "selfplay.num_games=6",
     "selfplay.opening_fraction=0",
-    "replay.samples_per_insert=1",  # so that games are played to the end, with the newest accepted weights
+    # so that games are played to the end, with the newest accepted weights
+    "replay.samples_per_insert=1",
     "learner.schedule=constant",
     "evaluation.games=0",
     "runtime.overlap=false",
@@ -40,7 +41,7 @@ GATE = (
     "gatekeeping.num_simulations=40",
     "gatekeeping.max_opening_moves=3",
 )
-# What learns nothing stays as strong as it was.
+# Without learning, the network's strength stays constant.
 STILL = (
     "network.norm=none",  # its running statistics would move all the same
     "learner.learning_rate=1e-12",
@@ -49,12 +50,12 @@ STILL = (
 
 
 def sound(builder: Builder) -> StateDict:
-    """Untrained: it holds all moves and positions alike, so the search decides alone."""
+    """Returns untrained weights with uniform outputs, so that only the search decides."""
     return builder.network().state_dict()
 
 
 def misled(builder: Builder) -> StateDict:
-    """It is sure of moves and values that are drawn at random, so the search hardly looks at others."""
+    """Returns weights with confident random outputs, which mislead the search."""
     generator, weights = torch.Generator().manual_seed(1), sound(builder)
     for name in ("prediction_output.weight", "prediction_output.bias"):
         weights[name] = 8.0 * torch.randn(weights[name].shape, generator=generator)
@@ -100,7 +101,7 @@ def test_a_better_candidate_passes_and_a_worse_one_does_not(builder):
 
 
 def test_equals_score_a_half_and_openings_differ_from_match_to_match(builder):
-    """Both play the same, so what one wins in one seat it loses in the other."""
+    """Equal players win from one side what they lose from the other."""
     gatekeeper = Gatekeeper(builder)
     good = sound(builder)
     verdicts = [
@@ -165,10 +166,10 @@ def test_a_better_candidate_becomes_what_selfplay_plays_with(tmp_path, overlap):
     assert 0.4 < metric(run_dir, "gatekeeping/score")[-1] < 0.55
 
 
-def test_a_gate_that_lets_all_pass_is_training_as_it_was(tmp_path):
-    """A match after every step that anything wins: self-play always has the newest weights, bit for bit as without.
+def test_accepting_every_candidate_equals_no_gatekeeping(tmp_path):
+    """With a match after every step and threshold 0, training is bit for bit as without.
 
-    Only the moment of publication differs: at the match, and else when the next move is made.
+    Only the time of publication differs: at the match instead of at the next move.
     """
     run = ("reanalyze.fresh_fraction=0.9", "search.dynamics=learned")
     gate = (
@@ -206,7 +207,9 @@ def test_a_gate_that_lets_all_pass_is_training_as_it_was(tmp_path):
     [(3, False), (13, False), pytest.param(13, True, marks=pytest.mark.slow)],
 )
 def test_stopped_and_resumed_equals_uninterrupted(tmp_path, interval, overlap):
-    """Interval 13 saves when a candidate has just been accepted, and self-play has not taken it yet."""
+    """Interval 13 saves when a candidate has just been accepted, and self-play has not taken it
+    yet.
+    """
     overrides = (
         *GATE,
         f"gatekeeping.interval={interval}",
@@ -234,7 +237,7 @@ def test_stopped_and_resumed_equals_uninterrupted(tmp_path, interval, overlap):
     assert_same_bytes(whole, resumed)
 
 
-def test_a_run_may_begin_and_end_with_gatekeeping_when_it_is_resumed(tmp_path):
+def test_gatekeeping_can_be_toggled_on_resume(tmp_path):
     plain = train(tmp_path / "plain", 6)
     version = plain.json("state")["weights_version"]
     gated = train(tmp_path / "gated", 12, *GATE, "gatekeeping.threshold=1", checkpoint=plain)
@@ -244,8 +247,10 @@ def test_a_run_may_begin_and_end_with_gatekeeping_when_it_is_resumed(tmp_path):
     assert opened.json("state")["weights_version"] > 12
 
 
-def test_other_games_are_refused():
+def test_other_games_are_rejected():
     config = compose(["experiment=cartpole", "debug=smoke"])
     config.gatekeeping.interval = 5
-    with pytest.raises(ValueError, match=r"gatekeeping\.interval=5 needs a game of OpenSpiel"):
+    with pytest.raises(
+        ValueError, match=r"gatekeeping\.interval=5 needs a two-player OpenSpiel game"
+    ):
         Gatekeeper(Builder.of(config))
