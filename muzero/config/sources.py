@@ -137,7 +137,7 @@ def register_sources() -> None:
 
 
 def maximize_in_optuna() -> None:
-    """Makes the Optuna sweeper, if installed, maximize the objective; its default is to minimize."""
+    """Makes the Optuna sweeper, if installed, maximize the objective instead of minimizing it."""
     store = ConfigStore.instance()
     try:
         optuna = store.load("hydra/sweeper/optuna.yaml")

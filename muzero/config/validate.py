@@ -155,7 +155,7 @@ def _search(config: Config, facts: Facts) -> Iterator[str]:
             )
         if search.dynamics == "rules":
             yield (
-                "search.pipelined is true with search.dynamics='rules', whose simulator runs in "
+                "search.pipelined is true with search.dynamics='rules', whose moves are made by "
                 "one thread at a time; set pipelined to false"
             )
     if search.dynamics == "rules":

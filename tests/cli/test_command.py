@@ -52,7 +52,7 @@ def interrupted(
     )
 
 
-@pytest.mark.parametrize("library", ["omegaconf", "hydra"])
+@pytest.mark.parametrize("library", ["omegaconf", pytest.param("hydra", marks=pytest.mark.slow)])
 @pytest.mark.parametrize("command", sorted(COMMANDS))
 def test_ctrl_c_while_libraries_are_loaded(command: str, library: str) -> None:
     done = interrupted(command, library, "env=tictactoe")

@@ -290,7 +290,9 @@ with reporting_errors(), exit_on_interrupt():
     assert (done.returncode, done.stderr) == (130, "stopped\n")
 
 
-@pytest.mark.parametrize("seconds", [0.1, 1.0, 2.5])
+@pytest.mark.parametrize(
+    "seconds", [1.0, *(pytest.param(s, marks=pytest.mark.slow) for s in (0.1, 2.5))]
+)
 def test_ctrl_c_before_training_ends_with_one_line(tmp_path: Path, seconds: float) -> None:
     """SIGINT goes to the process group, as from a terminal, once the command has started."""
     # A job in the background ignores Ctrl-C.

@@ -1,4 +1,4 @@
-"""The examples run: quickly with few learner steps, and as they stand in the slow tests."""
+"""The examples run: shortened in the quick tests, and unchanged in the slow ones."""
 
 import json
 import re
@@ -20,7 +20,7 @@ MOST_SECONDS = 240
 
 
 def run(name: str, *arguments: str, folder: Path, typed: str = "") -> str:
-    """What a script prints, started in `folder`."""
+    """Runs a script in `folder` and returns its output."""
     script = str(FOLDER / name)
 
     def main() -> None:
@@ -35,21 +35,21 @@ def run(name: str, *arguments: str, folder: Path, typed: str = "") -> str:
     return run_as_command(main, script, *arguments, folder=folder, keys=typed).out
 
 
-def test_the_search_alone_knows_the_game(tmp_path: Path) -> None:
+def test_search_example_solves_its_game(tmp_path: Path) -> None:
     printed = run("search_alone.py", folder=tmp_path)
     taken = {int(left): int(took) for left, took in re.findall(r"(\d+) stones: take (\d)", printed)}
     assert {left: (left - taken[left]) % 4 for left in (5, 6, 7)} == {5: 0, 6: 0, 7: 0}
     assert "take 1  visits" in printed
 
 
-def test_a_game_against_the_agent_is_played_through(tmp_path: Path) -> None:
+def test_play_example_finishes_a_game(tmp_path: Path) -> None:
     columns = "\n".join(str(column % 7) for column in range(200))
     printed = run("play.py", folder=tmp_path, typed=f"\n9\n{columns}\n")
     assert "I would play 3" in printed
     assert printed.splitlines()[-1] in ("I won", "you won", "a draw")
 
 
-def test_training_draws_its_curves(tmp_path: Path) -> None:
+def test_training_example_plots_its_curves(tmp_path: Path) -> None:
     few = ("learner.num_steps=20", "evaluation.interval=10", "evaluation.exhaustive=true")
     run("train_and_plot.py", *SMALL, *few, folder=tmp_path)
     assert "Losses" in (tmp_path / "curves.svg").read_text()
@@ -113,13 +113,15 @@ def test_the_notebook(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 @pytest.mark.slow
-def test_the_examples_learn_in_their_time(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_examples_learn_within_their_time_limit(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     began = time.monotonic()
     printed = run("train_and_plot.py", folder=tmp_path)
     shares = [float(share) for share in re.findall(r": ([\d.]+)% of all positions", printed)]
     assert shares[-1] > 75 and shares[-1] > shares[0]
     caught = int(run("own_game.py", folder=tmp_path).splitlines()[-1].split()[1])
-    assert caught >= 7  # at random three
+    assert caught >= 7  # random play catches three
     learned = run_notebook(monkeypatch, tmp_path, smoke=False)["run"]
     assert learned.metrics["evaluation/optimal_move_rate"][-1] > 0.65
     assert time.monotonic() - began < 2 * MOST_SECONDS

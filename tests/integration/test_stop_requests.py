@@ -100,6 +100,7 @@ def test_env_subprocesses_survive_until_the_run_is_saved(
     assert f"stopped and saved at learner step {step} of 1000000" in rest
 
 
+@pytest.mark.slow
 def test_a_sweep_ends_with_the_run_that_is_stopped(tmp_path: Path) -> None:
     rest, errors = interrupt(
         "train",

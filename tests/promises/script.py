@@ -1,6 +1,6 @@
-"""A user's script, written against the first released format (commit ef90e79), which runs for ever as it stands.
+"""A user's script, written against the first release (ef90e79), that must keep running unchanged.
 
-`python script.py RUN FOLDER`: a run of tic-tac-toe that this version saved, and where new things may be written.
+`python script.py RUN FOLDER` takes a tic-tac-toe run saved by that release and an output directory.
 """
 
 import json
@@ -37,7 +37,8 @@ PAGE = {  # what a program finds in the page's answers
     "board": "style text rows columns cells row_labels column_labels",
     "moves": "ply player action name by_agent reward loss mark",
     "values": "value source",
-    "analysis": "ply step planned made to_play value network_value best_action best_value depth num_nodes moves",
+    "analysis": "ply step planned made to_play value network_value best_action best_value "
+    "depth num_nodes moves",
 }
 
 

@@ -112,4 +112,5 @@ def test_released_commands_are_accepted(line: str, tmp_path: Path) -> None:
 
 
 def test_released_metrics_are_still_documented() -> None:
+    """test_released_runs.py checks that a resumed run still logs them."""
     assert set(promised("metrics.txt")) - set(documented_names()) == set()

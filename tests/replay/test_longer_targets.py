@@ -39,12 +39,12 @@ def test_local_run_resumes_with_longer_targets(
     )
     assert left_out(open_checkpoint(run.folder).arrays("replay")) == 0
     muzero.train(f"resume={run.folder}", "learner.num_steps=30", *LONGER)
-    assert "the last 2 positions of each piece" in caplog.text
+    assert "the last 2 positions of each segment" in caplog.text
     now = open_checkpoint(run.folder)
     assert now.step == 30 and left_out(now.arrays("replay")) > 0
     caplog.clear()
     muzero.train(f"resume={run.folder}", "learner.num_steps=35", *SHORT)
-    assert "of each piece" not in caplog.text and open_checkpoint(run.folder).step == 35
+    assert "of each segment" not in caplog.text and open_checkpoint(run.folder).step == 35
 
 
 def test_fleet_learner_resumes_with_longer_targets() -> None:

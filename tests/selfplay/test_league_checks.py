@@ -13,14 +13,14 @@ BOARD = ("experiment=tictactoe", "league=past")
     [
         (["selfplay.reuse_subtree=true"], "set reuse_subtree to false"),
         (["runtime=ray", "runtime.inference=central"], r"set runtime\.inference to local"),
-        (["league.player=../main"], "use letters, digits, _ and - alone"),
+        (["league.player=../main"], "use only letters, digits, _ and -"),
         (["league.max_copy_steps=10"], r"at least league\.min_copy_steps, 1000"),
-        (["league.self_play_fraction=0.9"], r"more than all games, 1; lower one of them"),
-        (["league.decay=0.8"], r"min_games is 8, which is never reached: .* less than 5 together"),
+        (["league.self_play_fraction=0.9"], r"sum must be at most 1; lower one of them"),
+        (["league.decay=0.8"], r"min_games is 8, which is never reached: .* stays below 5"),
         (["league.role=trainer"], "must be main, main_exploiter or league_exploiter"),
     ],
 )
-def test_what_no_league_can_be_played_with(settings, message):
+def test_invalid_league_settings_are_rejected(settings, message):
     with pytest.raises(ValueError, match=message):
         compose([*BOARD, *settings])
     if not settings[0].startswith("league.role"):
