@@ -57,7 +57,7 @@ class CheckpointManager:
         self._owner = owner
         self._intact: dict[int, bool] = {}
         self.awaited: frozenset[int] = frozenset()
-        """Steps with a pending evaluation. Their checkpoints are kept, as they may become the best.
+        """Steps with a pending evaluation, which are kept because they may become the best.
         """
         self._writer: ThreadPoolExecutor | None = None
         self._pending: Future[None] | None = None

@@ -68,7 +68,7 @@ def all_settings() -> list[tuple[str, type, Any, Field[Any]]]:
 LIMITED = [setting for setting in all_settings() if range_of(setting[3])]
 CHOSEN = [setting for setting in all_settings() if choices_of(setting[3])]
 FREE_TEXT = {
-    *("interface", "factory", "target"),
+    *("interface", "factory", "target", "info_keys"),
     *("kind", "name", "game", "id", "device", "address", "num_workers"),
     *("opponents", "wandb_project", "run_dir", "resume", "folder", "player"),
 }
@@ -211,7 +211,7 @@ Change = dict[str, dict[str, Any]]
         ({"selfplay": {"progressive_simulations": [2, 31], "progressive_steps": [1, 2]}}, []),
         (
             {"gatekeeping": {"interval": 100, "games": 7}},
-            ["gatekeeping.games is 7", "even", "take 8"],
+            ["gatekeeping.games is 7", "even", "use 8"],
         ),
         ({"gatekeeping": {"games": 7}}, []),
         ({"gatekeeping": {"games": 1}}, ["gatekeeping.games is 1", "at least 2"]),
