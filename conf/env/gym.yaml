@@ -14,6 +14,8 @@ env:
   action_repeat: null
   reward_scale: null
   stochastic: null
+  previous_action: null
+  structured_observations: true
 
 search:
   num_simulations: 16

@@ -73,6 +73,10 @@ class GymConfig(EnvConfig):
     """Channel axis of three-dimensional observations: `first`, `last`, or `detect` (last if it is the shortest axis or the other two form a square; logged at the start). `auto` is the rule that older runs were trained with: last only if it is the shortest axis and at most 4."""
     preprocessing: str = one_of("space", "dtype", default="space")
     """What scales observations: the bounds of their `space`, or their `dtype` alone (uint8 by 1/255, others not), as runs have it that were begun before there was a choice."""
+    structured_observations: bool = False
+    """Keep the parts of a Dict or Tuple observation [separate](extending.md#structured-observations): images keep their shape and dtype and get a convolutional encoder, and custom encoders receive the parts by name. `env=gym` sets it. False flattens all parts into one vector, as older runs did."""
+    previous_action: bool | None = False
+    """Add the action that led to each frame to that frame: discrete choices one-hot, and zeros at the start of an episode. With null, a new run enables it if `network.memory` is set."""
     normalize_observations: bool = False
     """Standardize observations with the mean and standard deviation of random play. The statistics are fixed before training, shared by all actors and saved with the agent. Discrete, bool and uint8 parts are left as they are."""
     mask_layout: str | None = field(default=None, metadata={"choices": ("per_choice", "joint")})

@@ -64,6 +64,8 @@ class MLPConfig(NetworkConfig):
     """For small grids of objects: instead of strided convolutions, one 3x3 convolution with `num_channels` channels over the grid and its coordinates, followed by a global maximum."""
     residual_dynamics: bool = False
     """Add the previous hidden state to the dynamics' output before it is scaled."""
+    memory: str = one_of("none", "gru", "attention", default="none")
+    """[Memory encoder](extending.md#memory) that reads the `env.num_stacked_frames` frames as a sequence: `gru` or `attention`. With `none` the frames are concatenated."""
 
 
 @dataclass(kw_only=True, slots=True)

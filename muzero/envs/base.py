@@ -11,6 +11,7 @@ import numpy as np
 import numpy.typing as npt
 
 from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
+from muzero.envs.layout import FrameLayout
 from muzero.envs.symmetry import Symmetries
 
 FloatArray = npt.NDArray[np.float32]
@@ -36,6 +37,8 @@ class EnvSpec:
     """Data type of a frame: uint8 (images, boards), bool or float32."""
     observation_scale: float = 1.0
     """Factor applied to frames before the network; 1/255 for uint8 images."""
+    layout: FrameLayout | None = None
+    """The named parts of a flat frame; None if observations are not structured."""
     num_stacked_frames: int = 1
     """Number of most recent frames in one observation; see `observation_shape`."""
     num_actions: int

@@ -16,6 +16,7 @@ import numpy.typing as npt
 from muzero.config.environments import AtariConfig, EnvConfig, GymConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.base import IS_ALLOWED, BatchedEnv, EnvSpec, TimeStep
+from muzero.envs.layout import frame_values
 from muzero.envs.registry import describe_env, make_env
 from muzero.envs.trial import omitted_state, play_randomly
 
@@ -252,7 +253,8 @@ def _check_bounds(
     row.close()
     low, high = row.frames.bounds
     size = high - low
-    frames = [step.frame for step in _trajectory(env, env.reset(seed), num_steps, seed)]
+    steps = _trajectory(env, env.reset(seed), num_steps, seed)
+    frames = [frame_values(env.spec.layout, step.frame) for step in steps]
     numbers = np.stack(frames)[:, :, : len(low)].astype(np.float64)
     beyond = np.maximum(numbers - high, low - numbers)
     # Many environments slightly exceed their declared bounds, which is harmless.

@@ -14,6 +14,7 @@ from muzero.config.environments import GymConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.base import BoolArray, EnvSpec, TimeStep
 from muzero.envs.gym_frames import GymFrames
+from muzero.envs.gym_parts import PackedFrames
 from muzero.envs.gym_row import Row, make_row, not_deterministic
 from muzero.envs.gym_rows import AsyncRows, LoopRows, Positions
 from muzero.envs.interface import with_interface
@@ -60,7 +61,7 @@ def make_spec(config: GymConfig) -> EnvSpec:
     return _inspect(config)[0]
 
 
-def _inspect(config: GymConfig) -> tuple[EnvSpec, GymFrames]:
+def _inspect(config: GymConfig) -> tuple[EnvSpec, GymFrames | PackedFrames]:
     _check_settings(config)
     env = make_row(config)
     limits = [
@@ -78,6 +79,7 @@ def _inspect(config: GymConfig) -> tuple[EnvSpec, GymFrames]:
         frame_shape=env.frames.frame_shape,
         frame_dtype=env.frames.frame_dtype,
         observation_scale=env.frames.observation_scale,
+        layout=env.frames.layout,
         num_stacked_frames=config.num_stacked_frames,
         num_actions=env.num_actions,
         actions=env.actions.form,
@@ -224,8 +226,8 @@ class GymEnv:
         return {row: episode_seed(self._seed, row, self._episodes[row]) for row in rows}
 
     def _checked(self, positions: Positions) -> Positions:
-        if not np.isfinite(positions.frame).all():
-            row = int(np.argwhere(~np.isfinite(positions.frame))[0, 0])
+        if not self._frames.is_finite(positions.frame):
+            row = [self._frames.is_finite(frame) for frame in positions.frame].index(False)
             raise ValueError(
                 f"{self.spec.name}: an observation holds a value that is not finite: "
                 f"{self._frames.non_finite(positions.frame[row])} {self._where(row)}"

@@ -3,7 +3,7 @@
 Shapes: `*F` shape of one frame.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 import numpy as np
@@ -12,7 +12,8 @@ from gymnasium import Space, spaces
 
 from muzero.config.environments import GymConfig
 from muzero.envs.interface import reading_interface, saved_interface
-from muzero.envs.normalization import Normalizer
+from muzero.envs.layout import FrameLayout, ObservationPart
+from muzero.envs.normalization import Moments, Normalizer, statistics
 
 MASK = "action_mask"
 _NO_BOUND = 2.0**31 - 1  # the largest int32, which spaces use to mean "unbounded"
@@ -21,6 +22,10 @@ _MOST_FEATURES = 100_000
 
 _Path = tuple[str | int, ...]
 _Numbers = npt.NDArray[np.float64]
+Leaf = tuple[_Path, Space[Any]]
+"""A space that is not a Dict or Tuple, with the keys that lead to it."""
+ACTION_PATH: _Path = (MASK, "previous_action")
+"""Marks the leaf for `env.previous_action`. No observation has it, since masks are not leaves."""
 
 
 class GymFrames:
@@ -33,17 +38,31 @@ class GymFrames:
     games, one extra constant channel (or feature) holds the player to move.
     """
 
-    def __init__(self, space: Space[Any], config: GymConfig, *, channels_last: bool = False):
+    def __init__(
+        self,
+        space: Space[Any] | None,
+        config: GymConfig,
+        *,
+        channels_last: bool = False,
+        leaves: Sequence[Leaf] | None = None,
+        saved: dict[str, Any] | None = None,
+    ):
         """Raises ValueError if `space` is not supported.
 
         Args:
             channels_last: The environment is known to be channels-last for any channel count.
+            leaves: The parts to convert; by default all of `space`.
+            saved: The saved channel layout and statistics of these parts; by default those in
+                `env.interface`.
         """
         self.name = config.id
         self.notes: list[str] = []
         """Non-obvious decisions about how observations are interpreted."""
         self._two_players = config.num_players == 2
-        self._parts = list(_parts(config.id, space))
+        if leaves is None:
+            assert space is not None
+            leaves = list(leaves_of(config.id, space))
+        self._parts = leaves
         if not sum(spaces.flatdim(part) for _, part in self._parts):
             raise ValueError(
                 f"env.id={config.id} has the observation space {space}, which holds no number; "
@@ -55,16 +74,19 @@ class GymFrames:
         high = np.concatenate([box.high.astype(np.float64) for box in boxes])
         self.box_shape = only.shape if isinstance(only, spaces.Box) else None
         """Shape of an observation that is a single Box; otherwise None."""
-        self._plain_form = (space.shape, space.dtype) if isinstance(space, spaces.Box) else None
+        self._plain_form = None
+        if isinstance(space, spaces.Box) and only is not None:
+            self._plain_form = (space.shape, space.dtype)
         shape = self.box_shape or (len(low),)
         if self.box_shape is None:
+            action = " and the previous action" if config.previous_action else ""
             self.notes.append(
-                f"observations of {space} become {len(low)} features, as "
+                f"observations of {space}{action} become {len(low)} features, as "
                 "gymnasium.wrappers.FlattenObservation makes them"
             )
-        saved = saved_interface(config)
         # Runs saved without `env.interface` stored boolean Boxes as floats.
-        byte_types = (np.uint8, np.bool_) if saved else (np.uint8,)
+        byte_types = (np.uint8, np.bool_) if saved_interface(config) else (np.uint8,)
+        saved = saved_interface(config) if saved is None else saved
         are_bytes = all(_is_discrete(part, byte_types) for _, part in self._parts)
         offset, divisor = _scaling(low, high)
         if config.preprocessing == "dtype" and self.box_shape is not None:
@@ -93,6 +115,24 @@ class GymFrames:
         if "normalization" in saved:
             with reading_interface():
                 self._normalizer = Normalizer(saved["normalization"], shape)
+        self.layout: FrameLayout | None = None
+        """The value of `EnvSpec.layout`."""
+        if len(leaves) > 1 and (config.structured_observations or config.previous_action):
+            self.layout = self._named_parts()
+
+    def _named_parts(self) -> FrameLayout:
+        shapes = [
+            part.shape if isinstance(part, spaces.Box) and part.shape else (spaces.flatdim(part),)
+            for _, part in self._parts
+        ] + [(1,)] * self._two_players
+        names = part_names(self._parts, with_player=self._two_players)
+        dtype, scale = self.frame_dtype.name, self.observation_scale
+        return FrameLayout(
+            tuple(
+                ObservationPart(name, tuple(map(int, shape)), dtype, scale)
+                for name, shape in zip(names, shapes, strict=True)
+            )
+        )
 
     @property
     def is_plain(self) -> bool:
@@ -102,9 +142,20 @@ class GymFrames:
     @property
     def normalizable(self) -> npt.NDArray[np.bool_]:
         """`[*F]` mask of the elements `env.normalize_observations` affects, without the player."""
-        flags = [not _is_discrete(part, (np.uint8, np.bool_)) for _, part in self._parts]
+        flags = [
+            path != ACTION_PATH and not _is_discrete(part, (np.uint8, np.bool_))
+            for path, part in self._parts
+        ]
         sizes = [spaces.flatdim(part) for _, part in self._parts]
         return np.repeat(flags, sizes).reshape(self._shape)
+
+    def normalization(self, moments: Moments) -> dict[str, Any]:
+        """Returns the statistics to save in `env.interface`, given the moments of the frames."""
+        return statistics(moments, self.normalizable)
+
+    def is_finite(self, frames: npt.NDArray[Any]) -> bool:
+        """Returns whether frames hold no NaN or infinity."""
+        return bool(np.isfinite(frames).all())
 
     def non_finite(self, frame: npt.NDArray[Any]) -> str:
         """Names the first NaN or infinite entry of `frame` as the environment indexes it."""
@@ -117,6 +168,8 @@ class GymFrames:
         while offset >= spaces.flatdim(part):
             offset -= spaces.flatdim(part)
             path, part = next(parts)
+        if path == ACTION_PATH:
+            return f"the previous action holds {value}"
         index = ", ".join(map(str, np.unravel_index(offset, part.shape or ())))
         entry = f"observation{_format_path(path) if path else ''}{index and f'[{index}]'}"
         more = f" (and {len(indices) - 1} more)" if len(indices) > 1 else ""
@@ -128,13 +181,24 @@ class GymFrames:
         low, high = map(self._scaled, self._bounds)
         return low.reshape(self._shape), high.reshape(self._shape)
 
-    def frame(self, observation: Any, to_play: int = 0) -> npt.NDArray[Any]:
-        """Returns the `[*F]` frame of an observation. Raises ValueError if it does not fit."""
+    def frame(
+        self, observation: Any, to_play: int = 0, previous_action: npt.NDArray[Any] | None = None
+    ) -> npt.NDArray[Any]:
+        """Returns the `[*F]` frame of an observation. Raises ValueError if it does not fit.
+
+        Args:
+            previous_action: The result of `encode_action`; None at the start of an episode.
+        """
         array = observation
         # An array with the declared shape and dtype skips the checks, which take as long as a step
         # of a cheap environment.
         if type(array) is not np.ndarray or (array.shape, array.dtype) != self._plain_form:
-            values = [self._values(observation, path, part) for path, part in self._parts]
+            values = [
+                _action_values(previous_action, part)
+                if path == ACTION_PATH
+                else self._values(observation, path, part)
+                for path, part in self._parts
+            ]
             array = np.concatenate(values) if self.box_shape is None else values[0]
         array = self._scaled(array).reshape(self._shape)
         if self._normalizer is not None:
@@ -206,13 +270,34 @@ class GymFrames:
         return is_last
 
 
-def _parts(name: str, space: Space[Any], path: _Path = ()) -> Iterator[tuple[_Path, Space[Any]]]:
+def _action_values(encoded: npt.NDArray[Any] | None, space: Space[Any]) -> npt.NDArray[Any]:
+    size = spaces.flatdim(space)
+    if encoded is not None and encoded.shape != (size,):
+        raise ValueError(f"the previous action has {encoded.size} values; expected {size}")
+    return np.zeros(size, np.float32) if encoded is None else encoded
+
+
+def part_names(leaves: Sequence[Leaf], *, with_player: bool) -> list[str]:
+    """Returns a distinct name for each leaf, followed by one for the player to move if needed."""
+    wanted = [
+        "previous_action" if path == ACTION_PATH else ".".join(map(str, path)) or "observation"
+        for path, _ in leaves
+    ]
+    names: list[str] = []
+    for name in wanted + ["to_play"] * with_player:
+        while name in names:
+            name += "_"
+        names.append(name)
+    return names
+
+
+def leaves_of(name: str, space: Space[Any], path: _Path = ()) -> Iterator[Leaf]:
     """Yields the path and space of each leaf of `space`, except the action mask."""
     if isinstance(space, spaces.Dict | spaces.Tuple):
         inner = space.spaces.items() if isinstance(space, spaces.Dict) else enumerate(space.spaces)
         for key, part in inner:
             if key != MASK:
-                yield from _parts(name, part, (*path, key))
+                yield from leaves_of(name, part, (*path, key))
         return
     known = spaces.Box | spaces.Discrete | spaces.MultiDiscrete | spaces.MultiBinary
     if not isinstance(space, known):

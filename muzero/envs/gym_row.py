@@ -21,13 +21,14 @@ import numpy as np
 import numpy.typing as npt
 from gymnasium.envs.registration import EnvSpec
 
-from muzero.cli.shorthand import atari_setting
 from muzero.config.environments import GymConfig
+from muzero.config.overrides import atari_setting
 from muzero.envs.base import IS_ALLOWED
 from muzero.envs.gym_actions import GymActions
-from muzero.envs.gym_frames import MASK, GymFrames
+from muzero.envs.gym_frames import MASK
 from muzero.envs.gym_info import INFO, InfoReader
 from muzero.envs.gym_masks import METHOD
+from muzero.envs.gym_parts import encode_action, make_frames
 from muzero.envs.gym_spaces import SpaceChanges, describe_space
 from muzero.envs.interface import changed_error, changed_warning, reading_interface, saved_interface
 from muzero.envs.minatar import MinAtarAdapter, is_minatar
@@ -159,7 +160,9 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         masks.layout, masks.prefers_joint = config.mask_layout, config.interface is None
         masks.warns = index == 0  # one environment speaks for its batch
         masks.is_reordered = _key_order(action_space) != _key_order(env.action_space)
-        self.frames = GymFrames(observation_space, config, channels_last=is_minatar(env))
+        self.frames = make_frames(
+            observation_space, action_space, config, channels_last=is_minatar(env)
+        )
         is_bytes = self.frames.frame_dtype == np.uint8
         self.observation_space = gymnasium.spaces.Box(
             0 if is_bytes else -np.inf,
@@ -173,6 +176,7 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         self._restarts = 0
         self._seed: int | None = None
         self._num_steps = 0
+        self._previous_action: Observation | None = None
         self._has_masks = False
         self._has_warned = index > 0  # one row speaks for all
         self._now: tuple[Observation, Info]
@@ -237,7 +241,9 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
                     f"the time limit was {saved['time_limit']} and is now {self._time_limit}"
                 )
         if changes.errors:
-            frames = GymFrames(env.observation_space, replace(config, interface=None))
+            frames = make_frames(
+                env.observation_space, env.action_space, replace(config, interface=None)
+            )
             channels, *board = frames.frame_shape
             num_actions = GymActions(config.id, env.action_space, config.action_bins).num_actions
             shape = (channels * config.num_stacked_frames, *board)
@@ -268,7 +274,7 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
 
         Raises ValueError if the environment returns what it should not, or an episode that is replayed ends.
         """
-        self._seed, self._num_steps = seed, 0
+        self._seed, self._num_steps, self._previous_action = seed, 0, None
         while True:
             try:
                 answer = self.env.reset(seed=seed)
@@ -287,6 +293,8 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
     def step(self, action: Any) -> tuple[Observation, float, bool, bool, Info]:
         """Plays `action`, one of the trainer's; raises ValueError if the environment returns what it should not."""
         action = self.actions.to_env(action)
+        if self._config.previous_action:
+            self._previous_action = encode_action(self.actions.space, action)
         try:
             answer = self.env.step(action)
         except Exception as error:
@@ -368,7 +376,7 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
             raise ValueError(
                 f'{self.name}: env.num_players=2 needs info["to_play"] (0 or 1) at every reset and step{cut if ended else ""}'
             )
-        return self.frames.frame(observation, kept.get("to_play", 0)), kept
+        return self.frames.frame(observation, kept.get("to_play", 0), self._previous_action), kept
 
     def _mask(self, observation: Any, info: Info, *, ended: bool) -> tuple[str, Any]:
         """The mask of legal actions as the environment gives it, None if it does not, and where it was found."""

@@ -57,6 +57,10 @@ def describe_spec(config: EnvConfig, spec: EnvSpec) -> dict[str, Any]:
         "num_players": spec.num_players,
         "turn_order": spec.turn_order,
     }
+    if spec.layout is not None:
+        described["observation_parts"] = [
+            [part.name, list(part.shape), part.dtype, part.scale] for part in spec.layout.parts
+        ]
     if not isinstance(config, GymConfig):  # for Gymnasium the bounds are a setting
         described["return_bounds"] = spec.return_bounds and list(spec.return_bounds)
     return described

@@ -42,6 +42,14 @@ class Moments:
         self.variance *= 1.0 - weight
         self.variance += weight * (batch.var(axis=0) + (1.0 - weight) * shift**2)
 
+    def section(self, start: int, shape: tuple[int, ...]) -> "Moments":
+        """Returns the moments of the flat elements from `start` on, in the given shape."""
+        part = Moments(shape)
+        stop, part.count = start + part.mean.size, self.count
+        part.mean = self.mean[start:stop].reshape(shape)
+        part.variance = self.variance[start:stop].reshape(shape)
+        return part
+
 
 def statistics(moments: Moments, selected: npt.NDArray[np.bool_]) -> dict[str, Any]:
     """Returns the mean and standard deviation to normalize with, as nested lists.

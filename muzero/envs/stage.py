@@ -129,7 +129,7 @@ class GymStage:
         self._env.close()
 
     def _scene(self, frame: npt.NDArray[Any], info: dict[str, Any], *, draws: bool = True) -> Scene:
-        if not np.isfinite(frame).all():
+        if not self._env.frames.is_finite(frame):
             raise ValueError(
                 f"{self._id}: {self._env.frames.non_finite(frame)} at step {self._num_steps} of "
                 f"the episode with seed {self._seed}; observations must be finite"
@@ -161,6 +161,9 @@ class GymStage:
             else:
                 self._has_drawn = True
                 return shown if isinstance(shown, str) else as_image(np.asarray(shown))
+        layout = self._env.frames.layout
+        if layout is not None and layout.is_packed:  # show its first image
+            frame = next(part for part in layout.unpack(frame).values() if part.ndim == 3)
         if frame.dtype == np.uint8 and frame.ndim == 3 and frame.shape[0] >= 3:
             return as_image(frame[:3].transpose(1, 2, 0))
         shown = frame[0] if frame.ndim == 3 and frame.shape[0] == 1 else frame

@@ -10,6 +10,7 @@ import numpy as np
 import numpy.typing as npt
 
 from muzero.config.environments import EnvConfig, GymConfig
+from muzero.envs.layout import frame_values
 from muzero.envs.normalization import Moments
 from muzero.envs.registry import make_env
 from muzero.envs.stacking import FrameStack
@@ -101,9 +102,11 @@ def play_randomly(
     num_again = num_different = num_aliased = 0
     stack = FrameStack(env.spec, num_rows)
     normalizes = isinstance(config, GymConfig) and config.normalize_observations
-    moments = Moments(env.spec.frame_shape) if normalizes else None
+    moments = None
     try:
         now = env.reset(seed=0)
+        if normalizes:
+            moments = Moments(frame_values(env.spec.layout, now.frame).shape[1:])
         ended = np.ones(num_rows, np.bool_)
         while len(rewards) < math.ceil(num_moves / num_rows) or (
             len(rewards) < max_moves // num_rows and not finished.all()
@@ -116,7 +119,7 @@ def play_randomly(
                 mask = hash(legal.tobytes())
                 num_aliased += masks.setdefault(key, mask) != mask
             if moments is not None:
-                moments.add(frame)
+                moments.add(frame_values(env.spec.layout, frame))
             actions = env.spec.actions.random_moves(now.legal, rng)
             now = env.step(actions)
             ended = now.terminated | now.truncated

@@ -4,6 +4,7 @@ Shapes: `B` positions, `A` actions, `*O` shape of an observation.
 """
 
 from collections.abc import Callable, Mapping, Sequence
+from copy import deepcopy
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
@@ -23,6 +24,9 @@ from muzero.inference.slots import EveryAction, Slots
 
 if TYPE_CHECKING:
     import gymnasium
+
+PREVIOUS_ACTION = "muzero/previous_action"
+"""The entry of `info` in which `Agent.choose` passes the previous action to its adapter."""
 
 
 class BatchedAgent(Protocol):
@@ -94,8 +98,8 @@ class Agent:
     """Chooses the search's best action, or a nearly equal one if noise is enabled.
 
     The agent holds the arrays for `batch_size` searches, and the model must support that batch
-    size. The only state kept between calls is the frames that `choose` has seen and the noise
-    generator (see `reseed`).
+    size. The only state kept between calls is the frames that `choose` has seen, its last
+    action, and the noise generator (see `reseed`).
 
     Args:
         settings: Search settings. None plays the network's most likely action without searching.
@@ -132,6 +136,7 @@ class Agent:
         """Converts a batch of the environment's action masks to `[B, A]`, if they differ."""
         self.frames = Frames()
         """The frames of this episode that `choose` needs for the next stacked observation."""
+        self._previous_action: Any = None
         self._search = (
             None
             if settings is None
@@ -166,11 +171,17 @@ class Agent:
         """Reseeds the noise, so that games can be reproduced."""
         self._noise.reseed(seed)
 
-    def choose(self, observation: Any, info: Mapping[str, Any] | None = None) -> Choice:
+    def choose(
+        self,
+        observation: Any,
+        info: Mapping[str, Any] | None = None,
+        *,
+        previous_action: Any = None,
+    ) -> Choice:
         """Chooses the move for one position, and returns it with the search statistics.
 
-        With frame stacking (Atari), the agent keeps the recent frames: pass it every position, and
-        call `reset` at the start of each episode.
+        With frame stacking or memory, the agent keeps the recent frames: pass it every position,
+        and call `reset` at the start of each episode.
 
         Example:
             >>> observation, info = env.reset(seed=1)
@@ -179,6 +190,8 @@ class Agent:
         Args:
             observation: One unbatched observation from `reset` or `step`, or an OpenSpiel state.
             info: The accompanying `info`, which may hold the action mask and the player to move.
+            previous_action: For `env.previous_action`, the action that led here, if it was not the
+                one that this method last returned.
 
         Raises:
             ValueError: The position is not from the agent's environment or has no legal action.
@@ -188,7 +201,10 @@ class Agent:
                 "this agent has no environment: load one with muzero.load_agent, or call act with "
                 "a batch"
             )
-        seen = self.translator.position(observation, info or {})
+        if previous_action is None:
+            previous_action = self._previous_action
+        info = {**(info or {}), PREVIOUS_ACTION: previous_action}
+        seen = self.translator.position(observation, info)
         legal = seen.legal
         if legal is None:
             legal = np.ones((1, self.num_actions), np.bool_)
@@ -218,8 +234,10 @@ class Agent:
         # Without a search, candidate indices are the actions themselves.
         actions = slots if tree is None else self._slots.first_row(slots)
         names = [_key(action) for action in self.translator.named(actions)] if len(slots) else []
+        action = _single(self.translator.named(best))
+        self._previous_action = deepcopy(action)  # the caller may modify an array
         return Choice(
-            action=_single(self.translator.named(best)),
+            action=action,
             value=float(value) * self.translator.unit,
             visits={} if tree is None else dict(zip(names, visits[0, slots].tolist(), strict=True)),
             policy=dict(zip(names, policy[0, slots].tolist(), strict=True)),
@@ -229,6 +247,7 @@ class Agent:
     def reset(self) -> None:
         """Clears the frames that `choose` has seen. Call it at the start of an episode."""
         self.frames.forget()
+        self._previous_action = None
 
     def act(
         self,

@@ -16,8 +16,9 @@ from muzero.config.environments import GymConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.base import BoolArray, EnvSpec
 from muzero.envs.gym_frames import MASK
+from muzero.envs.gym_parts import encode_action
 from muzero.envs.gym_row import make_row
-from muzero.evaluation.agent import Positions
+from muzero.evaluation.agent import PREVIOUS_ACTION, Positions
 
 
 class GymTranslator:
@@ -34,6 +35,7 @@ class GymTranslator:
             row.close()
         self.unit = 1.0 / (config.reward_scale or 1.0)
         self._name, self._two_players = config.id, config.num_players == 2
+        self._sees_actions = bool(config.previous_action)
         self._num_stacked = stacked = config.num_stacked_frames
         channels, *board = self._frames.frame_shape
         self._shape = (channels * stacked, *board)
@@ -63,6 +65,9 @@ class GymTranslator:
             given = np.asarray(given)
             shape = given.shape[1:]
             if shape == self._shape and (shape != self._own_shape or self._frames.is_plain):
+                layout = self._frames.layout
+                if layout is not None and layout.is_packed and given.dtype != np.uint8:
+                    raise ValueError(f"packed observations must be uint8; these are {given.dtype}")
                 for frame in given.reshape(-1, *self._frames.frame_shape):
                     self._check_finite(frame)
                 return Positions(given)
@@ -80,6 +85,11 @@ class GymTranslator:
                     f"observations are of the shape {list(given.shape)}; give [{own}] as the "
                     f"environment does, or [{seen}] as the network sees them{hint}"
                 )
+        if self._sees_actions:
+            raise ValueError(
+                "this agent also observes its previous actions (env.previous_action), which a "
+                "batch of observations does not include; play each episode with agent.choose"
+            )
         if self._two_players and to_play is None:
             raise ValueError(
                 "in a two-player game an observation does not show who is to move: give to_play, "
@@ -116,13 +126,16 @@ class GymTranslator:
         legal = [self._actions.legal(mask, "legal") for mask in given]
         return np.array(legal, np.bool_).reshape(len(legal), self._actions.num_actions)
 
-    def _frame(self, observation: Any, player: int) -> npt.NDArray[Any]:
-        frame = self._frames.frame(observation, player)
+    def _frame(self, observation: Any, player: int, action: Any = None) -> npt.NDArray[Any]:
+        encoded = None
+        if self._sees_actions and action is not None:
+            encoded = encode_action(self._actions.space, action)
+        frame = self._frames.frame(observation, player, encoded)
         self._check_finite(frame)
         return frame
 
     def _check_finite(self, frame: npt.NDArray[Any]) -> None:
-        if frame.dtype.kind == "f" and not np.isfinite(frame).all():
+        if not self._frames.is_finite(frame):
             raise ValueError(f"{self._name}: {self._frames.non_finite(frame)}; it must be finite")
 
     def _newest(self, given: Any) -> Sequence[Any]:
@@ -153,7 +166,7 @@ class GymTranslator:
         player = info.get("to_play", 0)
         if self._two_players and player not in (0, 1):
             raise ValueError(f'{self._name}: info["to_play"]={player} must be 0 or 1')
-        frame = self._frame(observation, int(player))
+        frame = self._frame(observation, int(player), info.get(PREVIOUS_ACTION))
         mask = info.get(MASK)
         if mask is None and isinstance(observation, Mapping):
             mask = observation.get(MASK)

@@ -12,9 +12,10 @@ from torch.nn.modules.batchnorm import _BatchNorm
 
 from mcts.base import Selection
 from muzero.inference.local import LocalModel
-from muzero.network.base import MuZeroNetwork
+from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.step_norm import StepNorm1d, StepNorm2d, shared_statistics
 from muzero.network.stochastic import StochasticNetwork
+from muzero.network.structured import StructuredSpec
 
 NUM_OBSERVATIONS = 7
 """A batch size that rarely equals another dimension, so that swapped axes show."""
@@ -41,7 +42,7 @@ def check_network(network: MuZeroNetwork, observation: npt.NDArray[Any] | None =
     if isinstance(network, StochasticNetwork):
         raise ValueError("check_network does not support networks with chance codes")
     if observation is None:
-        observation = rng.random((NUM_OBSERVATIONS, *spec.observation_shape), np.float32)
+        observation = _random_observations(spec, rng)
     if len(observation) < 2 or observation.shape[1:] != spec.observation_shape:
         raise ValueError(
             f"observation has shape {list(observation.shape)}; give at least two observations "
@@ -53,6 +54,17 @@ def check_network(network: MuZeroNetwork, observation: npt.NDArray[Any] | None =
     with torch.random.fork_rng(devices=[]), torch.no_grad():
         torch.default_generator.manual_seed(0)
         return list(_problems(deepcopy(network).cpu().eval(), torch.tensor(observation), action))
+
+
+def _random_observations(spec: NetworkSpec, rng: np.random.Generator) -> npt.NDArray[Any]:
+    if not (isinstance(spec, StructuredSpec) and spec.layout.is_packed):
+        return rng.random((NUM_OBSERVATIONS, *spec.observation_shape), np.float32)
+    # Random bytes would include NaNs.
+    frames = [
+        spec.layout.pack([rng.random(part.shape) / part.scale for part in spec.layout.parts])
+        for _ in range(NUM_OBSERVATIONS * spec.num_stacked_frames)
+    ]
+    return np.reshape(frames, (NUM_OBSERVATIONS, -1))
 
 
 def _problems(initial: MuZeroNetwork, observation: Tensor, action: Tensor) -> Iterator[str]:

@@ -11,6 +11,7 @@ from muzero.network.factory import make_network
 from muzero.network.layers import scale_latent, zero_init
 from muzero.network.row_actions import read_policy
 from muzero.network.step_norm import StepNorm1d, StepNorm2d
+from muzero.network.structured import StructuredSpec
 from muzero.network.support import Support
 
 __all__ = [
@@ -20,6 +21,7 @@ __all__ = [
     "NetworkSpec",
     "StepNorm1d",
     "StepNorm2d",
+    "StructuredSpec",
     "Support",
     "Unrolled",
     "make_network",

@@ -8,6 +8,7 @@ from torch import Tensor, nn
 
 from muzero.network.base import NetworkSpec
 from muzero.network.mlp import MLPNetwork
+from muzero.network.structured import StructuredSpec
 from muzero.network.support import Support
 
 
@@ -22,7 +23,8 @@ class EncoderNetwork(MLPNetwork):
 
     Args:
         encoder: Maps floating-point observations `[B, *spec.observation_shape]`, already multiplied
-            by `spec.observation_scale`, to features `[B, num_features]`.
+            by `spec.observation_scale`, to features `[B, num_features]`. With a `StructuredSpec`
+            it receives a dictionary of scaled parts `[B, *spec.part_shapes[name]]` instead.
         latent_size, hidden_sizes, norm, residual_dynamics: As the settings of `network=mlp`.
     """
 
@@ -56,7 +58,11 @@ class EncoderNetwork(MLPNetwork):
     def features(self, observation: Tensor) -> Tensor:
         """Returns the encoder's features `[B, num_features]` of observations of any dtype."""
         dtype: torch.dtype = self.dynamics_output.weight.dtype
-        features: Tensor = self.encoder(self.scaled(observation, dtype))
+        features: Tensor
+        if isinstance(self.spec, StructuredSpec):
+            features = self.encoder(self.spec.unpack(observation, dtype))
+        else:
+            features = self.encoder(self.scaled(observation, dtype))
         if features.shape[1:] != (self.representation.num_inputs,):
             raise ValueError(
                 f"the encoder returned shape {list(features.shape)}; expected "

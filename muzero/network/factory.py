@@ -13,10 +13,12 @@ from muzero.config.supports import fit_supports
 from muzero.network.auxiliary import SimSiam
 from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.custom import make_custom
+from muzero.network.encoder import EncoderNetwork
 from muzero.network.mlp import MLPNetwork
 from muzero.network.resnet import ResNetNetwork
 from muzero.network.stochastic_mlp import StochasticMLP
 from muzero.network.stochastic_resnet import StochasticResNet
+from muzero.network.structured import NUM_HEADS, MemoryEncoder, PartsEncoder, StructuredSpec
 from muzero.network.support import Support
 from muzero.network.towers import LEAN_STRIDE, Towers
 from muzero.network.value_prefix import ValuePrefixResNet
@@ -64,6 +66,23 @@ def _functions(
     options: dict[str, Any] = {"value_support": value_support, "reward_support": reward_support}
     if config.num_chance_codes > 0:
         options["num_chance_codes"] = config.num_chance_codes
+    if isinstance(config, MLPConfig) and (config.memory != "none" or _is_packed(spec)):
+        assert isinstance(spec, StructuredSpec)
+        encoder = (
+            PartsEncoder(spec.part_shapes, config, config.norm)
+            if config.memory == "none"
+            else MemoryEncoder(spec, config)
+        )
+        return EncoderNetwork(
+            spec,
+            encoder=encoder,
+            num_features=encoder.num_features,
+            latent_size=config.latent_size,
+            hidden_sizes=config.hidden_sizes,
+            residual_dynamics=config.residual_dynamics,
+            norm=config.norm,
+            **options,
+        )
     if isinstance(config, MLPConfig):
         mlp = StochasticMLP if config.num_chance_codes > 0 else MLPNetwork
         return mlp(
@@ -99,6 +118,11 @@ def _functions(
         ),
         **options,
     )
+
+
+def _is_packed(spec: NetworkSpec) -> bool:
+    """Whether observations hold an image and other parts, which only an encoder can read."""
+    return isinstance(spec, StructuredSpec) and spec.layout.is_packed
 
 
 def supports(config: NetworkConfig, spec: NetworkSpec) -> tuple[Support, Support]:
@@ -153,8 +177,17 @@ def _check_mlp(config: MLPConfig, spec: NetworkSpec, refuse: Refuse) -> None:
         refuse("hidden_sizes", [], "give at least one width")
     if config.global_pooling and config.num_channels == 0:
         refuse("global_pooling", True, "it needs a convolution: set network.num_channels above 0")
+    if config.memory != "none":
+        _check_memory(config, spec, refuse)
+    elif _is_packed(spec) and config.num_chance_codes > 0:
+        refuse(
+            "num_chance_codes",
+            config.num_chance_codes,
+            "structured observations with an image do not support chance codes: set it to 0 and "
+            "env.stochastic=false, or flatten them with env.structured_observations=false",
+        )
     if config.num_channels > 0:
-        if len(spec.observation_shape) != 3:
+        if len(spec.observation_shape) != 3 and not _is_packed(spec):
             refuse(
                 "num_channels",
                 config.num_channels,
@@ -168,6 +201,23 @@ def _check_mlp(config: MLPConfig, spec: NetworkSpec, refuse: Refuse) -> None:
                 config.num_channels,
                 "with num_chance_codes pictures need network=resnet, or 0 here",
             )
+
+
+def _check_memory(config: MLPConfig, spec: NetworkSpec, refuse: Refuse) -> None:
+    if not isinstance(spec, StructuredSpec) or spec.num_stacked_frames < 2:
+        refuse(
+            "memory",
+            config.memory,
+            "set env.num_stacked_frames to the frames to remember, at least 2",
+        )
+    if config.num_chance_codes > 0:
+        refuse(
+            "memory",
+            config.memory,
+            "it does not support chance codes: set network.num_chance_codes=0 env.stochastic=false",
+        )
+    if config.memory == "attention" and config.latent_size % NUM_HEADS:
+        refuse("latent_size", config.latent_size, f"attention needs a multiple of {NUM_HEADS}")
 
 
 def _check_resnet(config: ResNetConfig, spec: NetworkSpec, refuse: Refuse) -> None:
@@ -189,12 +239,19 @@ def _check_resnet(config: ResNetConfig, spec: NetworkSpec, refuse: Refuse) -> No
                 config.value_prefix_size,
                 "networks with num_chance_codes predict each reward by itself: set either to 0",
             )
-    if len(spec.observation_shape) != 3:
+    if _is_packed(spec):
+        refuse(
+            "kind",
+            config.kind,
+            "it reads a single image, but these observations have several parts: use network=mlp "
+            "or network=mlp_pictures, which give each image a convolutional encoder",
+        )
+    elif len(spec.observation_shape) != 3:
         refuse(
             "kind",
             config.kind,
             f"it needs observations [channels, height, width], this environment's are {list(spec.observation_shape)}: "
-            "use network=mlp, or give env.frame_shape",
+            "use network=mlp, or for an OpenSpiel game give env.frame_shape",
         )
 
 

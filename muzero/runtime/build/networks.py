@@ -1,8 +1,12 @@
 """Derives the network's specification from the environment."""
 
+from typing import Any
+
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
+from muzero.envs.layout import FrameLayout, ObservationPart
 from muzero.network.base import NetworkSpec
+from muzero.network.structured import StructuredSpec
 
 
 def network_spec(config: Config, spec: EnvSpec) -> NetworkSpec:
@@ -17,7 +21,7 @@ def network_spec(config: Config, spec: EnvSpec) -> NetworkSpec:
             f"network.turn_head=false cannot play {spec.name}: a player may move twice in a row "
             "there, so the network has to predict who moves next; set it to null or true"
         )
-    return NetworkSpec(
+    fields: dict[str, Any] = dict(
         observation_shape=spec.observation_shape,
         observation_scale=spec.observation_scale,
         num_actions=spec.num_actions,
@@ -28,3 +32,10 @@ def network_spec(config: Config, spec: EnvSpec) -> NetworkSpec:
         has_turn_head=needs_turn_head or bool(config.network.turn_head),
         return_bounds=spec.return_bounds,
     )
+    layout = spec.layout
+    if layout is None and getattr(config.network, "memory", "none") != "none":
+        dtype, scale = spec.frame_dtype.name, spec.observation_scale
+        layout = FrameLayout((ObservationPart("observation", spec.frame_shape, dtype, scale),))
+    if layout is None:
+        return NetworkSpec(**fields)
+    return StructuredSpec(layout=layout, num_stacked_frames=spec.num_stacked_frames, **fields)

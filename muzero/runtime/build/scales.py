@@ -13,7 +13,6 @@ from muzero.config.schema import Config
 from muzero.config.supports import LARGEST_PLAIN, transform
 from muzero.config.validate import problems
 from muzero.envs.interface import with_interface
-from muzero.envs.normalization import statistics
 from muzero.envs.registry import make_spec
 from muzero.envs.trial import Trial
 from muzero.network.factory import network_problems
@@ -43,6 +42,15 @@ ATOMS_PER_UNIT = 8
 TRANSFORMED_ATOMS_PER_UNIT = 16
 NUM_CODES = 32
 """Default number of chance codes (Stochastic MuZero, appendix)."""
+
+
+def fit_previous_action(config: Config) -> Config:
+    """Returns `config` with `env.previous_action` chosen: a memory encoder also reads actions."""
+    env = config.env
+    if not isinstance(env, GymConfig) or env.previous_action is not None:
+        return config
+    has_memory = getattr(config.network, "memory", "none") != "none"
+    return replace(config, env=replace(env, previous_action=has_memory))
 
 
 def fit_action_repeat(config: Config, probe: Probe | None = None) -> tuple[Config, str | None]:
@@ -78,8 +86,8 @@ def fit_normalization(config: Config, probe: Probe | None = None) -> tuple[Confi
     from muzero.envs.gym_row import make_row  # Gymnasium is imported only here
 
     with make_row(env) as row:
-        selected = row.frames.normalizable
-    if not selected.any():
+        frames = row.frames
+    if not frames.normalizable.any():
         return (
             config,
             "env.normalize_observations has no effect: all observations are discrete, bool or "
@@ -87,7 +95,7 @@ def fit_normalization(config: Config, probe: Probe | None = None) -> tuple[Confi
         )
     moments = (probe or Probe(config)).trial(env).moments
     assert moments is not None
-    env = with_interface(env, normalization=statistics(moments, selected))
+    env = with_interface(env, normalization=frames.normalization(moments))
     return replace(config, env=env), (
         f"observations are normalized with fixed statistics from {moments.count:,} random moves"
     )
