@@ -30,7 +30,8 @@ validation:
 hooks: [scripts/mkdocs_hooks.py]
 
 plugins:
-  - search
+  - search:
+      separator: '[\s\-.,:=/()\[\]]+' # finds `batch_size` in `learner.batch_size=256`
   - mkdocstrings:
       handlers:
         python:

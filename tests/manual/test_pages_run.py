@@ -182,7 +182,7 @@ def one_request(monkeypatch: pytest.MonkeyPatch) -> list[int]:
     return statuses
 
 
-@pytest.mark.parametrize("line", sorted(set(map(smoke_command, commands(runnable=True)))))
+@pytest.mark.parametrize("line", sorted({*map(smoke_command, commands(runnable=True))}), ids=str)
 def test_command_runs(line: str, workspace: Path, runs: Runs, one_request: list[int]) -> None:
     if EXTERNAL.search(line):
         pytest.skip("needs a service, a cluster or a GPU")
