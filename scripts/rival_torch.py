@@ -11,7 +11,6 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from muzero.accel.training.fusing import torch_alone
 from muzero.config.learner import LearnerConfig
 from muzero.network.base import MuZeroNetwork
 from muzero.network.step_norm import shared_statistics
@@ -31,7 +30,7 @@ class PlainLearner:
 
     def step(self, batch: Batch) -> float:
         """Trains on a batch and returns the loss."""
-        with torch_alone(), shared_statistics(self.network, len(batch.weight)):
+        with shared_statistics(self.network, len(batch.weight)):
             loss = self.loss(batch)
         self._optimizer.zero_grad()
         loss.backward()
