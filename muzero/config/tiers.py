@@ -20,8 +20,8 @@ TIERS = {
 CORE = {
     "": "seed run_dir resume",
     "env": "id game kwargs parameters num_players num_stacked_frames max_episode_steps "
-    "action_repeat reward_scale",
-    "network": "latent_size hidden_sizes num_channels num_blocks target kwargs",
+    "action_repeat reward_scale structured_observations",
+    "network": "latent_size hidden_sizes num_channels num_blocks memory target kwargs",
     "search": "num_simulations dynamics max_num_considered_actions num_sampled_actions",
     "selfplay": "num_games exploration",
     "replay": "capacity min_size samples_per_insert max_env_steps prioritized",

@@ -23,6 +23,7 @@ def complete(config: Config) -> Config:
     from muzero.runtime.build import scales
     from muzero.runtime.build.probe import Probe
 
+    config = scales.fit_previous_action(config)
     config = replace(config, env=describe_env(config.env))
     probe = Probe(config)
 
