@@ -12,8 +12,8 @@ from muzero.inference import root_values
 from muzero.inference.central.remote import RemoteModel
 from muzero.inference.local import LocalModel
 from muzero.inference.slots import EveryAction, Slots
-from muzero.replay.reanalysis import Refreshed
 from muzero.replay.storage import RootPositions
+from reanalyze.leases import Refreshed
 
 
 class Refresher:

@@ -4,15 +4,19 @@ Shapes: `B` samples, `n` positions.
 """
 
 from collections.abc import Mapping
+from typing import TYPE_CHECKING
 
 import numpy as np
 import numpy.typing as npt
-from torch import Tensor
 
 from muzero.config.replay import ReanalyzeConfig
 from muzero.replay.buffer import ReplayBuffer
-from muzero.replay.reanalysis import ReanalyzeWorker
-from reanalyze.refresh import Refresher
+from reanalyze.leases import ReanalyzeWorker
+
+if TYPE_CHECKING:  # replay shards import this module, and must not load torch
+    from torch import Tensor
+
+    from reanalyze.refresh import Refresher
 
 
 class SampleRefresher:
@@ -27,14 +31,14 @@ class SampleRefresher:
     """
 
     def __init__(
-        self, refresher: Refresher, worker: ReanalyzeWorker, config: ReanalyzeConfig
+        self, refresher: "Refresher", worker: ReanalyzeWorker, config: ReanalyzeConfig
     ) -> None:
         self._refresher, self._worker = refresher, worker
         self._fraction, self._chunk_size = config.fresh_fraction, config.batch_size
         self.version = -1
         """Version of the loaded weights; -1 before the first `load`."""
 
-    def load(self, weights: Mapping[str, Tensor], version: int) -> None:
+    def load(self, weights: Mapping[str, "Tensor"], version: int) -> None:
         """Loads the weights for the following searches."""
         self._refresher.model.load(weights, version)
         self.version = version

@@ -23,13 +23,13 @@ from muzero.runtime.periodic_evaluation.gatekeeping import (
     described,
 )
 from muzero.runtime.periodic_evaluation.outcomes import make_evaluation
-from muzero.runtime.refreshing import Refreshing
 from muzero.runtime.replicas import make_replicas
 from muzero.runtime.report import Reporter
 from muzero.runtime.signals import GracefulStop, StopRequested, interruptible
 from muzero.selfplay import Totals
 from muzero.weights import WeightStore, copy_state, to_arrays
 from reanalyze import Lease
+from reanalyze.local import LocalReanalyze
 
 STEPS_PER_TICK = 4
 """Learner steps, at least, between two exchanges with the process that plays beside them."""
@@ -85,7 +85,8 @@ class LocalRuntime(Runtime):
         )
         held.callback(self.gatherer.close)
         self.timer = Stopwatch()
-        self.refreshing = Refreshing(builder, self.replay, self.learner, self.timer)
+        refresher = builder.refresher() if config.reanalyze.searches_samples else None
+        self.refreshing = LocalReanalyze(config, self.replay, self.learner, refresher, self.timer)
         self.reanalyze = self.refreshing.worker
         self.augmenter = builder.augmenter()
         self.candidates: Candidates | None = None

@@ -1,35 +1,66 @@
 """Reanalyze in a local run: leases of stale positions, and refreshing of sampled batches."""
 
+from typing import Protocol
+
 import numpy as np
 import numpy.typing as npt
 
-from muzero.learner import Learner
+from muzero.config.schema import Config
 from muzero.metrics import Stopwatch
+from muzero.network.base import MuZeroNetwork
 from muzero.replay.batch import Batch
 from muzero.replay.buffer import ReplayBuffer
-from muzero.runtime.build.components import Builder
-from reanalyze import Lease, ReanalyzeWorker, SampleRefresher, Schedule
+from reanalyze.leases import Lease, ReanalyzeWorker
+from reanalyze.refresh import Refresher
+from reanalyze.sampled import SampleRefresher
+from reanalyze.schedule import Schedule
 
 
-class Refreshing:
+class TargetNetwork(Protocol):
+    """The periodically updated copy of the network that searches sampled batches."""
+
+    @property
+    def network(self) -> MuZeroNetwork:
+        """The copy."""
+
+    def version(self, num_steps_done: int) -> int:
+        """Returns the learner step whose weights the copy holds after `num_steps_done` steps."""
+
+
+class Learner(Protocol):
+    """The part of the learner that reanalyze reads."""
+
+    @property
+    def num_steps_done(self) -> int:
+        """Number of completed learner steps."""
+
+    @property
+    def target(self) -> TargetNetwork | None:
+        """The target network, if there is one."""
+
+
+class LocalReanalyze:
     """Provides reanalyze leases to the collector and batches to the learner.
 
     Args:
+        refresher: Searches sampled batches; None unless `reanalyze.positions` is `sampled`.
         timer: Records the time spent under `reanalyze`.
     """
 
     def __init__(
-        self, builder: Builder, replay: ReplayBuffer, learner: Learner, timer: Stopwatch
+        self,
+        config: Config,
+        replay: ReplayBuffer,
+        learner: Learner,
+        refresher: Refresher | None,
+        timer: Stopwatch,
     ) -> None:
-        config = builder.config
         self._replay, self._learner, self._timer = replay, learner, timer
         self._config, self._schedule = config.replay, Schedule(config.reanalyze)
         self.worker = ReanalyzeWorker() if config.reanalyze.fresh_fraction > 0.0 else None
         """None if reanalyze is off."""
         self._samples: SampleRefresher | None = None
-        if self.worker is not None and config.reanalyze.searches_samples:
-            refresher = builder.refresher()
-            assert refresher is not None
+        if self.worker is not None and refresher is not None:
             self._samples = SampleRefresher(refresher, self.worker, config.reanalyze)
 
     def num_due(self, played: int) -> int:
