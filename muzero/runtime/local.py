@@ -16,6 +16,7 @@ from muzero.runtime.base import Runtime
 from muzero.runtime.build.components import Builder
 from muzero.runtime.build.devices import configure_torch
 from muzero.runtime.collection import LocalGatherer, ProcessGatherer, Work
+from muzero.runtime.local_components import LocalComponents
 from muzero.runtime.periodic_evaluation.gatekeeping import (
     Candidate,
     Candidates,
@@ -66,9 +67,10 @@ class LocalRuntime(Runtime):
                 if self.candidates is not None:
                     self.candidates.nominate(first)
             else:
-                self._totals = snapshot.restore(self, checkpoint)
+                self._totals = snapshot.restore(self._components, checkpoint)
+                self.acting_version = self.weights.version or 0
                 self.saved_step = checkpoint.step
-                self.reporter.resume()
+                self.reporter.resume(self.totals)
                 self._note_end_of_data()
             self._held = held.pop_all()
 
@@ -100,7 +102,20 @@ class LocalRuntime(Runtime):
         self.acting_version = 0
         self._has_new_weights = False  # that the gatherer has yet to load
         self.saved_step = -1
-        self.reporter = Reporter(self)
+        self._components = LocalComponents(
+            config=config,
+            learner=self.learner,
+            replicas=self.replicas,
+            replay=self.replay,
+            collector=self.gatherer,
+            reanalyze=self.refreshing,
+            augmenter=self.augmenter,
+            candidates=self.candidates,
+            weights=self.weights,
+            evaluations=self.evaluations,
+            metrics=self.metrics,
+        )
+        self.reporter = Reporter(self._components, self.timer)
 
     @property
     def _overlaps(self) -> bool:
@@ -285,7 +300,7 @@ class LocalRuntime(Runtime):
         """Take what has been evaluated, write a row and save, where it is due."""
         found = self._take_evaluation() if takes else None
         if found is not None or (logs and not self._stands_still):
-            self.reporter.write(found)
+            self.reporter.write(self.totals, found)
         self._show(self.reporter.newest, force=found is not None)
         # What is being evaluated is saved as well: it may turn out to be the best.
         is_awaited = self.learner_step in self.checkpoints.awaited
@@ -343,7 +358,7 @@ class LocalRuntime(Runtime):
         """Wait for all that is being evaluated, and write a row of each outcome."""
         while self.evaluations.due and not stop.requested:
             if (found := self._take_evaluation(waits=True)) is not None:
-                self.reporter.write(found)
+                self.reporter.write(self.totals, found)
                 self._show(self.reporter.newest, force=True)
 
     def _begin_evaluation(self) -> None:
@@ -373,7 +388,9 @@ class LocalRuntime(Runtime):
         with self.timer.measure("checkpoint"):
             if step != self.saved_step:
                 # The parts are copies, so writing goes on in a thread while training continues.
-                self.checkpoints.save(step, snapshot.take(self), background=True, best=best)
+                self.checkpoints.save(
+                    step, snapshot.take(self._components), background=True, best=best
+                )
                 self.evaluations.has_news = False
             elif best:
                 self.checkpoints.mark_best(step)

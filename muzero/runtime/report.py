@@ -1,18 +1,16 @@
 """What a local run tells of itself: one row of metrics at a time."""
 
 from collections.abc import Mapping
-from typing import TYPE_CHECKING
 
 import numpy as np
 import psutil
 
 from muzero.config.schema import Config
 from muzero.learner import LearnerReport
-from muzero.metrics import Row, time_metrics, wait_metrics
+from muzero.metrics import Row, Stopwatch, time_metrics, wait_metrics
 from muzero.replay.batch import Batch
-
-if TYPE_CHECKING:
-    from muzero.runtime.local import LocalRuntime
+from muzero.runtime.local_components import LocalComponents
+from muzero.selfplay import Totals
 
 _WAITS = ("selfplay", "reanalyze", "replay", "sampling")
 
@@ -41,8 +39,8 @@ def step_metrics(
 class Reporter:
     """Collects what the roles report and writes the rows."""
 
-    def __init__(self, runtime: "LocalRuntime") -> None:
-        self._runtime = runtime
+    def __init__(self, run: LocalComponents, timer: Stopwatch) -> None:
+        self._run, self._timer = run, timer
         self._process = psutil.Process()
         self._counted: dict[str, int] = {}
         self.newest: Row = {}
@@ -50,47 +48,47 @@ class Reporter:
 
     def note_step(self, batch: Batch, report: LearnerReport) -> None:
         """Count a learner step."""
-        runtime = self._runtime
-        means, lasts = step_metrics(batch, report, runtime.learner_step, runtime.config)
-        runtime.metrics.means(means)
-        runtime.metrics.lasts(lasts)
-        runtime.metrics.rate("learner/steps_per_second", 1)
+        run = self._run
+        means, lasts = step_metrics(batch, report, run.learner.num_steps_done, run.config)
+        run.metrics.means(means)
+        run.metrics.lasts(lasts)
+        run.metrics.rate("learner/steps_per_second", 1)
 
-    def write(self, evaluation: Mapping[str, float] | None = None) -> None:
+    def write(self, totals: Totals, evaluation: Mapping[str, float] | None = None) -> None:
         """Write a row of everything since the last one."""
-        runtime = self._runtime
-        metrics, totals = runtime.metrics, runtime.totals
-        metrics.lasts(runtime.gatherer.report())
-        metrics.lasts(runtime.replay.statistics())
-        metrics.lasts(runtime.replicas.report())
-        metrics.last("replay/samples_per_insert_target", runtime.config.replay.samples_per_insert)
-        if runtime.config.replay.max_env_steps is not None:
-            metrics.last("replay/is_complete", float(runtime.replay.limiter.ended))
-        metrics.last("selfplay/weights_age", runtime.learner_step - runtime.acting_version)
-        if runtime.reanalyze is not None:
-            metrics.lasts(runtime.reanalyze.report())
-        if runtime.candidates is not None:
-            metrics.lasts(runtime.candidates.report())
+        run = self._run
+        metrics, step = run.metrics, run.learner.num_steps_done
+        metrics.lasts(run.collector.report())
+        metrics.lasts(run.replay.statistics())
+        metrics.lasts(run.replicas.report())
+        metrics.last("replay/samples_per_insert_target", run.config.replay.samples_per_insert)
+        if run.config.replay.max_env_steps is not None:
+            metrics.last("replay/is_complete", float(run.replay.limiter.ended))
+        metrics.last("selfplay/weights_age", step - (run.weights.version or 0))
+        if run.reanalyze.worker is not None:
+            metrics.lasts(run.reanalyze.worker.report())
+        if run.candidates is not None:
+            metrics.lasts(run.candidates.report())
         if evaluation is not None:
             metrics.lasts(evaluation)
-        fractions = runtime.timer.fractions()
+        fractions = self._timer.fractions()
         metrics.lasts(time_metrics(fractions))
         waits = {cause: fractions.get(cause, 0.0) for cause in _WAITS}
         metrics.lasts(wait_metrics(waits))
         metrics.last("system/memory_bytes", self._process.memory_info().rss)
-        counted = self._totals()
+        counted = self._totals(totals)
         for name, total in counted.items():
             metrics.rate(name, total - self._counted.get(name, 0))
         self._counted = counted
-        self.newest = metrics.write(runtime.learner_step, totals.env_steps)
+        self.newest = metrics.write(step, totals.env_steps)
 
-    def resume(self) -> None:
+    def resume(self, totals: Totals) -> None:
         """Rates begin here: what was counted before is no work of this process."""
-        self._counted = self._totals()
+        self._counted = self._totals(totals)
 
-    def _totals(self) -> dict[str, int]:
+    def _totals(self, totals: Totals) -> dict[str, int]:
         """What is told per second, by the name of its rate."""
-        totals, reanalyze = self._runtime.totals, self._runtime.reanalyze
+        reanalyze = self._run.reanalyze.worker
         counted = {
             "selfplay/env_steps_per_second": totals.env_steps,
             "selfplay/simulations_per_second": totals.simulations,
