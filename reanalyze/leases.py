@@ -9,7 +9,7 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from muzero.replay.buffer import ReplayBuffer
+from muzero.replay.buffer import IndexArray, ReplayBuffer, StoredTargets
 from muzero.replay.storage import RootPositions
 
 
@@ -46,6 +46,17 @@ class _Totals:
     dropped: int = 0
 
 
+@dataclass(slots=True)
+class _Queued:
+    """Counters of the batches that were searched ahead of the learner."""
+
+    discarded: int = 0
+    used: int = 0
+    """Since the last report."""
+    age: int = 0
+    """Sum over those."""
+
+
 class ReanalyzeWorker:
     """Takes leases from the replay buffer, writes back the results and records metrics.
 
@@ -57,6 +68,7 @@ class ReanalyzeWorker:
         self.totals = _Totals()
         self._age = self._value_change = self._policy_change = 0.0
         self._batches = self._policy_batches = 0
+        self._queued: _Queued | None = None
 
     def take(
         self, replay: ReplayBuffer, count: int, *, version: int, learner_step: int
@@ -77,7 +89,38 @@ class ReanalyzeWorker:
 
     def give_back(self, replay: ReplayBuffer, lease: Lease, result: Refreshed) -> None:
         """Write the new targets. Results for evicted positions are dropped and counted."""
-        old = lease.positions
+        self._write(replay, lease.slot, lease.positions.generation, lease.positions, result)
+
+    def write_back(
+        self,
+        replay: ReplayBuffer,
+        slot: IndexArray,
+        generation: IndexArray,
+        result: Refreshed,
+        *,
+        learner_step: int,
+    ) -> None:
+        """Like `give_back`, for positions `slot` `[n]` that were searched without a lease."""
+        old = replay.stored_targets(slot)
+        self._age += float(np.mean(learner_step - old.target_version))
+        self._write(replay, slot, generation, old, result)
+
+    def note_batch(self, age: int, *, is_discarded: bool) -> None:
+        """Count a queued batch whose search used weights that are now `age` learner steps old."""
+        queued = self._queued = self._queued or _Queued()
+        if is_discarded:
+            queued.discarded += 1
+        else:
+            queued.used, queued.age = queued.used + 1, queued.age + age
+
+    def _write(
+        self,
+        replay: ReplayBuffer,
+        slot: IndexArray,
+        generation: IndexArray,
+        old: RootPositions | StoredTargets,
+        result: Refreshed,
+    ) -> None:
         self._value_change += float(np.abs(result.root_value - old.root_value).mean())
         # Fast searches leave no policy to compare with, and policies over different sampled actions
         # are not comparable.
@@ -86,14 +129,14 @@ class ReanalyzeWorker:
             self._policy_change += float(change.mean())
             self._policy_batches += 1
         written, dropped = replay.write_back(
-            lease.slot,
-            lease.positions.generation,
+            slot,
+            generation,
             result.policy,
             result.root_value,
             result.version,
             result.qvalues,
         )
-        self.totals.searched += len(lease.slot)
+        self.totals.searched += len(slot)
         self.totals.written += written
         self.totals.dropped += dropped
         self._batches += 1
@@ -112,17 +155,24 @@ class ReanalyzeWorker:
             report["reanalyze/policy_change"] = self._policy_change / self._policy_batches
         self._age = self._value_change = self._policy_change = 0.0
         self._batches = self._policy_batches = 0
+        if (queued := self._queued) is not None:
+            report["reanalyze/discarded_batches"] = queued.discarded
+            if queued.used:
+                report["reanalyze/weights_age"] = queued.age / queued.used
+            queued.used = queued.age = 0
         return report
 
     def state(self) -> dict[str, Any]:
         """Return the JSON-serializable state for `restore`."""
         batches = [self._batches, self._policy_batches]
         sums = [self._age, self._value_change, self._policy_change, *batches]
-        return {"totals": asdict(self.totals), "sums": sums}
+        queued = {} if self._queued is None else {"queued": asdict(self._queued)}
+        return {"totals": asdict(self.totals), "sums": sums, **queued}
 
     def restore(self, state: dict[str, Any]) -> None:
         """Restore the result of `state`."""
         self.totals = _Totals(**state["totals"])
         self._age, self._value_change, self._policy_change, *batches = state["sums"]
+        self._queued = _Queued(**state["queued"]) if "queued" in state else None
         # Older checkpoints have one count.
         self._batches, self._policy_batches = batches[0], batches[-1]

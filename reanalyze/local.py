@@ -1,6 +1,6 @@
 """Reanalyze in a local run: leases of stale positions, and refreshing of sampled batches."""
 
-from typing import Protocol
+from typing import Any, Protocol
 
 import numpy as np
 import numpy.typing as npt
@@ -11,6 +11,7 @@ from muzero.network.base import MuZeroNetwork
 from muzero.replay.batch import Batch
 from muzero.replay.buffer import ReplayBuffer
 from reanalyze.leases import Lease, ReanalyzeWorker
+from reanalyze.prefetch import Arrays, Prefetcher, Submit
 from reanalyze.refresh import Refresher
 from reanalyze.sampled import SampleRefresher
 from reanalyze.schedule import Schedule
@@ -43,8 +44,9 @@ class LocalReanalyze:
     """Provides reanalyze leases to the collector and batches to the learner.
 
     Args:
-        refresher: Searches sampled batches; None unless `reanalyze.positions` is `sampled`.
         timer: Records the time spent under `reanalyze`.
+        refresher: Searches each sampled batch in this process, just before it is used.
+        submit: Searches sampled batches in another process instead, ahead of the learner.
     """
 
     def __init__(
@@ -52,8 +54,10 @@ class LocalReanalyze:
         config: Config,
         replay: ReplayBuffer,
         learner: Learner,
-        refresher: Refresher | None,
         timer: Stopwatch,
+        *,
+        refresher: Refresher | None = None,
+        submit: Submit | None = None,
     ) -> None:
         self._replay, self._learner, self._timer = replay, learner, timer
         self._config, self._schedule = config.replay, Schedule(config.reanalyze)
@@ -62,6 +66,9 @@ class LocalReanalyze:
         self._samples: SampleRefresher | None = None
         if self.worker is not None and refresher is not None:
             self._samples = SampleRefresher(refresher, self.worker, config.reanalyze)
+        self._prefetcher: Prefetcher | None = None
+        if self.worker is not None and submit is not None:
+            self._prefetcher = Prefetcher(replay, self.worker, config.reanalyze, submit)
 
     def num_due(self, played: int) -> int:
         """Returns the number of positions due for a refresh after `played` environment steps."""
@@ -90,9 +97,30 @@ class LocalReanalyze:
 
     def sample(self, batch_size: int) -> Batch:
         """Samples a batch, refreshing its targets first if `reanalyze.positions` is `sampled`."""
+        if self._prefetcher is not None:
+            return self._next_prefetched(self._prefetcher, batch_size)
         if self._samples is None:
             return self._replay.sample(batch_size)
         return self._replay.sample(batch_size, self._refresh)
+
+    def queue_state(self) -> tuple[Arrays, dict[str, Any]] | None:
+        """Returns the batches that are queued ahead of the learner; None if there are none."""
+        return self._prefetcher.state() if self._prefetcher else None
+
+    def restore_queue(self, arrays: Arrays, meta: dict[str, Any]) -> None:
+        """Restores the result of `queue_state`, if this run has a queue."""
+        if self._prefetcher is not None:
+            self._prefetcher.restore(arrays, meta)
+
+    def _next_prefetched(self, prefetcher: Prefetcher, batch_size: int) -> Batch:
+        step, target = self._learner.num_steps_done, self._learner.target
+        assert target is not None
+        while True:
+            prefetcher.fill(batch_size, target.version(step))
+            with self._timer.measure("reanalyze"):
+                prefetcher.wait()
+            if (batch := prefetcher.pop(step)) is not None:
+                return batch
 
     def _refresh(self, slot: npt.NDArray[np.int64]) -> None:
         """Searches the positions that the targets of `slot[B]` use, with the target network."""

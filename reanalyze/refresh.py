@@ -13,6 +13,7 @@ from muzero.inference.central.remote import RemoteModel
 from muzero.inference.local import LocalModel
 from muzero.inference.slots import EveryAction, Slots
 from muzero.replay.storage import RootPositions
+from reanalyze.batches import Roots
 from reanalyze.leases import Refreshed
 
 
@@ -44,7 +45,7 @@ class Refresher:
         self._slots, self._with_qvalues = make_slots(model), with_qvalues
         self._prior_weight = prior_weight
 
-    def refresh(self, positions: RootPositions) -> Refreshed:
+    def refresh(self, positions: RootPositions | Roots) -> Refreshed:
         """Returns new targets for `positions`."""
         actions = self.model.spec.actions
         root = self.model.roots(positions.observation)

@@ -19,6 +19,22 @@ if TYPE_CHECKING:  # replay shards import this module, and must not load torch
     from reanalyze.refresh import Refresher
 
 
+def stale_rows(
+    replay: ReplayBuffer, slot: npt.NDArray[np.int64], *, version: int, fraction: float, seed: int
+) -> npt.NDArray[np.int64]:
+    """Returns the positions `[n]` to search so that `fraction` of the samples `slot[B]` are fresh.
+
+    Args:
+        version: Targets of this version or a later one are fresh.
+        seed: Chooses the samples.
+    """
+    count = round(fraction * len(slot))
+    if count < len(slot):
+        # Samples arrive in buffer order, so the first ones would always cover the same region.
+        slot = np.random.default_rng(seed).permutation(slot)[:count]
+    return replay.outdated_rows(slot, version)
+
+
 class SampleRefresher:
     """Keeps the targets of each batch up to date with the loaded weights.
 
@@ -45,11 +61,9 @@ class SampleRefresher:
 
     def refresh(self, replay: ReplayBuffer, slot: npt.NDArray[np.int64], learner_step: int) -> None:
         """Refreshes the targets of `fresh_fraction` of the samples `slot[B]`."""
-        count = round(self._fraction * len(slot))
-        if count < len(slot):
-            # Samples arrive in buffer order, so the first ones would always cover the same region.
-            slot = np.random.default_rng(learner_step).permutation(slot)[:count]
-        rows = replay.outdated_rows(slot, self.version)
+        rows = stale_rows(
+            replay, slot, version=self.version, fraction=self._fraction, seed=learner_step
+        )
         for first in range(0, len(rows), self._chunk_size):
             lease = self._worker.take_rows(
                 replay, rows[first : first + self._chunk_size], learner_step=learner_step

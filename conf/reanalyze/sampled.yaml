@@ -2,3 +2,5 @@
 fresh_fraction: 1.0
 positions: sampled
 prior_weight: 0.5
+# With runtime.overlap=true or runtime=ray, other processes search ahead of the learner.
+prefetch: 2

@@ -102,6 +102,14 @@ class ReanalyzeConfig:
     """Exponent applied to the policy prior at the root of a reanalyze search. At 1, every search sharpens the policy further until its entropy collapses; below 1, the policy converges to a softmax of the Q-values. `reanalyze=on` and `reanalyze=sampled` set 0.5."""
     max_share: float = limited(0.8, Range(0, 1, high_open=True))
     """Maximum fraction of the search work that goes to reanalyze; self-play gets the rest."""
+    prefetch: int = limited(0, AT_LEAST_0)
+    """With `positions=sampled`, the number of batches that each search process may prepare ahead of
+    the learner. A local run uses a separate process if this is above 0 and `runtime.overlap` is on;
+    otherwise the learner's process searches. A fleet uses at least 1. `reanalyze=sampled` sets 2."""
+    max_lag: int = limited(100, AT_LEAST_0)
+    """Staleness bound for those batches: the learner uses a batch for at most this many steps after
+    the target network that searched it was replaced. A fleet discards older ones, and a local run
+    limits `prefetch` to this number."""
 
     @property
     def searches_samples(self) -> bool:

@@ -4,17 +4,19 @@ A position is addressed by its slot (buffer index) and generation. Updates for a
 since been evicted are dropped and counted. The buffer is not thread-safe; its owner must serialize
 calls.
 
-Shapes: `B` batch size, `A` actions, `n` positions.
+Shapes: `B` batch size, `K` unroll steps, `A` actions, `T` size of a policy target, `n` positions.
 """
 
 import time
 from collections.abc import Callable
-from typing import Any
+from dataclasses import dataclass
+from typing import Any, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
 
 from muzero.config.replay import ReplayConfig, TargetsConfig
+from muzero.envs.actions import ActionArray
 from muzero.envs.base import EnvSpec
 from muzero.replay.batch import Batch
 from muzero.replay.batch_maker import BatchMaker
@@ -25,7 +27,7 @@ from muzero.replay.refresh import TARGET_COLUMNS, fresh_mass, oldest_targets, wr
 from muzero.replay.resizing import resized
 from muzero.replay.retirement import Retirement
 from muzero.replay.segments import check_segment, head_length, tail_length
-from muzero.replay.storage import RootPositions, Storage
+from muzero.replay.storage import RootPositions, Storage, stack_rows
 
 IndexArray = npt.NDArray[np.int64]
 FloatArray = npt.NDArray[np.float32]
@@ -42,6 +44,30 @@ _COUNTERS = (
     "written_back",
     "dropped_write_backs",
 )
+
+
+@dataclass(frozen=True, slots=True)
+class Draw:
+    """The random choices behind a batch, from which `ReplayBuffer.assemble` builds it."""
+
+    slot: IndexArray
+    """`[B]` buffer indices of the samples."""
+    generation: IndexArray
+    """`[B]` their generations."""
+    random_action: ActionArray
+    """`[B, K]` or `[B, K, D]` actions to use after the end of an episode."""
+    weight: FloatArray
+    """`[B]` importance sampling weights, from the priorities at the time of the draw."""
+
+
+class StoredTargets(NamedTuple):
+    """The current search targets of `n` positions; the fields are those of `RootPositions`."""
+
+    generation: IndexArray
+    target_version: npt.NDArray[np.int32]
+    policy: FloatArray
+    has_policy: npt.NDArray[np.bool_]
+    root_value: FloatArray
 
 
 class ReplayBuffer:
@@ -178,20 +204,51 @@ class ReplayBuffer:
         Raises:
             ValueError: If there is nothing to sample. Check `limiter.can_sample` first.
         """
+        draw = self.draw(batch_size)
+        if refresh is not None:
+            refresh(draw.slot)
+        return self._make(draw.slot, draw.random_action, draw.weight)
+
+    def draw(self, batch_size: int) -> Draw:
+        """Choose the samples of a batch that `assemble` builds later.
+
+        The buffer may change in between. Nothing counts as sampled until then, so a draw can be
+        abandoned.
+
+        Raises:
+            ValueError: If there is nothing to sample.
+        """
         if self._size == 0:
             raise ValueError(self._empty_message())
-        columns, maker = self.storage.columns, self._maker
         slot = self.priorities.tree.sample(batch_size, self._generator)
         random_action = self._spec.actions.random(
-            self._spec.num_actions, (batch_size, maker.num_unroll_steps), self._generator
+            self._spec.num_actions, (batch_size, self._maker.num_unroll_steps), self._generator
         )
+        generation = self.storage.columns["generation"][slot]
+        return Draw(slot, generation, random_action, self.priorities.importance_weights(slot))
+
+    def assemble(self, draw: Draw) -> Batch | None:
+        """Build the batch of `draw` from the current targets, and count its samples.
+
+        Samples that were evicted or retired since the draw are replaced by copies of the others.
+        Newly drawn positions would have stale targets. Returns None if no sample is left.
+        """
+        columns, slot, weight = self.storage.columns, draw.slot, draw.weight
+        is_valid = (columns["generation"][slot] == draw.generation) & columns["sampleable"][slot]
+        if not is_valid.any():
+            return None
+        if not is_valid.all():
+            source = np.arange(len(slot))
+            source[~is_valid] = self._generator.choice(source[is_valid], int((~is_valid).sum()))
+            slot, weight = slot[source], weight[source]
+        return self._make(slot, draw.random_action, weight)
+
+    def _make(self, slot: IndexArray, random_action: ActionArray, weight: FloatArray) -> Batch:
+        columns = self.storage.columns
         np.add.at(columns["times_sampled"], slot, 1)
-        self._counts["sampled"] += batch_size
-        self.limiter.record_sample(batch_size)
-        if refresh is not None:
-            refresh(slot)
-        weight = self.priorities.importance_weights(slot)
-        batch = maker.make(slot, random_action, weight, self._counts["inserted"])
+        self._counts["sampled"] += len(slot)
+        self.limiter.record_sample(len(slot))
+        batch = self._maker.make(slot, random_action, weight, self._counts["inserted"])
         self._retire(self._retirement.used_up(columns, slot), "used_up")
         return batch
 
@@ -278,6 +335,25 @@ class ReplayBuffer:
     def roots(self, slots: IndexArray) -> RootPositions:
         """Return the positions `slots` `[n]` as roots for a new search."""
         return self.storage.roots(slots)
+
+    def search_inputs(
+        self, slots: IndexArray
+    ) -> tuple[npt.NDArray[Any], IndexArray, npt.NDArray[np.bool_]]:
+        """Return the inputs for a search of `slots` `[n]` in another process, each frame once.
+
+        Returns:
+            The distinct frames, the indices `[n, S]` into them that make up each observation
+            (oldest first), and the legal actions `[n, A]`.
+        """
+        storage, columns = self.storage, self.storage.columns
+        stacked = stack_rows(slots, storage.num_stacked_frames, columns["starts_episode"])
+        distinct, stacks = np.unique(stacked, return_inverse=True)
+        legal = np.unpackbits(columns["legal"][slots], axis=1, count=storage.num_actions)
+        return columns["frame"][distinct], stacks.reshape(stacked.shape), legal.view(np.bool_)
+
+    def stored_targets(self, slots: IndexArray) -> StoredTargets:
+        """Return the current search targets of `slots` `[n]`."""
+        return StoredTargets(*(self.storage.columns[name][slots] for name in StoredTargets._fields))
 
     def write_back(
         self,

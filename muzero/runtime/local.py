@@ -24,6 +24,7 @@ from muzero.runtime.periodic_evaluation.gatekeeping import (
     described,
 )
 from muzero.runtime.periodic_evaluation.outcomes import make_evaluation
+from muzero.runtime.reanalyze_process import ReanalyzeProcess
 from muzero.runtime.replicas import make_replicas
 from muzero.runtime.report import Reporter
 from muzero.runtime.signals import GracefulStop, StopRequested, interruptible
@@ -79,6 +80,10 @@ class LocalRuntime(Runtime):
         config = self.config
         self.evaluations = self._evaluations_by(make_evaluation(builder))
         held.callback(self.evaluations.close)
+        self.reanalyze_process: ReanalyzeProcess | None = None
+        if config.reanalyze.searches_samples and self._overlaps and config.reanalyze.prefetch > 0:
+            self.reanalyze_process = ReanalyzeProcess(config, self._target_weights)
+            held.callback(self.reanalyze_process.close)
         self.learner, self.replay = builder.learner(), builder.replay()
         self.replicas = make_replicas(self.learner, config)
         held.callback(self.replicas.close)
@@ -87,8 +92,14 @@ class LocalRuntime(Runtime):
         )
         held.callback(self.gatherer.close)
         self.timer = Stopwatch()
-        refresher = builder.refresher() if config.reanalyze.searches_samples else None
-        self.refreshing = LocalReanalyze(config, self.replay, self.learner, refresher, self.timer)
+        refresher, submit = None, None
+        if self.reanalyze_process is not None:
+            submit = self.reanalyze_process.submit
+        elif config.reanalyze.searches_samples:
+            refresher = builder.refresher()
+        self.refreshing = LocalReanalyze(
+            config, self.replay, self.learner, self.timer, refresher=refresher, submit=submit
+        )
         self.reanalyze = self.refreshing.worker
         self.augmenter = builder.augmenter()
         self.candidates: Candidates | None = None
@@ -116,6 +127,10 @@ class LocalRuntime(Runtime):
             metrics=self.metrics,
         )
         self.reporter = Reporter(self._components, self.timer)
+
+    def _target_weights(self) -> dict[str, np.ndarray]:
+        assert self.learner.target is not None
+        return to_arrays(copy_state(self.learner.target.network.state_dict()))
 
     @property
     def _overlaps(self) -> bool:

@@ -50,6 +50,8 @@ def take(run: LocalComponents) -> dict[str, Part]:
     }
     if run.config.replay.save_with_checkpoint:
         parts["replay"] = {name: array.copy() for name, array in replay.items()}
+        if (queue := run.reanalyze.queue_state()) is not None:
+            parts["reanalyze_queue"], parts["reanalyze_queue_state"] = queue
     return parts
 
 
@@ -76,6 +78,9 @@ def restore(run: LocalComponents, checkpoint: Checkpoint) -> Totals:
     run.metrics.restore(state["metrics"], checkpoint.step)
     if run.reanalyze.worker is not None and state["reanalyze"] is not None:
         run.reanalyze.worker.restore(state["reanalyze"])
+    if "reanalyze_queue" in checkpoint.parts and _keeps_queue(run, checkpoint):
+        meta = checkpoint.json("reanalyze_queue_state")
+        run.reanalyze.restore_queue(checkpoint.arrays("reanalyze_queue"), meta)
     if run.augmenter is not None and state["augmenter"] is not None:
         run.augmenter.restore(state["augmenter"])
     if run.candidates is not None:
@@ -84,3 +89,13 @@ def restore(run: LocalComponents, checkpoint: Checkpoint) -> Totals:
         run.candidates.restore(gate | counted, checkpoint.tensors("weights"))
     run.evaluations.restore(state, checkpoint)
     return restored.totals
+
+
+def _keeps_queue(run: LocalComponents, checkpoint: Checkpoint) -> bool:
+    """Whether the saved batches are still valid, given that a resumed run may change settings."""
+    saved, config = checkpoint.json("config"), run.config
+    return bool(
+        saved["replay"]["capacity"] == config.replay.capacity
+        and saved["learner"]["batch_size"] == config.learner.batch_size
+        and saved["learner"]["num_unroll_steps"] == config.learner.num_unroll_steps
+    )
