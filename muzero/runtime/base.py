@@ -6,8 +6,8 @@ from pathlib import Path
 from typing import Self
 
 from muzero.checkpoint import CheckpointManager
-from muzero.cli.command import heed_interrupt
 from muzero.config.schema import Config
+from muzero.host.interrupt import raise_if_interrupted
 from muzero.metrics import MetricsLogger, Row
 from muzero.metrics.progress import Progress
 from muzero.runtime.callbacks import Callbacks
@@ -68,7 +68,7 @@ class Runtime(ABC):
             TrainingDiverged: See `Learner`.
             CheckpointError: The last checkpoint cannot be written.
         """
-        heed_interrupt()
+        raise_if_interrupted()
         self._callbacks = callbacks or Callbacks()
         self.checkpoints.on_written = self._callbacks.checkpoint
         config = self.config

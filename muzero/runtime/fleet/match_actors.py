@@ -12,7 +12,7 @@ from muzero.runtime.build.components import Builder
 from muzero.runtime.fleet.actors import Actor
 from muzero.runtime.fleet.process import prepare_process
 from muzero.runtime.periodic_evaluation.gatekeeping import Candidate, Gatekeeper, Match, Verdict
-from muzero.runtime.periodic_evaluation.worker import Evaluated, Examiner, Task
+from muzero.runtime.periodic_evaluation.worker import Evaluated, EvaluationWorker, Task
 from muzero.weights import Arrays, to_tensors
 
 
@@ -24,12 +24,12 @@ class EvaluatorActor(Actor):
         self._config = config
 
     def evaluate(self, task: Task) -> Evaluated:
-        """Evaluates the weights of a task with an `Examiner`."""
-        return self._examiner.evaluate(task)
+        """Evaluates the weights of a task with an `EvaluationWorker`."""
+        return self._worker.evaluate(task)
 
     @cached_property
-    def _examiner(self) -> Examiner:
-        return Examiner(Builder.of(self._config))
+    def _worker(self) -> EvaluationWorker:
+        return EvaluationWorker(Builder.of(self._config))
 
 
 class GatekeeperActor(Actor):
