@@ -14,7 +14,6 @@ from muzero.host.garbage import spare_collections
 from muzero.host.interrupt import (
     INTERRUPTED,
     exit_on_interrupt,
-    raise_if_interrupted,
     recording_interrupts,
 )
 from muzero.host.user_code import passed_through_user_code
@@ -24,7 +23,6 @@ Schema = TypeVar("Schema")
 USER_ERROR = 2
 """Exit status after invalid input."""
 
-heed_interrupt = raise_if_interrupted  # former name and location
 
 REQUIRED: Any = "???"
 """Default of a required setting. It equals OmegaConf's `MISSING`, which takes 0.1 s to import."""

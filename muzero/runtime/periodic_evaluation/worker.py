@@ -203,6 +203,3 @@ class BackgroundEvaluation(Evaluation):
 def service(config: Config) -> EvaluationWorker:
     """Creates the object that serves requests in the evaluation process; see `Child`."""
     return EvaluationWorker(Builder.of(config))
-
-
-Examiner = EvaluationWorker  # former name
