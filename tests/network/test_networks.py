@@ -193,7 +193,7 @@ def test_missing_projection_is_explained(config):
         (mlp(turn_head=True), FLAT, "network.turn_head"),
         (mlp(num_channels=-1), FLAT, "network.num_channels is -1; it must be at least 0"),
         (mlp(projection_norm="group"), FLAT, "network.projection_norm is 'group'; it must be auto"),
-        (mlp(num_channels=4), FLAT, "network.num_channels is 4; convolutions need pictures"),
+        (mlp(num_channels=4), FLAT, "network.num_channels is 4; convolutions need"),
         (mlp(num_channels=4, downsample=5), IMAGE, "network.downsample is 5"),
         (mlp(num_channels=4, num_chance_codes=2), IMAGE, "network.num_channels is 4; with num"),
         (
