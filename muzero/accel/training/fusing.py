@@ -1,7 +1,7 @@
 """Chooses between the fused kernels and PyTorch autograd, and provides array helpers."""
 
 from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager
 from contextvars import ContextVar
 
 import torch
@@ -10,9 +10,6 @@ from torch import Tensor
 from muzero.accel.training.kernels import Array
 
 _enabled = ContextVar("kernels_enabled", default=False)
-
-torch_alone = nullcontext
-"""Temporary alias for scripts/rival_torch.py. Plain PyTorch is the default."""
 
 
 @contextmanager
