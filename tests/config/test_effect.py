@@ -51,6 +51,8 @@ def test_the_defaults_warn_of_nothing() -> None:
             {"search": {"cuda_graph": False}, "network": {"num_chance_codes": 8}},
             "networks with chance codes do not use CUDA graphs",
         ),
+        ({"reanalyze": {"prefetch": 2}}, "sampled batches are not reanalyzed"),
+        ({"reanalyze": {"max_lag": 7}}, "sampled batches are not reanalyzed"),
         ({"reanalyze": {"max_target_age": 7}}, "reanalyze.fresh_fraction is 0"),
         ({"targets": {"correction": "vtrace"}}, "without reanalyze or random actions"),
         ({"gatekeeping": {"threshold": 0.6}}, "gatekeeping.interval is 0"),

@@ -51,6 +51,8 @@ RUNS = [
 ELSEWHERE = {
     "LearnerConfig.sync",  # with several learners: tests/runtime/replicas
     "LearnerConfig.max_gradient_lag",
+    "ReanalyzeConfig.prefetch",  # with a search process: tests/reanalyze/test_prefetch.py
+    "ReanalyzeConfig.max_lag",
     "RuntimeConfig.replica_timeout_seconds",
     "LearnerConfig.max_nonfinite_steps",  # after a non-finite step: test_learner
     "LoggerConfig.wandb_project",  # where wandb is on: test_metrics

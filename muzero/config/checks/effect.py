@@ -148,6 +148,8 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
             ("reanalyze.max_share",),
             "runtime.kind is ray, where the controller allocates the work",
         )
+    if not config.reanalyze.searches_samples:
+        yield ("reanalyze.prefetch", "reanalyze.max_lag"), "sampled batches are not reanalyzed"
     if config.targets.search_value_age is None:
         yield ("targets.search_value_start",), "targets.search_value_age is null"
     if config.gatekeeping.interval == 0:
