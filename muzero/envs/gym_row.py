@@ -32,11 +32,11 @@ from muzero.envs.gym_parts import encode_action, make_frames
 from muzero.envs.gym_spaces import SpaceChanges, describe_space
 from muzero.envs.interface import changed_error, changed_warning, reading_interface, saved_interface
 from muzero.envs.minatar import MinAtarAdapter, is_minatar
-from muzero.envs.own_module import import_own
-from muzero.envs.own_objects import load_named
+from muzero.envs.named_objects import load_named
 from muzero.envs.pettingzoo import adapted, pettingzoo_spec
 from muzero.envs.plugins import register_plugin
 from muzero.envs.running_statistics import running_statistics
+from muzero.envs.user_modules import import_own
 from muzero.envs.wrappers import repeated
 
 Observation = npt.NDArray[Any]

@@ -11,8 +11,8 @@ import numpy as np
 import pyspiel
 
 from muzero.config.environments import OpenSpielConfig
-from muzero.envs.own_module import import_own
 from muzero.envs.rules import MAX_PROBE_STEPS, NUM_PROBE_GAMES
+from muzero.envs.user_modules import import_own
 
 
 @dataclasses.dataclass(frozen=True, slots=True)

@@ -7,7 +7,7 @@ from importlib.util import module_from_spec
 import cloudpickle
 
 from muzero.config.environments import EnvConfig, GymConfig
-from muzero.envs.own_module import is_unguarded_script
+from muzero.envs.user_modules import is_unguarded_script
 
 _RECEIVED: dict[str, bytes] = {}
 """Script name -> its registration, which this process passes on to its own children."""

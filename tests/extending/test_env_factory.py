@@ -10,7 +10,7 @@ import muzero
 from muzero.config.downloaded import ALLOW_VARIABLE, MARKER
 from muzero.config.environments import GymConfig
 from muzero.config.store import load_config
-from muzero.envs.own_objects import name_of
+from muzero.envs.named_objects import name_of
 from muzero.envs.registry import make_spec
 from muzero.host import user_code
 from tests.extending.networks import IN_PROCESS

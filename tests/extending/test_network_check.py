@@ -9,7 +9,7 @@ from torch import nn
 import muzero
 from muzero.config.networks import CustomNetworkConfig, MLPConfig, ResNetConfig
 from muzero.envs.actions import ActionSpec
-from muzero.envs.own_objects import name_of
+from muzero.envs.named_objects import name_of
 from muzero.network import NetworkSpec, make_network
 from tests.extending.networks import Encoded, Plain, WrongShape
 

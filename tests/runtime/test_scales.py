@@ -8,8 +8,8 @@ from gymnasium import spaces
 from muzero.config.compose import compose
 from muzero.config.environments import GymConfig
 from muzero.config.validate import problems
+from muzero.envs.random_play import play_randomly
 from muzero.envs.registry import make_env
-from muzero.envs.trial import play_randomly
 from muzero.network import Support
 from muzero.runtime.build.components import Builder
 from muzero.runtime.build.scales import fit_action_repeat, fit_discount, fit_scales
@@ -77,7 +77,7 @@ def test_rewards_that_random_play_never_finds_are_left_as_they_are():
 def test_the_trial_asks_for_no_more_simulators_than_the_run_does(monkeypatch):
     made = []
     monkeypatch.setattr(
-        "muzero.envs.trial.make_env", lambda env, rows: made.append(rows) or make_env(env, rows)
+        "muzero.envs.random_play.make_env", lambda env, rows: made.append(rows) or make_env(env, rows)
     )
     _, reason = fitted(1.0, "selfplay.num_games=3", "replay.min_size=30", "learner.batch_size=8")
     assert made == [3]

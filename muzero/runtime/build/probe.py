@@ -7,8 +7,8 @@ from dataclasses import replace
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.config.schema import Config
 from muzero.envs.check import state_across_resets
+from muzero.envs.random_play import NUM_MOVES, NUM_ROWS, Trial, omitted_state, play_randomly
 from muzero.envs.registry import make_spec
-from muzero.envs.trial import NUM_MOVES, NUM_ROWS, Trial, omitted_state, play_randomly
 
 logger = logging.getLogger(__name__)
 

@@ -13,8 +13,8 @@ from muzero.config.schema import Config
 from muzero.config.supports import LARGEST_PLAIN, transform
 from muzero.config.validate import problems
 from muzero.envs.interface import with_interface
+from muzero.envs.random_play import Trial
 from muzero.envs.registry import make_spec
-from muzero.envs.trial import Trial
 from muzero.network.factory import network_problems
 from muzero.runtime.build.networks import network_spec
 from muzero.runtime.build.probe import Probe
