@@ -36,7 +36,7 @@ from muzero.envs.named_objects import load_named
 from muzero.envs.pettingzoo import adapted, pettingzoo_spec
 from muzero.envs.plugins import register_plugin
 from muzero.envs.running_statistics import running_statistics
-from muzero.envs.user_modules import import_own
+from muzero.envs.user_modules import import_user_module
 from muzero.envs.wrappers import repeated
 
 Observation = npt.NDArray[Any]
@@ -86,8 +86,8 @@ def make_gym(config: GymConfig) -> gymnasium.Env[Any, Any]:
             env = MinAtarAdapter(env)
         return repeated(env, config.action_repeat)
     except gymnasium.error.DependencyNotInstalled as error:
-        told = str(error).lower()
-        extra = next((name for name in ("box2d", "mujoco") if name in told), "")
+        message = str(error).lower()
+        extra = next((name for name in ("box2d", "mujoco") if name in message), "")
         extra = extra and f" (pip install 'muzero-trainer[{extra}]')"
         raise ValueError(
             f"env.id={config.id} needs a package that is missing{extra}: {error}"
@@ -109,7 +109,7 @@ def _import_id(config: GymConfig) -> None:
             f"env.id={config.id} needs a package that is missing: pip install 'muzero-trainer[{_EXTRAS[package]}]'"
         )
     if module:
-        import_own(module, f"env.id={config.id}")
+        import_user_module(module, f"env.id={config.id}")
     elif config.id not in gymnasium.registry and (atari := atari_setting(config.id)):
         raise ValueError(f"env.id={config.id} is a game of Atari: {atari}")
     register_plugin(config.id)
@@ -321,15 +321,15 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         """Makes the environment anew after `error`; raises ValueError once it may not be."""
         if any(text in str(error) for text in _OLD_GYM_ERRORS):
             raise ValueError(f"{self.name} {_OLD_GYM}") from error
-        told, allowed = self._told(error, call), self._config.max_restarts
+        message, allowed = self._failure(error, call), self._config.max_restarts
         if self._restarts >= allowed:
             raise ValueError(
-                f"{told}; with env.max_restarts={allowed + 10} the game begins anew instead, up to so many times"
+                f"{message}; with env.max_restarts={allowed + 10} the game begins anew instead, up to so many times"
             ) from error
         self._restarts += 1
         _logger.warning(
             "%s; a new episode begins (%d of env.max_restarts=%d)",
-            told,
+            message,
             self._restarts,
             allowed,
             extra={IS_ALLOWED: True},
@@ -389,9 +389,9 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         try:
             return METHOD, self._masks()
         except Exception as error:
-            raise ValueError(self._told(error, "action_masks")) from error
+            raise ValueError(self._failure(error, "action_masks")) from error
 
-    def _told(self, error: Exception, call: str) -> str:
+    def _failure(self, error: Exception, call: str) -> str:
         return f"{self.name}: the environment raised {_described(error)} in {call}, {self._where()}"
 
     def _where(self) -> str:

@@ -7,7 +7,7 @@ from functools import reduce
 from pathlib import Path
 from typing import Any
 
-from muzero.envs.user_modules import import_own, is_unguarded_script
+from muzero.envs.user_modules import import_user_module, is_unguarded_script
 from muzero.host import user_code
 
 ANONYMOUS = "__local__"
@@ -66,7 +66,7 @@ def _imported(name: str, setting: str) -> Any:
     module, _, attribute = name.partition(":")
     user_code.note_module(module)
     if module not in sys.modules:
-        import_own(module, setting)
+        import_user_module(module, setting)
     target = _attribute(sys.modules[module], attribute)
     if target is None and module == "__main__":
         raise ValueError(

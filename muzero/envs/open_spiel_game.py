@@ -12,7 +12,7 @@ import pyspiel
 
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.rules import MAX_PROBE_STEPS, NUM_PROBE_GAMES
-from muzero.envs.user_modules import import_own
+from muzero.envs.user_modules import import_user_module
 
 
 @dataclasses.dataclass(frozen=True, slots=True)
@@ -117,7 +117,7 @@ def _find(name: str) -> pyspiel.GameType:
     """Returns the registered game `name`. For `module:name`, imports the module first."""
     module, _, short_name = name.rpartition(":")
     if module:
-        import_own(module, f"env.game={name}")
+        import_user_module(module, f"env.game={name}")
     types = {game_type.short_name: game_type for game_type in pyspiel.registered_games()}
     if short_name in types:
         return types[short_name]

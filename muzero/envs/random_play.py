@@ -22,7 +22,7 @@ RARE_CHANCE = 0.02
 
 
 @dataclass(frozen=True, slots=True)
-class Trial:
+class RandomPlay:
     """The results of random play, in the environment's own units."""
 
     rewards: npt.NDArray[np.float64] = field(repr=False)
@@ -83,7 +83,7 @@ def play_randomly(
     num_moves: int = NUM_MOVES,
     num_rows: int = NUM_ROWS,
     max_moves: int = 0,
-) -> Trial:
+) -> RandomPlay:
     """Plays about `num_moves` random moves in `num_rows` games at once, with a fixed seed.
 
     Args:
@@ -139,7 +139,7 @@ def play_randomly(
                 num_different += outcomes.setdefault(move, outcome) != outcome
     finally:
         env.close()
-    return Trial(
+    return RandomPlay(
         rewards=np.array(rewards, np.float64),
         onward=np.array(onward),
         discount=discount,
@@ -151,17 +151,17 @@ def play_randomly(
     )
 
 
-def omitted_state(config: EnvConfig, trial: Trial) -> str | None:
+def omitted_state(config: EnvConfig, played: RandomPlay) -> str | None:
     """Returns a warning if equal observations had different legal actions, otherwise None."""
-    if not trial.num_aliased:
+    if not played.num_aliased:
         return None
     own = isinstance(config, GymConfig)
     fix = (
         "Add the missing state to the observation" if own else "Use a game whose tensor is complete"
     )
     return (
-        f"{config.name}: observations omit part of the state. In {trial.num_aliased:,} of "
-        f"{trial.num_steps:,} random positions, an observation that had been seen before had "
+        f"{config.name}: observations omit part of the state. In {played.num_aliased:,} of "
+        f"{played.num_steps:,} random positions, an observation that had been seen before had "
         "different legal actions. The network cannot tell such positions apart, which limits how "
         f"well it can play. {fix}, or raise env.num_stacked_frames if recent frames reveal that "
         "state"

@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 
-def import_own(module: str, setting: str) -> None:
+def import_user_module(module: str, setting: str) -> None:
     """Import a module; the present folder is searched too, behind all others, which commands do not do by themselves.
 
     Args:

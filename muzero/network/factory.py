@@ -23,7 +23,7 @@ from muzero.network.support import Support
 from muzero.network.towers import LEAN_STRIDE, Towers
 from muzero.network.value_prefix import ValuePrefixResNet
 
-Refuse = Callable[[str, object, str], None]
+Reject = Callable[[str, object, str], None]
 """Notes a problem: name of the setting, its value, what is allowed."""
 
 
@@ -135,36 +135,36 @@ def network_problems(config: NetworkConfig, spec: NetworkSpec) -> list[str]:
     """All that keeps `config` from fitting `spec`, one sentence each, settings named; empty if it fits."""
     problems = list(field_problems(config, "network."))
 
-    def refuse(name: str, value: object, allowed: str) -> None:
+    def reject(name: str, value: object, allowed: str) -> None:
         problems.append(f"network.{name} is {value!r}; {allowed}")
 
     for name in ("value_support_size", "reward_support_size"):
         size = getattr(config, name)
         if size is not None and size % 2 == 0:
-            refuse(name, size, "it has to be odd, so that 0 is an atom")
+            reject(name, size, "it has to be odd, so that 0 is an atom")
     if config.num_chance_codes == 1:
-        refuse("num_chance_codes", 1, "use at least 2 codes, or 0 for deterministic dynamics")
+        reject("num_chance_codes", 1, "use at least 2 codes, or 0 for deterministic dynamics")
     if config.turn_head is False and spec.has_turn_head:
-        refuse(
+        reject(
             "turn_head", False, "in this game a player may move twice in a row: use null or true"
         )
     if config.turn_head and spec.num_players == 1:
-        refuse("turn_head", True, "the environment has one player: use null or false")
+        reject("turn_head", True, "the environment has one player: use null or false")
     if spec.actions.is_row and config.num_chance_codes > 0:
-        refuse(
+        reject(
             "num_chance_codes",
             config.num_chance_codes,
             "afterstates take actions that are numbered: set it to 0, or cut a continuous action into a few values by "
             "env.action_bins",
         )
     if isinstance(config, MLPConfig):
-        _check_mlp(config, spec, refuse)
+        _check_mlp(config, spec, reject)
     elif isinstance(config, ResNetConfig):
-        _check_resnet(config, spec, refuse)
+        _check_resnet(config, spec, reject)
     elif not isinstance(config, CustomNetworkConfig):
-        refuse("kind", config.kind, "choose mlp, resnet or custom")
+        reject("kind", config.kind, "choose mlp, resnet or custom")
     elif config.num_chance_codes > 0:
-        refuse(
+        reject(
             "num_chance_codes",
             config.num_chance_codes,
             "custom networks do not support chance codes: set it to 0, and env.stochastic=false",
@@ -172,15 +172,15 @@ def network_problems(config: NetworkConfig, spec: NetworkSpec) -> list[str]:
     return problems
 
 
-def _check_mlp(config: MLPConfig, spec: NetworkSpec, refuse: Refuse) -> None:
+def _check_mlp(config: MLPConfig, spec: NetworkSpec, reject: Reject) -> None:
     if not config.hidden_sizes:
-        refuse("hidden_sizes", [], "give at least one width")
+        reject("hidden_sizes", [], "give at least one width")
     if config.global_pooling and config.num_channels == 0:
-        refuse("global_pooling", True, "it needs a convolution: set network.num_channels above 0")
+        reject("global_pooling", True, "it needs a convolution: set network.num_channels above 0")
     if config.memory != "none":
-        _check_memory(config, spec, refuse)
+        _check_memory(config, spec, reject)
     elif _is_packed(spec) and config.num_chance_codes > 0:
-        refuse(
+        reject(
             "num_chance_codes",
             config.num_chance_codes,
             "structured observations with an image do not support chance codes: set it to 0 and "
@@ -188,66 +188,66 @@ def _check_mlp(config: MLPConfig, spec: NetworkSpec, refuse: Refuse) -> None:
         )
     if config.num_channels > 0:
         if len(spec.observation_shape) != 3 and not _is_packed(spec):
-            refuse(
+            reject(
                 "num_channels",
                 config.num_channels,
                 f"convolutions need pictures [channels, height, width], this environment's observations are "
                 f"{list(spec.observation_shape)}: use 0",
             )
-        _check_downsample(config, refuse)
+        _check_downsample(config, reject)
         if config.num_chance_codes > 0:
-            refuse(
+            reject(
                 "num_channels",
                 config.num_channels,
                 "with num_chance_codes pictures need network=resnet, or 0 here",
             )
 
 
-def _check_memory(config: MLPConfig, spec: NetworkSpec, refuse: Refuse) -> None:
+def _check_memory(config: MLPConfig, spec: NetworkSpec, reject: Reject) -> None:
     if not isinstance(spec, StructuredSpec) or spec.num_stacked_frames < 2:
-        refuse(
+        reject(
             "memory",
             config.memory,
             "set env.num_stacked_frames to the frames to remember, at least 2",
         )
     if config.num_chance_codes > 0:
-        refuse(
+        reject(
             "memory",
             config.memory,
             "it does not support chance codes: set network.num_chance_codes=0 env.stochastic=false",
         )
     if config.memory == "attention" and config.latent_size % NUM_HEADS:
-        refuse("latent_size", config.latent_size, f"attention needs a multiple of {NUM_HEADS}")
+        reject("latent_size", config.latent_size, f"attention needs a multiple of {NUM_HEADS}")
 
 
-def _check_resnet(config: ResNetConfig, spec: NetworkSpec, refuse: Refuse) -> None:
-    _check_downsample(config, refuse)
+def _check_resnet(config: ResNetConfig, spec: NetworkSpec, reject: Reject) -> None:
+    _check_downsample(config, reject)
     if config.stem == "lean" and config.downsample < LEAN_STRIDE:
-        refuse(
+        reject(
             "stem", "lean", f"it needs downsample {LEAN_STRIDE}, 8 or 16, not {config.downsample}"
         )
     if config.value_prefix_size > 0:
         if spec.num_players > 1:
-            refuse(
+            reject(
                 "value_prefix_size",
                 config.value_prefix_size,
                 "it adds up the rewards of one player, and this game has several: use 0",
             )
         if config.num_chance_codes > 0:
-            refuse(
+            reject(
                 "value_prefix_size",
                 config.value_prefix_size,
                 "networks with num_chance_codes predict each reward by itself: set either to 0",
             )
     if _is_packed(spec):
-        refuse(
+        reject(
             "kind",
             config.kind,
             "it reads a single image, but these observations have several parts: use network=mlp "
             "or network=mlp_pictures, which give each image a convolutional encoder",
         )
     elif len(spec.observation_shape) != 3:
-        refuse(
+        reject(
             "kind",
             config.kind,
             f"it needs observations [channels, height, width], this environment's are {list(spec.observation_shape)}: "
@@ -255,6 +255,6 @@ def _check_resnet(config: ResNetConfig, spec: NetworkSpec, refuse: Refuse) -> No
         )
 
 
-def _check_downsample(config: MLPConfig | ResNetConfig, refuse: Refuse) -> None:
+def _check_downsample(config: MLPConfig | ResNetConfig, reject: Reject) -> None:
     if config.downsample.bit_count() > 1:
-        refuse("downsample", config.downsample, "pictures are halved: choose 1, 2, 4, 8 or 16")
+        reject("downsample", config.downsample, "pictures are halved: choose 1, 2, 4, 8 or 16")

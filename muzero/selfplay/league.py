@@ -73,7 +73,7 @@ class League:
         if self.player.role == "main_exploiter":
             return self._for_main_exploiter()
         weighting: Weighting = "capped" if self._config.matchmaking == "alphastar" else "hard"
-        return self._by_difficulty(self._copies(), weighting) or self._main_of_the_day()
+        return self._by_difficulty(self._snapshots(), weighting) or self._current_main()
 
     def record(self, opponent: str, score: float) -> None:
         """Take down a game against somebody else: 1 for the player's win, 0.5 for a draw, 0 for its loss."""
@@ -84,7 +84,7 @@ class League:
         config = self._config
         if steps < config.min_copy_steps:
             return False
-        rates = self.payoff.rates(self._rivals())
+        rates = self.payoff.rates(self._targets())
         return steps >= config.max_copy_steps or bool(
             len(rates) > 0 and rates.min() > config.copy_win_rate
         )
@@ -92,8 +92,8 @@ class League:
     def report(self) -> dict[str, float]:
         """How many there are, and the player's points per game against those that it is there to beat, mean and worst."""
         report = {"league/players": float(len(self._players))}
-        if rivals := self._rivals():
-            rates = self.payoff.rates(rivals)
+        if candidates := self._targets():
+            rates = self.payoff.rates(candidates)
             report["league/score"] = float(rates.mean())
             report["league/worst_score"] = float(rates.min())
         return report
@@ -114,15 +114,15 @@ class League:
         self.payoff.restore(state["payoff"])
         self._rng.bit_generator.state = state["rng"]
 
-    def _rivals(self) -> list[str]:
+    def _targets(self) -> list[str]:
         """Whom the player is there to beat."""
-        return self._mains() if self.player.role == "main_exploiter" else self._copies()
+        return self._mains() if self.player.role == "main_exploiter" else self._snapshots()
 
     def _mains(self) -> list[str]:
         """The main players of the day, the player itself if it is one."""
         return [p.name for p in self._players.values() if p.role == "main" and p.origin is None]
 
-    def _copies(self, *, of: str | None = None, role: str | None = None) -> list[str]:
+    def _snapshots(self, *, of: str | None = None, role: str | None = None) -> list[str]:
         """Past players."""
         return [
             player.name
@@ -132,47 +132,47 @@ class League:
             and (role is None or player.role == role)
         ]
 
-    def _main_of_the_day(self) -> str:
+    def _current_main(self) -> str:
         return str(self._rng.choice(self._mains() or [self.player.name]))
 
     def _for_main(self) -> str:
         config, own, draw = self._config, self.player.name, self._rng.random()
         if draw >= config.self_play_fraction + config.verification_fraction:
-            return self._by_difficulty(self._copies(), "hard") or own
-        other = self._main_of_the_day()
+            return self._by_difficulty(self._snapshots(), "hard") or own
+        other = self._current_main()
         if draw < config.verification_fraction:
             return self._forgotten(other) or own
         return self._within_reach(other, _TOO_STRONG)
 
     def _for_main_exploiter(self) -> str:
-        return self._within_reach(self._main_of_the_day(), _HOPELESS)
+        return self._within_reach(self._current_main(), _HOPELESS)
 
     def _within_reach(self, other: str, least: float) -> str:
         """A main player, or one of its past selves if it is too strong yet."""
         if other == self.player.name or self.payoff.rate(other) > least:
             return other
-        return self._by_difficulty(self._copies(of=other), "even") or other
+        return self._by_difficulty(self._snapshots(of=other), "even") or other
 
     def _forgotten(self, other: str) -> str | None:
         """A past exploiter that beats the player, or a past main that it no longer beats."""
-        snapshots = self._copies(of=other)
+        snapshots = self._snapshots(of=other)
         if self._config.matchmaking == "alphastar":
             snapshots = snapshots[: _num_forgettable(self.payoff.rates(snapshots))]
-        for rivals, wanted in (
-            (self._copies(role="main_exploiter"), _TOO_STRONG),
+        for candidates, wanted in (
+            (self._snapshots(role="main_exploiter"), _TOO_STRONG),
             (snapshots, self._config.copy_win_rate),
         ):
-            rates = self.payoff.rates(rivals)
+            rates = self.payoff.rates(candidates)
             if len(rates) > 0 and rates.min() < wanted:
-                return self._by_difficulty(rivals, "hard")
+                return self._by_difficulty(candidates, "hard")
         return None
 
-    def _by_difficulty(self, rivals: Sequence[str], weighting: Weighting) -> str | None:
+    def _by_difficulty(self, candidates: Sequence[str], weighting: Weighting) -> str | None:
         """Prioritised fictitious self-play; None if there is nobody."""
-        if not rivals:
+        if not candidates:
             return None
-        chances = match_chances(self.payoff.rates(rivals), weighting)
-        return str(self._rng.choice(list(rivals), p=chances))
+        chances = match_chances(self.payoff.rates(candidates), weighting)
+        return str(self._rng.choice(list(candidates), p=chances))
 
 
 def _num_forgettable(win_rates: npt.NDArray[np.float64]) -> int:

@@ -109,7 +109,7 @@ class LeagueFolder:
         """Publish this player's results in the games that process `writer` played."""
         replace_file(self._own / f"scores_{writer}.json", json.dumps(scores).encode())
 
-    def told_scores(self, writer: str) -> Iterator[Scores]:
+    def reported_scores(self, writer: str) -> Iterator[Scores]:
         """Yield this player's results as recorded by its other writers and by its opponents."""
         for name, _ in self._cards():
             for path in sorted((self._folder / name).glob("scores_*.json")):

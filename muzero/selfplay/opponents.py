@@ -156,7 +156,7 @@ class Opponents(NoOpponents):
             if ends or league.is_copy_due(version - folder.newest_copy()):
                 folder.save_copy(weights, version)
         folder.write_scores(self._writer, league.payoff.own)
-        league.payoff.hear(folder.told_scores(self._writer))
+        league.payoff.set_reported(folder.reported_scores(self._writer))
         league.meet(folder.others())
 
     def seat(self, fresh: BoolArray) -> None:

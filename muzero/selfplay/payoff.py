@@ -30,7 +30,7 @@ class Payoff:
         games, points = self.own.get(opponent, (0.0, 0.0))
         self.own[opponent] = games * self._decay + 1.0, points * self._decay + score
 
-    def hear(self, reports: Iterable[Mapping[str, tuple[float, float]]]) -> None:
+    def set_reported(self, reports: Iterable[Mapping[str, tuple[float, float]]]) -> None:
         """Replace the results of this player's games that other processes reported."""
         self._reported = {}
         for report in reports:

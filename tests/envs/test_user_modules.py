@@ -6,7 +6,7 @@ import sys
 import pytest
 
 GAME = "import gymnasium\ngymnasium.register('Own-v0', 'own:Game')\n"
-SHOW = "from muzero.envs.user_modules import import_own; import_own('own', 'env.id=own:Own-v0'); import gymnasium; print(gymnasium.spec('Own-v0').id)"
+SHOW = "from muzero.envs.user_modules import import_user_module; import_user_module('own', 'env.id=own:Own-v0'); import gymnasium; print(gymnasium.spec('Own-v0').id)"
 
 
 @pytest.mark.parametrize("way", [["-"], ["-c", SHOW], ["script.py"], ["own.py"]], ids=str)

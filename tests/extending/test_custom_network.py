@@ -79,7 +79,7 @@ def test_value_error_in_user_code_keeps_its_traceback():
     with pytest.raises(ValueError, match="a fault") as in_user_code:
         muzero.check_network(network)
     assert shows_traceback(in_user_code.value)
-    assert not Failure.of(in_user_code.value).is_the_users
+    assert not Failure.of(in_user_code.value).is_user_error
     with pytest.raises(ValueError, match="has no") as wrong_setting:
         make_network(CustomNetworkConfig(target=f"{MODULE}:Missing"), SPEC, 0)
     assert not shows_traceback(wrong_setting.value)

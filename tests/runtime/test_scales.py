@@ -26,15 +26,15 @@ def fitted(reward, *overrides, length=6):
 
 
 def test_a_trial_measures_rewards_and_discounted_returns():
-    trial = play_randomly(config(reward=-3.0, length=4), discount=0.5)
-    assert (trial.largest_reward, trial.mean_reward, trial.longest) == (3.0, 3.0, 4)
-    assert trial.largest_return == pytest.approx(3.0 * (1 + 0.5 + 0.25 + 0.125))
+    played = play_randomly(config(reward=-3.0, length=4), discount=0.5)
+    assert (played.largest_reward, played.mean_reward, played.longest) == (3.0, 3.0, 4)
+    assert played.largest_return == pytest.approx(3.0 * (1 + 0.5 + 0.25 + 0.125))
 
 
 def test_a_return_changes_its_sign_with_the_mover():
     # The last move earns 1 for its mover, three moves from the start, whose mover is the other one.
-    trial = play_randomly(config("TwoPlayers-v0", settings={"num_players": 2}, length=2), 1.0)
-    assert trial.largest_return == 1.0
+    played = play_randomly(config("TwoPlayers-v0", settings={"num_players": 2}, length=2), 1.0)
+    assert played.largest_return == 1.0
     again = config("TwoPlayers-v0", settings={"num_players": 2}, pattern=(0, 0), length=3)
     assert play_randomly(again, 1.0).largest_return == 1.0
 
@@ -77,7 +77,8 @@ def test_rewards_that_random_play_never_finds_are_left_as_they_are():
 def test_the_trial_asks_for_no_more_simulators_than_the_run_does(monkeypatch):
     made = []
     monkeypatch.setattr(
-        "muzero.envs.random_play.make_env", lambda env, rows: made.append(rows) or make_env(env, rows)
+        "muzero.envs.random_play.make_env",
+        lambda env, rows: made.append(rows) or make_env(env, rows),
     )
     _, reason = fitted(1.0, "selfplay.num_games=3", "replay.min_size=30", "learner.batch_size=8")
     assert made == [3]
@@ -142,10 +143,10 @@ def test_repeat_search_is_announced_and_has_a_control_of_equal_length(caplog, mo
     played = []
 
     def play(env, discount, **options):
-        trial = play_randomly(env, discount, **options)
+        played = play_randomly(env, discount, **options)
         if caplog.messages:
-            played.append((env.action_repeat, trial.num_steps * env.action_repeat))
-        return trial
+            played.append((env.action_repeat, played.num_steps * env.action_repeat))
+        return played
 
     monkeypatch.setattr("muzero.runtime.build.probe.play_randomly", play)
     composed = compose(["env=gym", "env.id=Scripted-v0", "replay.min_size=32"])

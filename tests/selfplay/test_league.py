@@ -54,10 +54,10 @@ def test_a_payoff_adds_what_others_have_counted_and_hands_it_on_to_copies():
     payoff = Payoff(decay=1.0, min_games=4)
     payoff.record("b", 1.0)
     assert payoff.rate("b") == 0.5  # one game says nothing yet
-    payoff.hear([{"b": (2.0, 0.0)}, {"b": (1.0, 0.0)}])
+    payoff.set_reported([{"b": (2.0, 0.0)}, {"b": (1.0, 0.0)}])
     payoff.inherit("b@10", "b")
     assert payoff.rate("b") == payoff.rate("b@10") == 0.25
-    payoff.hear([])
+    payoff.set_reported([])
     assert (payoff.rate("b"), payoff.rate("b@10")) == (0.5, 0.25)
 
 

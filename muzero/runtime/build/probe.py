@@ -7,7 +7,7 @@ from dataclasses import replace
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.config.schema import Config
 from muzero.envs.check import state_across_resets
-from muzero.envs.random_play import NUM_MOVES, NUM_ROWS, Trial, omitted_state, play_randomly
+from muzero.envs.random_play import NUM_MOVES, NUM_ROWS, RandomPlay, omitted_state, play_randomly
 from muzero.envs.registry import make_spec
 
 logger = logging.getLogger(__name__)
@@ -36,27 +36,27 @@ class Probe:
         self._budget = None if budget is None else int(BUDGET_FRACTION * budget)
         self._num_moves = min(NUM_MOVES, MOVES_PER_WARMUP_MOVE * config.replay.min_size)
         self._num_rows = min(NUM_ROWS, config.selfplay.num_games)
-        self._trials: dict[int, Trial] = {}
+        self._results: dict[int, RandomPlay] = {}
 
-    def trial(self, env: EnvConfig, discount: float = 1.0) -> Trial:
+    def result(self, env: EnvConfig, discount: float = 1.0) -> RandomPlay:
         """Returns the results of random play in `env`, over whole episodes if affordable."""
         repeat = _repeat(env)
-        if repeat not in self._trials:
-            self._trials[repeat] = self._whole_episodes(env)
-        return replace(self._trials[repeat], discount=discount)
+        if repeat not in self._results:
+            self._results[repeat] = self._whole_episodes(env)
+        return replace(self._results[repeat], discount=discount)
 
     def report(self, env: EnvConfig) -> None:
         """Logs the problems that random play revealed, and the number of steps it used."""
         if isinstance(env, OpenSpielConfig):  # cheap, although no setting depends on it
             if self._budget is None:
-                trial = self._play(env, self._num_moves, self._num_rows)
+                played = self._play(env, self._num_moves, self._num_rows)
             else:
-                trial = self._play(env, max(min(self._num_moves, self._budget), 1), 1)
-        elif self._trials:
-            trial = self.trial(env)
+                played = self._play(env, max(min(self._num_moves, self._budget), 1), 1)
+        elif self._results:
+            played = self.result(env)
         else:
             return
-        if warning := omitted_state(env, trial):
+        if warning := omitted_state(env, played):
             logger.warning("%s", warning)
         if isinstance(env, GymConfig):
             cost = 3 * RESET_CHECK_MOVES * _repeat(env)
@@ -111,25 +111,29 @@ class Probe:
         assert self._budget is not None
         return self._budget - self.num_steps
 
-    def _whole_episodes(self, env: EnvConfig) -> Trial:
+    def _whole_episodes(self, env: EnvConfig) -> RandomPlay:
         if self._budget is not None:
             # One game at a time leaves the fewest episodes unfinished.
             left = max(self._left // _repeat(env), 1)
             limit = make_spec(env).max_episode_steps or LONG_PROBE * self._num_moves
             num_moves = min(self._num_moves, max(left // 2, 1))
             return self._play(env, num_moves, 1, min(left, limit, LONGEST_EPISODE))
-        trial = self._play(env, self._num_moves, self._num_rows)
-        if trial.finished >= 0.5:
-            return trial
+        played = self._play(env, self._num_moves, self._num_rows)
+        if played.finished >= 0.5:
+            return played
         most = LONG_PROBE * self._num_moves
         limit = min(make_spec(env).max_episode_steps or most, LONGEST_EPISODE)
         rows = max(1, min(self._num_rows, most // limit))
         return self._play(env, self._num_moves, rows, rows * limit)
 
-    def _play(self, env: EnvConfig, num_moves: int, num_rows: int, max_moves: int = 0) -> Trial:
-        trial = play_randomly(env, 1.0, num_moves=num_moves, num_rows=num_rows, max_moves=max_moves)
-        self.num_steps += trial.num_steps * _repeat(env)
-        return trial
+    def _play(
+        self, env: EnvConfig, num_moves: int, num_rows: int, max_moves: int = 0
+    ) -> RandomPlay:
+        played = play_randomly(
+            env, 1.0, num_moves=num_moves, num_rows=num_rows, max_moves=max_moves
+        )
+        self.num_steps += played.num_steps * _repeat(env)
+        return played
 
 
 def _repeat(env: EnvConfig) -> int:

@@ -13,7 +13,7 @@ from muzero.config.schema import Config
 from muzero.config.supports import LARGEST_PLAIN, transform
 from muzero.config.validate import problems
 from muzero.envs.interface import with_interface
-from muzero.envs.random_play import Trial
+from muzero.envs.random_play import RandomPlay
 from muzero.envs.registry import make_spec
 from muzero.network.factory import network_problems
 from muzero.runtime.build.networks import network_spec
@@ -21,7 +21,7 @@ from muzero.runtime.build.probe import Probe
 
 logger = logging.getLogger(__name__)
 
-SHORTEST_VIEW, LONGEST_VIEW = 10.0, 100.0
+SHORTEST_HORIZON, LONGEST_HORIZON = 10.0, 100.0
 """Limits of the effective horizon, in steps."""
 LEAST_REACH = 10.0
 """Minimum value range, in random-play returns: undiscovered behavior may earn much more."""
@@ -65,7 +65,7 @@ def fit_action_repeat(config: Config, probe: Probe | None = None) -> tuple[Confi
         return config, None
     probe = probe or Probe(config)
     times, reason = 1, None
-    if env.num_players == 1 and probe.trial(replace(env, action_repeat=1)).found_nothing:
+    if env.num_players == 1 and probe.result(replace(env, action_repeat=1)).found_nothing:
         ends = probe.count_ends(env, REPEATS)
         most = max(ends.values(), default=0)
         if most > 1:
@@ -93,7 +93,7 @@ def fit_normalization(config: Config, probe: Probe | None = None) -> tuple[Confi
             "env.normalize_observations has no effect: all observations are discrete, bool or "
             "uint8",
         )
-    moments = (probe or Probe(config)).trial(env).moments
+    moments = (probe or Probe(config)).result(env).moments
     assert moments is not None
     env = with_interface(env, normalization=frames.normalization(moments))
     return replace(config, env=env), (
@@ -110,8 +110,8 @@ def fit_discount(config: Config, max_episode_steps: int | None) -> Config:
     """
     if config.targets.discount is not None:
         return config
-    horizon = LONGEST_VIEW if max_episode_steps is None else max_episode_steps / 2
-    discount = 1.0 - 1.0 / min(max(horizon, SHORTEST_VIEW), LONGEST_VIEW)
+    horizon = LONGEST_HORIZON if max_episode_steps is None else max_episode_steps / 2
+    discount = 1.0 - 1.0 / min(max(horizon, SHORTEST_HORIZON), LONGEST_HORIZON)
     return replace(config, targets=replace(config.targets, discount=round(discount, 3)))
 
 
@@ -129,42 +129,42 @@ def fit_scales(config: Config, probe: Probe | None = None) -> tuple[Config, str 
     if None not in (env.reward_scale, env.stochastic, config.search.min_value_range):
         return config, None
     scale = env.reward_scale
-    trial = (probe or Probe(config)).trial(env, config.targets.discount or 1.0)
+    played = (probe or Probe(config)).result(env, config.targets.discount or 1.0)
     chosen = []
     if env.stochastic is None:
         learned = _with_codes(config)
-        obstacles = _obstacles(learned) if trial.stochastic else []
+        obstacles = _obstacles(learned) if played.stochastic else []
         if obstacles:
             chosen.append(f"chance outcomes are not learned, since {obstacles[0]}")
-        env = replace(env, stochastic=trial.stochastic and not obstacles)
+        env = replace(env, stochastic=played.stochastic and not obstacles)
         config = replace(learned if env.stochastic else config, env=env)
     if env.stochastic:
         number = config.network.num_chance_codes
         chosen.append(f"chance outcomes are learned as network.num_chance_codes={number}")
     if scale is None:
-        if trial.finished == 0.0:
+        if played.finished == 0.0:
             logger.warning(
                 "%s: no episode ended within %s random moves, so the reward scale and the "
                 "supports do not account for rewards that come later. If there are any, set "
                 "env.return_bounds=[lowest,highest] or env.reward_scale",
                 env.name,
-                f"{trial.longest:,}",
+                f"{played.longest:,}",
             )
-        config, scale, reach = _scaled(config, env, trial)
+        config, scale, reach = _scaled(config, env, played)
         chosen.append(f"rewards are multiplied by env.reward_scale={scale:g}")
         chosen.append(f"values may reach {reach:.3g}")
     if config.search.min_value_range is None:
         # The network's value noise is small compared with a rare large reward, but not with the
         # many small rewards of a long episode.
-        part = RANGE_SHARE * trial.largest_reward * scale
+        part = RANGE_SHARE * played.largest_reward * scale
         smallest = _round(min(max(part, FINEST_RANGE), WIDEST_RANGE))
         config = replace(config, search=replace(config.search, min_value_range=smallest))
         chosen.append(f"values are normalized with search.min_value_range={smallest:g}")
     if not chosen:
         return config, None
     return config, (
-        f"{trial.num_steps:,} random moves gave rewards of up to {trial.largest_reward:g} and "
-        f"returns of up to {trial.largest_return:.3g}: {'; '.join(chosen)}"
+        f"{played.num_steps:,} random moves gave rewards of up to {played.largest_reward:g} and "
+        f"returns of up to {played.largest_return:.3g}: {'; '.join(chosen)}"
     )
 
 
@@ -180,7 +180,7 @@ def _obstacles(config: Config) -> list[str]:
     return [*problems(config), *network_problems(config.network, spec)]
 
 
-def _scaled(config: Config, env: GymConfig, trial: Trial) -> tuple[Config, float, float]:
+def _scaled(config: Config, env: GymConfig, played: RandomPlay) -> tuple[Config, float, float]:
     """Chooses the reward scale and any unset supports.
 
     Returns:
@@ -188,9 +188,9 @@ def _scaled(config: Config, env: GymConfig, trial: Trial) -> tuple[Config, float
     """
     furthest = max(map(abs, env.return_bounds or [math.inf]))
     is_known = 0.0 < furthest < math.inf
-    unit = trial.largest_return or (furthest if is_known else 1.0)
+    unit = played.largest_return or (furthest if is_known else 1.0)
     scale = _round(1.0 / unit)
-    reach = furthest * scale if is_known else _largest_return(trial, config.targets.gamma)
+    reach = furthest * scale if is_known else _largest_return(played, config.targets.gamma)
     config = replace(config, env=replace(env, reward_scale=scale))
     network = config.network
     if network.value_support_max is None and network.reward_support_max is None:
@@ -216,12 +216,12 @@ def _scaled(config: Config, env: GymConfig, trial: Trial) -> tuple[Config, float
     return config, scale, reach * unit
 
 
-def _largest_return(trial: Trial, discount: float) -> float:
+def _largest_return(played: RandomPlay, discount: float) -> float:
     """Estimates the largest return, in random-play returns, if its rewards lasted much longer."""
-    if trial.largest_return == 0.0:
+    if played.largest_return == 0.0:
         return UNSEEN_REACH
-    horizon = min(1.0 / max(1.0 - discount, 1e-3), LONGER * trial.longest)
-    return max(trial.mean_reward * horizon / trial.largest_return, LEAST_REACH)
+    horizon = min(1.0 / max(1.0 - discount, 1e-3), LONGER * played.longest)
+    return max(played.mean_reward * horizon / played.largest_return, LEAST_REACH)
 
 
 def _round(scale: float) -> float:
