@@ -1,6 +1,6 @@
-"""A game of one's own, from the rules to an agent that plays it: `python own_game.py`.
+"""Defines a custom environment, trains an agent on it and plays: `python own_game.py`.
 
-The commands know it as well, in this folder: `muzero-train env=gym env.id=own_game:Catch-v0`, and then
+The commands also work from this directory: `muzero-train env=gym env.id=own_game:Catch-v0`, then
 `muzero-play run=latest web=true` to watch the agent.
 """
 
@@ -14,7 +14,7 @@ import muzero
 
 
 class Catch(gymnasium.Env):
-    """A ball falls down a board, and a bar at its foot is to be below it in the end: 1 for a catch, else -1."""
+    """Move a bar under a falling ball. A catch earns 1, and a miss -1."""
 
     metadata = {"render_modes": ["ansi"], "render_fps": 4}
     rows, columns = 6, 5
@@ -38,7 +38,7 @@ class Catch(gymnasium.Env):
         return self.observation(), reward, over, False, {}
 
     def observation(self):
-        """A plane for the ball and one for the bar."""
+        """Returns one plane for the ball and one for the bar."""
         planes = np.zeros(self.observation_space.shape, np.float32)
         planes[0, self.row, self.ball] = planes[1, -1, self.bar] = 1
         return planes

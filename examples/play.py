@@ -1,6 +1,6 @@
-"""Play connect four against an agent that comes with the package: `python play.py`.
+"""Plays Connect Four against the pretrained agent in the package: `python play.py`.
 
-Any other run will do: `muzero.load_agent("latest")`, with the environment that it was trained in.
+To use another run, call `muzero.load_agent("latest")` and create the environment it was trained in.
 """
 
 import muzero
@@ -13,14 +13,14 @@ while not over:
     print(env.render())
     if info["to_play"] == 0:
         legal = [column for column, allowed in enumerate(info["action_mask"]) if allowed]
-        answer = input(f"your column {legal}, or a hint by Enter: ")
+        answer = input(f"your column {legal}, or Enter for a hint: ")
         if not answer.isdigit() or int(answer) not in legal:
             print("I would play", agent.choose(observation, info).action)
             continue
         action = int(answer)
     else:
         move = agent.choose(observation, info)
-        print(f"I play {move.action}, and see myself at {move.value:+.2f} (1 is a win)")
+        print(f"I play {move.action}; my value estimate is {move.value:+.2f} (1 is a win)")
         action = move.action
     observation, reward, over, _, info = env.step(action)
 print(env.render())

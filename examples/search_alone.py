@@ -1,6 +1,7 @@
-"""The search without a network, for a model of one's own: `python search_alone.py`.
+"""Runs the search with a custom model and no network: `python search_alone.py`.
 
-The game: two players take one to three of the stones in turn, and who takes the last one wins. docs/search.md has more.
+Two players take turns removing one to three stones, and whoever takes the last one wins.
+See docs/search.md for the search's interface.
 """
 
 import numpy as np
@@ -10,20 +11,20 @@ from mcts.export import to_text
 
 
 class Stones:
-    """The rules as a model: how many stones lie at each node, and nothing is worth anything until somebody has won."""
+    """The rules as a model: it tracks the stones left at each node, and only a win has a reward."""
 
     def __init__(self, stones):
         self.left = {(row, 0): count for row, count in enumerate(stones)}
 
     def recurrent(self, selection):
-        """Play the moves that the search asks for; rewards are the mover's own."""
+        """Plays the selected moves. Rewards are for the player who moved."""
         before = np.array([self.left[place] for place in zip(selection.row, selection.parent)])
         left = before - selection.action - 1
         self.left.update(zip(zip(selection.row, selection.node), left))
         over = before <= 0
         return ModelOutput(
             reward=np.where(over, 0, np.where(left == 0, 1.0, np.where(left < 0, -1.0, 0))),
-            # Below 0: the other player moves next.
+            # A negative discount means that the other player moves next.
             discount=np.where(over | (left <= 0), 0.0, -1.0),
             prior_logits=np.zeros((len(left), 3)),
             value=np.zeros(len(left)),

@@ -1,4 +1,4 @@
-"""Train tic-tac-toe for a minute and draw the learning curves: `python train_and_plot.py`.
+"""Trains tic-tac-toe for a minute and plots the learning curves: `python train_and_plot.py`.
 
 The whole recipe has 3,500 steps: `muzero-train experiment=tictactoe`.
 """
@@ -12,7 +12,7 @@ run = muzero.train(
 )
 
 steps, optimal = run.metrics.measured("evaluation/optimal_move_rate")
-for step, share in zip(steps, optimal, strict=True):
-    print(f"learner step {step:5.0f}: {share:.1%} of all positions are played perfectly")
+for step, fraction in zip(steps, optimal, strict=True):
+    print(f"learner step {step:5.0f}: {fraction:.1%} of all positions are played perfectly")
 print("curves:", run.plot().save("curves.svg"))
 print("play against it: muzero-play run=latest web=true")

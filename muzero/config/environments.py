@@ -1,4 +1,4 @@
-"""Settings of the environments."""
+"""Environment settings."""
 
 from dataclasses import dataclass, field
 from typing import Any
@@ -11,20 +11,27 @@ from muzero.host import user_code
 
 @dataclass(kw_only=True, slots=True)
 class EnvConfig:
-    """Settings that every environment has."""
+    """Settings shared by all environments."""
 
     kind: str = MISSING
     """Adapter: `open_spiel`, `gym` or `atari`."""
     name: str = MISSING
-    """Names the run folder."""
+    """Used in the name of the run directory."""
     num_stacked_frames: int = limited(1, AT_LEAST_1)
-    """Newest frames that make one observation."""
+    """Number of most recent frames in one observation."""
     max_episode_steps: int | None = limited(None, AT_LEAST_1)
-    """Cut episodes after so many steps (a truncation, not an end); null leaves it to the environment."""
+    """Truncate episodes after this many steps; null uses only the environment's limit."""
     staggered: bool = False
-    """Cut the first episodes of training's games at different steps, so that games of one length do not all end together: a replay that holds less than whole episodes then has all parts of them."""
+    """Truncate the first self-play episodes at different steps, so that fixed-length episodes do
+    not all end together. A replay buffer too small for whole episodes then still covers all their
+    phases.
+    """
     interface: str | None = None
-    """Written by a new run, not by you: the spaces, bounds, key order, channel layout and normalization statistics that the network was built for, as JSON. A loaded agent uses them and reports how the environment has changed. Null in older runs, which derive them from the environment."""
+    """Written by a new run; do not set it. JSON with the spaces, bounds, key order, channel layout
+    and normalization statistics that the network was built for. A loaded agent uses them and
+    reports how the environment has changed. Null in older runs, which derive them from the
+    environment.
+    """
 
 
 @dataclass(kw_only=True, slots=True)
@@ -33,17 +40,24 @@ class OpenSpielConfig(EnvConfig):
 
     kind: str = "open_spiel"
     name: str = "${env.game}"
-    """Names the run folder."""
+    """Used in the name of the run directory."""
     game: str = MISSING
     """OpenSpiel's name of the game, such as connect_four."""
     parameters: dict[str, int | float | bool | str] = field(default_factory=dict)
     """OpenSpiel's parameters of the game, such as `env.parameters.board_size=5`."""
     turn_order: str = one_of("auto", "alternating", "repeated", default="auto")
-    """`alternating`, `repeated` (a player may move twice in a row) or `auto` (found out by random games)."""
+    """`alternating`, `repeated` (a player may move twice in a row) or `auto` (detected from random
+    games).
+    """
     frame_shape: list[int] | None = limited(None, AT_LEAST_1)
-    """Shape to give the observation tensor, `[channels, height, width]` or `[features]`; null keeps OpenSpiel's."""
+    """Reshape the observation tensor to `[channels, height, width]` or `[features]`; null keeps
+    OpenSpiel's shape.
+    """
     encoding: str = one_of("tensor", "features", default="tensor")
-    """What the network sees: `tensor` (OpenSpiel's observation tensor) or `features` (2048: one plane per power of two; backgammon: checkers in units of TD-Gammon, dice one-hot, and whether half of a double has been played)."""
+    """What the network sees: `tensor` (OpenSpiel's observation tensor) or `features` (2048: one
+    plane per power of two; backgammon: checkers in units of TD-Gammon, dice one-hot, and whether
+    half of a double has been played).
+    """
 
 
 @dataclass(kw_only=True, slots=True)
@@ -52,45 +66,77 @@ class GymConfig(EnvConfig):
 
     kind: str = "gym"
     name: str = "${env.id}"
-    """Names the run folder."""
+    """Used in the name of the run directory."""
     id: str = MISSING
-    """Gymnasium id, such as CartPole-v1, `module:Id` for a custom environment, or a two-player PettingZoo game such as `pettingzoo.classic:tictactoe_v3`."""
+    """Gymnasium id, such as CartPole-v1, `module:Id` for a custom environment, or a two-player
+    PettingZoo game such as `pettingzoo.classic:tictactoe_v3`.
+    """
     factory: str | None = None
-    """A function or class, as `module:name`, that returns a new environment; `env.id` is then only a label. `muzero.train(env=...)` sets both."""
+    """A function or class, as `module:name`, that returns a new environment; `env.id` is then only
+    a label. `muzero.train(env=...)` sets both.
+    """
     kwargs: dict[str, Any] = field(default_factory=dict)
     """Keyword arguments of the environment."""
     vectorization: str = one_of("sync", "async", default="sync")
-    """`sync` steps the games in this process, `async` in one process each."""
+    """`sync` steps all environments in this process; `async` uses one process for each."""
     num_players: int = limited(1, Range(1, 2))
-    """1, or 2 for your own zero-sum game that tells `to_play` in its info."""
+    """1, or 2 for a custom zero-sum game that reports `to_play` in its `info`."""
     turn_order: str = one_of("auto", "alternating", "repeated", default="auto")
-    """`alternating` or `repeated` for two players; `auto` is found out by random games."""
+    """`alternating` or `repeated` for two players; `auto` detects it from random games."""
     return_bounds: list[float] | None = limited(None, FINITE)
-    """Lowest and highest return, checked against the value support; null where unknown."""
+    """Lowest and highest return, checked against the value support; null if unknown."""
     reward_scale: float | None = limited(1.0, POSITIVE)
-    """Rewards are multiplied by this for training; reported scores are not. Null lets a new run choose it, and the supports with it, so that returns are about 1."""
+    """Factor applied to rewards for training, but not to reported scores. With null, a new run
+    chooses it and the supports so that returns are about 1.
+    """
     channels: str = one_of("detect", "first", "last", "auto", default="detect")
-    """Channel axis of three-dimensional observations: `first`, `last`, or `detect` (last if it is the shortest axis or the other two form a square; logged at the start). `auto` is the rule that older runs were trained with: last only if it is the shortest axis and at most 4."""
+    """Channel axis of three-dimensional observations: `first`, `last`, or `detect` (last if it is
+    the shortest axis or the other two form a square; logged at the start). `auto` is the rule that
+    older runs were trained with: last only if it is the shortest axis and at most 4.
+    """
     preprocessing: str = one_of("space", "dtype", default="space")
-    """What scales observations: the bounds of their `space`, or their `dtype` alone (uint8 by 1/255, others not), as runs have it that were begun before there was a choice."""
+    """Scale observations by the bounds of their `space`, or only by their `dtype` (uint8 by 1/255,
+    others not at all), as older runs did.
+    """
     structured_observations: bool = False
-    """Keep the parts of a Dict or Tuple observation [separate](extending.md#structured-observations): images keep their shape and dtype and get a convolutional encoder, and custom encoders receive the parts by name. `env=gym` sets it. False flattens all parts into one vector, as older runs did."""
+    """Keep the parts of a Dict or Tuple observation
+    [separate](extending.md#structured-observations): images keep their shape and dtype and get a
+    convolutional encoder, and custom encoders receive the parts by name. `env=gym` sets it. False
+    flattens all parts into one vector, as older runs did.
+    """
     previous_action: bool | None = False
-    """Add the action that led to each frame to that frame: discrete choices one-hot, and zeros at the start of an episode. With null, a new run enables it if `network.memory` is set."""
+    """Add the action that led to each frame to that frame: discrete choices one-hot, and zeros at
+    the start of an episode. With null, a new run enables it if `network.memory` is set.
+    """
     normalize_observations: bool = False
-    """Standardize observations with the mean and standard deviation of random play. The statistics are fixed before training, shared by all actors and saved with the agent. Discrete, bool and uint8 parts are left as they are."""
+    """Standardize observations with the mean and standard deviation of random play. The statistics
+    are fixed before training, shared by all actors and saved with the agent. Discrete, bool and
+    uint8 parts are left as they are.
+    """
     mask_layout: str | None = field(default=None, metadata={"choices": ("per_choice", "joint")})
-    """Flat action masks of an action with several choices: `per_choice` has one entry per value of each choice (sb3-contrib), `joint` one per combination. Null decides by the length, and warns where both fit."""
+    """Flat action masks of an action with several choices: `per_choice` has one entry per value of
+    each choice (sb3-contrib), `joint` one per combination. Null decides by the length, and warns
+    where both fit.
+    """
     action_bins: int | None = limited(None, Range(2))
-    """Cut each number of an action that is continuous into so many evenly spaced values; null keeps them continuous, and takes 11 where they stand beside choices."""
+    """Discretize each continuous action dimension into this many evenly spaced values. Null keeps
+    them continuous, or uses 11 if the action also has discrete choices.
+    """
     action_repeat: int | None = limited(1, AT_LEAST_1)
-    """Each action is played so many times in a row, which counts as one step; null lets a new run choose it."""
+    """Repeat each action this many times, counted as one step. With null, a new run chooses it."""
     stochastic: bool | None = False
-    """Whether the same move at the same observation may end differently, so that a new run learns what chance does (`network.num_chance_codes`); null finds out by random moves."""
+    """Whether an action can have different outcomes at the same observation. If so, a new run
+    learns chance outcomes (`network.num_chance_codes`). Null detects it from random play.
+    """
     info_keys: list[str] = field(default_factory=list)
-    """Entries of the `info` returned by `step` to store in the replay buffer, as targets for [auxiliary losses](extending.md#auxiliary-losses). Each must be a number or an array of fixed shape."""
+    """Entries of the `info` returned by `step` to store in the replay buffer, as targets for
+    [auxiliary losses](extending.md#auxiliary-losses). Each must be a number or an array of fixed
+    shape.
+    """
     max_restarts: int = limited(0, AT_LEAST_0)
-    """So many times a game whose environment raises an error begins anew, with a warning; after that the run ends."""
+    """Number of times that an environment is restarted, with a warning, after it raises an error.
+    The next error ends the run.
+    """
 
     def __getstate__(self) -> Any:
         return user_code.section_state(self, self.factory)
@@ -105,26 +151,26 @@ class AtariConfig(EnvConfig):
 
     kind: str = "atari"
     name: str = "${env.game}"
-    """Names the run folder."""
+    """Used in the name of the run directory."""
     num_stacked_frames: int = limited(4, AT_LEAST_1)
-    """Newest frames that make one observation."""
+    """Number of most recent frames in one observation."""
     game: str = MISSING
     """ale-py's name of the game, such as pong."""
     frame_skip: int = limited(4, AT_LEAST_1)
-    """Emulator frames per action; the last two are maximised over."""
+    """Emulator frames per action; the last two are max-pooled."""
     repeat_action_probability: float = limited(0.0, Range(0, 1, high_open=True))
     """Probability that the emulator repeats the last action (sticky actions: 0.25)."""
     noop_max: int = limited(30, AT_LEAST_0)
-    """Up to so many no-ops at the start of an episode."""
+    """Maximum number of no-ops at the start of an episode."""
     screen_size: int = limited(84, Range(16))
     """Height and width of a frame after resizing."""
     grayscale: bool = True
-    """Gray frames (1 channel) instead of colour (3)."""
+    """Use grayscale frames (1 channel) instead of color (3)."""
     episodic_life: bool = False
     """Whether losing a life ends the episode for the learner."""
     clip_reward: bool = True
     """Whether rewards are clipped to [-1, 1] for training; reported scores are not."""
     full_action_space: bool = False
-    """All 18 actions instead of the game's own."""
+    """Use all 18 actions instead of the game's minimal set."""
     max_frames: int = limited(108_000, AT_LEAST_1)
     """Emulator frames after which an episode is truncated."""

@@ -1,4 +1,4 @@
-"""Settings of the networks."""
+"""Network settings."""
 
 from dataclasses import dataclass, field
 from typing import Any
@@ -19,30 +19,43 @@ from muzero.host import user_code
 
 @dataclass(kw_only=True, slots=True)
 class NetworkConfig:
-    """Settings that every network has."""
+    """Settings shared by all networks."""
 
     kind: str = MISSING
     """`mlp`, `resnet` or `custom`."""
     value_support_max: float | None = limited(None, POSITIVE)
-    """The value support spans [-max, max], in transformed units if `support_transform` is on; null fits the environment's return bounds (300 where they are unknown)."""
+    """The value support spans [-max, max], in transformed units if `support_transform` is on. Null
+    fits the environment's return bounds (300 if they are unknown).
+    """
     value_support_size: int | None = limited(None, Range(3))
-    """Atoms of the value support, odd and at least 3; null takes one per unit."""
+    """Atoms of the value support, odd and at least 3; null uses one per unit."""
     reward_support_max: float | None = limited(None, POSITIVE)
-    """Like `value_support_max`, of rewards; null takes a reward to be no larger than a return."""
+    """Like `value_support_max`, for rewards. Null assumes that no reward exceeds the largest
+    return.
+    """
     reward_support_size: int | None = limited(None, Range(3))
-    """Atoms of the reward support, odd and at least 3; null takes one per unit."""
+    """Atoms of the reward support, odd and at least 3; null uses one per unit."""
     support_transform: bool | None = None
-    """Whether values and rewards are squashed by h(x) = sign(x)(sqrt(|x|+1)-1) + 0.001x (MuZero, appendix F); null does it for returns beyond 10."""
+    """Compress values and rewards with h(x) = sign(x)(sqrt(|x|+1)-1) + 0.001x (MuZero, appendix F).
+    Null enables it for returns beyond 10.
+    """
     projection_size: int = limited(0, AT_LEAST_0)
     """Width of the SimSiam projection for the consistency loss; 0 builds none."""
     projection_norm: str = one_of("auto", "batch", "layer", default="auto")
-    """Norm of that projection: `batch`, without which all positions may end up with one projection, or `layer`; `auto` is `batch` where `norm` is, else `layer`."""
+    """Normalization of that projection: `batch`, which guards against representation collapse, or
+    `layer`. `auto` uses `batch` if `norm` is `batch`, and `layer` otherwise.
+    """
     entropy_bonus: float = limited(0.0, AT_LEAST_0)
-    """Weight in the loss of the policy's entropy, which keeps policies from narrowing too early; it grows with the policy loss's weight."""
+    """Weight of the policy's entropy bonus, which delays entropy collapse. It is multiplied by the
+    policy loss weight.
+    """
     turn_head: bool | None = None
-    """Predict who moves next; null builds it where the game needs it."""
+    """Predict which player moves next; null enables it if the game needs it."""
     num_chance_codes: int = limited(0, AT_LEAST_0)
-    """Chance codes of Stochastic MuZero, at least 2: what chance did after a move is learned as one of so many codes, and searches have chance nodes (the paper has 32); 0 is MuZero's deterministic dynamics."""
+    """Number of chance codes (Stochastic MuZero), at least 2; the paper uses 32. The chance outcome
+    of a move is learned as one of these codes, and the search gets chance nodes. 0 uses
+    deterministic dynamics.
+    """
 
 
 @dataclass(kw_only=True, slots=True)
@@ -51,21 +64,30 @@ class MLPConfig(NetworkConfig):
 
     kind: str = "mlp"
     latent_size: int = limited(64, AT_LEAST_1)
-    """Units of the hidden state."""
+    """Size of the latent state."""
     hidden_sizes: list[int] = limited_list([128], AT_LEAST_1)
     """Widths of the hidden layers of each function."""
     norm: str = one_of("batch", "none", default="none")
-    """`batch` behind each hidden layer (folded for inference), or `none`."""
+    """`batch` adds BatchNorm after each hidden layer (folded for inference); `none` adds nothing.
+    The `network=mlp*` presets set `batch`, although the schema's default is `none`.
+    """
     num_channels: int = limited(0, AT_LEAST_0)
-    """For pictures: channels of the strided convolutions in front of the representation; 0 has none and takes observations as they are."""
+    """For images: channels of the strided convolutions before the representation. 0 flattens the
+    observation instead, except that image parts of a structured observation, and images read by
+    `memory`, then get 32 channels.
+    """
     downsample: int = limited(16, Range(4, 16))
-    """Factor by which those convolutions shrink the picture: 4, 8 or 16."""
+    """Factor by which those convolutions downsample the image: 4, 8 or 16."""
     global_pooling: bool = False
-    """For small grids of objects: instead of strided convolutions, one 3x3 convolution with `num_channels` channels over the grid and its coordinates, followed by a global maximum."""
+    """For small grids of objects: instead of strided convolutions, one 3x3 convolution with
+    `num_channels` channels over the grid and its coordinates, followed by a global maximum.
+    """
     residual_dynamics: bool = False
-    """Add the previous hidden state to the dynamics' output before it is scaled."""
+    """Add the previous latent state to the output of the dynamics before it is scaled."""
     memory: str = one_of("none", "gru", "attention", default="none")
-    """[Memory encoder](extending.md#memory) that reads the `env.num_stacked_frames` frames as a sequence: `gru` or `attention`. With `none` the frames are concatenated."""
+    """[Memory encoder](extending.md#memory) that reads the `env.num_stacked_frames` frames as a
+    sequence: `gru` or `attention`. With `none` the frames are concatenated.
+    """
 
 
 @dataclass(kw_only=True, slots=True)
@@ -74,34 +96,44 @@ class ResNetConfig(NetworkConfig):
 
     kind: str = "resnet"
     num_channels: int = limited(64, AT_LEAST_1)
-    """Channels of the hidden state."""
+    """Channels of the latent state."""
     num_blocks: int = limited(4, AT_LEAST_0)
     """Residual blocks of the representation."""
     num_dynamics_blocks: int | None = limited(None, AT_LEAST_0)
-    """Residual blocks of the dynamics; null takes `num_blocks`."""
+    """Residual blocks of the dynamics; null uses `num_blocks`."""
     downsample: int = limited(1, Range(1, 16))
-    """Factor by which the representation shrinks the image: 1 (boards), 2, 4, 8 or 16 (Atari: 16)."""
+    """Factor by which the representation shrinks the image: 1 (boards), 2, 4, 8 or 16 (Atari: 16).
+    """
     stem: str = one_of("residual", "lean", default="residual")
-    """How the representation shrinks images: `residual` (strided convolutions with residual blocks between them, MuZero, appendix F) or `lean` (one 8x8 convolution of stride 4, then strided 3x3 ones: far cheaper, for learning from pictures on a CPU; `downsample` has to be 4 or more)."""
+    """How the representation downsamples images. `residual` uses strided convolutions with residual
+    blocks between them (MuZero, appendix F). `lean` uses one 8x8 convolution of stride 4, then
+    strided 3x3 ones; it is much cheaper, suits training on a CPU, and needs `downsample` of at
+    least 4.
+    """
     head_channels: int = limited(8, AT_LEAST_1)
-    """Channels of the 1x1 convolution that opens each head."""
+    """Channels of the 1x1 convolution at the start of each head."""
     head_hidden_size: int = limited(64, AT_LEAST_1)
     """Units of each head's hidden layer."""
     value_prefix_size: int = limited(0, AT_LEAST_0)
-    """Units of an LSTM that predicts the sum of the rewards so far in place of each reward, whose exact moment is hard to tell in a picture (EfficientZero: 512); searches get its differences. 0 predicts each reward."""
+    """Units of an LSTM that predicts the value prefix, the sum of the rewards so far, because the
+    exact step of a reward is hard to predict from images (EfficientZero uses 512). The search uses
+    its differences. 0 predicts each reward.
+    """
     value_prefix_steps: int = limited(5, AT_LEAST_1)
-    """Steps after which that sum begins anew."""
+    """Steps after which the value prefix is reset."""
     norm: str = one_of("batch", "group", "none", default="batch")
     """`batch` (folded for inference), `group` (no batch statistics) or `none`."""
 
 
 @dataclass(kw_only=True, slots=True)
 class CustomNetworkConfig(NetworkConfig):
-    """A network class of your own; see [extending.md](extending.md)."""
+    """A custom network class; see [extending.md](extending.md)."""
 
     kind: str = "custom"
     target: str = MISSING
-    """A subclass of `MuZeroNetwork` as `module:Class`; the module is installed or in the working directory."""
+    """A subclass of `MuZeroNetwork` as `module:Class`; the module is installed or in the working
+    directory.
+    """
     kwargs: dict[str, Any] = field(default_factory=dict)
     """Keyword arguments of the class, such as `network.kwargs.depth=4`."""
     check: bool = True

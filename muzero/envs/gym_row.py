@@ -1,6 +1,6 @@
-"""One Gymnasium environment, checked and brought to the trainer's form.
+"""Creates one Gymnasium environment and adapts it to the trainer's frames and actions.
 
-Letters: `A` actions, `*F` shape of one frame.
+Shapes: `A` actions, `*F` shape of one frame.
 """
 
 import contextlib
@@ -42,8 +42,9 @@ from muzero.envs.wrappers import repeated
 Observation = npt.NDArray[Any]
 Info = dict[str, Any]
 _OLD_GYM = (
-    "answers as old gym's environments do: reset(seed=None, options=None) must return (observation, info), and step(action) "
-    "(observation, reward, terminated, truncated, info); change the class, or wrap it by shimmy (pip install 'shimmy[gym-v21]')"
+    "uses the old Gym API: reset(seed=None, options=None) must return (observation, info), and "
+    "step(action) (observation, reward, terminated, truncated, info); change the class, or wrap it "
+    "with shimmy (pip install 'shimmy[gym-v21]')"
 )
 _OLD_GYM_ERRORS = (
     "unexpected keyword argument 'seed'",
@@ -51,12 +52,12 @@ _OLD_GYM_ERRORS = (
     "not enough values to unpack (expected 5, got 4)",
 )
 _EXTRAS = {"shimmy": "dmcontrol", "minatar": "minatar", "pettingzoo": "pettingzoo"}
-"""Package -> the extra that installs it."""
+"""The extra that installs each optional package."""
 _logger = logging.getLogger(__name__)
 
 
 def make_row(config: GymConfig, index: int = 0) -> "Row":
-    """Environment number `index` of `config`; raises ValueError if it cannot be made or is of an unsupported kind."""
+    """Creates environment `index` of a batch. Raises ValueError if it fails or is unsupported."""
     env = make_gym(config)
     try:
         return Row(env, config, index)
@@ -70,10 +71,10 @@ def make_gym(config: GymConfig) -> gymnasium.Env[Any, Any]:
     factory = None if config.factory is None else load_named(config.factory, "env.factory")
     if factory is None:
         _import_id(config)
-    # Many environments draw with pygame, which else takes SIGTERM for itself, and the process cannot be asked to end.
+    # Many environments render with pygame, which would otherwise swallow SIGTERM.
     os.environ.setdefault("SDL_NO_SIGNAL_HANDLERS", "1")
     if sys.platform == "linux" and not {"DISPLAY", "WAYLAND_DISPLAY"} & os.environ.keys():
-        # Else they look for a screen, and complain.
+        # Otherwise they look for a display and print errors.
         os.environ.setdefault("SDL_VIDEODRIVER", "dummy")
         warnings.filterwarnings("ignore", r"\(\d+\) b'(X11: The DISPLAY|The GLFW library)")
     try:
@@ -96,7 +97,8 @@ def make_gym(config: GymConfig) -> gymnasium.Env[Any, Any]:
         known = isinstance(error, gymnasium.error.Error | ImportError | TypeError)
         hint = _registration(config.id) if isinstance(error, gymnasium.error.NameNotFound) else ""
         raise ValueError(
-            f"cannot make env.id={config.id} with env.kwargs={config.kwargs}: {error if known else _described(error)}{hint}"
+            f"cannot make env.id={config.id} with env.kwargs={config.kwargs}: "
+            f"{error if known else _described(error)}{hint}"
         ) from error
 
 
@@ -106,12 +108,13 @@ def _import_id(config: GymConfig) -> None:
     package = module.partition(".")[0]
     if package in _EXTRAS and importlib.util.find_spec(package) is None:
         raise ValueError(
-            f"env.id={config.id} needs a package that is missing: pip install 'muzero-trainer[{_EXTRAS[package]}]'"
+            f"env.id={config.id} needs a package that is missing: pip install "
+            f"'muzero-trainer[{_EXTRAS[package]}]'"
         )
     if module:
         import_user_module(module, f"env.id={config.id}")
     elif config.id not in gymnasium.registry and (atari := atari_setting(config.id)):
-        raise ValueError(f"env.id={config.id} is a game of Atari: {atari}")
+        raise ValueError(f"env.id={config.id} is an Atari game: {atari}")
     register_plugin(config.id)
 
 
@@ -125,21 +128,24 @@ def _from_factory(factory: Callable[..., Any], kwargs: dict[str, Any]) -> gymnas
 
 
 def _registration(environment_id: str) -> str:
-    """How Gymnasium comes to know an environment of the user's own."""
+    """Returns advice on how to register a custom environment."""
     module, _, name = environment_id.rpartition(":")
     if module.partition(".")[0] == "pettingzoo":
         return " PettingZoo's games are named like env.id=pettingzoo.classic:tictactoe_v3"
     if module:
-        return f" {module} has to register it: gymnasium.register({name!r}, its class)"
-    return f" One of your own has its module in front: env.id=my_games:{name}"
+        return f" {module} must register it: gymnasium.register({name!r}, its class)"
+    return f" For a custom environment, prefix its module: env.id=my_games:{name}"
 
 
 class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
-    """`env` with frames `[*F]` as observations (`GymFrames`) and the trainer's actions (`GymActions`); its answers are checked.
+    """Wraps `env` to return frames `[*F]`, take the trainer's actions and validate its results.
 
-    `info` keeps two entries, where the environment gives them: `action_mask`, `[A]` bool, and `to_play`, 0 or 1. The mask may also be
-    an entry of the observation, or what a method `action_masks` returns. An error that the environment raises ends the episode
-    as a cut while `env.max_restarts` allows it, and a new environment is made.
+    `info` keeps two entries if the environment provides them: `action_mask` (`[A]` bool) and
+    `to_play` (0 or 1). The mask may also come from the observation or from an `action_masks`
+    method. `step` adds the values of `env.info_keys`.
+
+    If the environment raises an error and `env.max_restarts` allows it, the episode is truncated
+    and the environment is created again.
     """
 
     def __init__(self, env: gymnasium.Env[Any, Any], config: GymConfig, index: int):
@@ -148,17 +154,18 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         for name in ("action_space", "observation_space"):
             if getattr(env, name, None) is None:
                 raise ValueError(
-                    f"env.id={config.id} has no {name}: set self.{name} in its __init__ to one of gymnasium.spaces"
+                    f"env.id={config.id} has no {name}: set self.{name} in its __init__ to one of "
+                    "gymnasium.spaces"
                 )
         self.name = config.id
         self.warnings: list[str] = []
-        """See `EnvSpec.warnings`."""
+        """The value of `EnvSpec.warnings`."""
         observation_space, action_space = self._trained_spaces(config)
         self.actions = GymActions(config.id, action_space, config.action_bins)
         self.num_actions = self.actions.num_actions
         masks = self.actions.masks
         masks.layout, masks.prefers_joint = config.mask_layout, config.interface is None
-        masks.warns = index == 0  # one environment speaks for its batch
+        masks.warns = index == 0  # warn once per batch
         masks.is_reordered = _key_order(action_space) != _key_order(env.action_space)
         self.frames = make_frames(
             observation_space, action_space, config, channels_last=is_minatar(env)
@@ -178,7 +185,7 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         self._num_steps = 0
         self._previous_action: Observation | None = None
         self._has_masks = False
-        self._has_warned = index > 0  # one row speaks for all
+        self._has_warned = index > 0  # warn once per batch
         self._now: tuple[Observation, Info]
         self._find_masks()
         self.info_reader: InfoReader | None = None
@@ -263,16 +270,17 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
 
     @property
     def max_episode_steps(self) -> int | None:
-        """Steps after which the environment itself cuts an episode, repeated actions being one; None if it never does."""
+        """The environment's time limit in agent steps, after action repeat; None if it has none."""
         limit = self._time_limit
         return None if limit is None else -(-limit // (self._config.action_repeat or 1))
 
     def reset(
         self, *, seed: int | None = None, options: dict[str, Any] | None = None
     ) -> tuple[Observation, Info]:
-        """Starts an episode; `options["replay"]` maps rows to actions to be played at once.
+        """Starts an episode, then plays the actions in `options["replay"][index]`, if any.
 
-        Raises ValueError if the environment returns what it should not, or an episode that is replayed ends.
+        Raises:
+            ValueError: The environment returns invalid data, or the replayed episode ends early.
         """
         self._seed, self._num_steps, self._previous_action = seed, 0, None
         while True:
@@ -291,7 +299,7 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         return self._now
 
     def step(self, action: Any) -> tuple[Observation, float, bool, bool, Info]:
-        """Plays `action`, one of the trainer's; raises ValueError if the environment returns what it should not."""
+        """Plays one of the trainer's actions. Raises ValueError if the result is invalid."""
         action = self.actions.to_env(action)
         if self._config.previous_action:
             self._previous_action = encode_action(self.actions.space, action)
@@ -318,13 +326,14 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         return frame, self._reward(reward), terminated, truncated, kept
 
     def _restart(self, error: Exception, call: str) -> None:
-        """Makes the environment anew after `error`; raises ValueError once it may not be."""
+        """Recreates the environment after `error`. Raises ValueError beyond `env.max_restarts`."""
         if any(text in str(error) for text in _OLD_GYM_ERRORS):
             raise ValueError(f"{self.name} {_OLD_GYM}") from error
         message, allowed = self._failure(error, call), self._config.max_restarts
         if self._restarts >= allowed:
             raise ValueError(
-                f"{message}; with env.max_restarts={allowed + 10} the game begins anew instead, up to so many times"
+                f"{message}; with env.max_restarts={allowed + 10} the environment is restarted "
+                "instead, up to that many times"
             ) from error
         self._restarts += 1
         _logger.warning(
@@ -347,21 +356,21 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
     def _read(
         self, observation: Any, info: Info, *, ended: bool, terminated: bool
     ) -> tuple[Observation, Info]:
-        """The frame, and the entries of `info` that are kept."""
+        """Returns the frame and the entries of `info` that are kept."""
         kept: Info = {}
         source, mask = self._mask(observation, info, ended=ended)
         if mask is not None:
             kept[MASK] = mask = self.actions.legal(mask, source)
             if not ended and not mask.any():
                 raise ValueError(
-                    f"{self.name}: {source} allows no action though the episode goes on"
+                    f"{self.name}: {source} allows no action, but the episode has not ended"
                 )
             self._has_masks = True
         elif self._has_masks and not ended and not self._has_warned:
             self._has_warned = True
             _logger.warning(
-                "%s: an action_mask was told before, and none at step %d of an episode: where there is none, all actions count as "
-                "legal. Give one at every reset and step",
+                "%s: an action_mask was given earlier, but none at step %d of an episode. "
+                "Without one, all actions count as legal; return it from every reset and step",
                 self.name,
                 self._num_steps,
             )
@@ -372,14 +381,15 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
                 raise ValueError(f'{self.name}: info["to_play"]={player} {hint}')
             kept["to_play"] = int(player)
         elif self._two_players and not terminated:
-            cut = ", also where a game is cut: the value behind it is the next player's"
+            detail = ", including a truncation, where the value is that of the next player"
             raise ValueError(
-                f'{self.name}: env.num_players=2 needs info["to_play"] (0 or 1) at every reset and step{cut if ended else ""}'
+                f'{self.name}: env.num_players=2 needs info["to_play"] (0 or 1) at every reset '
+                f"and step{detail if ended else ''}"
             )
         return self.frames.frame(observation, kept.get("to_play", 0), self._previous_action), kept
 
     def _mask(self, observation: Any, info: Info, *, ended: bool) -> tuple[str, Any]:
-        """The mask of legal actions as the environment gives it, None if it does not, and where it was found."""
+        """Returns the source of the environment's action mask, and the mask or None."""
         if MASK in info:
             return f'info["{MASK}"]', info[MASK]
         if isinstance(observation, dict) and MASK in observation:
@@ -407,22 +417,22 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
 
 
 def _key_order(space: gymnasium.Space[Any]) -> list[Any]:
-    """The keys of all Dicts in `space`, in the order in which its parts are numbered."""
+    """Returns the keys of all Dicts in `space`, in the order of their parts."""
     if isinstance(space, gymnasium.spaces.Dict):
         return [(key, _key_order(part)) for key, part in space.spaces.items()]
     return list(map(_key_order, space.spaces)) if isinstance(space, gymnasium.spaces.Tuple) else []
 
 
 def not_deterministic(name: str, what: str) -> str:
-    """The message for an environment that did not repeat itself."""
+    """Returns the error message for an environment that is not reproducible."""
     return (
-        f"{name}: {what}, so the environment does not repeat itself when reset with the same seed and given the same "
-        "actions; it must draw its randomness from self.np_random alone (see gymnasium.Env.reset)"
+        f"{name}: {what}, so the environment is not reproducible from the same seed and actions; "
+        "it must take all its randomness from self.np_random (see gymnasium.Env.reset)"
     )
 
 
 def _described(error: Exception) -> str:
-    """An error and the line that raised it."""
+    """Describes an error and the line that raised it."""
     frames = traceback.extract_tb(error.__traceback__)
     place = f" ({Path(frames[-1].filename).name}, line {frames[-1].lineno})" if frames else ""
     return f"{type(error).__name__}: {error}{place}"

@@ -54,8 +54,10 @@ def load_named(name: str, setting: str) -> Any:
         target = _imported(name, f"{setting}={name}")
     if target is None:
         raise ValueError(
-            f"{setting}={name} was a lambda or a local definition, which this process does not know; "
-            "pass it to muzero.train('resume=...') again, or define it at the top level of a module "
+            f"{setting}={name} was a lambda or a local definition, which this process does not "
+            "know; "
+            "pass it to muzero.train('resume=...') again, or define it at the top level of a "
+            "module "
             "and put its module:name into the run's config.yaml"
         )
     user_code.note_module(getattr(target, "__module__", ""))
@@ -70,8 +72,10 @@ def _imported(name: str, setting: str) -> Any:
     target = _attribute(sys.modules[module], attribute)
     if target is None and module == "__main__":
         raise ValueError(
-            f"{setting} was defined in a notebook, or in a script without a main guard. Define {attribute} "
-            "again before loading the run, or move it to a module and put its module:name into the run's config.yaml"
+            f"{setting} was defined in a notebook, or in a script without a main guard. Define "
+            f"{attribute} "
+            "again before loading the run, or move it to a module and put its module:name into "
+            "the run's config.yaml"
         )
     if target is None:
         raise ValueError(f"{setting}: the module {module} has no {attribute}")

@@ -1,4 +1,4 @@
-"""Environments that a script or notebook has registered itself, for the other processes of its run, which do not execute it."""
+"""Sends environments registered by a script or notebook to the other processes of its run."""
 
 import sys
 from importlib.machinery import ModuleSpec
@@ -10,16 +10,16 @@ from muzero.config.environments import EnvConfig, GymConfig
 from muzero.envs.user_modules import is_unguarded_script
 
 _RECEIVED: dict[str, bytes] = {}
-"""Script name -> its registration, which this process passes on to its own children."""
+"""Registrations by script name, which this process forwards to its children."""
 
 
 def registration(config: EnvConfig) -> bytes | None:
-    """How this process makes the environment; None if every process knows.
+    """Returns the pickled registration, or None if other processes can find the environment.
 
-    A class of the main script or of a notebook is in it with its source; one of a module is imported from there.
+    Classes from the main script or a notebook are pickled by value, and others by reference.
 
     Raises:
-        ValueError: It holds what cannot be sent, such as a lock.
+        ValueError: The registration holds something that cannot be pickled, such as a lock.
     """
     if not isinstance(config, GymConfig) or config.factory is not None:
         return None
@@ -28,11 +28,11 @@ def registration(config: EnvConfig) -> bytes | None:
         return _RECEIVED[module]
     if module and not is_unguarded_script(module):
         return None
-    import gymnasium  # other games need none
+    import gymnasium  # not needed by the other adapters
     from gymnasium.envs.registration import find_highest_version, get_env_id, parse_env_id
 
     namespace, name, version = parse_env_id(environment_id)
-    if version is None:  # as gymnasium.make understands it
+    if version is None:  # as in gymnasium.make
         version = find_highest_version(namespace, name)
     spec = gymnasium.registry.get(get_env_id(namespace, name, version))
     if spec is None or str(spec.entry_point).startswith("gymnasium."):
@@ -41,14 +41,16 @@ def registration(config: EnvConfig) -> bytes | None:
         known: bytes = cloudpickle.dumps((module, spec))
     except Exception as error:  # whatever the class refers to may raise anything
         raise ValueError(
-            f"env.id={config.id} was registered by this script or notebook, and cannot be sent to the run's other processes ({error}); "
-            f"move it to a module of its own, such as my_games.py, and give env.id=my_games:{environment_id}"
+            f"env.id={config.id} was registered by this script or notebook, and cannot be sent to "
+            f"the run's other processes ({error}); "
+            "move it to a separate module, such as my_games.py, and set "
+            f"env.id=my_games:{environment_id}"
         ) from error
     return known
 
 
 def register(known: bytes | None) -> None:
-    """Make this process know what `registration` told in another one."""
+    """Registers the result of `registration` from another process."""
     if known is None:
         return
     import gymnasium

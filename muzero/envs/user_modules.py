@@ -1,4 +1,4 @@
-"""Modules of the user's that register environments."""
+"""Imports the user's modules that settings name."""
 
 import importlib
 import importlib.util
@@ -9,36 +9,43 @@ from pathlib import Path
 
 
 def import_user_module(module: str, setting: str) -> None:
-    """Import a module; the present folder is searched too, behind all others, which commands do not do by themselves.
+    """Imports a module, searching the working directory last.
+
+    Installed commands do not have the working directory on their path by default.
 
     Args:
-        setting: That names it, for errors.
+        setting: The setting that names the module, for error messages.
 
     Raises:
-        ValueError: It cannot be imported.
+        ValueError: The module cannot be imported.
     """
     here = os.getcwd()
     if "" not in sys.path and here not in sys.path:
         sys.path.append(here)
     importlib.invalidate_caches()
     if _is_running_script(module):
-        sys.modules[module] = sys.modules["__main__"]  # its games are registered, once is enough
+        sys.modules[module] = sys.modules["__main__"]  # do not run the script twice
     try:
         importlib.import_module(module)
     except ModuleNotFoundError as error:
         missing = error.name or module
         if module != missing and not module.startswith(f"{missing}."):
             raise ValueError(
-                f"{setting}: cannot import {module}, which needs {missing}: pip install {missing.partition('.')[0]}"
+                f"{setting}: cannot import {module}, which needs {missing}: pip install "
+                f"{missing.partition('.')[0]}"
             ) from error
         raise ValueError(
-            f"{setting}: cannot import {module}: No module named {missing!r}, neither installed nor in the present folder, {here}; "
-            f"go to the folder that has {missing.partition('.')[0]}.py, or name that folder in PYTHONPATH"
+            f"{setting}: cannot import {module}: No module named {missing!r}, neither installed "
+            f"nor in the working directory, {here}; change to the directory that has "
+            f"{missing.partition('.')[0]}.py, or add it to PYTHONPATH"
         ) from error
 
 
 def is_unguarded_script(module: str) -> bool:
-    """Whether `module` is the running script and has no main guard, so that importing it would train again."""
+    """Returns whether `module` is the running script and lacks a main guard.
+
+    Importing such a script would start another training run.
+    """
     main = sys.modules["__main__"]
     if sys.modules.get(module) is not main and not _is_running_script(module):
         return False
@@ -48,10 +55,10 @@ def is_unguarded_script(module: str) -> bool:
 
 def _is_running_script(module: str) -> bool:
     script = getattr(sys.modules["__main__"], "__file__", None)
-    if script is None or not os.path.isfile(script):  # typed in, or `python -`
+    if script is None or not os.path.isfile(script):  # interactive, or `python -`
         return False
     if module in sys.modules or "." in module:
         return False
     found = importlib.util.find_spec(module)
-    origin = None if found is None else found.origin  # `built-in` is no file
+    origin = None if found is None else found.origin  # `built-in` is not a file
     return origin is not None and os.path.isfile(origin) and os.path.samefile(origin, script)

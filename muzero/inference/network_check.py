@@ -33,7 +33,7 @@ def check_network(network: MuZeroNetwork, observation: npt.NDArray[Any] | None =
     the network propagate.
 
     Args:
-        observation: At least two different observations `[B, *O]`; None uses uniform random numbers.
+        observation: At least two different observations `[B, *O]`; None uses random numbers.
 
     Raises:
         ValueError: The network has chance codes, or `observation` has the wrong shape.
@@ -117,8 +117,10 @@ def _unregistered_layers(network: nn.Module) -> Iterator[str]:
                 held = item.parameters() if isinstance(item, nn.Module) else [item]
                 if any(isinstance(x, nn.Parameter) and id(x) not in registered for x in held):
                     yield (
-                        f"{f'{prefix}.{name}'.lstrip('.')} holds parameters in a plain {type(value).__name__}, so "
-                        "they are neither trained nor saved; use nn.ModuleList, nn.ModuleDict or nn.ParameterList"
+                        f"{f'{prefix}.{name}'.lstrip('.')} holds parameters in a plain "
+                        f"{type(value).__name__}, so "
+                        "they are neither trained nor saved; use nn.ModuleList, nn.ModuleDict or "
+                        "nn.ParameterList"
                     )
                     break
 
@@ -173,8 +175,10 @@ def _plain_batch_norms(
         hook.remove()
     if called:
         yield (
-            f"{', '.join(sorted(called))}: standard BatchNorm normalizes each unroll step separately in training, "
-            "but the search has one set of statistics; use muzero.network.StepNorm1d or StepNorm2d, or LayerNorm"
+            f"{', '.join(sorted(called))}: standard BatchNorm normalizes each unroll step "
+            "separately in training, "
+            "but the search has one set of statistics; use muzero.network.StepNorm1d or "
+            "StepNorm2d, or LayerNorm"
         )
 
 

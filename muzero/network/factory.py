@@ -1,4 +1,4 @@
-"""Network settings and an environment's spec -> an initialised network."""
+"""Builds an initialized network from its settings and the environment's spec."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -24,14 +24,17 @@ from muzero.network.towers import LEAN_STRIDE, Towers
 from muzero.network.value_prefix import ValuePrefixResNet
 
 Reject = Callable[[str, object, str], None]
-"""Notes a problem: name of the setting, its value, what is allowed."""
+"""Records a problem, given the setting's name, its value and advice."""
 
 
 def make_network(config: NetworkConfig, spec: NetworkSpec, seed: int) -> MuZeroNetwork:
-    """A new network on the CPU, initialised from `seed` alone; torch's global generator is left as it was.
+    """Returns a new network on the CPU, initialized from `seed`.
 
-    In built-in networks, value, reward and turn read exactly 0 and the policy is uniform until something has been learned.
-    Raises ValueError that names every setting that does not fit.
+    Torch's global generator is left unchanged. Built-in networks start with a uniform policy, and
+    with value, reward and turn outputs of exactly 0.
+
+    Raises:
+        ValueError: Lists every setting that does not fit the environment.
     """
     problems = network_problems(config, spec)
     if problems:
@@ -59,7 +62,7 @@ def make_network(config: NetworkConfig, spec: NetworkSpec, seed: int) -> MuZeroN
 def _functions(
     config: MLPConfig | ResNetConfig | CustomNetworkConfig, spec: NetworkSpec
 ) -> MuZeroNetwork:
-    """Representation, dynamics and prediction, from torch's global generator."""
+    """Builds the representation, dynamics and prediction with torch's global generator."""
     value_support, reward_support = supports(config, spec)
     if isinstance(config, CustomNetworkConfig):
         return make_custom(config, spec, value_support, reward_support)
@@ -126,13 +129,13 @@ def _is_packed(spec: NetworkSpec) -> bool:
 
 
 def supports(config: NetworkConfig, spec: NetworkSpec) -> tuple[Support, Support]:
-    """The value support and the reward support of `config`; what it leaves open fits the returns of `spec`."""
+    """Returns the value and reward supports, fitting unset sizes to the returns of `spec`."""
     value, reward = fit_supports(config, spec.return_bounds)
     return Support(*value), Support(*reward)
 
 
 def network_problems(config: NetworkConfig, spec: NetworkSpec) -> list[str]:
-    """All that keeps `config` from fitting `spec`, one sentence each, settings named; empty if it fits."""
+    """Returns one message for each setting that does not fit `spec`."""
     problems = list(field_problems(config, "network."))
 
     def reject(name: str, value: object, allowed: str) -> None:
@@ -141,7 +144,7 @@ def network_problems(config: NetworkConfig, spec: NetworkSpec) -> list[str]:
     for name in ("value_support_size", "reward_support_size"):
         size = getattr(config, name)
         if size is not None and size % 2 == 0:
-            reject(name, size, "it has to be odd, so that 0 is an atom")
+            reject(name, size, "it must be odd, so that 0 is an atom")
     if config.num_chance_codes == 1:
         reject("num_chance_codes", 1, "use at least 2 codes, or 0 for deterministic dynamics")
     if config.turn_head is False and spec.has_turn_head:
@@ -154,8 +157,8 @@ def network_problems(config: NetworkConfig, spec: NetworkSpec) -> list[str]:
         reject(
             "num_chance_codes",
             config.num_chance_codes,
-            "afterstates take actions that are numbered: set it to 0, or cut a continuous action into a few values by "
-            "env.action_bins",
+            "afterstates need discrete actions: set it to 0, or discretize continuous actions "
+            "by env.action_bins",
         )
     if isinstance(config, MLPConfig):
         _check_mlp(config, spec, reject)
@@ -191,15 +194,15 @@ def _check_mlp(config: MLPConfig, spec: NetworkSpec, reject: Reject) -> None:
             reject(
                 "num_channels",
                 config.num_channels,
-                f"convolutions need pictures [channels, height, width], this environment's observations are "
-                f"{list(spec.observation_shape)}: use 0",
+                "convolutions need pictures [channels, height, width], but this environment's "
+                f"observations are {list(spec.observation_shape)}: use 0",
             )
         _check_downsample(config, reject)
         if config.num_chance_codes > 0:
             reject(
                 "num_channels",
                 config.num_channels,
-                "with num_chance_codes pictures need network=resnet, or 0 here",
+                "with num_chance_codes, use network=resnet for convolutions, or set this to 0",
             )
 
 
@@ -250,11 +253,16 @@ def _check_resnet(config: ResNetConfig, spec: NetworkSpec, reject: Reject) -> No
         reject(
             "kind",
             config.kind,
-            f"it needs observations [channels, height, width], this environment's are {list(spec.observation_shape)}: "
+            "it needs observations [channels, height, width], but this environment's are "
+            f"{list(spec.observation_shape)}: "
             "use network=mlp, or for an OpenSpiel game give env.frame_shape",
         )
 
 
 def _check_downsample(config: MLPConfig | ResNetConfig, reject: Reject) -> None:
     if config.downsample.bit_count() > 1:
-        reject("downsample", config.downsample, "pictures are halved: choose 1, 2, 4, 8 or 16")
+        reject(
+            "downsample",
+            config.downsample,
+            "each convolution halves the image: choose 1, 2, 4, 8 or 16",
+        )

@@ -1,4 +1,4 @@
-"""Whether a saved run can go on: in its environment, whose author may have changed it since, and with the data that it has."""
+"""Checks that a saved run can resume with its current environment and its remaining data."""
 
 import logging
 from typing import Any
@@ -13,13 +13,13 @@ logger = logging.getLogger(__name__)
 
 
 def check_fit(checkpoint: Checkpoint, builder: Builder) -> None:
-    """Refuse a checkpoint whose networks see other observations, or choose among other actions, than the environment has.
+    """Checks that the saved networks fit the environment's observations and actions.
 
-    Changes that the saved `env.interface` makes up for are logged. Those that it cannot make up for
-    have already failed in `Builder.of`, so the shapes of the weights matter for older runs only.
+    Changes that the saved `env.interface` compensates for are logged. Other changes have already
+    failed in `Builder.of`, so the shapes of the weights matter for older runs only.
 
     Raises:
-        ValueError: Tells what both have.
+        ValueError: They do not fit; the message gives the saved and the current sizes.
     """
     for warning in builder.spec.warnings:
         logger.warning("%s: %s", builder.spec.name, warning)
@@ -29,52 +29,58 @@ def check_fit(checkpoint: Checkpoint, builder: Builder) -> None:
     network, unfit = builder.config.network, [*changed, *sorted(now.keys() ^ saved.keys())]
     if unfit and isinstance(network, CustomNetworkConfig):
         raise ValueError(
-            f"{checkpoint.path}: the saved weights do not fit network.target={network.target} (first difference: "
-            f"{unfit[0]}). The class or the environment has changed; restore it, or start a new run"
+            f"{checkpoint.path}: the saved weights do not fit network.target={network.target} "
+            f"(first difference: {unfit[0]}). The class or the environment has changed; "
+            "restore it, or start a new run"
         )
     if not changed:
         return
     spec, name = builder.spec, changed[0]
     before = _seen(checkpoint)
     if before is None:  # an exported agent has nothing but its weights
-        then = f"weights {name} of the shape {list(saved[name].shape)}, where now {list(now[name])} are needed"
+        then = (
+            f"weights {name} of the shape {list(saved[name].shape)}, "
+            f"but {list(now[name])} is needed now"
+        )
     else:
         then = f"observations of the shape {before[0]} and {before[1]} actions"
     raise ValueError(
-        f"{checkpoint.path}: the environment has changed since this was saved. {spec.name} has observations of the shape "
-        f"{list(spec.observation_shape)} and {spec.num_actions} actions, the saved run has {then}; go on with the environment as "
-        "it was, or start a new run"
+        f"{checkpoint.path}: the environment has changed since this was saved. {spec.name} has "
+        "observations of the shape "
+        f"{list(spec.observation_shape)} and {spec.num_actions} actions, the saved run has "
+        f"{then}; restore the environment, or start a new run"
     )
 
 
 def check_data(checkpoint: Checkpoint, builder: Builder) -> None:
-    """Refuse a checkpoint without its replay where `replay.max_env_steps` leaves too few steps to fill it again.
+    """Checks that `replay.max_env_steps` leaves enough steps to refill an unsaved replay buffer.
 
     Raises:
-        ValueError: Tells how many it takes.
+        ValueError: It does not; the message gives the number needed.
     """
     config, spec = builder.config, builder.spec
     limit = config.replay.max_env_steps
     if limit is None or "replay" in checkpoint.parts:
         return
-    leasing = checkpoint.json("state").get("leasing")  # a fleet's, with the totals of all who play
+    leasing = checkpoint.json("state").get("leasing")  # a fleet's totals over all actors
     selfplay = leasing or checkpoint.json("selfplay_state")
     played = selfplay["totals"]["env_steps"]
     facts = Facts(num_players=spec.num_players, max_episode_steps=spec.max_episode_steps)
     needed = played + steps_to_fill(config, facts)
     if needed > limit:
         raise ValueError(
-            f"{checkpoint.path} was saved without its replay (replay.save_with_checkpoint=false), and of replay.max_env_steps="
-            f"{limit} {played} have been played, which leaves too few to fill it again; set max_env_steps to at least {needed}, or "
+            f"{checkpoint.path} was saved without its replay (replay.save_with_checkpoint=false), "
+            f"and {played} of replay.max_env_steps={limit} steps have been played, which leaves "
+            f"too few to refill it; set max_env_steps to at least {needed}, or "
             "start a new run"
         )
 
 
 def _seen(checkpoint: Checkpoint) -> tuple[list[int], int] | None:
-    """Shape of an observation and number of actions in the saved games; None if there are none."""
+    """Returns the observation shape and action count of the saved games; None without games."""
     if "selfplay" not in checkpoint.parts:
         return None
-    # A fleet's are numbered by groups.
+    # A fleet prefixes the names with the group's number.
     games: dict[str, Any] = {
         name.rpartition("/")[2]: array for name, array in checkpoint.arrays("selfplay").items()
     }

@@ -1,4 +1,4 @@
-"""What a run's big arrays will take, told and checked before they are allocated."""
+"""Estimates and checks the memory of a run's large arrays before they are allocated."""
 
 import math
 from dataclasses import dataclass
@@ -13,26 +13,26 @@ GIGABYTE = 1e9
 
 @dataclass(frozen=True, slots=True)
 class MemoryNeed:
-    """Bytes of the arrays whose size the settings decide."""
+    """Sizes in bytes of the arrays that depend on the settings."""
 
     replay: int
-    """Ring, priorities."""
+    """Replay buffer and priorities."""
     latents: int
-    """Hidden states of the trees of self-play and reanalyze; on a GPU they are its memory."""
+    """Latent caches of the self-play and reanalyze searches; in GPU memory if one is used."""
 
     @property
     def total(self) -> int:
-        """Bytes of all."""
+        """Total size in bytes."""
         return self.replay + self.latents
 
 
 def memory_need(builder: Builder) -> MemoryNeed:
-    """The need of a run, computed without allocating anything big."""
+    """Returns the memory that a run needs, without allocating it."""
     config = builder.config
     capacity = config.replay.capacity
     replay = capacity * (bytes_per_row(builder.spec) + 1) + bytes_for(capacity)
     nodes = config.selfplay.num_games
-    if config.search.dynamics == "learned":  # the rules' states are no latents
+    if config.search.dynamics == "learned":  # a search with the rules stores no latents
         nodes *= 1 + (config.selfplay.num_simulations or config.search.num_simulations)
     if config.reanalyze.fresh_fraction > 0.0:
         nodes += config.reanalyze.batch_size * (
@@ -43,10 +43,10 @@ def memory_need(builder: Builder) -> MemoryNeed:
 
 
 def check_memory(builder: Builder) -> MemoryNeed:
-    """The need of a run whose memory suffices.
+    """Returns the memory that a run needs, after checking that it is available.
 
     Raises:
-        ValueError: If the run needs more than `runtime.memory_limit_gb`, or than this machine has left.
+        ValueError: It exceeds `runtime.memory_limit_gb`, or this machine's free memory.
     """
     need = memory_need(builder)
     limit = builder.config.runtime.memory_limit_gb
@@ -54,17 +54,19 @@ def check_memory(builder: Builder) -> MemoryNeed:
     if need.total > allowed:
         per_position = need.replay / builder.config.replay.capacity
         fitting = int((allowed - need.latents) / per_position)
-        way_out = f"replay.capacity to {fitting} or less"
+        advice = f"replay.capacity to {fitting} or less"
         if fitting < 1:  # the latents alone are too much
-            way_out = "selfplay.num_games or search.num_simulations"
+            advice = "selfplay.num_games or search.num_simulations"
         source = (
             "this machine has free"
             if limit is None
             else f"runtime.memory_limit_gb={limit:g} allows"
         )
         raise ValueError(
-            f"replay.capacity={builder.config.replay.capacity} takes {need.replay / GIGABYTE:.2f} GB "
-            f"({per_position:.0f} bytes a position) and the search's latents {need.latents / GIGABYTE:.2f} GB, more than "
-            f"the {allowed / GIGABYTE:.2f} GB that {source}; lower {way_out}"
+            f"replay.capacity={builder.config.replay.capacity} takes {need.replay / GIGABYTE:.2f} "
+            "GB "
+            f"({per_position:.0f} bytes a position) and the search's latents "
+            f"{need.latents / GIGABYTE:.2f} GB, more than "
+            f"the {allowed / GIGABYTE:.2f} GB that {source}; lower {advice}"
         )
     return need

@@ -1,6 +1,6 @@
-"""League self-play (AlphaStar): whom a learning player plays, and when a copy of it is kept.
+"""League training (AlphaStar): matchmaking, and when to save a snapshot.
 
-Nothing here knows a network or a file: see `opponents` and `league_folder`.
+Networks are handled in `opponents`, and files in `league_folder`.
 """
 
 from collections.abc import Iterable, Sequence
@@ -16,31 +16,31 @@ from muzero.selfplay.payoff import Payoff
 Weighting = Literal["hard", "capped", "even"]
 
 _TOO_STRONG = 0.3
-"""A main player that scores less against another main learns from that one's past first."""
+"""Below this score against another main player, a main player trains on its snapshots first."""
 _HOPELESS = 0.1
-"""And so does a main exploiter."""
+"""The same threshold for a main exploiter."""
 
 
 @dataclass(frozen=True, slots=True)
 class Player:
-    """Somebody who plays in the league."""
+    """A learning player or a snapshot of one."""
 
     name: str
     role: str
-    """See `LeagueConfig.role`; of a copy, what it was copied from."""
+    """One of the values of `LeagueConfig.role`. A snapshot has the role of its origin."""
     origin: str | None = None
-    """The learning player that this is a copy of; None for a learning player."""
+    """The learning player that this is a snapshot of; None for a learning player."""
 
 
 class League:
-    """Chooses opponents for one learning player, from who is there and how hard they are for it.
+    """Chooses opponents for one learning player, based on its win rates against them.
 
-    - A **main** player plays itself and the other mains, past players by how hard they are, and those it has forgotten how to
-      beat.
-    - A **main exploiter** looks for the weaknesses of the main players of the day.
-    - A **league exploiter** looks for those of all past players.
+    - A **main** player plays itself, other main players, snapshots in proportion to their
+      difficulty, and snapshots that it has forgotten how to beat.
+    - A **main exploiter** looks for weaknesses of the current main players.
+    - A **league exploiter** looks for weaknesses of all snapshots.
 
-    Where there is nobody of the kind that is looked for, a player plays itself.
+    If there is no suitable opponent, the player plays itself.
 
     Example:
         >>> league = League(Player("main_0", "main"), LeagueConfig(), np.random.default_rng(0))
@@ -48,7 +48,7 @@ class League:
         >>> league.record(league.opponent(), score=1.0)
 
     Args:
-        player: Whom opponents are chosen for.
+        player: The player to choose opponents for.
     """
 
     def __init__(self, player: Player, config: LeagueConfig, rng: np.random.Generator) -> None:
@@ -58,7 +58,7 @@ class League:
         self._players: dict[str, Player] = {player.name: player}
 
     def meet(self, others: Iterable[Player]) -> None:
-        """Take note of who is there besides the player by now; who is not any more is forgotten."""
+        """Sets the other players, and discards the results against those who have left."""
         known = self._players
         self._players = {player.name: player for player in (self.player, *others)}
         for name, player in self._players.items():
@@ -67,7 +67,7 @@ class League:
         self.payoff.keep(self._players)
 
     def opponent(self) -> str:
-        """Name of whom the player is to play next; its own for a game against itself."""
+        """Returns the name of the next opponent; the player's own name means self-play."""
         if self.player.role == "main":
             return self._for_main()
         if self.player.role == "main_exploiter":
@@ -76,11 +76,11 @@ class League:
         return self._by_difficulty(self._snapshots(), weighting) or self._current_main()
 
     def record(self, opponent: str, score: float) -> None:
-        """Take down a game against somebody else: 1 for the player's win, 0.5 for a draw, 0 for its loss."""
+        """Records a game against another player: 1 for a win, 0.5 for a draw, 0 for a loss."""
         self.payoff.record(opponent, score)
 
     def is_copy_due(self, steps: int) -> bool:
-        """Whether a copy is to be kept, `steps` learner steps after the last one, or after the player's beginning."""
+        """Returns whether a snapshot is due, `steps` learner steps after the last or the start."""
         config = self._config
         if steps < config.min_copy_steps:
             return False
@@ -90,7 +90,7 @@ class League:
         )
 
     def report(self) -> dict[str, float]:
-        """How many there are, and the player's points per game against those that it is there to beat, mean and worst."""
+        """Returns the league's size, and the mean and worst score against the player's targets."""
         report = {"league/players": float(len(self._players))}
         if candidates := self._targets():
             rates = self.payoff.rates(candidates)
@@ -99,7 +99,7 @@ class League:
         return report
 
     def state(self) -> dict[str, Any]:
-        """JSON that `restore` continues from."""
+        """Returns the JSON-serializable state for `restore`."""
         return {
             "players": [[p.name, p.role, p.origin] for p in self._players.values()],
             "payoff": self.payoff.state(),
@@ -107,7 +107,7 @@ class League:
         }
 
     def restore(self, state: dict[str, Any]) -> None:
-        """Continue from `state`."""
+        """Restores the result of `state`."""
         self._players = {
             name: Player(name, role, origin) for name, role, origin in state["players"]
         }
@@ -115,15 +115,15 @@ class League:
         self._rng.bit_generator.state = state["rng"]
 
     def _targets(self) -> list[str]:
-        """Whom the player is there to beat."""
+        """Returns the players that this one is trained to beat."""
         return self._mains() if self.player.role == "main_exploiter" else self._snapshots()
 
     def _mains(self) -> list[str]:
-        """The main players of the day, the player itself if it is one."""
+        """Returns the current main players, including this one if it is one."""
         return [p.name for p in self._players.values() if p.role == "main" and p.origin is None]
 
     def _snapshots(self, *, of: str | None = None, role: str | None = None) -> list[str]:
-        """Past players."""
+        """Returns the snapshots, optionally only those of one player or role."""
         return [
             player.name
             for player in self._players.values()
@@ -148,13 +148,13 @@ class League:
         return self._within_reach(self._current_main(), _HOPELESS)
 
     def _within_reach(self, other: str, least: float) -> str:
-        """A main player, or one of its past selves if it is too strong yet."""
+        """Returns a main player, or one of its snapshots if it is still too strong."""
         if other == self.player.name or self.payoff.rate(other) > least:
             return other
         return self._by_difficulty(self._snapshots(of=other), "even") or other
 
     def _forgotten(self, other: str) -> str | None:
-        """A past exploiter that beats the player, or a past main that it no longer beats."""
+        """Returns an exploiter or main snapshot that the player fails to beat, if there is one."""
         snapshots = self._snapshots(of=other)
         if self._config.matchmaking == "alphastar":
             snapshots = snapshots[: _num_forgettable(self.payoff.rates(snapshots))]
@@ -168,7 +168,7 @@ class League:
         return None
 
     def _by_difficulty(self, candidates: Sequence[str], weighting: Weighting) -> str | None:
-        """Prioritised fictitious self-play; None if there is nobody."""
+        """Samples by prioritized fictitious self-play (PFSP); None if there is no candidate."""
         if not candidates:
             return None
         chances = match_chances(self.payoff.rates(candidates), weighting)
@@ -178,8 +178,8 @@ class League:
 def _num_forgettable(win_rates: npt.NDArray[np.float64]) -> int:
     """Returns how many snapshots, oldest first, are checked for forgetting.
 
-    Win rates normally fall from older to newer snapshots, down to 0.5 against the newest. Forgetting
-    shows as a rise, so the snapshots after the last rise are left out.
+    Win rates normally fall from older to newer snapshots, down to 0.5 against the newest.
+    Forgetting shows as a rise, so the snapshots after the last rise are left out.
     """
     rises = np.flatnonzero(np.diff(win_rates) > 0)
     return int(rises[-1]) + 2 if len(rises) else 0
@@ -188,10 +188,13 @@ def _num_forgettable(win_rates: npt.NDArray[np.float64]) -> int:
 def match_chances(
     win_rates: npt.NDArray[np.float64], weighting: Weighting
 ) -> npt.NDArray[np.float64]:
-    """`[n]` chances to meet each opponent (prioritised fictitious self-play), from `[n]` win rates against them.
+    """Returns PFSP probabilities `[n]` for opponents with the win rates `x` `[n]` against them.
 
-    `hard` is `(1 - x)^2`: who always loses is never met. `even` is `x (1 - x)`: those of one's own strength.
-    `capped` is `min(0.5, 1 - x)`: all opponents that are not beaten yet count the same. Uniform where all are 0.
+    - `hard` is `(1 - x)^2`, so an opponent that always loses is never chosen.
+    - `even` is `x (1 - x)`, which favors opponents of equal strength.
+    - `capped` is `min(0.5, 1 - x)`, so all opponents that are not yet beaten count the same.
+
+    The result is uniform if all weights are 0.
     """
     loss_rates = 1.0 - win_rates
     weights = {

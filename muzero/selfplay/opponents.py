@@ -1,6 +1,6 @@
-"""The other side of the board in a league: who sits there in each game, and the searches for its moves.
+"""Assigns league opponents to self-play games and searches their moves.
 
-Letters: `B` games, `n` of them searched.
+Shapes: `B` games, `n` searched games.
 """
 
 from collections.abc import Callable, Mapping
@@ -18,25 +18,25 @@ from muzero.selfplay.league_folder import LeagueFolder
 from muzero.selfplay.searching import BoolArray, Decision, MoveSearcher, RowArray
 
 ITSELF = -1
-"""In place of a seat's number: the learner plays both sides."""
+"""The opponent slot of a game in which the learner plays both sides."""
 _PREFIX = "league_"  # of the arrays in a checkpoint
 
 
 class NoOpponents:
-    """Nobody else: the learner plays both sides of every game."""
+    """Plain self-play: the learner plays both sides of every game."""
 
     def watch(self, model: SearchModel | ModelPair) -> Any:
-        """The learner's model, as it is to be given weights and asked for its version."""
+        """Returns the model through which the learner's weights must be loaded."""
         return model
 
     def exchange(self, version: int) -> None:
-        """A move begins, with weights of this learner step: see what is new in the league, if that is due."""
+        """Synchronizes with the league if that is due. Called before each move."""
 
     def seat(self, fresh: BoolArray) -> None:
-        """Decide who plays in the games of `fresh` `[B]`, which are about to begin."""
+        """Assigns opponents to the games in the mask `fresh` `[B]`, which are about to start."""
 
     def note_games(self, ended: BoolArray, scores: npt.NDArray[np.float64]) -> None:
-        """Take down the games of `ended` `[B]`, by the scores `[B]` of player 0."""
+        """Records the games in the mask `ended` `[B]`, given player 0's `scores` `[B]`."""
 
     def decide(
         self,
@@ -46,41 +46,41 @@ class NoOpponents:
         search: Callable[[MoveSearcher, RowArray], Decision],
         values: Callable[[RowArray], npt.NDArray[np.floating]],
     ) -> Decision:
-        """Search the positions of `rows` `[n]`, ascending, each for the player whose turn it is.
+        """Searches the games `rows` `[n]` (ascending), each with the model of the player to move.
 
         Args:
-            to_play: `[B]` seat to move.
+            to_play: `[B]` player to move.
             own: The learner's searcher.
-            search: Has some of the rows searched.
-            values: The learner's network's values of some of the rows.
+            search: Runs a searcher on a subset of the games.
+            values: Returns the learner's value estimates for a subset of the games.
         """
         return search(own, rows)
 
     def report(self) -> dict[str, float]:
-        """How the player does in the league, under the names of the metrics reference."""
+        """Returns the league metrics by name."""
         return {}
 
     def state(self) -> tuple[dict[str, npt.NDArray[Any]], dict[str, Any]]:
-        """Arrays and JSON that `restore` and `restore_games` continue from, to stand among those of self-play."""
+        """Returns the arrays and JSON for `restore` and `restore_games`, saved with self-play's."""
         return {}, {}
 
     def restore(self, meta: dict[str, Any]) -> None:
-        """Continue from `state`, but for the running games."""
+        """Restores the result of `state`, except for the running games."""
 
     def restore_games(self, arrays: dict[str, npt.NDArray[Any]], meta: dict[str, Any]) -> None:
-        """Seat those who sat in the saved games."""
+        """Restores the opponents of the saved games."""
 
 
 class WatchedModel:
-    """The learner's model, which also remembers the weights that it was given: copies of the player are made of them."""
+    """Wraps the learner's model and keeps its latest weights, from which snapshots are saved."""
 
     def __init__(self, model: SearchModel | ModelPair) -> None:
         self._model: Any = model
         self.weights: Mapping[str, Tensor] | None = None
-        """None while they are the first ones."""
+        """None until weights are loaded."""
 
     def load(self, state: Mapping[str, Tensor], version: int) -> None:
-        """See `LocalModel.load`."""
+        """Loads the weights into the model and keeps a reference to them."""
         self._model.load(state, version)
         self.weights = state
 
@@ -89,22 +89,23 @@ class WatchedModel:
 
 
 class Opponents(NoOpponents):
-    """Seats other players of the league in some of `B` games, and has their moves searched with their own weights.
+    """Assigns league opponents to some of `B` games, and searches their moves with their weights.
 
-    The league says who is next; that player gets the next `B / num_opponents` games to begin, the learner's seat changing from game
-    to game, and its network stays loaded until the last of them is over. So the moves of a few players are searched in
-    batches, and every game has one opponent from its beginning to its end.
+    The opponent that the league chooses gets the next `B / num_opponents` games that start, with
+    the learner alternating sides. Its network stays loaded until the last of them ends. The moves
+    of a few opponents are therefore searched in batches, and a game never changes its opponent.
 
-    What is recorded of an opponent's move. Its policy is no target: the learner is to play better, not the same. The position
-    has a value like any other: a return is seen by the player to move, whoever that is, so targets there say how the games go
-    on between the learner and those it meets, which is what a search has to know behind its own moves. Where a return
-    bootstraps from such a position, it does from the learner's own estimate of it, not from that of the opponent's network.
+    An opponent's policy is not a training target, since the learner should beat it, not imitate it.
+    Its positions do have value targets: returns are from the view of the player to move, so they
+    describe how games continue between the learner and its opponents, which the search needs after
+    its own moves. Returns that bootstrap from such a position use the learner's value estimate, not
+    the opponent's.
 
     Args:
-        make_searcher: Makes a searcher with room for `B` games; called when an opponent is first needed.
-        writer: Names the file of scores that this process writes.
-        keeps_copies: Whether it saves the player's weights; of the processes that play for a learner one does.
-        last_step: Learner step at which the run ends; what an exploiter has come to by then is kept as a copy.
+        make_searcher: Creates a searcher for `B` games; called when an opponent is first needed.
+        writer: Names the scores file that this process writes.
+        keeps_copies: Whether this process saves the player's weights; one per learner does.
+        last_step: The run's last learner step, at which an exploiter saves a final snapshot.
     """
 
     def __init__(
@@ -123,7 +124,7 @@ class Opponents(NoOpponents):
         self._interval, self._last_step = config.exchange_interval, last_step
         self._writer, self._keeps_copies = writer, keeps_copies
         self._games_each = max(1, num_games // config.num_opponents)
-        self._names = [""] * config.num_opponents  # who is loaded in each place
+        self._names = [""] * config.num_opponents  # the opponent loaded in each slot
         self._searchers: list[MoveSearcher | None] = [None] * config.num_opponents
         self._place = np.full(num_games, ITSELF)  # of each game's opponent
         self._seat = np.arange(num_games) % 2  # of the learner
@@ -133,12 +134,12 @@ class Opponents(NoOpponents):
         self._sums = {"games": 0, "others": 0}
 
     def watch(self, model: SearchModel | ModelPair) -> Any:
-        """See `NoOpponents`."""
+        """Wraps the learner's model, so that its weights can be published."""
         self._watched = WatchedModel(model)
         return self._watched
 
     def exchange(self, version: int) -> None:
-        """See `NoOpponents`: the player's own news are put into the folder as well."""
+        """Publishes this player's weights and scores and reads the others', if that is due."""
         if self._is_first and self._keeps_copies:
             self._folder.rewind(version)
         self._is_first = False
@@ -151,7 +152,8 @@ class Opponents(NoOpponents):
             is_main = league.player.role == "main"
             if is_main:
                 folder.save_newest(weights, version)
-            # Runs that end by the clock go on behind their last step, and would keep a copy at every exchange.
+            # Time-limited runs continue past their last step, and must not save a snapshot at every
+            # exchange from then on.
             ends = not is_main and 0 <= self._last_step - version <= interval
             if ends or league.is_copy_due(version - folder.newest_copy()):
                 folder.save_copy(weights, version)
@@ -160,7 +162,7 @@ class Opponents(NoOpponents):
         league.meet(folder.others())
 
     def seat(self, fresh: BoolArray) -> None:
-        """See `NoOpponents`."""
+        """Assigns opponents to the games in the mask `fresh` `[B]` and swaps the learner's side."""
         self._place[fresh] = ITSELF
         self._seat[fresh] ^= 1
         for game in np.flatnonzero(fresh).tolist():
@@ -170,7 +172,7 @@ class Opponents(NoOpponents):
             self._place[game] = self._next
 
     def note_games(self, ended: BoolArray, scores: npt.NDArray[np.float64]) -> None:
-        """See `NoOpponents`."""
+        """Records the learner's results in the finished games against other players."""
         is_other = ended & (self._place != ITSELF)
         self._sums["games"] += int(ended.sum())
         self._sums["others"] += int(is_other.sum())
@@ -187,7 +189,7 @@ class Opponents(NoOpponents):
         search: Callable[[MoveSearcher, RowArray], Decision],
         values: Callable[[RowArray], npt.NDArray[np.floating]],
     ) -> Decision:
-        """See `NoOpponents`."""
+        """Searches the games `rows` `[n]` in one batch per player to move."""
         places = np.where(to_play[rows] == self._seat[rows], ITSELF, self._place[rows])
         if (places == ITSELF).all():
             return search(own, rows)
@@ -209,13 +211,13 @@ class Opponents(NoOpponents):
         return Decision(*(np.concatenate(column)[order] for column in zip(*decisions, strict=True)))
 
     def report(self) -> dict[str, float]:
-        """See `NoOpponents`."""
+        """Returns the league metrics, and the fraction of games against other players."""
         sums, self._sums = self._sums, {"games": 0, "others": 0}
         share = {"league/games_share": sums["others"] / sums["games"]} if sums["games"] else {}
         return self._league.report() | share
 
     def state(self) -> tuple[dict[str, npt.NDArray[Any]], dict[str, Any]]:
-        """See `NoOpponents`."""
+        """Returns the opponent assignments and the league's state."""
         arrays = {f"{_PREFIX}place": self._place.copy(), f"{_PREFIX}seat": self._seat.copy()}
         meta = {
             "players": self._league.state(),
@@ -227,13 +229,13 @@ class Opponents(NoOpponents):
         return arrays, {"league": meta}
 
     def restore(self, meta: dict[str, Any]) -> None:
-        """See `NoOpponents`; a run that was begun without a league has no state of one."""
+        """Restores the league's state, unless the run was saved without a league."""
         if (saved := meta.get("league")) is not None:
             self._league.restore(saved["players"])
             self._exchanged, self._sums = saved["exchanged"], dict(saved["sums"])
 
     def restore_games(self, arrays: dict[str, npt.NDArray[Any]], meta: dict[str, Any]) -> None:
-        """See `NoOpponents`; the learner takes the place of one who is not there any more."""
+        """Restores the games' opponents. The learner replaces any that no longer exist."""
         if (saved := meta.get("league")) is None:
             return
         self._seat[:] = arrays[f"{_PREFIX}seat"]
@@ -249,7 +251,7 @@ class Opponents(NoOpponents):
                 self._next, self._games_left = ITSELF, 0
 
     def _choose_next(self) -> None:
-        """Ask the league who plays the next games; while all places are taken, the same player goes on."""
+        """Chooses the opponent of the next games; keeps the current one while no slot is free."""
         free = [place for place in range(len(self._names)) if not (self._place == place).any()]
         self._games_left = self._games_each
         if not free:
@@ -257,13 +259,13 @@ class Opponents(NoOpponents):
         name = self._league.opponent()
         if name == self._league.player.name:
             self._next = ITSELF
-        elif name in self._names and "@" in name:  # a copy stays as it is
+        elif name in self._names and "@" in name:  # snapshots never change
             self._next = self._names.index(name)
         else:
             self._next = free[0] if self._load(name, free[0]) else ITSELF
 
     def _load(self, name: str, place: int) -> bool:
-        """Give a place the weights of a player; False if they cannot be had."""
+        """Loads a player's weights into a slot. Returns False if they cannot be read."""
         weights = self._folder.load(name)
         if weights is None:
             return False

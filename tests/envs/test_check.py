@@ -52,7 +52,7 @@ def problems(monkeypatch, spoil, game="connect_four", **kwargs):
 
 
 def change(**changes):
-    """Returns a `spoil` that sets fields; values may depend on the step and mover (None at reset)."""
+    """Returns a `spoil` that sets fields, optionally by step and mover (None at reset)."""
 
     def spoil(env, step, mover):
         return dataclasses.replace(
@@ -150,7 +150,8 @@ def test_time_step_faults_are_reported(monkeypatch, changes, problem):
     [
         (
             lambda frame: np.repeat(frame[:1], len(frame), axis=0),
-            "all environments of a batch play the same game, although different seeds give different games",
+            "all environments of a batch play the same game, although different seeds give "
+            "different games",
         ),
         (
             lambda frame: np.ascontiguousarray(frame[::-1]),

@@ -48,7 +48,7 @@ def test_repeated_turns_are_detected():
             {"action_mask": [1, 1]},
             r'info\["action_mask"\] has the shape \(2,\), there are 3 actions',
         ),
-        ({}, {"action_mask": [0, 0, 0]}, "allows no action though the episode goes on"),
+        ({}, {"action_mask": [0, 0, 0]}, "allows no action, but the episode has not ended"),
     ],
 )
 def test_invalid_info_is_reported(settings, info, message):

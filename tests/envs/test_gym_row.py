@@ -67,7 +67,7 @@ def test_mask_given_only_at_reset_is_reported(caplog: pytest.LogCaptureFixture) 
     env = GymEnv(made(Forgetful), 2)
     assert play(env, env.reset(0), 9, 0)[0].legal.all()
     (told,) = (record.getMessage() for record in caplog.records)
-    assert "none at step 1 of an episode: where there is none, all actions count as legal" in told
+    assert "none at step 1 of an episode. Without one, all actions count as legal" in told
     assert check_env(made(Forgetful)) == [told]
 
 
@@ -98,7 +98,7 @@ def test_old_gym_api_is_reported_in_one_sentence(kind: Any, limit: int | None) -
     own = made(kind)
     gymnasium.spec(own.id).max_episode_steps = limit  # its wrapper unpacks the results first
     (problem,) = check_env(own)
-    assert problem.startswith(f"{own.id} answers as old gym's environments do: reset(seed=None")
+    assert problem.startswith(f"{own.id} uses the old Gym API: reset(seed=None")
 
 
 class Cut(Scripted):
@@ -125,12 +125,12 @@ def test_to_play_is_required_at_truncation() -> None:
     assert cut.truncated.all() and cut.final_to_play.tolist() == [1] == [cut.final_frame[0, -1]]
     own.kwargs["tells"] = False
     (problem,) = check_env(own)
-    assert 'needs info["to_play"] (0 or 1) at every reset and step, also where a game is cut' in (
+    assert 'needs info["to_play"] (0 or 1) at every reset and step, including a truncation' in (
         problem
     )
     own.turn_order = "repeated"  # skips the probe, so the first truncation must raise
     env = GymEnv(own, 1)
-    with pytest.raises(ValueError, match="also where a game is cut"):
+    with pytest.raises(ValueError, match="including a truncation"):
         play(env, env.reset(0), 3, 0)
 
 
@@ -154,7 +154,8 @@ def test_environment_error_names_seed_step_and_action() -> None:
     Simulator.faults = 1
     with pytest.raises(
         ValueError,
-        match=r"Simulator-v0: the environment raised ConnectionError: the simulator has gone \(test_gym_row.py, line \d+\) in "
+        match=r"Simulator-v0: the environment raised ConnectionError: the simulator has gone "
+        r"\(test_gym_row.py, line \d+\) in "
         r"step\([012]\), at step 2 of the episode with seed \d+; with env.max_restarts=10 the",
     ):
         play(env, env.reset(0), 3, 0)
@@ -200,8 +201,11 @@ def test_missing_spaces_are_reported(missing: str) -> None:
 @pytest.mark.parametrize(
     ("name", "told"),
     [
-        ("Mislaid-v0", r" One of your own has its module in front: env.id=my_games:Mislaid-v0$"),
-        ("tests.envs.scripted_envs:Mislaid-v0", r"scripted_envs has to register it: gymnasium.reg"),
+        (
+            "Mislaid-v0",
+            r" For a custom environment, prefix its module: env.id=my_games:Mislaid-v0$",
+        ),
+        ("tests.envs.scripted_envs:Mislaid-v0", r"scripted_envs must register it: gymnasium.reg"),
     ],
 )
 def test_unregistered_id_error_explains_registration(name: str, told: str) -> None:

@@ -96,7 +96,8 @@ def test_tile_symmetries_commute_with_moves() -> None:
         board = board_of(state)
         for action in range(4):
             after = slide(board, action)
-            # OpenSpiel withholds a move that would only merge into a tile merged by the move before.
+            # OpenSpiel withholds a move that would only merge into a tile merged by the move
+            # before.
             if action in state.legal_actions():
                 assert not np.array_equal(after, board)
                 np.testing.assert_array_equal(board_of(state.child(action)), after)

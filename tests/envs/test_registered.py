@@ -13,7 +13,7 @@ from muzero.envs.registered import register, registration
 
 @pytest.fixture
 def config():
-    """An environment whose class no module has, like one of a notebook."""
+    """An environment whose class cannot be imported, as in a notebook."""
     start = np.arange(3, dtype=np.float32)
 
     class Local(gymnasium.Env):
@@ -31,7 +31,7 @@ def config():
     gymnasium.registry.pop("Local-v0", None)
 
 
-def test_a_process_is_told_what_it_cannot_import(config):
+def test_registration_reaches_another_process(config):
     known = registration(config)
     del gymnasium.registry["Local-v0"]
     with pytest.raises(ValueError, match="Local"):
@@ -40,7 +40,7 @@ def test_a_process_is_told_what_it_cannot_import(config):
     assert GymEnv(config, 1).reset(0).frame.tolist() == [[0, 1, 2]]
 
 
-def test_an_id_without_version_is_the_newest_as_for_gymnasium(config):
+def test_id_without_version_uses_the_newest(config):
     config.id = "Local"
     known = registration(config)
     del gymnasium.registry["Local-v0"]
@@ -49,14 +49,14 @@ def test_an_id_without_version_is_the_newest_as_for_gymnasium(config):
         GymEnv(config, 1)
 
 
-def test_a_class_that_cannot_be_sent_is_told_with_the_way_out(config):
+def test_unpicklable_class_is_reported_with_advice(config):
     lock = threading.Lock()
     gymnasium.registry["Local-v0"].kwargs["lock"] = lock
-    with pytest.raises(ValueError, match=r"cannot pickle.*give env\.id=my_games:Local-v0"):
+    with pytest.raises(ValueError, match=r"cannot pickle.*set env\.id=my_games:Local-v0"):
         registration(config)
 
 
-def test_environments_in_processes_of_their_own_know_it(config):
+def test_async_environments_receive_the_registration(config):
     config.vectorization = "async"
     env = GymEnv(config, 2)
     try:
@@ -66,7 +66,7 @@ def test_environments_in_processes_of_their_own_know_it(config):
         env.close()
 
 
-def test_what_every_process_knows_is_not_sent():
+def test_importable_environment_is_not_sent():
     for config in (
         GymConfig(id="CartPole-v1", name="cartpole"),
         GymConfig(id="my_games:Walk-v0", name="walk"),

@@ -54,7 +54,8 @@ def test_make_spec_matches_the_environment(config):
 def test_an_environment_imports_only_what_it_needs(config, unwanted):
     program = (
         "import sys; from muzero.config.schema import *; from muzero.envs import make_env; "
-        f"make_env({config}, 1).reset(0); print([name for name in {unwanted} if name in sys.modules])"
+        f"make_env({config}, 1).reset(0); print([name for name in {unwanted} if name in "
+        "sys.modules])"
     )
     done = subprocess.run(
         [sys.executable, "-c", program], capture_output=True, text=True, check=True

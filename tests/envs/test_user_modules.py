@@ -6,11 +6,15 @@ import sys
 import pytest
 
 GAME = "import gymnasium\ngymnasium.register('Own-v0', 'own:Game')\n"
-SHOW = "from muzero.envs.user_modules import import_user_module; import_user_module('own', 'env.id=own:Own-v0'); import gymnasium; print(gymnasium.spec('Own-v0').id)"
+SHOW = (
+    "from muzero.envs.user_modules import import_user_module; "
+    "import_user_module('own', 'env.id=own:Own-v0'); "
+    "import gymnasium; print(gymnasium.spec('Own-v0').id)"
+)
 
 
 @pytest.mark.parametrize("way", [["-"], ["-c", SHOW], ["script.py"], ["own.py"]], ids=str)
-def test_a_module_of_the_present_folder_is_found(tmp_path, way):
+def test_module_in_the_working_directory_is_found(tmp_path, way):
     (tmp_path / "own.py").write_text(GAME + (SHOW if way == ["own.py"] else ""))
     (tmp_path / "script.py").write_text(SHOW)
     done = subprocess.run(

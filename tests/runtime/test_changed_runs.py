@@ -1,4 +1,4 @@
-"""Runs that go on though something has changed since they were saved: the environment, its dice, or the settings."""
+"""Resuming after the environment, its randomness or the settings have changed."""
 
 import random
 import shutil
@@ -27,7 +27,7 @@ SMOKE = (
 
 
 class Changing(gymnasium.Env):
-    """Ends when a die says so, which it takes from wherever `roll` does."""
+    """Ends at random, using the generator that `roll` uses."""
 
     size = 3
     roll = staticmethod(random.random)
@@ -56,11 +56,11 @@ def trained(tmp_path_factory):
 
 @pytest.fixture
 def run(trained, tmp_path):
-    """The folder of a run that was stopped at learner step 12."""
+    """The directory of a run that was stopped at learner step 12."""
     return shutil.copytree(trained, tmp_path / "run")
 
 
-def test_other_dice_than_the_seeds_cost_the_unfinished_episodes_alone(run, caplog):
+def test_unseeded_randomness_only_discards_unfinished_episodes(run, caplog):
     before = open_checkpoint(run).arrays("replay")["generation"]
     muzero.train(f"resume={run}", "learner.num_steps=60")
     assert "self-play begins new episodes" in caplog.text
@@ -70,7 +70,7 @@ def test_other_dice_than_the_seeds_cost_the_unfinished_episodes_alone(run, caplo
     assert len(after) > len(before) and (after[: len(before)] == before).all()
 
 
-def test_another_number_of_games_begins_new_ones(run, caplog):
+def test_changed_number_of_games_starts_new_episodes(run, caplog):
     muzero.train(f"resume={run}", "learner.num_steps=20", "selfplay.num_games=7")
     assert "4 games were saved, and 7 are played now" in caplog.text
     assert len(open_checkpoint(run).arrays("selfplay")["moves"]) == 7
@@ -86,7 +86,7 @@ def test_another_number_of_games_begins_new_ones(run, caplog):
     ],
     ids=["resume", "load_agent", "evaluate", "play"],
 )
-def test_a_changed_environment_is_told_with_both_shapes(run, monkeypatch, use):
+def test_changed_environment_is_reported_with_both_shapes(run, monkeypatch, use):
     monkeypatch.setattr(Changing, "size", 5)
     with pytest.raises(ValueError, match="the environment has changed") as caught:
         use(run)
@@ -95,8 +95,8 @@ def test_a_changed_environment_is_told_with_both_shapes(run, monkeypatch, use):
     assert "observations of the shape [3] and 2 actions" in told
 
 
-def test_changed_settings_are_those_of_the_run_from_then_on(run):
-    """They hold for the next `resume=` without settings, are in the checkpoint, and `muzero-inspect` lists them."""
+def test_changed_settings_persist(run):
+    """They apply to the next `resume=`, are in the checkpoint, and `muzero-inspect` lists them."""
     muzero.train(f"resume={run}", "learner.num_steps=16", "learner.batch_size=8")
     config = load_config(run)
     assert (config.learner.num_steps, config.learner.batch_size) == (16, 8)

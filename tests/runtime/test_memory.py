@@ -1,4 +1,4 @@
-"""What a run will take is told and refused before it is taken (peers, row 76)."""
+"""A run's memory is estimated and checked before it is allocated."""
 
 import psutil
 import pytest
@@ -13,7 +13,7 @@ def builder(*overrides: str) -> Builder:
 
 
 @pytest.mark.parametrize("replay", ["uniform", "prioritized"])
-def test_the_need_of_replay_is_what_the_buffer_then_takes(replay):
+def test_replay_estimate_matches_the_allocated_buffer(replay):
     made = builder(f"replay={replay}", "replay.capacity=5000", "replay.min_size=100")
     assert memory_need(made).replay == made.replay().bytes
 
@@ -33,7 +33,7 @@ def test_latents_count_the_trees_of_self_play_and_reanalyze():
     assert with_reanalyze.latents == plain.latents + 4 * size * 20 * 8
 
 
-def test_a_run_that_needs_more_than_its_limit_is_refused_with_the_capacity_that_fits():
+def test_exceeding_the_limit_reports_the_capacity_that_fits():
     made = builder("runtime.memory_limit_gb=0.5", "replay.capacity=100000000")
     with pytest.raises(
         ValueError, match=r"replay\.capacity=100000000 takes .*runtime\.memory_limit_gb=0\.5"
@@ -45,13 +45,13 @@ def test_a_run_that_needs_more_than_its_limit_is_refused_with_the_capacity_that_
     assert check_memory(smaller).total <= 0.5e9
 
 
-def test_trees_that_alone_are_too_big_are_what_has_to_shrink():
+def test_oversized_trees_are_named_as_the_cause():
     many = builder("runtime.memory_limit_gb=0.5", "selfplay.num_games=10000000")
     with pytest.raises(ValueError, match=r"allows; lower selfplay\.num_games or search"):
         check_memory(many)
 
 
-def test_a_run_that_the_machine_cannot_hold_is_refused():
+def test_run_beyond_the_free_memory_is_rejected():
     positions = psutil.virtual_memory().total // 10  # at more than 100 bytes each
     with pytest.raises(ValueError, match=r"this machine has free; lower replay\.capacity to"):
         check_memory(builder(f"replay.capacity={positions}"))

@@ -1,4 +1,4 @@
-"""What an environment shows, and the discount, reward scale and supports that a new run makes of it."""
+"""The discount, reward scale and supports that a new run derives from random play."""
 
 import gymnasium
 import pytest
@@ -25,14 +25,14 @@ def fitted(reward, *overrides, length=6):
     return fit_scales(composed)
 
 
-def test_a_trial_measures_rewards_and_discounted_returns():
+def test_random_play_measures_rewards_and_discounted_returns():
     played = play_randomly(config(reward=-3.0, length=4), discount=0.5)
     assert (played.largest_reward, played.mean_reward, played.longest) == (3.0, 3.0, 4)
     assert played.largest_return == pytest.approx(3.0 * (1 + 0.5 + 0.25 + 0.125))
 
 
 def test_a_return_changes_its_sign_with_the_mover():
-    # The last move earns 1 for its mover, three moves from the start, whose mover is the other one.
+    # The last move, three moves after the start, earns 1 for the starting player's opponent.
     played = play_randomly(config("TwoPlayers-v0", settings={"num_players": 2}, length=2), 1.0)
     assert played.largest_return == 1.0
     again = config("TwoPlayers-v0", settings={"num_players": 2}, pattern=(0, 0), length=3)
@@ -49,7 +49,7 @@ def test_returns_are_about_one_whatever_the_rewards(reward):
     support = Support(
         network.value_support_max, network.value_support_size, network.support_transform
     )
-    # Ten times of what random play brought fits, and a fifth of it is an atom of its own.
+    # The support covers ten times the random return, and resolves a fifth of it.
     assert support.largest >= 10 * run.env.reward_scale * reward
     assert support.from_atoms(torch.tensor(1.0)) <= 0.2
 
@@ -61,20 +61,20 @@ def test_known_bounds_keep_the_support_small():
     assert narrow.network.support_transform is False
 
 
-def test_what_is_set_stays():
+def test_explicit_settings_are_kept():
     run, reason = fitted(5.0, "env.reward_scale=0.1", "search.min_value_range=0.05")
     assert (run.env.reward_scale, reason) == (0.1, None)
     run, _ = fitted(5.0, "network.value_support_max=3", "network.value_support_size=7")
     assert (run.network.value_support_max, run.network.value_support_size) == (3, 7)
 
 
-def test_rewards_that_random_play_never_finds_are_left_as_they_are():
+def test_rewards_stay_unscaled_if_random_play_finds_none():
     run, reason = fitted(0.0)
     assert run.env.reward_scale == 1.0
     assert "rewards of up to 0 " in reason
 
 
-def test_the_trial_asks_for_no_more_simulators_than_the_run_does(monkeypatch):
+def test_probe_creates_no_more_environments_than_the_run(monkeypatch):
     made = []
     monkeypatch.setattr(
         "muzero.envs.random_play.make_env",
@@ -88,14 +88,14 @@ def test_the_trial_asks_for_no_more_simulators_than_the_run_does(monkeypatch):
 @pytest.mark.parametrize(
     ("longest", "discount"), [(1, 0.9), (50, 0.96), (100, 0.98), (500, 0.99), (None, 0.99)]
 )
-def test_the_discount_sees_half_as_far_as_the_longest_episode(longest, discount):
+def test_effective_horizon_is_half_the_longest_episode(longest, discount):
     open_config = compose(["env=gym", "env.id=Scripted-v0"])
     assert fit_discount(open_config, longest).targets.discount == discount
     set_config = compose(["env=gym", "env.id=Scripted-v0", "targets.discount=0.5"])
     assert fit_discount(set_config, longest).targets.discount == 0.5
 
 
-def test_whoever_builds_a_run_has_a_discount():
+def test_builder_chooses_a_missing_discount():
     open_config = compose(["env=gym", "env.id=CartPole-v1"])
     assert open_config.targets.discount is None
     assert Builder.of(open_config).config.targets.gamma == 0.99
@@ -105,7 +105,7 @@ def test_whoever_builds_a_run_has_a_discount():
 
 @pytest.mark.parametrize("reward", [0.001, 1.0, 300.0])
 def test_known_bounds_always_fit(reward):
-    """Whatever random play happens to bring: `check` refuses supports that the bounds do not fit."""
+    """`check` rejects supports that do not cover the bounds, whatever random play earns."""
     run, _ = fitted(reward, f"env.return_bounds=[0,{500 * reward}]")
     network = run.network
     support = Support(
@@ -117,9 +117,7 @@ def test_known_bounds_always_fit(reward):
 @pytest.mark.parametrize(
     ("reward", "length", "smallest"), [(1.0, 2, 0.13), (1.0, 100, 0.02), (1.0, 1, 0.2)]
 )
-def test_what_counts_as_a_difference_in_value_follows_the_size_of_a_reward(
-    reward, length, smallest
-):
+def test_min_value_range_follows_the_reward_size(reward, length, smallest):
     run, reason = fitted(reward, "targets.discount=1", length=length)
     assert run.search.min_value_range == pytest.approx(smallest, rel=0.1)
     assert reason is not None and f"search.min_value_range={run.search.min_value_range:g}" in reason
@@ -127,8 +125,8 @@ def test_what_counts_as_a_difference_in_value_follows_the_size_of_a_reward(
     assert run.search.min_value_range == 0.05
 
 
-def test_actions_are_repeated_where_single_ones_lead_nowhere():
-    """Acrobot swings up by pushes that last, MountainCar by longer ones; CartPole falls soon enough."""
+def test_actions_are_repeated_if_single_actions_find_nothing():
+    """Acrobot needs sustained pushes and MountainCar longer ones; CartPole ends without them."""
     for name, expected in (("Acrobot-v1", 4), ("MountainCar-v0", 32), ("CartPole-v1", 1)):
         run, reason = fit_action_repeat(compose(["env=gym", f"env.id={name}"]))
         assert run.env.action_repeat == expected
@@ -138,15 +136,15 @@ def test_actions_are_repeated_where_single_ones_lead_nowhere():
 
 
 def test_repeat_search_is_announced_and_has_a_control_of_equal_length(caplog, monkeypatch):
-    """Simulators may be slow: silence would look like a run that hangs."""
+    """With a slow simulator, a silent search would look like a hung run."""
     caplog.set_level("INFO")
     played = []
 
     def play(env, discount, **options):
-        played = play_randomly(env, discount, **options)
+        result = play_randomly(env, discount, **options)
         if caplog.messages:
-            played.append((env.action_repeat, played.num_steps * env.action_repeat))
-        return played
+            played.append((env.action_repeat, result.num_steps * env.action_repeat))
+        return result
 
     monkeypatch.setattr("muzero.runtime.build.probe.play_randomly", play)
     composed = compose(["env=gym", "env.id=Scripted-v0", "replay.min_size=32"])
@@ -165,11 +163,11 @@ def test_repeat_search_is_announced_and_has_a_control_of_equal_length(caplog, mo
         (True, ["env.stochastic=false"], 0),
         (False, ["env.stochastic=true"], 32),
         (True, ["network.num_chance_codes=8"], 8),
-        (True, ["selfplay.reuse_subtree=true"], 0),  # which does not go with codes
+        (True, ["selfplay.reuse_subtree=true"], 0),  # incompatible with chance codes
         (True, ["env.reward_scale=1", "search.min_value_range=0.1"], 32),
     ],
 )
-def test_chance_is_learned_where_the_same_move_ends_differently(is_slippery, settings, number):
+def test_chance_codes_are_enabled_for_stochastic_transitions(is_slippery, settings, number):
     config = compose(["env=gym", "env.id=FrozenLake-v1", *settings])
     config.env.kwargs = {"is_slippery": is_slippery}
     run, reason = fit_scales(fit_discount(config, 100))
@@ -179,12 +177,12 @@ def test_chance_is_learned_where_the_same_move_ends_differently(is_slippery, set
     obstacle = "not learned, since network.num_chance_codes is 32, and selfplay.reuse"
     assert (obstacle in reason) == ("selfplay.reuse_subtree=true" in settings)
     assert problems(run) == []
-    # Means over what chance does are learned as they are.
+    # Expectations over chance outcomes are learned without the transform.
     assert run.network.support_transform is not True or number == 0
 
 
 class Lamp(gymnasium.Env):
-    """Press the button of the lamp that is lit; one move a game."""
+    """One-step episodes: press the button of the lamp that is lit."""
 
     observation_space, action_space = spaces.Discrete(4), spaces.Discrete(4)
 
@@ -197,7 +195,7 @@ class Lamp(gymnasium.Env):
         return self.lit, float(action == self.lit), True, False, {}
 
 
-def test_the_beginning_of_the_next_game_is_no_chance():
+def test_random_start_state_is_not_counted_as_chance():
     gymnasium.register("Lamp-v0", Lamp)
     run, _ = fit_scales(compose(["env=gym", "env.id=Lamp-v0", "targets.discount=0.9"]))
     assert run.env.stochastic is False

@@ -1,4 +1,4 @@
-"""Self-play: what it records is what was played, searched and seen."""
+"""Self-play records the moves, search results and observations of its games."""
 
 import numpy as np
 import pytest
@@ -57,7 +57,7 @@ def test_random_openings_are_played_without_search_and_not_trained_on():
     assert sum(map(len, segments)) <= selfplay.totals.env_steps
 
 
-def test_a_cut_episode_is_bootstrapped_with_the_value_of_the_state_behind_the_cut():
+def test_truncated_episode_bootstraps_from_its_final_state():
     _, selfplay, segments = play(("experiment=cartpole", "env.max_episode_steps=5"), 24)
     cut = [segment for segment in segments if not segment.has_action[-1]]
     assert cut
@@ -68,7 +68,7 @@ def test_a_cut_episode_is_bootstrapped_with_the_value_of_the_state_behind_the_cu
         np.testing.assert_allclose(segment.root_value[5], value[0], atol=1e-6)
 
 
-def test_rows_play_different_games_and_another_seed_plays_others():
+def test_games_differ_within_a_batch_and_between_seeds():
     _, _, segments = play(("experiment=tictactoe",), 30)
     assert len({tuple(segment.action.tolist()) for segment in segments}) > len(segments) // 2
     _, _, others = play(("experiment=tictactoe", "seed=5"), 30)
@@ -98,7 +98,7 @@ def test_temperature_follows_the_learner_step(step, greedy):
     assert all(chosen_is_best) == greedy
 
 
-def test_the_temperature_drops_after_so_many_moves():
+def test_temperature_drops_at_the_configured_move():
     _, _, segments = play(
         (
             "experiment=tictactoe",

@@ -1,4 +1,4 @@
-"""Noise and scores of self-play (peers, rows 28 and 46), and the quiet of evaluation (row 27)."""
+"""Exploration noise and scores in self-play, and the absence of that noise in evaluation."""
 
 from itertools import pairwise
 
@@ -15,7 +15,7 @@ SMALL = ("experiment=tictactoe", "debug=smoke", "selfplay.num_games=5", "search.
 
 
 @pytest.mark.parametrize("kind", ["puct", "gumbel"])
-def test_noise_is_drawn_once_per_move_over_legal_actions_and_used(kind, monkeypatch):
+def test_noise_is_sampled_once_per_move_over_legal_actions(kind, monkeypatch):
     selfplay = Builder.of(compose([*SMALL, f"search={kind}"])).selfplay()
     draw, begin = searching.draw_noise, selfplay.search.begin
     drawn, begun = [], []
@@ -45,7 +45,7 @@ def test_noise_is_drawn_once_per_move_over_legal_actions_and_used(kind, monkeypa
     ("kind", "loudness"), [("puct", "root_exploration_fraction"), ("gumbel", "gumbel_scale")]
 )
 def test_agents_do_not_depend_on_the_settings_of_noise(kind, loudness):
-    """Row 27, with the agent as the builder makes it."""
+    """Uses the agent as the builder creates it."""
     builders = [
         Builder.of(compose([*SMALL, f"search={kind}", f"search.{loudness}={value}"]))
         for value in (0, 1)
@@ -61,7 +61,7 @@ def test_agents_do_not_depend_on_the_settings_of_noise(kind, loudness):
 
 
 def test_reported_scores_are_those_of_the_environment(tmp_path):
-    """Row 46: rewards are scaled for training and nowhere else, in self-play's metric and in the evaluation's."""
+    """Rewards are scaled for training only, not in the self-play or evaluation scores."""
     rows = []
     for scale in (1.0, 0.01):
         run_dir = tmp_path / str(scale)

@@ -1,4 +1,4 @@
-"""The league: match chances in closed form, who meets whom, when copies are kept, and a game in which self-play runs in circles."""
+"""League matchmaking, snapshot timing, and exploitability in a cyclic game."""
 
 import json
 from collections import Counter
@@ -32,14 +32,14 @@ def opponents(league: League, count: int = 2000) -> dict[str, float]:
     return {opponent: times / count for opponent, times in met.items()}
 
 
-def test_match_chances_are_those_of_prioritised_fictitious_self_play():
+def test_match_chances_follow_pfsp():
     rates = np.array([1.0, 0.5, 0.0])
     np.testing.assert_allclose(match_chances(rates, "hard"), [0.0, 0.2, 0.8])
     np.testing.assert_allclose(match_chances(rates, "even"), [0.0, 1.0, 0.0])
     np.testing.assert_allclose(match_chances(np.ones(4), "hard"), np.full(4, 0.25))
 
 
-def test_a_payoff_forgets_earlier_games():
+def test_payoff_decays_earlier_games():
     payoff = Payoff(decay=0.5, min_games=1)
     for score in (1.0, 1.0, 0.0):
         payoff.record("b", score)
@@ -50,10 +50,10 @@ def test_a_payoff_forgets_earlier_games():
         payoff.record("b", 2.0)
 
 
-def test_a_payoff_adds_what_others_have_counted_and_hands_it_on_to_copies():
+def test_payoff_includes_reported_games_and_snapshots_inherit_it():
     payoff = Payoff(decay=1.0, min_games=4)
     payoff.record("b", 1.0)
-    assert payoff.rate("b") == 0.5  # one game says nothing yet
+    assert payoff.rate("b") == 0.5  # too few games for an estimate
     payoff.set_reported([{"b": (2.0, 0.0)}, {"b": (1.0, 0.0)}])
     payoff.inherit("b@10", "b")
     assert payoff.rate("b") == payoff.rate("b@10") == 0.25
@@ -61,13 +61,14 @@ def test_a_payoff_adds_what_others_have_counted_and_hands_it_on_to_copies():
     assert (payoff.rate("b"), payoff.rate("b@10")) == (0.5, 0.25)
 
 
-def test_a_main_player_meets_itself_and_the_past_by_how_hard_it_is():
+def test_main_player_mixes_self_play_with_snapshots_by_difficulty():
     assert opponents(make()) == {"main": 1.0}
     easy = Player("main@20", "main", "main")
     league = make("main", PAST, easy)
     play(league, easy, 1.0)
     play(league, PAST, 0.5)
-    # Half of the matches by difficulty, and what is left for verification goes to the one that is not beaten any more.
+    # Half of the matches are chosen by difficulty, and the verification matches go to the snapshot
+    # that is no longer beaten.
     expected = {"main@10": pytest.approx(0.65, abs=0.05), "main": pytest.approx(0.35, abs=0.05)}
     assert opponents(league) == expected
 
@@ -92,14 +93,14 @@ def test_league_exploiter_weights_opponents_by_the_capped_loss_rate(matchmaking,
     assert opponents(league)[PAST.name] == pytest.approx(expected, abs=0.04)
 
 
-def test_a_main_player_meets_an_exploiter_that_beats_it():
+def test_main_player_is_matched_with_an_exploiter_that_beats_it():
     league = make("main", HUNTED, PAST)
     play(league, PAST, 1.0)
     play(league, HUNTED, 0.0)
     assert opponents(league)["hunter@10"] == pytest.approx(0.65, abs=0.05)
 
 
-def test_exploiters_look_for_their_own_prey():
+def test_exploiters_are_matched_with_their_targets():
     assert opponents(make("main_exploiter")) == {"me": 1.0}  # there is no main player yet
     assert opponents(make("main_exploiter", MAIN)) == {"main": 1.0}
     assert opponents(make("league_exploiter", MAIN)) == {"main": 1.0}
@@ -107,10 +108,10 @@ def test_exploiters_look_for_their_own_prey():
     hunter = make("main_exploiter", MAIN, PAST)
     play(hunter, MAIN, 0.0)
     play(hunter, PAST, 0.5)
-    assert opponents(hunter) == {"main@10": 1.0}  # the main player of today is too strong yet
+    assert opponents(hunter) == {"main@10": 1.0}  # the current main player is too strong
 
 
-def test_copies_are_kept_when_they_are_due():
+def test_snapshots_are_saved_when_due():
     league = make("main", min_copy_steps=10, max_copy_steps=20)
     assert [league.is_copy_due(steps) for steps in (9, 19, 20)] == [False, False, True]
     league.meet([PAST])
@@ -120,11 +121,11 @@ def test_copies_are_kept_when_they_are_due():
     assert league.is_copy_due(10) and not league.is_copy_due(9)
     hunter = make("main_exploiter", MAIN, PAST, min_copy_steps=10, max_copy_steps=20)
     assert not hunter.is_copy_due(10)
-    play(hunter, MAIN, 1.0)  # nobody asks whether it beats the past
+    play(hunter, MAIN, 1.0)  # its results against snapshots do not matter
     assert hunter.is_copy_due(10)
 
 
-def test_a_league_goes_on_from_its_state_and_forgets_who_has_gone():
+def test_league_restores_its_state_and_drops_departed_players():
     league, other = make("main", PAST, HUNTED), make(seed=1)
     play(league, PAST, 0.4)
     other.restore(json.loads(json.dumps(league.state())))
@@ -144,9 +145,9 @@ BEATS = np.array([[0.0, -1.0, 1.0], [1.0, 0.0, -1.0], [-1.0, 1.0, 0.0]])  # rock
 
 
 def exploitability(in_league: bool, seed: int) -> float:
-    """What the best reply wins against a player, mean over the last 100 of its 300 steps.
+    """Returns the best-response payoff against a player, averaged over the last 100 of 300 steps.
 
-    The player estimates what each action brings against those it meets, in 8 matches a step, and plays the better ones more often.
+    At each step, the player estimates action values from 8 matches and shifts towards the best.
     """
     rng = np.random.default_rng(seed)
     league = League(MAIN, LeagueConfig(matchmaking="alphastar"), rng)
@@ -171,8 +172,8 @@ def exploitability(in_league: bool, seed: int) -> float:
     return float(np.mean(won[-100:]))
 
 
-def test_a_league_is_hard_to_exploit_where_self_play_runs_in_circles():
-    """Measured: 0.44 alone, 0.08 to 0.09 in the league; 0 is the equilibrium, 1 a single action."""
+def test_league_is_less_exploitable_than_self_play_in_a_cyclic_game():
+    """Measured: 0.44 in self-play, 0.08 to 0.09 in the league (equilibrium 0, pure strategy 1)."""
     for seed in range(3):
         assert exploitability(in_league=False, seed=seed) > 0.4
         assert exploitability(in_league=True, seed=seed) < 0.2

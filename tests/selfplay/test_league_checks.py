@@ -1,4 +1,4 @@
-"""Settings that no league can be played with are refused, each with its way out."""
+"""Invalid league settings are rejected with advice."""
 
 import pytest
 
@@ -24,10 +24,10 @@ def test_invalid_league_settings_are_rejected(settings, message):
     with pytest.raises(ValueError, match=message):
         compose([*BOARD, *settings])
     if not settings[0].startswith("league.role"):
-        compose([*BOARD, *settings, "league=off"])  # of a league that is off nothing is asked
+        compose([*BOARD, *settings, "league=off"])  # not checked if the league is off
 
 
-def test_one_player_has_no_league():
+def test_league_needs_two_players():
     config = compose(["experiment=cartpole", "league=past"])
     with pytest.raises(ValueError, match=r"one player, .* set league\.folder to null"):
         check(config, num_players=1)

@@ -1,4 +1,4 @@
-"""Where strategies beat each other in circles, a player that meets its past is harder to exploit than one that does not."""
+"""In a cyclic game, training against snapshots gives a less exploitable player than self-play."""
 
 from pathlib import Path
 
@@ -11,7 +11,7 @@ from muzero.runtime.build.components import Builder
 from muzero.runtime.local import LocalRuntime
 from tests.selfplay.hands import exploitability
 
-# Searches that look one move ahead cannot answer to a hand that the rules hide.
+# A one-move search cannot exploit the hidden first move.
 HANDS = (
     "env=gym",
     "env.id=tests.selfplay.hands:Hands-v0",
@@ -55,7 +55,7 @@ LEAGUE = (
 
 
 def worst_result(run_dir: Path, *settings: str) -> float:
-    """What the best reply wins from a player on average over the last thousand of its learner steps."""
+    """Returns the mean best-response payoff against a player over its last 1,000 learner steps."""
     config = compose([*HANDS, *settings], run_dir=str(run_dir))
     run_dir.mkdir()
     LocalRuntime(config, run_dir).train()
@@ -72,6 +72,6 @@ def worst_result(run_dir: Path, *settings: str) -> float:
 
 
 @pytest.mark.slow
-def test_a_league_is_hard_to_exploit_where_self_play_runs_in_circles(tmp_path: Path) -> None:
+def test_league_is_less_exploitable_than_self_play_in_a_cyclic_game(tmp_path: Path) -> None:
     alone, in_league = worst_result(tmp_path / "alone"), worst_result(tmp_path / "league", *LEAGUE)
     assert in_league < 0.75 * alone, (alone, in_league)

@@ -1,4 +1,4 @@
-"""Self-play in a league: who moves with which weights, what is recorded of it, and what the players' folder does to a run."""
+"""League self-play: whose weights move, what is recorded, and the shared directory."""
 
 import json
 import shutil
@@ -22,7 +22,7 @@ from tests.selfplay.playing import noisy_weights
 SMALL = (
     "experiment=tictactoe",
     "debug=smoke",
-    "network.norm=none",  # weights with noise on them are to tell positions apart
+    "network.norm=none",  # so that noisy weights distinguish positions
     "selfplay.num_games=8",
     "selfplay.opening_fraction=0",
     "runtime.overlap=false",
@@ -35,14 +35,14 @@ OTHERS_ONLY = ("league.self_play_fraction=0", "league.verification_fraction=0")
 
 
 def make(run_dir: Path, *settings: str) -> SelfPlay:
-    """Self-play of a player of the league beside `run_dir`, before its first move."""
+    """Returns new self-play for a player whose league directory is next to `run_dir`."""
     run_dir.mkdir(exist_ok=True)
     folder = f"league.folder={run_dir.parent / 'league'}"
     return Builder.of(compose([*SMALL, folder, *settings], run_dir=str(run_dir))).selfplay()
 
 
 def load(selfplay: SelfPlay, version: int, favourite: int | None = None) -> None:
-    """Give a player weights of its own; with a `favourite` they play this action wherever it is legal."""
+    """Loads distinct weights, which play the action `favourite` whenever it is legal."""
     weights = noisy_weights(Builder.of(compose(SMALL)), version)
     if favourite is not None:
         weights["prediction_output.bias"][favourite] = 1e3  # the first nine numbers are the policy
@@ -56,7 +56,7 @@ def test_each_side_moves_with_its_own_weights_and_only_the_learner_has_targets(t
     selfplay = make(tmp_path / "run", *OTHERS_ONLY, "selfplay.num_simulations=1")
     load(selfplay, 2, favourite=0)
     segments = [segment for _ in range(60) for segment in selfplay.play(2)]
-    # The first games of all were begun before anybody had looked into the folder.
+    # The first games started before the league directory was read.
     games = segments[8:]
     assert len(games) > 20
     seats = set()
@@ -69,7 +69,7 @@ def test_each_side_moves_with_its_own_weights_and_only_the_learner_has_targets(t
         first = [game.action[game.to_play == seat][0] for seat in (own, 1 - own)]
         assert first == [0, 8]
     assert seats == {0, 1}
-    # Where the opponent moves, the value is what the learner's own network says.
+    # At the opponent's moves, the value is the learner's own estimate.
     game = games[0]
     value, frame = (column[~game.has_policy] for column in (game.root_value, game.frame))
     np.testing.assert_allclose(value, selfplay.model.values(frame), atol=1e-5)
@@ -79,7 +79,7 @@ def test_each_side_moves_with_its_own_weights_and_only_the_learner_has_targets(t
     )
 
 
-def test_results_are_those_of_the_learner_in_either_seat(tmp_path):
+def test_results_are_recorded_for_the_learner_on_either_side(tmp_path):
     past = make(tmp_path / "past", "league.player=past")
     load(past, 4)
     past.play(4)
@@ -102,7 +102,7 @@ def test_results_are_those_of_the_learner_in_either_seat(tmp_path):
 
 
 def table(folder: Path) -> list[list[str]]:
-    """The table of the league, as a run's page shows it."""
+    """Returns the league table from the run's report."""
     run = folder / "shown"
     run.mkdir()
     (run / "config.yaml").write_text(
@@ -112,7 +112,7 @@ def table(folder: Path) -> list[list[str]]:
     return league_of(run)
 
 
-def test_an_exploiter_that_goes_on_behind_its_last_step_keeps_no_copy_at_every_exchange(tmp_path):
+def test_exploiter_past_its_last_step_does_not_save_at_every_exchange(tmp_path):
     rare = ("league.min_copy_steps=100", "league.max_copy_steps=100")
     exploiter = make(tmp_path / "run", "league.role=main_exploiter", "learner.num_steps=6", *rare)
     for version in range(2, 16, 2):
@@ -122,12 +122,12 @@ def test_an_exploiter_that_goes_on_behind_its_last_step_keeps_no_copy_at_every_e
     assert {copy.stem for copy in copies} == {"4", "6"}
 
 
-def test_an_exploiter_meets_the_main_player_of_the_day(tmp_path):
+def test_exploiter_plays_the_current_main_player(tmp_path):
     exploiter = make(tmp_path / "exploiter", "league.role=main_exploiter")
     load(exploiter, 2)
     for _ in range(20):
         exploiter.play(2)
-    assert exploiter.report()["league/games_share"] == 0  # nobody is there yet
+    assert exploiter.report()["league/games_share"] == 0  # no opponent exists yet
     main = make(tmp_path / "main")
     load(main, 2)
     main.play(2)
@@ -135,7 +135,7 @@ def test_an_exploiter_meets_the_main_player_of_the_day(tmp_path):
     for _ in range(60):
         exploiter.play(4)
     assert exploiter.report()["league/games_share"] > 0.5
-    for version in (6, 18):  # of 20: what it has come to is kept
+    for version in (6, 18):  # of 20 steps, so the final snapshot is saved
         load(exploiter, version)
         exploiter.play(version)
     own = tmp_path / "league" / "main_exploiter_0"
@@ -145,7 +145,7 @@ def test_an_exploiter_meets_the_main_player_of_the_day(tmp_path):
     ]
 
 
-def test_a_damaged_or_missing_player_costs_nothing_but_itself(tmp_path, caplog):
+def test_damaged_or_missing_player_does_not_affect_the_others(tmp_path, caplog):
     for name in ("a", "b"):
         past = make(tmp_path / name, f"league.player={name}")
         load(past, 4)
@@ -169,7 +169,7 @@ def test_a_damaged_or_missing_player_costs_nothing_but_itself(tmp_path, caplog):
         selfplay.play(4)
 
 
-def test_a_name_and_a_game_are_one_runs_and_one_leagues(tmp_path):
+def test_duplicate_name_and_different_game_are_rejected(tmp_path):
     make(tmp_path / "run")
     make(tmp_path / "run")  # the same run again, as when it is resumed
     with pytest.raises(ValueError, match=r"has a player main_0 already, that of .*/run: continue"):
@@ -180,7 +180,7 @@ def test_a_name_and_a_game_are_one_runs_and_one_leagues(tmp_path):
     make(tmp_path / "moved")
 
 
-def test_players_of_before_a_setting_had_it_as_by_default(tmp_path):
+def test_setting_missing_from_an_older_player_uses_its_default(tmp_path):
     make(tmp_path / "run")
     [path] = tmp_path.rglob("player.json")
     card = json.loads(path.read_text())
@@ -194,11 +194,11 @@ def test_players_of_before_a_setting_had_it_as_by_default(tmp_path):
 LEAGUE = (*SMALL, "league=past", "evaluation.games=0")
 
 
-def test_a_resumed_run_equals_one_that_was_not_stopped(tmp_path):
+def test_resumed_run_equals_an_uninterrupted_one(tmp_path):
     whole = train(LEAGUE, tmp_path / "whole", 24)
     part = train(LEAGUE, tmp_path / "part", 11)
     ours, theirs = (tmp_path / name / "league" / "main_0" for name in ("part", "whole"))
-    # Killed after its last save, it had gone on: there are copies that it has yet to make.
+    # Simulate a run killed after its last checkpoint, with snapshots newer than that checkpoint.
     copies = sorted(
         int(path.stem) for path in theirs.glob("*.safetensors") if path.stem.isdecimal()
     )

@@ -1,4 +1,4 @@
-"""From a config to the objects of a run: the one place that knows all sections."""
+"""Builds the components of a run from its config. Only this module reads all sections."""
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
@@ -43,7 +43,7 @@ from reanalyze import Refresher
 
 @dataclass(frozen=True, slots=True)
 class Builder:
-    """Makes the roles of one run.
+    """Creates the components of one run.
 
     Example:
         >>> builder = Builder.of(config)
@@ -57,29 +57,30 @@ class Builder:
 
     @classmethod
     def of(cls, config: Config) -> "Builder":
-        """A builder for `config`; looks at the environment once.
+        """Returns a builder for `config`, after inspecting the environment once.
 
-        Raises ValueError if the environment cannot be had, or not with the config's network or search.
+        Raises:
+            ValueError: The environment cannot be created, or does not fit the network or search.
         """
         spec = with_samples(make_spec(config.env), config.search)
         config = fit_discount(config, spec.max_episode_steps)
         if config.search.dynamics == "rules":
-            make_rules(config.env)  # tells at once why not
+            make_rules(config.env)  # fails early if the game is unsupported
         device = config.runtime.device
         if getattr(config.runtime, "address", None) and not torch.cuda.is_available():
             device = "cpu"  # of this node; `Placement` finds the learner one with a GPU
         return cls(config, spec, network_spec(config, spec), choose_device(device))
 
     def network(self) -> MuZeroNetwork:
-        """The untrained network of this run's seed."""
+        """Returns the untrained network for this run's seed."""
         seed = role_number(self.config, Role.NETWORK)
         return make_network(self.config.network, self.network_spec, seed)
 
     def learner(self) -> Learner:
-        """The learner with an untrained network."""
+        """Returns the learner, with an untrained network."""
         config, bfloat16 = self.config.learner, self.config.learner.bfloat16
         if bfloat16 is None:
-            # Fully connected networks have a backward pass of their own on the CPU, which is faster in float32.
+            # On the CPU, MLPs use a fused backward pass that is faster in float32.
             pays = self.device.type != "cpu" or self.config.network.kind == "resnet"
             bfloat16 = pays and choose_bfloat16(None, self.device)
         replay, importance = self.config.replay, None
@@ -99,7 +100,7 @@ class Builder:
         )
 
     def replay(self) -> ReplayBuffer:
-        """An empty replay buffer."""
+        """Returns an empty replay buffer."""
         return make_replay(
             self.config,
             self.spec,
@@ -108,10 +109,10 @@ class Builder:
         )
 
     def augmenter(self, *branch: int) -> SymmetryAugmenter | None:
-        """What turns samples by symmetries of the board; None if it is off or the environment declares none.
+        """Returns the symmetry augmenter; None if it is off or the game has no symmetries.
 
         Args:
-            branch: Of the role's seed; none is the run's own.
+            branch: Branch of the role's seed; by default the run's own.
         """
         if not self.config.replay.use_symmetries or self.spec.symmetries is None:
             return None
@@ -125,12 +126,12 @@ class Builder:
         model: SearchModel | None = None,
         seed: np.random.SeedSequence | None = None,
     ) -> SelfPlay:
-        """Self-play with the untrained network.
+        """Returns self-play with the untrained network.
 
         Args:
-            num_games: None takes the config's.
-            model: Is searched with in its place, and has room for the games.
-            seed: None takes the run's.
+            num_games: None uses `selfplay.num_games`.
+            model: A model to search with instead; it must support `num_games` games.
+            seed: None uses the run's seed.
         """
         config = self.config
         settings = self._search_settings(
@@ -159,7 +160,7 @@ class Builder:
         )
 
     def _plain_searcher(self, num_games: int, settings: SearchSettings) -> MoveSearcher:
-        """What searches the moves of another player of a league."""
+        """Returns a searcher for the moves of a league opponent."""
         return MoveSearcher(
             self.model(num_games, settings.num_simulations),
             self.search(num_games, settings, trains=True),
@@ -172,7 +173,7 @@ class Builder:
     def searcher(
         self, num_games: int, settings: SearchSettings
     ) -> tuple[SearchModel | ModelPair, Search | SearchPair]:
-        """Model and search of self-play: pairs of them if it is pipelined."""
+        """Returns the model and search for self-play, or pairs of them if it is pipelined."""
         if not self.config.search.pipelined:
             return (
                 self.model(num_games, settings.num_simulations),
@@ -192,10 +193,10 @@ class Builder:
         return ModelPair(*halves), search
 
     def refresher(self, model: SearchModel | None = None) -> Refresher | None:
-        """Reanalyze's searches, with the untrained network; None if reanalyze is off.
+        """Returns the reanalyze searcher with the untrained network; None if reanalyze is off.
 
         Args:
-            model: Is searched with in its place, and has room for a batch.
+            model: A model to search with instead; it must support `reanalyze.batch_size` roots.
         """
         config = self.config.reanalyze
         if config.fresh_fraction <= 0.0:
@@ -204,8 +205,9 @@ class Builder:
         model = model or self.model(config.batch_size, settings.num_simulations)
         if isinstance(model, RulesModel):
             raise ValueError(
-                f"reanalyze.fresh_fraction={config.fresh_fraction:g} cannot be had with search.dynamics=rules: replay holds "
-                "observations, no states"
+                f"reanalyze.fresh_fraction={config.fresh_fraction:g} is not supported with "
+                "search.dynamics=rules: replay holds observations, not simulator states. Set "
+                "reanalyze=off or search.dynamics=learned"
             )
         return Refresher(
             model,
@@ -217,10 +219,11 @@ class Builder:
         )
 
     def agent(self, batch_size: int, num_simulations: int | None = None) -> Agent:
-        """An agent for evaluation and play, with the untrained network; its model takes weights by `load`.
+        """Returns an agent for evaluation and play. Load its weights with `agent.model.load`.
 
         Args:
-            num_simulations: None takes `evaluation.num_simulations`, or else the search's; 0 plays by the network alone.
+            num_simulations: None uses `evaluation.num_simulations`, or else the search's. 0 plays
+                the network's policy without a search.
         """
         if num_simulations is None:
             num_simulations = self.config.evaluation.num_simulations
@@ -241,7 +244,7 @@ class Builder:
         )
 
     def model(self, batch_size: int, num_simulations: int) -> SearchModel:
-        """The network as the search sees it, with room for `batch_size` trees."""
+        """Returns the search's model for `batch_size` trees."""
         plays_rules = self.config.search.dynamics == "rules" and num_simulations > 0
         network = self.network_model(batch_size, 1 if plays_rules else num_simulations + 1)
         if not plays_rules:
@@ -250,7 +253,7 @@ class Builder:
         return NetworkRulesModel(rules, network, num_nodes=num_simulations + 1)
 
     def network_model(self, batch_size: int, num_nodes: int) -> LocalModel:
-        """The network with its own dynamics."""
+        """Returns a model that uses the learned dynamics."""
         search, network = self.config.search, self.network()
         options: dict[str, Any] = {
             "batch_size": batch_size,
@@ -267,14 +270,14 @@ class Builder:
         return LocalModel(network, **options)
 
     def _search_settings(self, num_simulations: int | None, **options: Any) -> SearchSettings:
-        """`search_settings` of this run's search and network."""
+        """Returns the `search_settings` for this run's search and network."""
         codes = self.config.network.num_chance_codes
         return search_settings(
             self.config.search, num_simulations, num_chance_codes=codes, **options
         )
 
     def search(self, batch_size: int, settings: SearchSettings, *, trains: bool = False) -> Search:
-        """A search with room for `batch_size` trees; see `num_samples` for what `trains` changes."""
+        """Returns a search for `batch_size` trees. `trains` is passed to `num_samples`."""
         return Search(
             settings,
             batch_size=batch_size,
@@ -285,5 +288,5 @@ class Builder:
     def slots(
         self, batch_size: int, settings: SearchSettings, *, trains: bool = False
     ) -> Callable[[Model], Slots]:
-        """What the slots of such a `search` stand for, given its model."""
+        """Returns a function that builds the candidate-to-action mapping for a model."""
         return slots_maker(self.spec, self.config.search, settings, batch_size, trains=trains)

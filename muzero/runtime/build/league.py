@@ -1,4 +1,4 @@
-"""How a run's self-play joins a league."""
+"""Connects a run's self-play to a league."""
 
 import json
 from collections.abc import Callable
@@ -18,7 +18,7 @@ from muzero.selfplay.opponents import NoOpponents, Opponents
 from muzero.selfplay.searching import MoveSearcher
 
 _BRANCH = 2
-"""Of self-play's seed, which needs two itself."""
+"""The league's branch of the self-play seed; self-play itself uses 0 and 1."""
 
 
 def join_league(
@@ -27,16 +27,17 @@ def join_league(
     make_searcher: Callable[[], MoveSearcher],
     seed: np.random.SeedSequence,
 ) -> NoOpponents:
-    """Who else plays in `num_games` games of self-play that has this seed.
+    """Returns the opponents for `num_games` self-play games with this seed.
 
-    Raises ValueError if the run cannot be a player of `league.folder`.
+    Raises:
+        ValueError: The run cannot join `league.folder`.
     """
     league, run = config.league, Path(config.run_dir).resolve()
     folder = league_folder(league, run)
     if folder is None:
         return NoOpponents()
     name = league.player or f"{league.role}_{config.seed}"
-    # The branch of the run's seed tells apart the processes that play for one learner.
+    # The seed's branch identifies this process among those that play for one learner.
     worker, _, group = seed.spawn_key[1:] or (0, 0, 0)
     defaults = replace(config, **{part: type(getattr(config, part))() for part in FIXED_SECTIONS})
     own_seed = np.random.SeedSequence(seed.entropy, spawn_key=(*seed.spawn_key, _BRANCH))
@@ -53,7 +54,7 @@ def join_league(
 
 
 def _game(config: Config) -> dict[str, Any]:
-    """What the players of a league have in common."""
+    """Returns the settings that all players of a league must share."""
     sections = {name: asdict(getattr(config, name)) for name in FIXED_SECTIONS}
     for setting in NEVER_FIXED:
         section, _, name = setting.partition(".")
