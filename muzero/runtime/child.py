@@ -190,11 +190,6 @@ class Failure(NamedTuple):
     text: str
     traceback: str
 
-    @property
-    def is_the_users(self) -> bool:
-        """Former name of `is_user_error`."""
-        return self.is_user_error
-
     @classmethod
     def of(cls, error: Exception) -> Self:
         """Captures the error that is being handled."""

@@ -16,7 +16,7 @@ from muzero.config.overrides import with_recipe
 from muzero.config.schema import Config
 from muzero.config.store import folder_name, load_config, parse_override, save_config
 from muzero.config.validate import check
-from muzero.envs.own_objects import is_anonymous, name_of
+from muzero.envs.named_objects import is_anonymous, name_of
 from muzero.host import user_code
 from muzero.host.literal import quote_folder
 from muzero.host.log_file import LogFile
