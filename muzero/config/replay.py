@@ -115,3 +115,8 @@ class ReanalyzeConfig:
     def searches_samples(self) -> bool:
         """Whether sampled batches are searched, using the learner's target network."""
         return self.fresh_fraction > 0.0 and self.positions == "sampled"
+
+    @property
+    def searches_stalest(self) -> bool:
+        """Whether the positions with the oldest targets are searched, using the acting weights."""
+        return self.fresh_fraction > 0.0 and self.positions == "stalest"

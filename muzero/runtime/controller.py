@@ -116,7 +116,7 @@ class Controller:
     def _move_share(self, seen: Perceived, need: Need, pressure: float) -> str:
         """Move the share of self-play, by one step at most."""
         if not self._settings["reanalyzes"]:
-            return "reanalyze is off, so all leases are self-play"
+            return "self-play runs whenever the rate limiter allows it"
         if seen.num_workers < 1:
             return "no worker is alive, so the split stays"
         step = max(1.0 / seen.num_workers, STEP)
@@ -182,7 +182,8 @@ class Controller:
         fresh = seen.fresh_fraction >= (1.0 - WAIT_TOLERATED) * seen.fresh_fraction_target
         stale = seen.fresh_fraction < (1.0 - HYSTERESIS) * seen.fresh_fraction_target
         stale &= seen.idle_fraction <= HYSTERESIS  # more workers would idle as well
-        short = seen.wait_fractions.get("limiter", 0.0) > WAIT_TOLERATED
+        waits = seen.wait_fractions
+        short = waits.get("limiter", 0.0) + waits.get("reanalyze", 0.0) > WAIT_TOLERATED
         if self._memory_high:
             if seen.memory_fraction > MEMORY_HIGH:
                 self._wished = min(old, max(1, alive - max(1, int(STEP * alive))))
@@ -199,6 +200,8 @@ class Controller:
                 ]
         elif (short or stale) and need.selfplay is not None:
             wanted = need.selfplay + need.reanalyze
+            if (starved := waits.get("reanalyze", 0.0)) > WAIT_TOLERATED:
+                wanted = max(wanted, alive / max(1.0 - starved, STEP))
             most: float = self._settings["max_workers"]
             if not self._settings["autoscales"]:
                 most = min(most, max(alive, seen.num_cpus // self._settings["cpus_per_worker"]))

@@ -75,12 +75,11 @@ def test_the_longest_segment_has_room_in_every_part_of_the_replay() -> None:
     assert problems(config) == []
 
 
-def test_a_fleet_has_no_network_where_batches_are_made() -> None:
+def test_sampled_reanalyze_is_accepted_with_ray() -> None:
     config = make_config(reanalyze={"fresh_fraction": 1.0, "positions": "sampled"})
     assert problems(config) == []
     config.runtime = RayRuntimeConfig()
-    found = problems(config)
-    assert len(found) == 1 and "set it to stalest, or take runtime=local" in found[0]
+    assert problems(config) == []
 
 
 def test_a_share_of_fresh_targets_that_reanalyze_cannot_reach_is_told_with_what_it_gets() -> None:

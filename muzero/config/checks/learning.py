@@ -157,11 +157,6 @@ def _targets(config: Config, facts: Facts) -> Iterator[str]:
 def _reanalyze(config: Config) -> Iterator[str]:
     if not config.reanalyze.searches_samples:
         return
-    if config.runtime.kind != "local":
-        yield (
-            f"reanalyze.positions is 'sampled', but with runtime={config.runtime.kind} batches are made where no network is; set it to "
-            "stalest, or take runtime=local"
-        )
     if config.gatekeeping.interval > 0:
         yield (
             "reanalyze.positions is 'sampled', which searches with the learner's target network, but with gatekeeping.interval="

@@ -44,6 +44,7 @@ class WeightStoreActor(Actor):
         self._version: int | None = None
         self._reference: Any = None
         self._accepted: tuple[int, Any] | None = None
+        self._target: tuple[int, Any] | None = None
         self._servers: list[ServerAddress] = []
 
     def publish(self, version: int, weights: Arrays) -> bool:
@@ -53,6 +54,17 @@ class WeightStoreActor(Actor):
         # Put by this process: an object goes with the process that put it, and a learner may come and go.
         self._reference, self._version = ray.put(weights), version
         return True
+
+    def publish_target(self, version: int, weights: Arrays) -> None:
+        """Stores the target network's weights, unless the stored ones are at least as new."""
+        if self._target is None or version > self._target[0]:
+            self._target = version, ray.put(weights)
+
+    def pull_target(self, version: int | None) -> tuple[int, Any] | None:
+        """Returns the version and reference of the target network, if newer than `version`."""
+        if self._target is None or (version is not None and self._target[0] <= version):
+            return None
+        return self._target
 
     def accept(self, version: int, reference: list[Any]) -> None:
         """Hand out these weights from now on; the reference comes in a list, or Ray would pass what it stands for."""

@@ -19,6 +19,7 @@ from muzero.runtime.fleet.messages import (
 )
 from muzero.weights import Arrays
 from reanalyze import Refreshed
+from reanalyze.batch_queue import Assignment
 
 GONE = (
     exceptions.RayActorError,  # with ActorDiedError and ActorUnavailableError
@@ -70,7 +71,14 @@ class RayCalls:
 
     def pull_weights(self, store: Any, version: int | None) -> tuple[int, Arrays] | None:
         """See `WorkerCalls`."""
-        newest = ask(store.pull.remote(version), self._seconds, StoreLost, "the weight store")
+        return self._fetch(store.pull.remote(version))
+
+    def pull_target(self, store: Any, version: int | None) -> tuple[int, Arrays] | None:
+        """See `WorkerCalls`."""
+        return self._fetch(store.pull_target.remote(version))
+
+    def _fetch(self, pulled: Any) -> tuple[int, Arrays] | None:
+        newest = ask(pulled, self._seconds, StoreLost, "the weight store")
         if newest is None:
             return None
         found, reference = newest
@@ -89,6 +97,16 @@ class RayCalls:
     def give_back(self, shard: ShardAddress, ticket: int, refreshed: Refreshed) -> bool:
         """See `WorkerCalls`."""
         return self._ask_shard(shard, shard.handle.give_back.remote(ticket, refreshed))
+
+    def begin_batch(self, shard: ShardAddress, worker: int, version: int) -> Assignment | None:
+        """See `WorkerCalls`."""
+        return self._ask_shard(shard, shard.handle.begin_batch.remote(worker, version))
+
+    def finish_batch(
+        self, shard: ShardAddress, worker: int, ticket: int, result: Refreshed | None
+    ) -> bool:
+        """See `WorkerCalls`."""
+        return self._ask_shard(shard, shard.handle.finish_batch.remote(worker, ticket, result))
 
     def sample(
         self, shard: ShardAddress, batch_size: int, count: int, newest_version: int
@@ -120,7 +138,14 @@ class LearnerRayCalls(RayCalls):
 
     def publish(self, version: int, weights: Arrays) -> None:
         """See `LearnerCalls`: without a store, whoever is there next will be told the next weights."""
-        if self.store is None:
-            return
-        with suppress(StoreLost):
-            ask(self.store.publish.remote(version, weights), self._seconds, StoreLost, "the store")
+        self._send("publish", version, weights)
+
+    def publish_target(self, version: int, weights: Arrays) -> None:
+        """Sends the target network to the store. A restarted store gets it again."""
+        self._send("publish_target", version, weights)
+
+    def _send(self, method: str, version: int, weights: Arrays) -> None:
+        if (store := self.store) is not None:
+            with suppress(StoreLost):
+                sent = getattr(store, method).remote(version, weights)
+                ask(sent, self._seconds, StoreLost, "the weight store")

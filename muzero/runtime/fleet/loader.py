@@ -1,5 +1,6 @@
 """Batches made ready ahead of the learner, and what it waits for where one is late."""
 
+import math
 import threading
 import time
 from collections import deque
@@ -11,10 +12,11 @@ import numpy as np
 from muzero.replay.batch import Batch
 from muzero.runtime.fleet.messages import Samples, ShardAddress, ShardLost
 
-LIMITER, ASSEMBLY, TRANSFER = "limiter", "assembly", "transfer"
-CAUSES = (LIMITER, ASSEMBLY, TRANSFER)
+LIMITER, ASSEMBLY, TRANSFER, REANALYZE = "limiter", "assembly", "transfer", "reanalyze"
+CAUSES = (LIMITER, ASSEMBLY, TRANSFER, REANALYZE)
 MOST_THREADS = 8
 _PAUSE_SECONDS = 0.25  # behind an empty answer of a shard, which then has nothing to give
+_QUEUE_PAUSES = (0.002, 0.005, 0.01, 0.02)  # between polls of an empty batch queue
 _MOST_REQUESTS = 64  # per shard, until one is asked again for what it has
 
 
@@ -67,7 +69,7 @@ class WaitAccount:
         if self._since is None:
             return
         now = self._clock()
-        cause = next((c for c in (TRANSFER, ASSEMBLY) if self._active[c]), LIMITER)
+        cause = next((c for c in (TRANSFER, ASSEMBLY, REANALYZE) if self._active[c]), LIMITER)
         self._seconds[cause] += now - self._since
         self._since = now
 
@@ -99,6 +101,7 @@ class Loader:
         depth: Batches held ready.
         threads: Requests at once.
         seed: Of the choice among shards.
+        max_weights_age: Batches that were searched with older weights are discarded.
     """
 
     def __init__(
@@ -111,13 +114,17 @@ class Loader:
         depth: int,
         threads: int,
         seed: np.random.SeedSequence,
+        max_weights_age: float = math.inf,
     ) -> None:
+        self._max_weights_age = max_weights_age
+        self.num_discarded = 0
+        """Batches that became too stale while they waited here."""
         self._calls, self._prepare, self._waits = calls, prepare, waits
         self._batch_size, self._rng = batch_size, np.random.default_rng(seed)
         self._lock = threading.Lock()
         # Two conditions, and no more threads than are asked for: whoever is woken in vain takes the interpreter from the learner.
         self._filled, self._room = (threading.Condition(self._lock) for _ in range(2))
-        self._ready: deque[Ready] = deque()
+        self._ready: deque[tuple[Ready, float]] = deque()  # with the last version that may use it
         self._shards: list[ShardAddress] = []
         self._mass: dict[int, float] = {}  # as each shard has told last
         self._asked: dict[int, int] = {}  # number of the last request to each shard
@@ -169,10 +176,10 @@ class Loader:
     def next(self, interrupted: Callable[[], bool]) -> Ready | None:
         """The oldest ready batch; waits for one, and gives None as soon as `interrupted` after a `wake`."""
         with self._lock:
-            if not self._ready and self._error is None:
+            if not self._has_usable_batch() and self._error is None:
                 self._waits.begin()
                 try:
-                    while not self._ready and self._error is None:
+                    while not self._has_usable_batch() and self._error is None:
                         if interrupted():
                             return None
                         self._filled.wait(1.0)
@@ -180,9 +187,19 @@ class Loader:
                     self._waits.end()
             if self._error is not None:
                 raise self._error
-            ready = self._ready.popleft()
+            ready, _ = self._ready.popleft()
             self._room.notify_all()
             return ready
+
+    def _has_usable_batch(self) -> bool:
+        """Discards stale batches at the front of the queue and returns their allowance."""
+        while self._ready and self._version > self._ready[0][1]:
+            self._ready.popleft()
+            self.num_discarded += 1
+            self._requested -= self._batch_size
+            self.sampled -= self._batch_size
+            self._room.notify_all()
+        return bool(self._ready)
 
     def wake(self) -> None:
         """Let `next` look whether it is interrupted."""
@@ -198,9 +215,10 @@ class Loader:
             thread.join(5.0)
 
     def _serve(self, number: int) -> None:
+        num_misses = 0  # consecutive requests that found the batch queue empty
         try:
             while (job := self._next_job(number)) is not None:
-                self._load(*job)
+                num_misses = self._load(*job, num_misses)
         except BaseException as error:  # reaches the learner, which ends with it
             with self._lock:
                 self._error = error
@@ -234,17 +252,23 @@ class Loader:
         self._asked[chosen.index] = self._requests
         return chosen
 
-    def _load(self, shard: ShardAddress, count: int) -> None:
+    def _load(self, shard: ShardAddress, count: int, num_misses: int) -> int:
+        """Fetches up to `count` batches and returns the new `num_misses`."""
         samples: Samples | None = None
-        self._waits.enter(ASSEMBLY)
+        stage = REANALYZE if num_misses else ASSEMBLY
+        self._waits.enter(stage)
         try:
             samples = self._calls.sample(shard, self._batch_size, count, self._version)
         except ShardLost:
             pass
         finally:
-            self._waits.leave(ASSEMBLY)
+            self._waits.leave(stage)
         batches = [] if samples is None else samples.batches
-        for batch in batches:
+        versions = None if samples is None else samples.versions
+        for number, batch in enumerate(batches):
+            last_version = (
+                math.inf if versions is None else versions[number] + self._max_weights_age
+            )
             self._waits.enter(TRANSFER)
             try:
                 turned, inputs = self._prepare(batch)
@@ -253,7 +277,7 @@ class Loader:
             with self._lock:
                 self._in_flight -= 1
                 self.sampled += self._batch_size
-                self._ready.append(Ready(turned, inputs, shard))
+                self._ready.append((Ready(turned, inputs, shard), last_version))
                 self._filled.notify_all()
         missing = count - len(batches)
         with self._lock:
@@ -262,5 +286,12 @@ class Loader:
             self._in_flight -= missing
             self._requested -= missing * self._batch_size
             self._room.notify_all()
-        if missing:
+        if missing and versions is None:
             time.sleep(_PAUSE_SECONDS)
+        elif missing:
+            num_misses = 0 if batches else min(num_misses, len(_QUEUE_PAUSES) - 1)
+            self._waits.enter(REANALYZE)
+            time.sleep(_QUEUE_PAUSES[num_misses])
+            self._waits.leave(REANALYZE)
+            return num_misses + 1
+        return 0

@@ -71,6 +71,8 @@ class Samples:
     batches: list[Batch]
     mass: float
     """Sum of the shard's sampling weights: shards are drawn from in proportion to it."""
+    versions: list[int] | None = None
+    """With `reanalyze.positions=sampled`, the version of the weights that searched each batch."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -106,7 +108,7 @@ class LearnerStatus:
     busy_seconds: float
     """Thereof computing."""
     wait_seconds: dict[str, float]
-    """Thereof waiting, by cause: `limiter`, `assembly`, `transfer`."""
+    """Thereof waiting, by cause: `limiter`, `assembly`, `transfer`, `reanalyze`."""
     ready_batches: int
     """Batches ready now."""
     memory_bytes: int

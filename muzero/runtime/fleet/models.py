@@ -167,7 +167,7 @@ class CentralModels(OwnModels):
     def refreshing(self, builder: Builder) -> Any:
         """See `OwnModels`."""
         config = builder.config
-        if config.reanalyze.fresh_fraction <= 0.0:
+        if not config.reanalyze.searches_stalest:  # servers do not hold the target network
             return None
         simulations = config.reanalyze.num_simulations or config.search.num_simulations
         own = builder.network_model(config.reanalyze.batch_size, simulations + 1)

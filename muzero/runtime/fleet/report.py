@@ -24,6 +24,7 @@ _MEANS = (
     "target_age",
     "value_change",
     "policy_change",
+    "weights_age",
 )
 
 
@@ -96,6 +97,7 @@ class FleetReporter:
         for window in (self._row, self._interval):
             for name, seconds in report.split.items():
                 window.split[name] = window.split.get(name, 0.0) + seconds
+            window.idle_seconds += report.split.get("queue", 0.0)
 
     def note_workers(self, seconds: float, *, workers: int, idle: int, blocked: bool) -> None:
         """For so long so many workers were alive and so many of them had no lease."""

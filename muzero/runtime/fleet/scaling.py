@@ -45,7 +45,7 @@ class Scaling:
         self._controller = Controller(
             max_workers=runtime.max_workers or (_ANY_NUMBER if workers == "auto" else int(workers)),
             autoscales=self._autoscales,
-            reanalyzes=config.reanalyze.fresh_fraction > 0.0,
+            reanalyzes=scheduler.splits_time,
             prefetch=runtime.prefetch,
             max_prefetch=max(16, runtime.prefetch),
         )

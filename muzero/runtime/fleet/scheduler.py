@@ -54,7 +54,12 @@ class Scheduler:
         self._batch_size = config.reanalyze.batch_size
         self._wished_freshness = config.reanalyze.fresh_fraction
         self._lease_seconds, self._reanalyzes = lease_seconds, reanalyzes
-        self.selfplay_share = 1.0 if not reanalyzes else 0.5
+        self._searches_samples = reanalyzes and config.reanalyze.searches_samples
+        # The learner needs both new positions and searched batches, and each kind of work stops
+        # when it is far enough ahead. Self-play then simply comes first.
+        self.splits_time = reanalyzes and not self._searches_samples
+        """Whether the controller divides the workers' time between self-play and reanalyze."""
+        self.selfplay_share = 0.5 if self.splits_time else 1.0
         """Share of self-play in the workers' time, set by the controller."""
         self.selfplay_rate = self.reanalyze_rate = 0.0
         """Positions per second of one worker; 0 until it is known."""
@@ -85,7 +90,7 @@ class Scheduler:
     def restore(self, state: dict[str, Any]) -> None:
         """Continue from `state`; speeds are measured anew."""
         self.limiter.restore(state["limiter"])
-        self.selfplay_share = state["selfplay_share"] if self._reanalyzes else 1.0
+        self.selfplay_share = state["selfplay_share"] if self.splits_time else 1.0
         self.totals = Totals(**state["totals"])
         self.account = Account(**state["account"])
         self._note_end_of_data()
@@ -107,6 +112,8 @@ class Scheduler:
             servers: The inference servers that work.
         """
         can_reanalyze = self._reanalyzes and not self.is_fresh and now >= self._nothing_stale_until
+        if self._searches_samples:
+            can_reanalyze = self.limiter.ended or self.limiter.inserts >= self.limiter.min_size
         selfplay, reanalyze = (self._work(kind) for kind in (SELFPLAY, REANALYZE))
         wants_selfplay = selfplay * (1.0 - self.selfplay_share) <= reanalyze * self.selfplay_share
         moves = self._reserve_moves() if wants_selfplay or not can_reanalyze else 0
@@ -160,7 +167,8 @@ class Scheduler:
             rate = (report.totals.env_steps + report.totals.opening_steps) / report.seconds
             self.selfplay_rate = _smooth(self.selfplay_rate, rate)
         elif report.searched:
-            self.reanalyze_rate = _smooth(self.reanalyze_rate, report.searched / report.seconds)
+            seconds = report.seconds - report.split.get("queue", 0.0)
+            self.reanalyze_rate = _smooth(self.reanalyze_rate, report.searched / seconds)
         else:
             self._nothing_stale_until = now + _NOTHING_STALE_SECONDS
 

@@ -5,6 +5,7 @@ import time
 from collections import OrderedDict
 from collections.abc import Sequence
 from dataclasses import replace
+from itertools import islice
 from pathlib import Path
 from typing import Any
 
@@ -19,6 +20,7 @@ from muzero.runtime.build.replays import make_replay
 from muzero.runtime.build.seeds import Role, role_seed
 from muzero.runtime.fleet.insert_log import InsertLog, Stamp, cuts, read_log
 from muzero.runtime.fleet.messages import InsertAck, Positions, Samples
+from reanalyze.batch_queue import Assignment, BatchQueue
 from reanalyze.leases import Lease, ReanalyzeWorker, Refreshed
 
 logger = logging.getLogger(__name__)
@@ -57,6 +59,8 @@ class ReplayShard:
         self._replay = make_replay(config, spec, insert_quantum=capacity, seed=seed)
         self._config, self.index, self.incarnation = config, index, incarnation
         self._reanalyze = ReanalyzeWorker()
+        self._queue = BatchQueue(self._replay, self._reanalyze, config)
+        self._learner_version = 0  # as of the learner's latest request
         self._taken: OrderedDict[int, tuple[float, Lease]] = OrderedDict()
         self._next_ticket = 0
         self._newest: dict[int, tuple[int, int]] = {}  # (incarnation, sequence) by worker
@@ -89,6 +93,10 @@ class ReplayShard:
     def sample(self, batch_size: int, count: int, newest_version: int) -> Samples:
         """Draw `count` batches; fewer if nothing is left to sample. What is too old beside `newest_version` is left out."""
         self._replay.expire(newest_version)
+        self._learner_version = newest_version
+        if self._config.reanalyze.searches_samples:
+            ready = list(islice(iter(lambda: self._queue.pop(newest_version), None), count))
+            return Samples([b for b, _ in ready], self._replay.mass, [v for _, v in ready])
         batches = []
         for _ in range(count):
             if self._replay.size == 0:
@@ -126,9 +134,20 @@ class ReplayShard:
         self._reanalyze.give_back(self._replay, taken[1], refreshed)
         return True
 
+    def begin_batch(self, worker: int, version: int) -> Assignment | None:
+        """Samples a batch for a worker to search; see `BatchQueue.begin`."""
+        return self._queue.begin(worker, version)
+
+    def finish_batch(self, worker: int, ticket: int, result: Refreshed | None) -> bool:
+        """Queues a searched batch for the learner; see `BatchQueue.finish`."""
+        step = max(self._learner_version, 0 if result is None else result.version)
+        return self._queue.finish(worker, ticket, result, learner_step=step)
+
     def statistics(self, newest_version: int) -> dict[str, float]:
         """Metrics of the shard: totals, and reanalyze's means since the last call."""
         statistics = self._replay.statistics() | self._reanalyze.report()
+        if self._config.reanalyze.searches_samples:
+            statistics["reanalyze/queued_batches"] = len(self._queue)
         maximum = self._config.reanalyze.max_target_age
         fresh = self._replay.fresh_fraction(newest_version, maximum)
         return statistics | {

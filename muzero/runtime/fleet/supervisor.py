@@ -338,8 +338,10 @@ class FleetRuntime(Runtime):
         self._sampled_before = self.limiter.samples
 
     def _progress_made(self) -> tuple[int, ...]:
-        account = self.scheduler.account
-        return self.learner_step, account.leases, self.members.restarts, self.limiter.samples
+        # Leases do not count, because they also end when they have found nothing to do.
+        totals, account = self.totals, self.scheduler.account
+        work = totals.env_steps, totals.opening_steps, account.searched
+        return self.learner_step, self.members.restarts, self.limiter.samples, *work
 
     def _account_of_waits(self) -> str:
         limiter = self.limiter

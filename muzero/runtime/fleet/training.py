@@ -2,6 +2,7 @@
 
 import threading
 import time
+from collections import deque
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 from dataclasses import dataclass
@@ -21,7 +22,8 @@ from muzero.runtime.fleet.loader import Loader, SampleCalls, WaitAccount
 from muzero.runtime.fleet.messages import LearnerStatus, PriorityUpdate, ShardAddress
 from muzero.runtime.replicas import Finished, Replicas, make_replicas
 from muzero.runtime.report import step_metrics
-from muzero.weights import Arrays, to_arrays, to_tensors
+from muzero.weights import Arrays, copy_state, to_arrays, to_tensors
+from reanalyze.batch_queue import max_weights_age
 
 _PRIORITY_STEPS = 8  # are sent together
 
@@ -34,6 +36,9 @@ class LearnerCalls(SampleCalls, Protocol):
 
     def publish(self, version: int, weights: Arrays) -> None:
         """Hand the acting weights to the weight store."""
+
+    def publish_target(self, version: int, weights: Arrays) -> None:
+        """Sends the target network's weights to the weight store."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,7 +86,12 @@ class Training:
             depth=config.runtime.prefetch,
             threads=1,
             seed=role_seed(config, Role.AUGMENTATION, incarnation, 0),
+            max_weights_age=max_weights_age(config),
         )
+        self._first_version = 0  # of this incarnation
+        self._target_version: int | None = None  # the newest that was handed to the publisher
+        self._unsent_target: deque[tuple[int, Arrays]] = deque(maxlen=1)
+        self._sending_target: Future[None] | None = None
         self._updates: dict[ShardAddress, list[PriorityUpdate]] = {}
         self._publisher = ThreadPoolExecutor(1, thread_name_prefix="publisher")
         self._publishing: Future[None] | None = None
@@ -106,10 +116,11 @@ class Training:
         copies = to_tensors(tensors)
         self._learner.restore(copies, meta)
         self._offset = max(offset, newest_version + 1 - self._learner.num_steps_done)
+        self._first_version = newest_version + 1
 
     def start_over(self, newest_version: int) -> None:
         """Begin with untrained weights whose versions lie above `newest_version`."""
-        self._offset = newest_version + 1
+        self._offset = self._first_version = newest_version + 1
 
     def run(self) -> int:
         """Train to the end, or until `stop`; returns the learner steps done.
@@ -118,6 +129,7 @@ class Training:
             TrainingDiverged: See `Learner`.
         """
         learner = self._learner
+        self._loader.note_version(self.version)
         self._publish(wait=True)
         try:
             while learner.num_steps_done < learner.last_step and not self._stop.is_set():
@@ -245,6 +257,8 @@ class Training:
         anew = self._publishes_anew
         if anew:  # set back before the weights go out, and only if seen: a store that comes now is not forgotten
             self._publishes_anew = False
+        if self._config.reanalyze.searches_samples:
+            self._publish_target(force=anew)
         if wait or anew:
             if self._publishing is not None:
                 self._publishing.result()
@@ -259,10 +273,32 @@ class Training:
             self._publishing.result()
         self._published_at = time.monotonic()
         replicas = self._replicas.report()
+        if self._config.reanalyze.searches_samples:
+            replicas["learner/discarded_batches"] = self._loader.num_discarded
         with self._lock:
             self._lasts |= replicas
         weights = to_arrays(self._learner.acting_weights())
         self._publishing = self._publisher.submit(self._calls.publish, self.version, weights)
+
+    def _publish_target(self, *, force: bool) -> None:
+        """Sends the target network in the background whenever it changes."""
+        target = self._learner.target
+        assert target is not None
+        # A restarted learner's target network must supersede the one that the workers hold.
+        version = target.version(self._learner.num_steps_done) + self._offset
+        version = max(version, self._first_version)
+        if version == self._target_version and not force:
+            return
+        if self._sending_target is not None and self._sending_target.done():
+            self._sending_target.result()  # raises its error
+        self._target_version = version
+        # Only the newest copy is kept, so a slow store cannot fill the memory.
+        self._unsent_target.append((version, to_arrays(copy_state(target.network.state_dict()))))
+        self._sending_target = self._publisher.submit(self._send_target)
+
+    def _send_target(self) -> None:
+        if self._unsent_target:
+            self._calls.publish_target(*self._unsent_target.pop())
 
     def _is_interrupted(self) -> bool:
         return self._stop.is_set() or self._publishes_anew or bool(self._snapshots)

@@ -6,7 +6,7 @@ import time
 from collections import deque
 from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from dataclasses import asdict, fields
 from functools import partial
 from typing import Any, Protocol, TypeVar
@@ -14,6 +14,7 @@ from typing import Any, Protocol, TypeVar
 import numpy as np
 import psutil
 
+from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.inference import ServerLost
 from muzero.replay.episode import Segment
@@ -34,6 +35,8 @@ from muzero.runtime.fleet.models import OwnModels
 from muzero.selfplay import SelfPlay, Totals
 from muzero.weights import Arrays, to_tensors
 from reanalyze import Refreshed, Refresher
+from reanalyze.batch_queue import Assignment
+from reanalyze.batches import search_request
 
 logger = logging.getLogger(__name__)
 
@@ -42,6 +45,9 @@ T = TypeVar("T")
 _BLOCK_BYTES = 16_000_000
 _MOST_UNSENT = 64  # blocks
 _PAUSE_SECONDS = 0.25  # behind an insert that failed: a shard takes seconds to be back
+# Sleeps between attempts while the batch queue is full. The lease ends after the last one, so
+# that the worker is free for self-play if that is what the learner is waiting for.
+_QUEUE_PAUSES = (0.005, 0.01, 0.02, 0.04, 0.04, 0.04)
 
 
 class WorkerCalls(Protocol):
@@ -49,6 +55,17 @@ class WorkerCalls(Protocol):
 
     def pull_weights(self, store: Any, version: int | None) -> tuple[int, Arrays] | None:
         """Version and arrays of the newest weights, if newer than `version`. A store that does not answer is `StoreLost`."""
+
+    def pull_target(self, store: Any, version: int | None) -> tuple[int, Arrays] | None:
+        """Like `pull_weights`, for the learner's target network."""
+
+    def begin_batch(self, shard: ShardAddress, worker: int, version: int) -> Assignment | None:
+        """See `ReplayShard.begin_batch`."""
+
+    def finish_batch(
+        self, shard: ShardAddress, worker: int, ticket: int, result: Refreshed | None
+    ) -> bool:
+        """See `ReplayShard.finish_batch`."""
 
     def insert(self, shard: ShardAddress, stamp: Stamp, block: SegmentBlock) -> InsertAck:
         """See `ReplayShard.insert`."""
@@ -92,6 +109,7 @@ class SearchWorker:
         self.store: Any = None
         """The weight store of the present lease."""
         self._weights: tuple[int, Arrays] | None = None
+        self._target_version: int | None = None
         self._sequence = 0
         self._unsent: deque[tuple[int, Stamp, SegmentBlock]] = deque()
         self._process = psutil.Process()
@@ -108,11 +126,13 @@ class SearchWorker:
         report = LeaseReport(lease=lease)
         self.store = lease.store
         try:
-            with self._measured("weights"):
-                self._pull(lease)
             if lease.kind == SELFPLAY:
+                self._pull(lease)
                 self._play(lease, report)
+            elif self._config.reanalyze.searches_samples:
+                self._fill_queue(lease, report)
             else:
+                self._pull(lease)
                 self._search_again(lease, report)
         except StoreLost:
             # Without weights nothing can be done; the next lease finds the store again.
@@ -161,6 +181,10 @@ class SearchWorker:
             group.env.close()
 
     def _pull(self, lease: Lease) -> None:
+        with self._measured("weights"):
+            self._load_newest(lease)
+
+    def _load_newest(self, lease: Lease) -> None:
         known = None if self._weights is None else self._weights[0]
         try:
             self._weights = self._calls.pull_weights(lease.store, known) or self._weights
@@ -177,7 +201,7 @@ class SearchWorker:
 
     def _local_models(self) -> list[Any]:
         models: list[Any] = [group.model for group in self._groups]
-        if self._refresher is not None:
+        if self._refresher is not None and self._config.reanalyze.searches_stalest:
             models.append(self._refresher.model)
         return [model for model in models if self._models.takes_weights(model)]
 
@@ -251,6 +275,49 @@ class SearchWorker:
             except ShardLost:
                 return
             report.searched += len(refreshed.root_value)
+
+    def _fill_queue(self, lease: Lease, report: LeaseReport) -> None:
+        """Searches sampled batches with the target network until the lease's time is up."""
+        runtime = self._config.runtime
+        assert isinstance(runtime, RayRuntimeConfig)
+        self._split["queue"] = 0.0
+        deadline, num_misses = time.monotonic() + runtime.lease_seconds, 0
+        while num_misses < len(_QUEUE_PAUSES):
+            if self._search_batch(lease, report):
+                num_misses = 0
+            else:
+                with self._measured("queue"):
+                    time.sleep(_QUEUE_PAUSES[num_misses])
+                num_misses += 1
+            if time.monotonic() >= deadline:
+                return
+
+    def _search_batch(self, lease: Lease, report: LeaseReport) -> bool:
+        """Adds one batch to the shard's queue; returns False if that is not possible right now."""
+        refresher = self._refresher
+        assert refresher is not None
+        # The target network can change several times during a lease.
+        with self._measured("weights"), suppress(StoreLost):
+            if (newer := self._calls.pull_target(lease.store, self._target_version)) is not None:
+                self._target_version, weights = newer
+                refresher.model.load(to_tensors(weights), self._target_version)
+        if self._target_version is None:
+            return False
+        try:
+            with self._measured("insert"):
+                assignment = self._calls.begin_batch(lease.shard, self.index, self._target_version)
+            if assignment is None:
+                return False
+            with self._measured("search"):
+                result = search_request(
+                    assignment.request, refresher.refresh, self._config.reanalyze.batch_size
+                )
+            with self._measured("insert"):
+                self._calls.finish_batch(lease.shard, self.index, assignment.ticket, result)
+        except ShardLost:
+            return False
+        report.searched += len(assignment.request)
+        return True
 
     def _insist(self, search: Callable[[], T], model: Any) -> T:
         """What a search gives; one that lost its server begins anew."""

@@ -93,11 +93,13 @@ class FleetCalls:
 
     def __init__(self, *shards: ReplayShard) -> None:
         self.shards = {shard.index: shard for shard in shards}
+        self._shard_lock = threading.Lock()  # an actor handles one call at a time
         self.lost: set[int] = set()
         self.forgets_answers: set[int] = set()
         self.calls: Counter[str] = Counter()
         self.inserts: list[tuple[int, Stamp, SegmentBlock]] = []
         self.published: list[tuple[int, Arrays]] = []
+        self.targets: list[tuple[int, Arrays]] = []
         self.priorities: list[tuple[ShardAddress, list[Any]]] = []
         self.pulled: list[int | None] = []
         self.refreshed: list[Refreshed] = []
@@ -134,13 +136,33 @@ class FleetCalls:
         self, shard: ShardAddress, batch_size: int, count: int, newest_version: int
     ) -> Samples:
         self._check(shard, "sample")
-        return self.shards[shard.index].sample(batch_size, count, newest_version)
+        with self._shard_lock:
+            return self.shards[shard.index].sample(batch_size, count, newest_version)
 
     def update_priorities(self, shard: ShardAddress, updates: list[Any]) -> None:
         self.priorities.append((shard, updates))
 
     def publish(self, version: int, weights: Arrays) -> None:
         self.published.append((version, weights))
+
+    def publish_target(self, version: int, weights: Arrays) -> None:
+        self.targets.append((version, weights))
+
+    def pull_target(self, store: Store, version: int | None) -> tuple[int, Arrays] | None:
+        if store.is_lost:
+            raise StoreLost("the weight store does not respond")
+        is_newer = self.targets and (version is None or self.targets[-1][0] > version)
+        return self.targets[-1] if is_newer else None
+
+    def begin_batch(self, shard: ShardAddress, worker: int, version: int) -> Any:
+        self._check(shard, "begin_batch")
+        with self._shard_lock:
+            return self.shards[shard.index].begin_batch(worker, version)
+
+    def finish_batch(self, shard: ShardAddress, worker: int, ticket: int, result: Any) -> bool:
+        self._check(shard, "finish_batch")
+        with self._shard_lock:
+            return self.shards[shard.index].finish_batch(worker, ticket, result)
 
     def _check(self, shard: ShardAddress, what: str) -> None:
         self.calls[what] += 1

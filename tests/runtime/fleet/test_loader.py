@@ -308,4 +308,4 @@ def test_waits_are_charged_to_their_cause(made) -> None:
     gate.set()
     learner.join(10.0)
     assert found[0].batch == 0
-    assert waits.take() == {LIMITER: 3.0, ASSEMBLY: 5.0, TRANSFER: 7.0}
+    assert waits.take() == {LIMITER: 3.0, ASSEMBLY: 5.0, TRANSFER: 7.0, "reanalyze": 0.0}

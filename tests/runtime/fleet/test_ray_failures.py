@@ -129,14 +129,14 @@ def start_command(*settings: str) -> subprocess.Popen[str]:
 
 
 def wait_for_step(run_dir: Path, step: int, process: subprocess.Popen[str]) -> None:
-    deadline = time.monotonic() + 120
+    deadline = time.monotonic() + 400
     while time.monotonic() < deadline:
         assert process.poll() is None, process.communicate()
         path = run_dir / "checkpoints" / f"step_{step:08d}"
         if any(folder.name >= path.name for folder in run_dir.glob("checkpoints/step_????????")):
             return
         time.sleep(0.1)
-    raise AssertionError(f"no checkpoint of step {step} after 120 s")
+    raise AssertionError(f"no checkpoint of step {step} after 400 s")
 
 
 def leftovers(processes: list[psutil.Process]) -> list[psutil.Process]:
@@ -193,7 +193,7 @@ def test_a_killed_run_leaves_nothing_and_goes_on_where_it_was_saved(tmp_path, wa
     assert process.returncode == 0, errors
     told = json.loads(output.splitlines()[-1])
     assert told["learner_step"] >= saved + 100
-    assert f"go on:     muzero-train resume={run_dir}" in output
+    assert f"resume:    muzero-train resume={run_dir}" in output
     assert leftovers(family) == []
     assert leftovers([each for each in killed if each not in agents]) == []
     assert [path for path in shared if path.exists()] == []

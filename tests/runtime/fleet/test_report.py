@@ -181,7 +181,12 @@ def test_the_controller_sees_its_own_interval(case: Case) -> None:
     assert (seen.seconds, seen.num_workers, seen.num_cpus) == (4.0, 3, 4.0)
     assert seen.learner_samples_per_second == 20 * 16 / 4.0
     assert seen.learner_busy_fraction == 0.75
-    assert seen.wait_fractions == {"limiter": 0.1875, "assembly": 0.0625, "transfer": 0.0}
+    assert seen.wait_fractions == {
+        "limiter": 0.1875,
+        "assembly": 0.0625,
+        "transfer": 0.0,
+        "reanalyze": 0.0,
+    }
     assert (seen.selfplay_positions_per_second, seen.reanalyze_positions_per_second) == (50.0, 70.0)
     assert (seen.samples_per_insert, seen.limiter_error) == (4.0, 6 * 4.0)
     assert seen.error_buffer == scheduler.limiter.error_buffer

@@ -69,4 +69,4 @@ def test_stages_of_many_threads_are_all_counted() -> None:
         thread.join()
     account.begin()
     clock.now += 3.0
-    assert account.take() == {LIMITER: 3.0, ASSEMBLY: 0.0, TRANSFER: 0.0}
+    assert account.take() == {LIMITER: 3.0, ASSEMBLY: 0.0, TRANSFER: 0.0, "reanalyze": 0.0}
