@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from muzero.config.limits import AT_LEAST_0, AT_LEAST_1, POSITIVE, limited, one_of
+from muzero.config.limits import AT_LEAST_0, AT_LEAST_1, FRACTION, POSITIVE, limited, one_of
 
 
 @dataclass(kw_only=True, slots=True)
@@ -42,6 +42,9 @@ class RayRuntimeConfig(RuntimeConfig):
     """Cluster to join, `auto` or `host:port`; null starts Ray on this machine, for this run alone."""
     num_workers: str = "auto"
     """Search workers; `auto` takes one per core that the learner leaves free, on every node."""
+    gpus_per_worker: float = limited(0.0, FRACTION)
+    """Fraction of a GPU for each search worker, for self-play and reanalyze; 0 searches on CPUs.
+    Workers use the GPUs that the learner leaves free, and share the learner's if those are too few."""
     max_workers: int = limited(0, AT_LEAST_0)
     """On a cluster with Ray's autoscaler: nodes are asked for while more workers are needed, up to so many workers; 0 asks for none."""
     num_replay_shards: int = limited(1, AT_LEAST_1)

@@ -7,6 +7,7 @@ from contextlib import contextmanager
 from typing import Any
 
 import ray
+import torch
 from ray.autoscaler.sdk import request_resources
 from ray.exceptions import AuthenticationError
 
@@ -75,6 +76,7 @@ class Cluster:
                 "_temp_dir": self._folder.path,
                 "object_store_memory": store_bytes,
                 "num_cpus": usable_cores(),
+                "num_gpus": _usable_gpus(config.device),
             }
         else:
             options["address"] = config.address
@@ -141,6 +143,16 @@ class Cluster:
         if self._folder is not None:
             self._folder.remove()
             self._folder = None
+
+
+def _usable_gpus(device: str) -> int:
+    """Returns the number of GPUs that torch can use, or 1 if `device` names a specific one.
+
+    Ray's own count includes Apple silicon, and NVIDIA cards that a CPU-only torch cannot use.
+    """
+    if not torch.cuda.is_available():
+        return 0
+    return 1 if ":" in device else torch.cuda.device_count()
 
 
 @contextmanager

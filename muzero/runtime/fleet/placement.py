@@ -1,5 +1,6 @@
-"""Where each role's actor is made: its resources, its node, and the settings it gets there."""
+"""Creates each role's actor, with its resources, its node and its device."""
 
+import logging
 import math
 from dataclasses import replace
 from pathlib import Path
@@ -13,6 +14,7 @@ from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.runtime.fleet.actors import Actor, ShardActor, WeightStoreActor
 from muzero.runtime.fleet.cluster import Cluster
+from muzero.runtime.fleet.gpus import plan_gpus
 from muzero.runtime.fleet.learner_actors import CONTROL, LearnerActor
 from muzero.runtime.fleet.match_actors import EvaluatorActor, GatekeeperActor
 from muzero.runtime.fleet.members import (
@@ -27,15 +29,20 @@ from muzero.runtime.fleet.members import (
 from muzero.runtime.fleet.models import GROUPS
 from muzero.runtime.fleet.search_actors import InferenceActor, WorkerActor
 
-# Of a server's clients: a worker made anew may attach before the old one's place is free.
+logger = logging.getLogger(__name__)
+
+# A restarted worker may attach to a server before its predecessor's channel is released.
 _SPARE_WORKERS = 1
 
 
 class Placement:
-    """Makes actors where there is room for them. Store, shards, evaluator and gatekeeper stay on the supervisor's node; workers and servers are spread.
+    """Creates actors where there is room for them.
+
+    The weight store, the shards, the evaluator and the gatekeeper stay on the supervisor's node.
+    Workers and servers are spread over the cluster.
 
     Raises:
-        ValueError: The cluster has not the cores that the config asks for.
+        ValueError: The cluster has fewer CPUs or GPUs than the config needs.
     """
 
     def __init__(self, config: Config, spec: EnvSpec, run_dir: Path, cluster: Cluster) -> None:
@@ -43,105 +50,107 @@ class Placement:
         self._config, self._runtime, self._cluster = config, config.runtime, cluster
         self._spec = spec
         self._run_dir = run_dir.resolve()
-        if config.runtime.device.startswith("cuda") and cluster.num_gpus == 0:
-            raise ValueError(
-                f"runtime.device={config.runtime.device}, but no node of the cluster has a GPU; use auto or cpu"
-            )
-        replicas = config.learner.replicas
-        if config.runtime.device != "cpu" and 0 < cluster.num_gpus < replicas:
-            raise ValueError(
-                f"learner.replicas={replicas}, but the nodes have {cluster.num_gpus:g} GPU(s), and each replica needs one; "
-                "lower it, or train on CPUs with runtime.device=cpu"
-            )
-        self._stays = NodeAffinitySchedulingStrategy(
+        self.gpus = plan_gpus(config, int(cluster.num_gpus))
+        self._supervisor_node = NodeAffinitySchedulingStrategy(
             ray.get_runtime_context().get_node_id(), soft=True
         )
-        self.first_workers = wanted = self.most_workers()
-        """Workers to begin with."""
+        self.first_workers = self.most_workers()
+        """Number of workers at the start."""
+        self._learner_cpus = self._worker_cpus = 1.0
         cpus = cluster.num_cpus
-        if not cluster.is_local and wanted > cpus:
-            raise ValueError(
-                f"runtime.num_workers={wanted}, but the cluster at {config.runtime.address} has {cpus:g} cores; lower it, or "
-                "take auto"
-            )
-        self._worker_cpus = 1.0
         if cluster.is_local:
-            # More workers than cores share what the learner leaves; its replicas reserve none.
-            self._worker_cpus = min(1.0, math.floor(1000 * max(0.5, cpus - 1.0) / wanted) / 1000)
+            # Workers share the cores that the learner leaves; further replicas reserve none.
+            self._learner_cpus = min(1.0, cpus / 2)
+            share = (cpus - self._learner_cpus) / self.first_workers
+            self._worker_cpus = min(1.0, math.floor(1000 * share) / 1000)
+        else:
+            self._check_cores(cpus)
+
+    def _check_cores(self, cpus: float) -> None:
+        runtime, replicas = self._runtime, self._config.learner.replicas
+        if runtime.num_workers == "auto":
+            if cpus <= replicas:
+                logger.warning(
+                    "The cluster has %g core(s), and the learner takes %d. Self-play starts when "
+                    "another node joins.",
+                    cpus,
+                    replicas,
+                )
+        elif int(runtime.num_workers) + replicas > cpus:
+            raise ValueError(
+                f"runtime.num_workers={runtime.num_workers} and learner.replicas={replicas} need "
+                f"one core each, but the cluster at {runtime.address} has {cpus:g} cores; lower "
+                "them, or set runtime.num_workers=auto"
+            )
 
     def most_workers(self) -> int:
-        """Workers that the live nodes have room for."""
-        if self._runtime.num_workers != "auto":
-            return int(self._runtime.num_workers)
-        return max(1, int(self._cluster.num_cpus) - self._config.learner.replicas)
+        """Returns the number of workers that the live nodes have room for; at least 1."""
+        cluster, wanted = self._cluster, self._runtime.num_workers
+        limits = [self.gpus.max_workers(int(cluster.num_gpus))]
+        if wanted != "auto":
+            limits.append(int(wanted))
+        if wanted == "auto" or not cluster.is_local:
+            limits.append(int(cluster.num_cpus) - self._config.learner.replicas)
+        return max(1, int(min(limits)))
 
     def make(self, member: Member) -> Any:
-        """The actor of a member."""
+        """Creates the actor of `member` and returns its handle."""
         config, seconds = self._config, self._runtime.deadline_seconds
         role, index, incarnation = member.role, member.index, member.incarnation
         if role == WORKER:
-            spread = {} if self._cluster.is_local else {"scheduling_strategy": "SPREAD"}
-            actor = _remote(WorkerActor, num_cpus=self._worker_cpus, **spread)
-            return actor.remote(_on_cpu(config), index, incarnation, seconds)
+            gpus = self.gpus.worker
+            options: dict[str, Any] = {"num_cpus": self._worker_cpus, "num_gpus": gpus}
+            if not self._cluster.is_local:
+                options["scheduling_strategy"] = "SPREAD"
+            actor = _remote(WorkerActor, **options)
+            return actor.remote(_with_device(config, gpus), index, incarnation, seconds)
         if role == LEARNER:
-            has_gpu = self._cluster.num_gpus > 0 and config.runtime.device != "cpu"
-            options: dict[str, Any] = {"num_gpus": 1} if has_gpu else {}
-            own = _on_own_gpu(config) if has_gpu else _on_cpu(config)
-            if not has_gpu:
-                options["scheduling_strategy"] = self._stays
-            return _remote(LearnerActor, num_cpus=1, **options).remote(own, incarnation, seconds)
-        stays = {"num_cpus": 0, "scheduling_strategy": self._stays}
-        if role == SHARD:
-            folder = self._run_dir / "replay_log" / f"shard_{index}"
-            count = self._runtime.num_replay_shards
-            log = folder if self._runtime.log_inserts else None
-            return _remote(ShardActor, **stays).remote(
-                _on_cpu(config), self._spec, index, count, incarnation, log
-            )
+            gpus = self.gpus.learner
+            options = {"num_cpus": self._learner_cpus, "num_gpus": gpus}
+            if gpus == 0.0:
+                options["scheduling_strategy"] = self._supervisor_node
+            actor = _remote(LearnerActor, **options)
+            return actor.remote(_with_device(config, gpus), incarnation, seconds)
         if role == SERVER:
             return self._make_server()
+        config = _with_device(config, 0.0)
+        options = {"num_cpus": 0, "scheduling_strategy": self._supervisor_node}
+        if role == SHARD:
+            directory = self._run_dir / "replay_log" / f"shard_{index}"
+            count = self._runtime.num_replay_shards
+            log = directory if self._runtime.log_inserts else None
+            actor = _remote(ShardActor, **options)
+            return actor.remote(config, self._spec, index, count, incarnation, log)
         if role == EVALUATOR:
-            return _remote(EvaluatorActor, **stays).remote(_on_cpu(config))
+            return _remote(EvaluatorActor, **options).remote(config)
         if role == GATEKEEPER:
-            return _remote(GatekeeperActor, **stays).remote(_on_cpu(config))
+            return _remote(GatekeeperActor, **options).remote(config)
         is_gated = config.gatekeeping.interval > 0
-        return _remote(WeightStoreActor, **stays).remote(is_gated)
+        return _remote(WeightStoreActor, **options).remote(is_gated)
 
     def _make_server(self) -> Any:
-        """On a GPU of its own if there is one beside the learner's, else on half of that, else on the processor."""
-        config = self._config
-        gpus = self._cluster.num_gpus if config.runtime.device != "cpu" else 0.0
-        servers = self._runtime.num_inference_servers
-        options: dict[str, Any] = {"num_cpus": 0}
-        if gpus > 0:
-            spare = gpus - config.learner.replicas
-            options["num_gpus"] = 1 if spare >= servers else 0.5 / servers
-        elif self._cluster.is_local:
-            options["scheduling_strategy"] = self._stays
-        else:
-            options["scheduling_strategy"] = "SPREAD"
-        workers = -(-self.most_workers() // servers) + _SPARE_WORKERS
-        clients = workers * (GROUPS + int(config.reanalyze.fresh_fraction > 0.0))
-        own = _on_own_gpu(config) if gpus > 0 else _on_cpu(config)
-        seconds = self._runtime.deadline_seconds
-        return _remote(InferenceActor, **options).remote(own, clients, seconds)
+        config, gpus = self._config, self.gpus.server
+        options: dict[str, Any] = {"num_cpus": 0, "num_gpus": gpus}
+        if gpus == 0.0:
+            is_local = self._cluster.is_local
+            options["scheduling_strategy"] = self._supervisor_node if is_local else "SPREAD"
+        workers = -(-self.most_workers() // self._runtime.num_inference_servers) + _SPARE_WORKERS
+        clients = workers * (GROUPS + int(config.reanalyze.searches_stalest))
+        actor = _remote(InferenceActor, **options)
+        return actor.remote(_with_device(config, gpus), clients, self._runtime.deadline_seconds)
 
 
 def _remote(actor: type[Actor], **options: Any) -> Any:
-    """An actor class with its resources, to be made by `.remote(...)`; it is never restarted by Ray, but by the supervisor."""
+    """Returns a Ray actor class with `options`. The supervisor restarts actors, Ray never does."""
     decorate: Any = ray.remote
     if actor is InferenceActor:
         options["max_concurrency"] = 64  # calls from other hosts wait for a shared batch
-    if actor is LearnerActor:
+    if issubclass(actor, LearnerActor):
         decorate = decorate(concurrency_groups={CONTROL: 4})
     return decorate(actor).options(max_restarts=0, max_task_retries=0, **options)
 
 
-def _on_own_gpu(config: Config) -> Config:
-    """Of all GPUs, Ray shows a role its own alone, as the first."""
-    device = config.runtime.device.partition(":")[0]
-    return replace(config, runtime=replace(config.runtime, device=device))
-
-
-def _on_cpu(config: Config) -> Config:
-    return replace(config, runtime=replace(config.runtime, device="cpu"))
+def _with_device(config: Config, gpus: float) -> Config:
+    """Returns the config for an actor with `gpus` GPUs. Ray shows it only its own, as `cuda:0`."""
+    device = "cuda" if config.runtime.device.startswith("cuda") else "auto"
+    return replace(config, runtime=replace(config.runtime, device=device if gpus else "cpu"))

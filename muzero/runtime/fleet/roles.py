@@ -63,6 +63,9 @@ class Roles:
         self._on_member_lost = on_member_lost
         self.num_workers = placement.first_workers
         """Workers that there are to be."""
+        # Fractional requests could take a part of every GPU before the learner's replicas ask for
+        # whole ones, so servers and workers with GPUs start after the learner.
+        self._searchers_follow_learner = placement.gpus.server + placement.gpus.worker > 0.0
         self.members = Members(
             placement.make,
             live=self._live,
@@ -87,6 +90,10 @@ class Roles:
         for index in range(self._runtime.num_replay_shards):
             self.members.add(SHARD, index)
         self.members.add(LEARNER, 0)
+        if not self._searchers_follow_learner:
+            self._add_searchers()
+
+    def _add_searchers(self) -> None:
         if self._runtime.inference == "central":
             for index in range(self._runtime.num_inference_servers):
                 self.members.add(SERVER, index)
@@ -126,7 +133,7 @@ class Roles:
                 self._tell(f"search worker {index} joins")
                 self.members.add(WORKER, index)
         for index, member in workers.items():
-            if index >= count and member.num_calls == 0:
+            if index >= count and not (member.serves and member.num_calls > 0):
                 self._tell(f"search worker {index} leaves")
                 self.members.remove(member)
 
@@ -167,6 +174,9 @@ class Roles:
 
     async def _train(self, member: Member) -> None:
         actor, ask = member.actor, self.members.ask
+        if self._searchers_follow_learner:
+            self._searchers_follow_learner = False
+            self._add_searchers()
         if member.incarnation > 0:
             await self._note_published()
             if member.actor is not actor:  # lost meanwhile

@@ -63,14 +63,14 @@ def test_the_gpu_of_a_fleet_is_the_one_asked_for(monkeypatch):
                 cluster.Cluster(config.runtime, "test", 0)
         assert shown == expected
         shown.clear()
-    assert placement._on_own_gpu(config).runtime.device == "cuda"
+    assert placement._with_device(config, 1.0).runtime.device == "cuda"
 
 
 @pytest.mark.parametrize(
     ("settings", "told"),
     [
         (["runtime.device=cuda"], "no node of the cluster has a GPU; use auto or cpu"),
-        (["runtime.num_workers=9", "runtime.address=auto"], "cluster at auto has 4 cores; lower"),
+        (["runtime.num_workers=4", "runtime.address=auto"], "cluster at auto has 4 cores; lower"),
     ],
 )
 def test_what_a_cluster_has_not_is_told_as_the_users_to_mend(monkeypatch, tmp_path, settings, told):
