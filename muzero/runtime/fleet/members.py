@@ -3,7 +3,7 @@
 import logging
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any
 
 import ray
@@ -18,6 +18,8 @@ STORE, SHARD, LEARNER = "weight store", "replay shard", "learner"
 WORKER, EVALUATOR, SERVER = "search worker", "evaluator", "inference server"
 GATEKEEPER = "gatekeeper"
 
+START_SECONDS = 300.0
+"""Minimum deadline for starting a process, which imports torch, possibly over a network."""
 _MOST_ANSWERS = 256  # handled between two looks at the clock
 
 
@@ -39,6 +41,8 @@ class Member:
     """Answers awaited of it."""
     serves: bool = False
     """Whether it has been given all that it needs, and works."""
+    has_finished: dict[str, bool] = field(default_factory=dict)
+    """For each kind of lease that this incarnation was given, whether it has finished one."""
 
     @property
     def name(self) -> str:
@@ -174,11 +178,13 @@ class Members:
     def _begin(self, member: Member) -> None:
         member.incarnation += 1
         member.is_ready = member.serves = False
+        member.has_finished = {}
         member.actor = self._make(member)
         begin(self._get_ready(member))
 
     async def _get_ready(self, member: Member) -> None:
-        member.process_id = await self.ask(member, "get ready", member.actor.ready.remote())
+        ready, seconds = member.actor.ready.remote(), max(self._seconds, START_SECONDS)
+        member.process_id = await self.ask(member, "get ready", ready, seconds=seconds)
         member.is_ready = True
         await self._live(member)
 

@@ -17,7 +17,7 @@ from muzero.runtime.build.devices import configure_torch
 from muzero.runtime.fleet.cluster import Cluster, store_bytes
 from muzero.runtime.fleet.evaluation import EvaluationByActor
 from muzero.runtime.fleet.gatekeeping import FleetGatekeeping
-from muzero.runtime.fleet.health import Watchdog
+from muzero.runtime.fleet.health import COMPILING_SECONDS, Watchdog
 from muzero.runtime.fleet.leases import Lease
 from muzero.runtime.fleet.limiter import FleetLimiter
 from muzero.runtime.fleet.members import LEARNER, SHARD, WORKER, Member
@@ -242,11 +242,19 @@ class FleetRuntime(Runtime):
     async def _work_off(self, lease: Lease, member: Member) -> None:
         """The course of a lease: from the worker that gets it into the account."""
         worked = member.actor.work.remote(lease)
+        # The first lease of each kind may compile kernels, and delays the one queued after it.
+        member.has_finished.setdefault(lease.kind, False)
+        seconds = self._runtime.deadline_seconds
+        if not all(member.has_finished.values()):
+            seconds = max(seconds, COMPILING_SECONDS)
         try:
-            report = await self.members.ask(member, f"work off a lease of {lease.kind}", worked)
+            report = await self.members.ask(
+                member, f"work off a lease of {lease.kind}", worked, seconds=seconds
+            )
         except MemberLost:
             self.scheduler.lost(lease)
             return
+        member.has_finished[lease.kind] = True
         self.scheduler.done(report, time.monotonic())
         self._reporter.note_lease(report)
 
