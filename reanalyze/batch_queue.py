@@ -92,7 +92,7 @@ class BatchQueue:
         return True
 
     def pop(self, learner_version: int) -> tuple[Batch, int] | None:
-        """Returns the oldest usable batch and the version that searched it; None if there is none."""
+        """Returns the oldest usable batch and the version that searched it, if there is one."""
         while self._ready:
             _, planned = self._ready.popleft()
             age = max(0, learner_version - planned.version)

@@ -1,21 +1,21 @@
-"""Speed of whole training runs, on fixed workloads: what a machine makes of self-play, search, replay and learner together.
+"""End-to-end training speed on fixed workloads: self-play, search, replay and learner together.
 
     python scripts/bench_system.py
     python scripts/bench_system.py --workload cartpole runtime.overlap=false
     python scripts/bench_system.py --workload tictactoe runtime=ray
     python scripts/bench_system.py --workload tictactoe --score --minutes 30
-    python scripts/bench_system.py --workload cartpole --score --against sb3 --rival-python PYTHON --picture curves.svg
+    python scripts/bench_system.py --workload cartpole --score --against sb3 --picture curves.svg
 
-A workload is a recipe with a fixed number of learner steps, of which the first third,
-with the filling of the replay and all compiling, does not count. `wait_fraction` is the share of time without a batch to learn from;
-in one process that is the time of the other roles. Ages are in learner steps. Memory, at its highest, and CPU seconds, per million
-samples learned from, are those of all processes of the run.
+A workload is a recipe with a fixed number of learner steps. The first third, which includes filling
+the replay buffer and compiling, is not measured. `wait_fraction` is the fraction of time without a
+batch to train on; in a single process, that is the time of the other roles. Ages are in learner
+steps. Peak memory and CPU seconds per million samples cover all processes of the run.
 
-`--score` trains the recipe as it is instead, and tells the minutes until an evaluation reaches the workload's score, or null if none did.
-With `--until` it can be one that is never reached, so that curves take up all of `--minutes`.
-`--against` has a rival do the same afterwards, in an interpreter that has it: `rival_sb3.py` and `rival_lightzero.py` say what they need.
-`--picture` draws both learning curves.
-The last line is one JSON object.
+`--score` instead trains the unmodified recipe and reports the minutes until an evaluation reaches
+the workload's score, or null if none does. `--until` sets another score; an unreachable one makes
+the curves span all of `--minutes`. `--against` then runs a baseline in the interpreter
+`--rival-python`; `rival_sb3.py` and `rival_lightzero.py` list their requirements. `--picture` plots
+both learning curves. The last line of the output is one JSON object.
 """
 
 import argparse
@@ -44,20 +44,20 @@ _LOOK_SECONDS = 0.5
 
 
 class Workload(NamedTuple):
-    """A recipe, how much of it is measured, and when it has been learned."""
+    """A recipe, the length of its measurement, and the score at which it counts as solved."""
 
     settings: tuple[str, ...]
     steps: int
     """Learner steps of a measurement."""
     metric: str
     score: float
-    """Of `metric`; at most that where less is better."""
+    """Threshold for `metric`; an upper bound if `less_is_better`."""
     less_is_better: bool = False
     environment: str | None = None
-    """Gymnasium's name for it, by which rivals know it."""
+    """The Gymnasium id, for baselines."""
 
     def is_learned(self, row: dict[str, Any]) -> bool:
-        """Whether a row of metrics has the score."""
+        """Whether a log record reaches the score."""
         value = row.get(self.metric)
         if value is None:
             return False
@@ -99,7 +99,7 @@ FIGURES = {
 
 
 class Meter(threading.Thread):
-    """Adds up what this process and all that it started take, while they live."""
+    """Monitors the CPU time and memory of this process and its descendants."""
 
     def __init__(self) -> None:
         super().__init__(name="meter", daemon=True)
@@ -109,11 +109,11 @@ class Meter(threading.Thread):
 
     @property
     def cpu_seconds(self) -> float:
-        """Of all processes so far, those that have ended as they were seen last."""
+        """CPU seconds of all processes so far. Those that exited count as last seen."""
         return sum(self._seconds.values())
 
     def run(self) -> None:
-        """Look from time to time, until `end`."""
+        """Samples periodically until `end`."""
         while not self._ended.wait(_LOOK_SECONDS):
             self.look()
 
@@ -130,7 +130,7 @@ class Meter(threading.Thread):
         self.memory_bytes = max(self.memory_bytes, memory)
 
     def end(self) -> None:
-        """Look once more, for what was taken since the last time, and then no more."""
+        """Takes a final sample and stops."""
         self._ended.set()
         self.join()
         self.look()
@@ -143,7 +143,7 @@ def _family() -> Iterator[psutil.Process]:
 
 
 def measure(workload: Workload, steps: int | None, overrides: list[str]) -> dict[str, Any]:
-    """The figures of a workload, in a process that has done nothing else."""
+    """Measures a workload. Call it in a fresh process."""
     steps = steps or workload.steps
     interval = max(1, steps // 3)
     settings = [
@@ -156,7 +156,7 @@ def measure(workload: Workload, steps: int | None, overrides: list[str]) -> dict
     with tempfile.TemporaryDirectory() as folder:
         runtime = _make(workload, [*settings, *overrides], Path(folder))
         meter = Meter()
-        marks: list[tuple[int, float]] = []  # learner steps and CPU seconds, behind the first third
+        marks: list[tuple[int, float]] = []  # learner steps and CPU seconds, after the first third
 
         def watch() -> None:
             while runtime.learner_step < interval:
@@ -219,7 +219,7 @@ def time_to_score(workload: Workload, minutes: float, overrides: list[str]) -> d
 
 
 def draw(name: str, result: dict[str, Any]) -> str | None:
-    """A chart of a workload's curve beside that of its rival, if it had one, over minutes."""
+    """Returns a chart of a workload's learning curve over minutes, with the baseline's if any."""
     curves = {"MuZero": result["curve"]}
     curves |= {
         rival: report["curve"] for rival, report in result.items() if isinstance(report, dict)
@@ -248,15 +248,17 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("overrides", nargs="*", help="settings of all workloads")
+    parser.add_argument("overrides", nargs="*", help="config overrides for all workloads")
     parser.add_argument("--workload", choices=WORKLOADS, nargs="+", default=list(WORKLOADS))
     parser.add_argument("--steps", type=int, help="learner steps of a measurement, at least 3")
     parser.add_argument("--score", action="store_true", help="minutes to a score instead of speed")
-    parser.add_argument("--until", type=float, help="another score than the workload's")
-    parser.add_argument("--minutes", type=float, default=60.0, help="of `--score`, at most")
-    parser.add_argument("--against", choices=["sb3", "lightzero"], help="a rival, with `--score`")
+    parser.add_argument("--until", type=float, help="target score, instead of the workload's")
+    parser.add_argument("--minutes", type=float, default=60.0, help="time limit for `--score`")
     parser.add_argument(
-        "--rival-python", default=sys.executable, help="interpreter that has it installed"
+        "--against", choices=["sb3", "lightzero"], help="baseline to compare with in `--score`"
+    )
+    parser.add_argument(
+        "--rival-python", default=sys.executable, help="interpreter that has the baseline"
     )
     parser.add_argument("--picture", type=Path, help="SVG of the curves, with `--score`")
     arguments = parser.parse_args()
@@ -269,7 +271,8 @@ def main() -> None:
     unknown = [name for name in arguments.workload if WORKLOADS[name].environment is None]
     if arguments.against and unknown:
         parser.error(
-            f"{arguments.against} does not play {', '.join(unknown)} here; name others with --workload"
+            f"{arguments.against} does not play {', '.join(unknown)} here; name others with "
+            "--workload"
         )
     if arguments.steps is not None and arguments.steps < 3:
         parser.error(
@@ -280,7 +283,7 @@ def main() -> None:
         workload = WORKLOADS[name]
         if arguments.until is not None:
             workload = workload._replace(score=arguments.until)
-        # A new process for each, so that none finds what another has left.
+        # Each workload gets a new process, so that they do not affect each other.
         with ProcessPoolExecutor(1, get_context("spawn")) as process:
             if arguments.score:
                 task = process.submit(

@@ -14,11 +14,14 @@ class ReplayConfig:
     min_size: int = limited(2_000, AT_LEAST_1)
     """Positions inserted before learning starts."""
     samples_per_insert: float = limited(4.0, POSITIVE)
-    """Replay ratio: positions sampled per position inserted. It is the only throttle between self-play and the learner."""
+    """Replay ratio: positions sampled per position inserted. It is the only throttle between
+    self-play and the learner."""
     max_env_steps: int | None = limited(None, AT_LEAST_1)
-    """Environment step budget. Self-play then stops for good, and learning continues on the buffer's contents (Atari 100k: 100,000). null is no limit."""
+    """Environment step budget. Self-play then stops for good, and learning continues on the
+    buffer's contents (Atari 100k: 100,000). null is no limit."""
     error_buffer: float | None = limited(None, POSITIVE)
-    """Number of samples by which the replay ratio may deviate in either direction; null derives it from the batch size and the number of games."""
+    """Number of samples by which the replay ratio may deviate in either direction; null derives it
+    from the batch size and the number of games."""
     prioritized: bool = False
     """Prioritized experience replay (PER) by value error, instead of uniform sampling."""
     priority_exponent: float = limited(1.0, AT_LEAST_0)
@@ -26,17 +29,21 @@ class ReplayConfig:
     importance_exponent: float = limited(1.0, AT_LEAST_0)
     """PER's beta."""
     final_importance_exponent: float | None = limited(None, AT_LEAST_0)
-    """PER's beta at the end of the run, annealed linearly from `importance_exponent` (EfficientZero: 0.4 to 1); null keeps beta constant."""
+    """PER's beta at the end of the run, annealed linearly from `importance_exponent`
+    (EfficientZero: 0.4 to 1); null keeps beta constant."""
     use_symmetries: bool = True
     """Augment samples with a random board symmetry, if the environment declares any."""
     max_times_sampled: int | None = limited(None, AT_LEAST_1)
-    """A position is no longer sampled after this many uses (one batch may exceed the limit); null is no limit."""
+    """A position is no longer sampled after this many uses (one batch may exceed the limit); null
+    is no limit."""
     max_behaviour_age: int | None = limited(None, AT_LEAST_1)
-    """Positions played with weights more than this many learner steps old are no longer sampled; null is no limit."""
+    """Positions played with weights more than this many learner steps old are no longer sampled;
+    null is no limit."""
     initial_priority: str = one_of("error", "max", default="error")
     """Priority of new positions: `error` (their value error) or `max` (the highest so far)."""
     save_with_checkpoint: bool = True
-    """Save the replay buffer in checkpoints. Without it, a resumed run refills the buffer before it learns."""
+    """Save the replay buffer in checkpoints. Without it, a resumed run refills the buffer before it
+    learns."""
 
 
 @dataclass(kw_only=True, slots=True)
@@ -44,20 +51,30 @@ class TargetsConfig:
     """Value targets."""
 
     discount: float | None = limited(0.997, Range(0, 1, low_open=True))
-    """Discount per step (gamma); null lets a new run choose one whose effective horizon is half of the longest episode."""
+    """Discount per step (gamma); null lets a new run choose one whose effective horizon is half of
+    the longest episode."""
     td_steps: int = limited(10, AT_LEAST_1)
-    """Reward steps before the bootstrap in the n-step return. At or above the game length, the target is the game's outcome."""
+    """Reward steps before the bootstrap in the n-step return. At or above the game length, the
+    target is the game's outcome."""
     td_lambda: float = limited(1.0, FRACTION)
     """TD(lambda) mixing of shorter returns; 1 is the plain n-step return."""
     bootstrap: str = one_of("search", "target_network", default="search")
-    """Value that ends the n-step return: `search` (stored root value) or `target_network` (computed by the learner). With `target_network`, reanalyze refreshes value targets only through `search_value_age`."""
+    """Value that ends the n-step return: `search` (stored root value) or `target_network` (computed
+    by the learner). With `target_network`, reanalyze refreshes value targets only through
+    `search_value_age`."""
     correction: str = one_of("none", "vtrace", "retrace", default="none")
-    """Off-policy correction of returns. `none` applies no correction. `vtrace` weights each move by its probability under the newest stored policy (IMPALA). `retrace` does too, and uses the search's Q-value of the move instead of the position's value as the baseline. Both differ from `none` only with reanalyze or with random moves (`selfplay.epsilon`, `exploration`)."""
+    """Off-policy correction of returns. `none` applies no correction. `vtrace` weights each move by
+    its probability under the newest stored policy (IMPALA). `retrace` does too, and uses the
+    search's Q-value of the move instead of the position's value as the baseline. Both differ from
+    `none` only with reanalyze or with random moves (`selfplay.epsilon`, `exploration`)."""
 
     td_step_age: int | None = limited(None, AT_LEAST_1)
-    """Adaptive horizon: a position's return gets one step shorter, down to 1, for every this many newer positions (EfficientZero V1: 30,000); null keeps `td_steps`."""
+    """Adaptive horizon: a position's return gets one step shorter, down to 1, for every this many
+    newer positions (EfficientZero V1: 30,000); null keeps `td_steps`."""
     search_value_age: int | None = limited(None, AT_LEAST_0)
-    """Mixed value target (EfficientZero V2: 5,000). Positions older than the newest N use their search root value instead of the n-step return. Use with reanalyze, which keeps that value current. null disables it."""
+    """Mixed value target (EfficientZero V2: 5,000). Positions older than the newest N use their
+    search root value instead of the n-step return. Use with reanalyze, which keeps that value
+    current. null disables it."""
     search_value_start: int = limited(0, AT_LEAST_0)
     """Positions inserted before `search_value_age` takes effect (EfficientZero V2: 30,000)."""
 
@@ -89,9 +106,12 @@ class ReanalyzeConfig:
     """Reanalyze: refreshing stored targets with newer weights."""
 
     fresh_fraction: float = limited(0.0, FRACTION)
-    """Target fraction of sampled targets that are no older than `max_target_age`; 0 turns reanalyze off."""
+    """Target fraction of sampled targets that are no older than `max_target_age`; 0 turns reanalyze
+    off."""
     positions: str = one_of("stalest", "sampled", default="stalest")
-    """Which positions to search again. `stalest`: those with the oldest targets, alongside self-play and within `max_share`. `sampled`: those of each batch before the learner gets it, so that their targets are no older than the target network (EfficientZero)."""
+    """Which positions to search again. `stalest`: those with the oldest targets, alongside
+    self-play and within `max_share`. `sampled`: those of each batch before the learner gets it, so
+    that their targets are no older than the target network (EfficientZero)."""
     max_target_age: int = limited(1_000, AT_LEAST_0)
     """Learner steps after which a target counts as stale."""
     batch_size: int = limited(256, AT_LEAST_1)
@@ -99,13 +119,16 @@ class ReanalyzeConfig:
     num_simulations: int | None = limited(None, AT_LEAST_1)
     """Simulations per position; null uses `search.num_simulations`."""
     prior_weight: float = limited(1.0, Range(0, 1, low_open=True))
-    """Exponent applied to the policy prior at the root of a reanalyze search. At 1, every search sharpens the policy further until its entropy collapses; below 1, the policy converges to a softmax of the Q-values. `reanalyze=on` and `reanalyze=sampled` set 0.5."""
+    """Exponent applied to the policy prior at the root of a reanalyze search. At 1, every search
+    sharpens the policy further until its entropy collapses; below 1, the policy converges to a
+    softmax of the Q-values. `reanalyze=on` and `reanalyze=sampled` set 0.5."""
     max_share: float = limited(0.8, Range(0, 1, high_open=True))
     """Maximum fraction of the search work that goes to reanalyze; self-play gets the rest."""
     prefetch: int = limited(0, AT_LEAST_0)
     """With `positions=sampled`, the number of batches that each search process may prepare ahead of
     the learner. A local run uses a separate process if this is above 0 and `runtime.overlap` is on;
-    otherwise the learner's process searches. A fleet uses at least 1. `reanalyze=sampled` sets 2."""
+    otherwise the learner's process searches. A fleet uses at least 1. The `sampled` preset sets 2.
+    """
     max_lag: int = limited(100, AT_LEAST_0)
     """Staleness bound for those batches: the learner uses a batch for at most this many steps after
     the target network that searched it was replaced. A fleet discards older ones, and a local run

@@ -1,4 +1,4 @@
-"""Settings of the runtimes: where and how the roles run."""
+"""Settings of the runtimes, which determine where and how training runs."""
 
 from dataclasses import dataclass
 
@@ -7,30 +7,37 @@ from muzero.config.limits import AT_LEAST_0, AT_LEAST_1, FRACTION, POSITIVE, lim
 
 @dataclass(kw_only=True, slots=True)
 class RuntimeConfig:
-    """Where and how the roles run."""
+    """Where and how training runs."""
 
     kind: str = "local"
-    """`local`: this machine, on a deterministic schedule; `ray`: a fleet of processes, here or on a cluster."""
+    """`local`: one machine, with a deterministic schedule. `ray`: a fleet of processes, on this
+    machine or on a cluster."""
     device: str = "auto"
-    """`cpu`, `cuda`, `cuda:1`; `auto` takes CUDA where there is one and says so."""
+    """`cpu`, `cuda` or `cuda:1`; `auto` uses CUDA if it is available, and logs the choice."""
     learner_threads: int = limited(1, AT_LEAST_1)
-    """CPU threads of torch in this process."""
+    """Number of CPU threads that torch uses per process."""
     overlap: bool = False
-    """Self-play runs in a second process beside the learner; a fixed schedule keeps the run deterministic. Evaluations go on in a third one."""
+    """Run self-play and evaluation in separate processes, concurrently with the learner, and also
+    sampled reanalyze if `reanalyze.prefetch` is above 0. A fixed schedule keeps the run
+    deterministic."""
     minutes: float | None = limited(None, POSITIVE)
-    """Train for so long instead of `learner.num_steps`; the schedules of the learner follow. Stops do not count, and the last evaluation comes on top."""
+    """Train for this many minutes instead of `learner.num_steps`; the learner's schedules adapt.
+    Time while the run is stopped and the final evaluation do not count."""
     checkpoint_interval: int = limited(1_000, AT_LEAST_1)
     """Learner steps between checkpoints."""
     checkpoints_kept: int = limited(3, AT_LEAST_1)
-    """Newest checkpoints kept."""
+    """Number of recent checkpoints to keep."""
     checkpoint_keep_interval: int = limited(0, AT_LEAST_0)
-    """The first checkpoint of every so many learner steps is kept for ever; 0 keeps none."""
+    """Permanently keep the first checkpoint in every interval of this many learner steps; 0 keeps
+    none."""
     log_interval: int = limited(100, AT_LEAST_1)
-    """Learner steps between two rows of metrics."""
+    """Learner steps between log records."""
     memory_limit_gb: float | None = limited(None, POSITIVE)
-    """A run whose replay and latents need more is refused at its start; null allows what the machine has free."""
+    """Reject a run at startup if its replay buffer and latent states need more memory than this;
+    null allows all free memory."""
     replica_timeout_seconds: float = limited(15.0, POSITIVE)
-    """A learner replica that keeps the others waiting this long is replaced. In a fleet, at most a quarter of `watchdog_seconds` applies."""
+    """A learner replica that keeps the others waiting this long is replaced. In a fleet, at most a
+    quarter of `watchdog_seconds` applies."""
 
 
 @dataclass(kw_only=True, slots=True)
@@ -39,40 +46,50 @@ class RayRuntimeConfig(RuntimeConfig):
 
     kind: str = "ray"
     address: str | None = None
-    """Cluster to join, `auto` or `host:port`; null starts Ray on this machine, for this run alone."""
+    """Cluster to join, as `auto` or `host:port`; null starts a private Ray instance on this
+    machine."""
     num_workers: str = "auto"
-    """Search workers; `auto` takes one per core that the learner leaves free, on every node."""
+    """Number of search workers; `auto` uses one per core that the learner leaves free, on every
+    node. With `gpus_per_worker`, `auto` is also limited to the workers that fit on the GPUs."""
     gpus_per_worker: float = limited(0.0, FRACTION)
     """Fraction of a GPU for each search worker, for self-play and reanalyze; 0 searches on CPUs.
-    Workers use the GPUs that the learner leaves free, and share the learner's if those are too few."""
+    Workers use the GPUs that the learner leaves free, and share the learner's if those are too few.
+    """
     max_workers: int = limited(0, AT_LEAST_0)
-    """On a cluster with Ray's autoscaler: nodes are asked for while more workers are needed, up to so many workers; 0 asks for none."""
+    """With Ray's autoscaler, request nodes for up to this many workers while more are needed; 0
+    requests none."""
     num_replay_shards: int = limited(1, AT_LEAST_1)
-    """Processes that share the replay; a shard takes some 100 MB of new positions a second."""
+    """Number of processes that share the replay buffer. One shard can insert about 100 MB per
+    second."""
     inference: str = one_of("local", "central", default="local")
-    """Who evaluates the network for the search: every worker itself (`local`), or servers for all of them (`central`)."""
+    """Where the search's network runs: in every worker (`local`), or on shared inference servers
+    (`central`)."""
     num_inference_servers: int = limited(1, AT_LEAST_1)
-    """Servers of central inference."""
+    """Number of servers for central inference."""
     on_lost_server: str = one_of("local", "wait", default="local")
-    """What workers do when their server dies: evaluate the network themselves until it is back (`local`), or `wait`."""
+    """If their inference server dies, workers run the network themselves until it is back
+    (`local`), or they `wait`."""
     lease_seconds: float = limited(0.5, POSITIVE)
-    """Length of a lease: a worker plays or reanalyzes so long with one set of weights before it reports."""
+    """Duration of a lease: the time that a worker spends on self-play or reanalyze before it
+    reports and pulls new acting weights."""
     publish_seconds: float = limited(0.5, AT_LEAST_0)
-    """Shortest time between two publications of the weights."""
+    """Minimum time between two publications of the acting weights."""
     prefetch: int = limited(4, AT_LEAST_1)
-    """Batches held ready for the learner, at least; the controller may ask for more."""
+    """Minimum number of batches kept ready in the learner's process; the controller may raise it.
+    """
     controller_seconds: float = limited(10.0, POSITIVE)
     """Time between two decisions of the controller."""
     heartbeat_seconds: float = limited(2.0, POSITIVE)
-    """Time between two questions to every role whether it lives."""
+    """Time between heartbeat checks of each role."""
     deadline_seconds: float = limited(120.0, POSITIVE)
-    """A role that has not answered after so long is replaced."""
+    """A role that does not respond within this time is restarted."""
     max_failures: int = limited(5, AT_LEAST_1)
-    """A role that fails so often within ten minutes ends the run."""
+    """A role that fails this many times within ten minutes ends the run."""
     watchdog_seconds: float = limited(60.0, POSITIVE)
-    """A run in which nothing moves for so long is ended, with the reason."""
+    """A run that makes no progress for this long ends with a diagnostic message."""
     log_inserts: bool = True
-    """Write inserted segments to the run folder as well, so that a replay shard that dies loses nothing."""
+    """Log inserted segments to the run directory, so that a restarted replay shard loses no data.
+    """
 
 
 def replica_timeout(runtime: RuntimeConfig) -> float:

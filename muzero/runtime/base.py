@@ -1,4 +1,4 @@
-"""What every run has, whoever does its work: checkpoints, metrics, evaluations, intervals, the live display and an end."""
+"""The life cycle that all runtimes share: checkpoints, metrics, evaluation and stopping."""
 
 import logging
 from abc import ABC, abstractmethod
@@ -20,13 +20,14 @@ logger = logging.getLogger(__name__)
 
 
 class Runtime(ABC):
-    """Trains a run to its end, or until it is asked to stop.
+    """Trains until the last step, or until it is asked to stop.
 
-    A subclass does the work, a piece at a time (`_advance`); what is due between two pieces is decided here and in `_keep_house`.
+    A subclass does the work in small chunks (`_advance`). Between chunks, this class handles stop
+    requests and calls `_run_periodic_tasks`.
     """
 
     evaluations: Evaluations
-    """Is made by the subclass, which knows who evaluates: see `_evaluations_by`."""
+    """Created by the subclass, which decides where evaluation runs; see `_make_evaluations`."""
 
     def __init__(self, config: Config, run_dir: Path) -> None:
         self.config, self.run_dir = config, run_dir
@@ -43,29 +44,33 @@ class Runtime(ABC):
     @property
     @abstractmethod
     def learner_step(self) -> int:
-        """Learner steps done."""
+        """Number of completed learner steps."""
 
     @property
     @abstractmethod
     def last_step(self) -> int:
-        """The learner step at which training ends, as it looks now."""
+        """Current estimate of the learner step at which training ends."""
 
     @property
     @abstractmethod
     def totals(self) -> Totals:
-        """What self-play has done since the start of the run."""
+        """Self-play counters since the start of the run."""
 
     def stop_after(self, learner_step: int) -> None:
-        """Save and end at about this learner step, as if a signal came then."""
+        """Saves and stops at about this learner step, as if a signal arrived then."""
         self._stop_step = learner_step
 
     def train(self, callbacks: Callbacks | None = None) -> dict[str, float]:
-        """Train until `learner.num_steps`, or until a signal or a callback asks for the end; returns the last evaluation's metrics.
+        """Trains until `learner.num_steps`, or until a signal or a callback stops the run.
 
-        Either way the run is saved. A KeyboardInterrupt (second signal) ends at once without saving.
+        The run is saved in either case. A second signal raises KeyboardInterrupt, which ends it
+        immediately without saving.
+
+        Returns:
+            The metrics of the last evaluation.
 
         Raises:
-            TrainingDiverged: See `Learner`.
+            TrainingDiverged: Too many consecutive learner steps had a non-finite loss.
             CheckpointError: The last checkpoint cannot be written.
         """
         raise_if_interrupted()
@@ -100,35 +105,35 @@ class Runtime(ABC):
 
     @abstractmethod
     def close(self) -> None:
-        """Free what the run holds; a background save is finished first."""
+        """Releases the run's resources, after finishing any background save."""
 
     @property
     @abstractmethod
     def _is_learning(self) -> bool:
-        """Whether there are learner steps to come."""
+        """Whether any learner steps remain."""
 
     @abstractmethod
     def _begin(self) -> None:
-        """Do what comes before the first piece of work."""
+        """Runs once before the first chunk of work."""
 
     @abstractmethod
     def _advance(self) -> None:
-        """Do a piece of work; any number of learner steps may come of it."""
+        """Does one chunk of work, which may include any number of learner steps."""
 
     @abstractmethod
     def _keep_house(self, before: int) -> None:
-        """Judge, log, evaluate and save where the learner steps since `before` have crossed an interval."""
+        """Runs the gatekeeping, logging, evaluation and saving due since learner step `before`."""
 
     @abstractmethod
     def _end(self, stop: GracefulStop) -> None:
-        """Evaluate what training has come to, unless `stop` is requested, and save it."""
+        """Evaluates the final weights unless a stop was requested, and saves the run."""
 
     def _crossed(self, interval: int, before: int) -> bool:
-        """Whether the learner steps since `before` have crossed a multiple of `interval`; 0 is never."""
+        """Whether a multiple of `interval` was passed since step `before`; False if it is 0."""
         return interval > 0 and self.learner_step // interval > before // interval
 
     def _evaluations_by(self, evaluation: Evaluation | None) -> Evaluations:
-        """The run's evaluations by whoever does them; None if nothing is to be evaluated."""
+        """Returns the tracker of the run's evaluations; `evaluation` is None if there are none."""
         return Evaluations(
             self.config.evaluation,
             self.run_dir.resolve(),
@@ -139,7 +144,7 @@ class Runtime(ABC):
         )
 
     def _show(self, row: Row, *, force: bool) -> None:
-        """Bring the live display and the callbacks up to the newest row."""
+        """Passes the latest log record to the callbacks and the live display."""
         self._callbacks.log(row)
         if self._progress is not None:
             self._progress.total_steps = self.last_step

@@ -1,6 +1,6 @@
-"""Gathering data: self-play and reanalyze's searches, in this process or in a second one beside the learner.
+"""Data collection: self-play and reanalyze leases, in this process or in a second one.
 
-Both forms do the same work with the same seeds, so which one is used changes the speed and not the result.
+Both collectors do the same work with the same seeds, so the choice affects only the speed.
 """
 
 from dataclasses import dataclass, replace
@@ -23,44 +23,44 @@ _ADVICE = "resume the run from its last checkpoint"
 
 @dataclass(frozen=True, slots=True)
 class Work:
-    """One quantum: moves in every game, and positions to search again."""
+    """One chunk of work: steps in every environment, and positions to reanalyze."""
 
     learner_step: int
-    """Decides the temperature."""
+    """Determines the sampling temperature."""
     version: int
-    """Weights version of `weights`."""
+    """Version of `weights`."""
     weights: Arrays | None
-    """Newer weights to load before anything else; None keeps those in use."""
+    """Weights to load first; None keeps the current ones."""
     positions: RootPositions | None
     """Positions of a reanalyze lease; None if nothing is due."""
     num_moves: int = 1
-    """Moves that every game makes; none once `replay.max_env_steps` have been played."""
+    """Steps per environment; 0 once `replay.max_env_steps` is reached."""
 
 
 @dataclass(frozen=True, slots=True)
 class Restored:
-    """How self-play goes on in a resumed run."""
+    """The state of self-play after a resume."""
 
     totals: Totals
-    """What had been done by then."""
+    """Self-play counters at the checkpoint."""
     lost_episodes: str | None
-    """Why the unfinished episodes could not be continued, so that new ones have begun; None if they are."""
+    """Why unfinished episodes had to be restarted; None if they continue."""
 
 
 @dataclass(frozen=True, slots=True)
 class Gathered:
-    """What came of a quantum."""
+    """The results of a chunk of work."""
 
     segments: list[Segment]
-    """Segments that are complete."""
+    """Completed segments."""
     refreshed: Refreshed | None
     """New targets of the leased positions."""
     totals: Totals
-    """What self-play has done since the start of the run."""
+    """Self-play counters since the start of the run."""
 
 
 class LocalGatherer:
-    """Gathers in this process, a quantum at a time: `begin`, then `finish`."""
+    """Collects data in this process, one chunk at a time: `begin`, then `finish`."""
 
     def __init__(self, builder: Builder) -> None:
         self.selfplay = builder.selfplay()
@@ -70,17 +70,17 @@ class LocalGatherer:
         self._timer = Stopwatch()
 
     def begin(self, work: Work) -> None:
-        """Start a quantum; the work's arrays must stay as they are until `finish`."""
+        """Starts a chunk of work. Its arrays must not change until `finish`."""
         self._work = work
 
     def finish(self) -> Gathered:
-        """Wait for the quantum that was begun."""
+        """Completes the chunk of work that `begin` started."""
         work, self._work = self._work, None
         assert work is not None
         return self.gather(work)
 
     def gather(self, work: Work) -> Gathered:
-        """Do a quantum."""
+        """Does a chunk of work."""
         with self._timer.measure("busy"):
             self._load(work)
             segments: list[Segment] = []
@@ -92,22 +92,22 @@ class LocalGatherer:
         return Gathered(segments, refreshed, replace(self.selfplay.totals))
 
     def report(self) -> dict[str, float]:
-        """See `SelfPlay.report`; also the share of the time since the last report that quanta took."""
+        """Returns self-play's metrics, and the fraction of time worked since the last call."""
         busy = self._timer.fractions().get("busy", 0.0)
         return self.selfplay.report() | {"selfplay/busy_time_fraction": busy}
 
     def state(self) -> tuple[Arrays, dict[str, Any]]:
-        """See `SelfPlay.state`."""
+        """Returns self-play's state as arrays and JSON."""
         return self.selfplay.state()
 
     def restore(self, arrays: Arrays, meta: dict[str, Any], work: Work) -> Restored:
-        """Go back to `state`, with the weights of `work`."""
+        """Restores the result of `state` and loads the weights of `work`."""
         lost_episodes = self.selfplay.restore(arrays, meta)
         self._load(work)
         return Restored(replace(self.selfplay.totals), lost_episodes)
 
     def close(self) -> None:
-        """Free what it holds."""
+        """Closes the environments."""
         self.selfplay.env.close()
 
     def _load(self, work: Work) -> None:
@@ -120,11 +120,11 @@ class LocalGatherer:
 
 
 class ProcessGatherer:
-    """A `LocalGatherer` in a process of its own, which works between `begin` and `finish`.
+    """Runs a `LocalGatherer` in a child process, which works between `begin` and `finish`.
 
-    A thread would not do: self-play and a small network's learner step are both short compiled calls with Python
-    between them, and the interpreter runs one thread's Python at a time (measured: 58 learner steps/s against 53
-    without overlap).
+    A thread would gain little. Self-play and a small network's learner step both consist of short
+    compiled calls with Python in between, so they contend for the GIL (measured: 58 learner steps/s
+    with a thread, 53 without overlap).
     """
 
     def __init__(self, config: Config) -> None:
@@ -132,30 +132,30 @@ class ProcessGatherer:
         self.child.get_ready()
 
     def begin(self, work: Work) -> None:
-        """See `LocalGatherer`."""
+        """Starts a chunk of work in the child process."""
         self.child.send("gather", work)
 
     def finish(self) -> Gathered:
-        """See `LocalGatherer`. Raises what `Child.receive` does."""
+        """Waits for the results. Raises the errors of `Child.receive`."""
         return self.child.receive()
 
     def report(self) -> dict[str, float]:
-        """See `LocalGatherer`."""
+        """Returns self-play's metrics."""
         return self.child.ask("report")
 
     def state(self) -> tuple[Arrays, dict[str, Any]]:
-        """See `LocalGatherer`."""
+        """Returns self-play's state as arrays and JSON."""
         return self.child.ask("state")
 
     def restore(self, arrays: Arrays, meta: dict[str, Any], work: Work) -> Restored:
-        """See `LocalGatherer`."""
+        """Restores the result of `state` and loads the weights of `work`."""
         return self.child.ask("restore", arrays, meta, work)
 
     def close(self) -> None:
-        """See `LocalGatherer`."""
+        """Stops the child process."""
         self.child.close()
 
 
 def service(config: Config) -> LocalGatherer:
-    """What the second process does; see `Child`."""
+    """Creates the object that serves requests in the child process; see `Child`."""
     return LocalGatherer(Builder.of(config))

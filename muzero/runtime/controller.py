@@ -1,9 +1,13 @@
-"""The controller keeps the learner fed: how the workers' time is split, how far ahead batches are made, how many workers.
+"""The fleet controller, which sets the split of work, the prefetch depth and the worker count.
 
-It is a function of what it perceived and of its own small state: no clock, no I/O, no Ray. Self-play gets what the learner's
-demand asks for (feed-forward from measured rates) corrected by the limiter's error (proportional and integral); reanalyze gets
-what the wished freshness asks for; what is left goes to the larger error. Within the band that error is the limiter's own; at
-the band's edges it goes on as the time that the learner, or self-play, has to wait.
+A decision depends only on the statistics of the last interval and on a small state. The controller
+uses no clock, no I/O and no Ray.
+
+Self-play gets the workers that the learner's demand requires (feed-forward from measured rates),
+corrected by the rate limiter's error (proportional and integral terms). Reanalyze gets what the
+target freshness requires, and the remainder goes to whichever has the larger error. Inside the
+limiter's band, that error is the limiter's own. At the edges of the band, it is the time that the
+learner or self-play has to wait.
 """
 
 import json
@@ -33,26 +37,29 @@ __all__ = [
 ]
 
 STEP = 0.10
-"""Largest change per decision, as a share of all workers (but always one worker)."""
+"""Largest change per decision, as a fraction of all workers (but at least one worker)."""
 MEMORY_HIGH, MEMORY_LOW = 0.90, 0.80
-"""Memory counts as short from the first until it is below the second."""
+"""Memory counts as low from when its use exceeds the first until it falls below the second."""
 _STATE = ("share", "threads", "prefetch", "wished", "seen_workers", "memory_high")
 
 
 class Controller:
-    """Decides once per interval.
+    """Makes one decision per interval.
 
     Example:
         >>> controller = Controller(max_workers=8, reanalyzes=True)
         >>> decision = controller.decide(perceived)
 
     Args:
-        max_workers: Most workers to ask for.
-        reanalyzes: Whether there is reanalyze work; without it all leases are self-play.
-        min_selfplay_share: Exploration never stops: at least this share of the leases is self-play.
-        assembly_threads: Batches being assembled at once, at first; up to `max_assembly_threads`.
-        prefetch: Depth of the learner's queue, at first; up to `max_prefetch`.
-        cpus_per_worker: Cores a worker takes; more workers than the live cores hold are only asked for if `autoscales`.
+        max_workers: Maximum number of workers to request.
+        reanalyzes: Whether to divide the workers' time between self-play and reanalyze. Otherwise
+            self-play runs whenever the rate limiter allows it.
+        min_selfplay_share: Minimum fraction for self-play, so that exploration never stops.
+        assembly_threads: Initial number of concurrent batch requests, which can grow to
+            `max_assembly_threads`.
+        prefetch: Initial depth of the learner's queue, which can grow to `max_prefetch`.
+        cpus_per_worker: Cores per worker. Only with `autoscales` are more workers requested than
+            fit on the live cores.
     """
 
     def __init__(
@@ -78,12 +85,13 @@ class Controller:
             )
         if not 1 <= assembly_threads <= max_assembly_threads:
             raise ValueError(
-                f"assembly_threads is {assembly_threads}; it must be between 1 and max_assembly_threads="
-                f"{max_assembly_threads}"
+                f"assembly_threads is {assembly_threads}; it must be between 1 and "
+                f"max_assembly_threads={max_assembly_threads}"
             )
         if not assembly_threads <= prefetch <= max_prefetch:
             raise ValueError(
-                f"prefetch is {prefetch}; it must be between assembly_threads={assembly_threads} and max_prefetch={max_prefetch}"
+                f"prefetch is {prefetch}; it must be between "
+                f"assembly_threads={assembly_threads} and max_prefetch={max_prefetch}"
             )
         if not (math.isfinite(cpus_per_worker) and cpus_per_worker > 0.0):
             raise ValueError(f"cpus_per_worker is {cpus_per_worker}; it must be above 0")
@@ -99,7 +107,7 @@ class Controller:
         return dict(self._settings)
 
     def decide(self, perceived: Perceived) -> Decision:
-        """What to do after this interval. Numbers that are not finite count as unknown."""
+        """Returns the decision for the next interval. Non-finite statistics count as unknown."""
         seen = perceived.cleaned()
         self._welcome(seen.num_workers)
         if seen.seconds <= 0.0:
@@ -114,7 +122,7 @@ class Controller:
         return self._decision([reason for reason in reasons if reason])
 
     def _move_share(self, seen: Perceived, need: Need, pressure: float) -> str:
-        """Move the share of self-play, by one step at most."""
+        """Changes self-play's fraction by at most one step, and returns the reason."""
         if not self._settings["reanalyzes"]:
             return "self-play runs whenever the rate limiter allows it"
         if seen.num_workers < 1:
@@ -122,9 +130,12 @@ class Controller:
         step = max(1.0 / seen.num_workers, STEP)
         if need.selfplay is None:
             if pressure <= 0.0:
-                return "rates are unknown yet, so the split stays"
+                return "rates are not known yet, so the split stays"
             self._share = min(1.0, self._share + step)
-            return f"the learner waits for the limiter at unknown rates, so self-play gets {self._share:.0%}"
+            return (
+                "the learner waits for the limiter at unknown rates, so self-play gets "
+                f"{self._share:.0%}"
+            )
         least: float = self._settings["min_selfplay_share"]
         aim = need.selfplay / seen.num_workers
         target = min(max(aim, least), 1.0)
@@ -138,18 +149,20 @@ class Controller:
         else:
             self._demand.integrate(pressure, seen.seconds)
         if self._share == old:
-            return f"demand asks for {aim:.0%} self-play, so {old:.0%} stays"
-        return f"demand asks for {aim:.0%} self-play, so its share goes from {old:.0%} to {self._share:.0%}"
+            return f"demand requires {aim:.0%} self-play, so {old:.0%} stays"
+        return (
+            f"demand requires {aim:.0%} self-play, so it goes from {old:.0%} to {self._share:.0%}"
+        )
 
     def _watch_memory(self, fraction: float) -> None:
-        """Memory counts as short from `MEMORY_HIGH` on until it is below `MEMORY_LOW`."""
+        """Tracks low memory, with hysteresis between `MEMORY_HIGH` and `MEMORY_LOW`."""
         if fraction > MEMORY_HIGH:
             self._memory_high = True
         elif fraction < MEMORY_LOW:
             self._memory_high = False
 
     def _move_assembly(self, seen: Perceived) -> list[str]:
-        """More batches assembled at once, or more held ready, if the learner waits for that."""
+        """Raises the number of concurrent requests or the queue depth if the learner waits."""
         reasons = []
         waits = seen.wait_fractions
         if self._memory_high:
@@ -168,14 +181,14 @@ class Controller:
         return reasons
 
     def _welcome(self, alive: int) -> None:
-        """Workers that joined on their own raise the wish; lost ones stay wished for."""
+        """Raises the requested count when workers join. Lost workers remain requested."""
         if alive > self._seen_workers:
             self._wished = max(self._wished, alive)
         self._seen_workers = alive
         self._wished = min(max(self._wished, 1), self._settings["max_workers"])
 
     def _move_workers(self, seen: Perceived, need: Need) -> list[str]:
-        """Ask for fewer workers if memory is short or they idle, for more if both kinds of work need them."""
+        """Requests fewer workers if memory is low or they are idle, and more if work is waiting."""
         alive, old = seen.num_workers, self._wished
         step = max(1, int(STEP * old))
         # Reanalyze stops at its target, so the fraction stays just below it.
@@ -188,15 +201,16 @@ class Controller:
             if seen.memory_fraction > MEMORY_HIGH:
                 self._wished = min(old, max(1, alive - max(1, int(STEP * alive))))
                 return [
-                    f"memory is at {seen.memory_fraction:.0%}, so {self._wished} workers are asked for"
+                    f"memory is at {seen.memory_fraction:.0%}, so {self._wished} workers are "
+                    "requested"
                 ]
         elif seen.wait_fraction <= WAIT_TOLERATED and fresh and seen.idle_fraction > HYSTERESIS:
             busy = math.ceil(alive * (1.0 - seen.idle_fraction + HEADROOM - 1.0))
             self._wished = max(1, min(old, max(busy, old - step)))
             if self._wished < old:
                 return [
-                    f"learner and freshness are satisfied and {seen.idle_fraction:.0%} of the workers idle, so "
-                    f"{self._wished} are asked for"
+                    f"the learner is busy, targets are fresh and {seen.idle_fraction:.0%} of "
+                    f"the workers are idle, so {self._wished} are requested"
                 ]
         elif (short or stale) and need.selfplay is not None:
             wanted = need.selfplay + need.reanalyze
@@ -208,7 +222,7 @@ class Controller:
             if wanted > (1.0 + HYSTERESIS) * old:
                 self._wished = max(old, int(min(wanted + 1.0, old + step, most)))
             if self._wished > old:
-                return [f"{wanted:.0f} workers are needed, so {self._wished} are asked for"]
+                return [f"{wanted:.0f} workers are needed, so {self._wished} are requested"]
         return []
 
     def _decision(self, reasons: list[str]) -> Decision:
@@ -221,44 +235,44 @@ class Controller:
         )
 
     def state(self) -> dict[str, Any]:
-        """JSON that `restore` continues from."""
+        """Returns the JSON-serializable state for `restore`."""
         own = {name: getattr(self, "_" + name) for name in _STATE}
         return own | {"demand": asdict(self._demand)}
 
     def restore(self, state: dict[str, Any]) -> None:
-        """Continue from `state`; the settings are this controller's."""
+        """Restores the result of `state`, keeping this controller's settings."""
         for name in _STATE:
             setattr(self, "_" + name, state[name])
         self._demand = Demand(**state["demand"])
 
 
 def start_record(controller: Controller) -> dict[str, Any]:
-    """The line of controller.jsonl that a process begins with: what its decisions start from."""
+    """Returns the line of controller.jsonl that holds a process's initial settings and state."""
     return {"settings": controller.settings, "state": controller.state()}
 
 
 def record(perceived: Perceived, decision: Decision) -> dict[str, Any]:
-    """One line of controller.jsonl."""
+    """Returns the line of controller.jsonl for one decision."""
     return {"perceived": asdict(perceived), "decision": asdict(decision)}
 
 
 class Replayed(NamedTuple):
-    """A recorded decision and the one that its inputs lead to now."""
+    """A recorded decision, and the one that the current code makes from the same inputs."""
 
     line: int
-    """In the file, from 1."""
+    """Line number in the file, starting at 1."""
     perceived: Perceived
     recorded: Decision
     decided: Decision
 
 
 def replay_decisions(path: Path) -> list[Replayed]:
-    """Decide again what controller.jsonl holds: the same inputs lead to the same decisions.
+    """Recomputes the decisions in a controller.jsonl from their recorded inputs.
 
-    A run that was resumed has several start lines; each begins anew from its own state.
+    A resumed run has several start lines, each of which resets the controller's state.
 
     Raises:
-        ValueError: If the first line is no start line, or a line has something else than a decision in it.
+        ValueError: The first line is not a start line, or a later one is not a decision.
     """
     replayed: list[Replayed] = []
     controller: Controller | None = None
@@ -268,9 +282,11 @@ def replay_decisions(path: Path) -> list[Replayed]:
             controller = Controller(**row["settings"])
             controller.restore(row["state"])
         elif controller is None or "perceived" not in row:
+            expected = "a decision" if controller else "the settings that a process starts with"
             raise ValueError(
-                f"{path}, line {number}: expected {'a decision' if controller else 'the settings that a process starts with'}, "
-                f"found {', '.join(map(str, row))}; is this a controller.jsonl from its first line on?"
+                f"{path}, line {number}: expected {expected}, found "
+                f"{', '.join(map(str, row))}; is this a controller.jsonl from its first line "
+                "on?"
             )
         else:
             perceived = Perceived(**row["perceived"])

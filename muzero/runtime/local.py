@@ -1,4 +1,4 @@
-"""The local runtime: all roles in one process, on a schedule that counters alone decide."""
+"""The local runtime: trains on one machine, on a schedule that depends only on counters."""
 
 import logging
 import math
@@ -34,30 +34,33 @@ from reanalyze import Lease
 from reanalyze.local import LocalReanalyze
 
 STEPS_PER_TICK = 4
-"""Learner steps, at least, between two exchanges with the process that plays beside them."""
+"""Minimum number of learner steps between two exchanges with the self-play process."""
 
 
 class LocalRuntime(Runtime):
-    """Trains on this machine: self-play, replay, learner, reanalyze and evaluation take turns.
+    """Trains on this machine, alternating self-play, reanalyze, learning and evaluation.
 
-    What happens next depends on counters alone, so two runs of one config give the same bytes, and a run that was
-    stopped and resumed equals one that was not. With `runtime.overlap` self-play and reanalyze work in a second process
-    beside the learner; what they made enters the replay when both are done. Evaluations go on in a third one, and training
-    does not wait for them. With `gatekeeping.interval` newer weights are used by self-play and reanalyze only after they
-    have won a match, for which all else stands still.
+    The schedule depends only on counters. Two runs of one config are therefore identical bit for
+    bit, and so is a run that was stopped and resumed.
+
+    With `runtime.overlap`, a second process collects data concurrently with the learner, and the
+    data enter the replay buffer when both have finished. Evaluation runs in another process, for
+    which training does not wait, and so does the search of sampled batches if `reanalyze.prefetch`
+    is above 0. With `gatekeeping.interval`, self-play and reanalyze use new weights only after they
+    have won a match, during which training pauses.
 
     Example:
         >>> metrics = LocalRuntime(config, Path(config.run_dir)).train()
 
     Args:
-        checkpoint: Where to continue from; None starts afresh.
+        checkpoint: The checkpoint to resume from; None starts a new run.
     """
 
     def __init__(self, config: Config, run_dir: Path, checkpoint: Checkpoint | None = None) -> None:
         configure_torch(config.runtime.learner_threads)
         builder = Builder.of(config)
         super().__init__(config, run_dir)
-        with ExitStack() as held:  # closes what there is already if the rest cannot be made
+        with ExitStack() as held:  # cleans up if a later component cannot be created
             held.callback(self.metrics.close)
             held.callback(self.checkpoints.close)
             self._make(builder, held)
@@ -76,7 +79,7 @@ class LocalRuntime(Runtime):
             self._held = held.pop_all()
 
     def _make(self, builder: Builder, held: ExitStack) -> None:
-        """Make all parts of the run; processes come first, as they take their time."""
+        """Creates the components. Child processes come early, because they start slowly."""
         config = self.config
         self.evaluations = self._evaluations_by(make_evaluation(builder))
         held.callback(self.evaluations.close)
@@ -103,7 +106,7 @@ class LocalRuntime(Runtime):
         self.reanalyze = self.refreshing.worker
         self.augmenter = builder.augmenter()
         self.candidates: Candidates | None = None
-        """With gatekeeping: the weights in use and those that would take their place."""
+        """With gatekeeping: the weights in use and the candidates to replace them."""
         self._gatekeeper: Gatekeeper | None = None
         if config.gatekeeping.interval > 0:
             self.candidates = Candidates(config.gatekeeping.interval)
@@ -111,7 +114,7 @@ class LocalRuntime(Runtime):
         self.weights = WeightStore()
         self._totals = Totals()
         self.acting_version = 0
-        self._has_new_weights = False  # that the gatherer has yet to load
+        self._has_new_weights = False  # that the collector has yet to load
         self.saved_step = -1
         self._components = LocalComponents(
             config=config,
@@ -142,21 +145,21 @@ class LocalRuntime(Runtime):
 
     @property
     def learner_step(self) -> int:
-        """Learner steps done."""
+        """Number of completed learner steps."""
         return self.learner.num_steps_done
 
     @property
     def last_step(self) -> int:
-        """The learner step at which training ends, as it looks now."""
+        """Current estimate of the learner step at which training ends."""
         return self.learner.last_step
 
     @property
     def totals(self) -> Totals:
-        """What self-play has done since the start of the run."""
+        """Self-play counters since the start of the run."""
         return self._totals
 
     def close(self) -> None:
-        """Free what the run holds; a background save is finished first."""
+        """Releases the run's resources, after finishing any background save."""
         self._held.close()
 
     @property
@@ -164,13 +167,13 @@ class LocalRuntime(Runtime):
         return self.learner_step < self.last_step
 
     def _begin(self) -> None:
-        """Do what a stop request has kept the run from doing at the learner step it continues from."""
+        """Finishes a match or an evaluation that a stop request interrupted before the resume."""
         self._judge()
         if self._stands_still:
             self._conclude()
 
     def _advance(self) -> None:
-        """One piece of the schedule: a learner step or a move of every game, or both beside each other."""
+        """Takes a learner step, or one step in every environment, or both concurrently."""
         if self.replay.limiter.ended:
             self._tick_without_games()
         elif self._overlaps:
@@ -181,10 +184,10 @@ class LocalRuntime(Runtime):
             self._finish_gathering(self._begin_gathering())
 
     def _tick_overlapped(self) -> None:
-        """Moves of every game in the second process, and here the learner's steps that they pay for.
+        """Collects data in the second process while taking the corresponding learner steps here.
 
-        Segments of long episodes are complete at the same moment in all games. Were they learned from as soon as they are here,
-        the learner would wait for the games to bring the next ones, and the games for the learner.
+        Segments of long episodes are completed in all environments at once. If the learner used
+        them up as soon as they arrived, it would then wait for self-play, and self-play for it.
         """
         num_moves = self._moves_per_tick()
         lease = self._begin_gathering(num_moves)
@@ -195,9 +198,10 @@ class LocalRuntime(Runtime):
         self._finish_gathering(lease)
 
     def _moves_per_tick(self) -> int:
-        """As many as pay for `STEPS_PER_TICK`: what one side loses at a move it makes up for at the next, and the other does not wait.
+        """Returns the steps per environment that correspond to `STEPS_PER_TICK` learner steps.
 
-        One where reanalyze works, whose leases are counted by moves.
+        Over several steps, variations in speed average out, so neither side waits. With reanalyze
+        the result is 1, because there is at most one lease per tick.
         """
         num_games, limit = self.config.selfplay.num_games, self.config.replay.max_env_steps
         if self.reanalyze is not None:
@@ -212,7 +216,7 @@ class LocalRuntime(Runtime):
         return self.config.replay.samples_per_insert / self._batch_size
 
     def _steps_beside(self, num_moves: int) -> int:
-        """Learner steps beside the next moves: one more or less from tick to tick, so that `replay.samples_per_insert` is met."""
+        """Returns the learner steps for this tick, rounded to keep the replay ratio on average."""
         before = self.totals.env_steps
         after = before + num_moves * self.config.selfplay.num_games
         return math.floor(after * self._steps_per_position) - math.floor(
@@ -220,7 +224,7 @@ class LocalRuntime(Runtime):
         )
 
     def _tick_without_games(self) -> None:
-        """A learner step, and beside it a lease of reanalyze if one is due: all games have been played."""
+        """After self-play has ended: takes a learner step, concurrently with any lease due."""
         refreshes = self.refreshing.num_due(self.totals.env_steps) > 0
         lease = self._begin_gathering() if refreshes else None
         self._learn()
@@ -228,19 +232,20 @@ class LocalRuntime(Runtime):
             self._finish_gathering(lease)
 
     def _note_end_of_data(self) -> None:
-        """Close the replay to new positions once another move of all games would exceed `replay.max_env_steps`."""
+        """Ends self-play if another step of all environments would exceed the step budget."""
         limit, limiter = self.config.replay.max_env_steps, self.replay.limiter
         played = self.totals.env_steps
         if limit is None or limiter.ended or played + self.config.selfplay.num_games <= limit:
             return
         limiter.ended = True
         self._say(
-            f"self-play has ended after {played} steps of the environment (replay.max_env_steps={limit}); learning goes on with "
-            f"the {self.replay.size} positions that replay holds"
+            f"Self-play has ended after {played} environment steps "
+            f"(replay.max_env_steps={limit}); learning continues on the {self.replay.size} "
+            "positions in the replay buffer."
         )
 
     def _begin_gathering(self, num_moves: int = 1) -> Lease | None:
-        """Start a quantum of self-play, and of reanalyze if a lease is due, with the weights of this moment."""
+        """Starts a chunk of self-play, and a reanalyze lease if one is due."""
         step, weights = self.learner_step, None
         with self.timer.measure("selfplay"):
             is_due = step - self.acting_version >= self.config.selfplay.weights_interval
@@ -256,19 +261,19 @@ class LocalRuntime(Runtime):
         return lease
 
     def _publish(self, weights: dict[str, Tensor]) -> None:
-        """Make the learner's acting weights of this moment those that self-play and reanalyze use from the next quantum on."""
+        """Makes self-play and reanalyze use `weights` from the next chunk of work on."""
         self.weights.publish(self.learner_step, weights)
         self.acting_version, self._has_new_weights = self.learner_step, True
 
     def acting_weights(self) -> dict[str, np.ndarray]:
-        """The weights that self-play and reanalyze use, as arrays."""
+        """Returns the weights that self-play and reanalyze use, as arrays."""
         published = self.weights.pull_if_newer(None)
         assert published is not None
         return to_arrays(published[1])
 
     def _finish_gathering(self, lease: Lease | None) -> None:
-        """Wait for the quantum, and put what it has brought into the replay."""
-        with self.timer.measure("selfplay"):  # this is what the learner waits for
+        """Waits for the chunk of work and stores its results in the replay buffer."""
+        with self.timer.measure("selfplay"):  # the learner is blocked here
             gathered = self.gatherer.finish()
         self._totals = gathered.totals
         with self.timer.measure("replay"):
@@ -280,7 +285,7 @@ class LocalRuntime(Runtime):
         self._note_end_of_data()
 
     def _learn(self) -> None:
-        """Have a batch learned from, or wait for the last ones that replicas of the learner are at."""
+        """Trains on a batch, or waits for the final steps that replicas are working on."""
         batch = None
         if self.replicas.wants_batch:
             with self.timer.measure("sampling"):
@@ -303,7 +308,7 @@ class LocalRuntime(Runtime):
         self._judge()
         if self._crossed(config.evaluation.interval, before) and not is_last:
             self._begin_evaluation()
-        # The last row is written behind the loop, by the last evaluation if there is one.
+        # The last record is logged after the loop, with the final evaluation if there is one.
         logs = self._crossed(config.runtime.log_interval, before)
         logs = config.evaluation.games == 0 if is_last else logs
         saves = self._crossed(config.runtime.checkpoint_interval, before)
@@ -312,23 +317,23 @@ class LocalRuntime(Runtime):
         self._conclude(logs=logs, saves=saves, takes=not is_last)
 
     def _conclude(self, *, logs: bool = False, saves: bool = False, takes: bool = True) -> None:
-        """Take what has been evaluated, write a row and save, where it is due."""
+        """Collects a finished evaluation, then logs and saves if either is due."""
         found = self._take_evaluation() if takes else None
         if found is not None or (logs and not self._stands_still):
             self.reporter.write(self.totals, found)
         self._show(self.reporter.newest, force=found is not None)
-        # What is being evaluated is saved as well: it may turn out to be the best.
+        # Weights under evaluation are saved too, because they may turn out to be the best.
         is_awaited = self.learner_step in self.checkpoints.awaited
         if saves or self.evaluations.is_best or is_awaited:
             self._save_or_tell()
 
     @property
     def _stands_still(self) -> bool:
-        """Whether training waits for an evaluation, whose outcome the row of this step is to have."""
+        """Whether training waits for an evaluation, whose result belongs in this step's record."""
         return not self._overlaps and bool(self.evaluations.due)
 
     def _judge(self) -> None:
-        """If it is due, let the learner's weights play against those in use, and use them if they win."""
+        """Plays a gatekeeping match if one is due, and publishes the candidate if it wins."""
         candidates, gatekeeper = self.candidates, self._gatekeeper
         if candidates is None or gatekeeper is None:
             return
@@ -359,7 +364,7 @@ class LocalRuntime(Runtime):
         self.checkpoints.wait()
 
     def _evaluate_last(self, stop: GracefulStop) -> None:
-        """Evaluate what training has come to, after all that is still being evaluated, unless a stop request comes."""
+        """Evaluates the final weights after all pending evaluations, unless a stop is requested."""
         if self.config.evaluation.games == 0:
             return
         self._write_evaluated(stop)
@@ -370,7 +375,7 @@ class LocalRuntime(Runtime):
         self._write_evaluated(stop)
 
     def _write_evaluated(self, stop: GracefulStop) -> None:
-        """Wait for all that is being evaluated, and write a row of each outcome."""
+        """Waits for the pending evaluations and logs a record for each."""
         while self.evaluations.due and not stop.requested:
             if (found := self._take_evaluation(waits=True)) is not None:
                 self.reporter.write(self.totals, found)
@@ -381,7 +386,7 @@ class LocalRuntime(Runtime):
             self.evaluations.begin(self.learner_step, to_arrays(self.learner.acting_weights()))
 
     def _take_evaluation(self, *, waits: bool = False) -> dict[str, float] | None:
-        """Metrics of an evaluation that is done; None without one, or if a stop request leaves it to the resumed run."""
+        """Returns a finished evaluation's metrics, or None if there is none or the run stops."""
         try:
             with self.timer.measure("evaluation"):
                 return self.evaluations.take(self.learner_step, waits=waits)
@@ -389,8 +394,8 @@ class LocalRuntime(Runtime):
             return None
 
     def _save_or_tell(self) -> None:
-        """Save in mid-run; a failure is told, and training goes on with the older checkpoints intact."""
-        for attempt in (self.checkpoints.wait, self._save):  # of the save before, and of this one
+        """Saves during training. A failure is logged, and older checkpoints remain intact."""
+        for attempt in (self.checkpoints.wait, self._save):  # previous save, then this one
             try:
                 attempt()
             except CheckpointError as error:

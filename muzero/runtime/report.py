@@ -1,4 +1,4 @@
-"""What a local run tells of itself: one row of metrics at a time."""
+"""Assembles the log records of a local run."""
 
 from collections.abc import Mapping
 
@@ -18,7 +18,10 @@ _WAITS = ("selfplay", "reanalyze", "replay", "sampling")
 def step_metrics(
     batch: Batch, report: LearnerReport, version: int, config: Config
 ) -> tuple[dict[str, float], dict[str, float]]:
-    """What a learner step adds to means, and what it leaves as newest values. Ages are counted from `version`."""
+    """Returns a learner step's metrics: those to average, and those whose last value counts.
+
+    Ages are measured from `version`.
+    """
     lasts = {
         f"learner/{name}": report.metrics[name]
         for name in ("learning_rate", "skipped_steps")
@@ -37,17 +40,17 @@ def step_metrics(
 
 
 class Reporter:
-    """Collects what the roles report and writes the rows."""
+    """Collects the components' metrics and writes log records."""
 
     def __init__(self, run: LocalComponents, timer: Stopwatch) -> None:
         self._run, self._timer = run, timer
         self._process = psutil.Process()
         self._counted: dict[str, int] = {}
         self.newest: Row = {}
-        """The newest row."""
+        """The latest log record."""
 
     def note_step(self, batch: Batch, report: LearnerReport) -> None:
-        """Count a learner step."""
+        """Records the metrics of a learner step."""
         run = self._run
         means, lasts = step_metrics(batch, report, run.learner.num_steps_done, run.config)
         run.metrics.means(means)
@@ -55,7 +58,7 @@ class Reporter:
         run.metrics.rate("learner/steps_per_second", 1)
 
     def write(self, totals: Totals, evaluation: Mapping[str, float] | None = None) -> None:
-        """Write a row of everything since the last one."""
+        """Writes a log record that covers the time since the previous one."""
         run = self._run
         metrics, step = run.metrics, run.learner.num_steps_done
         metrics.lasts(run.collector.report())
@@ -83,11 +86,11 @@ class Reporter:
         self.newest = metrics.write(step, totals.env_steps)
 
     def resume(self, totals: Totals) -> None:
-        """Rates begin here: what was counted before is no work of this process."""
+        """Excludes the work done before a resume from the rates."""
         self._counted = self._totals(totals)
 
     def _totals(self, totals: Totals) -> dict[str, int]:
-        """What is told per second, by the name of its rate."""
+        """Returns the counters that are logged as rates, by metric name."""
         reanalyze = self._run.reanalyze.worker
         counted = {
             "selfplay/env_steps_per_second": totals.env_steps,

@@ -1,9 +1,14 @@
-"""What a checkpoint of a local run holds, and how a run continues from it.
+"""Saves and restores the state of a local run.
 
-Parts: `learner` (tensors: weights, target network, averages, optimiser), `learner_state`, `weights` (tensors: those in
-use by self-play), `acting` (tensors: those that evaluation and play use), `replay` and `replay_state`, `selfplay` and
-`selfplay_state` (running episodes), `state` (counters, metrics, reanalyze, gatekeeper) and `config` (so that a checkpoint can be
-used without its run folder).
+A checkpoint has these parts:
+
+- `learner` (weights, target network, weight average, optimizer) and `learner_state`.
+- `weights`, which self-play uses, and `acting`, which evaluation and play use.
+- `replay` and `replay_state`.
+- `selfplay` and `selfplay_state`: unfinished episodes.
+- `reanalyze_queue` and `reanalyze_queue_state`: batches searched ahead of the learner, if any.
+- `state`: counters, metrics, reanalyze and gatekeeping.
+- `config`, so that the checkpoint can be used without its run directory.
 """
 
 import logging
@@ -21,7 +26,7 @@ logger = logging.getLogger(__name__)
 
 
 def take(run: LocalComponents) -> dict[str, Part]:
-    """The parts of a checkpoint: copies, so that training may go on while they are written."""
+    """Returns the parts of a checkpoint as copies, so training can continue during the write."""
     learner, learner_state = run.learner.state()
     replay, replay_state = run.replay.state()
     selfplay, selfplay_state = run.collector.state()
@@ -56,10 +61,10 @@ def take(run: LocalComponents) -> dict[str, Part]:
 
 
 def restore(run: LocalComponents, checkpoint: Checkpoint) -> Totals:
-    """Continue from a checkpoint; returns what self-play had done by then.
+    """Restores `checkpoint` and returns its self-play counters.
 
     Raises:
-        ValueError: If it does not fit the run's config.
+        ValueError: The checkpoint does not match the run's config.
     """
     state = checkpoint.json("state")
     run.learner.restore(checkpoint.tensors("learner"), checkpoint.json("learner_state"))

@@ -1,4 +1,4 @@
-"""Settings of what the learner learns from that cannot work together are refused, with the way out."""
+"""Incompatible learning settings are rejected, with advice on how to fix them."""
 
 from typing import Any
 
@@ -57,13 +57,13 @@ from tests.config.test_validate import make_config
     ],
     ids=str,
 )
-def test_what_cannot_work_is_refused(change: dict[str, Any], said: str) -> None:
+def test_incompatible_settings_are_rejected(change: dict[str, Any], said: str) -> None:
     found = problems(make_config(**change))
     assert len(found) == 1 and said in found[0]
 
 
-def test_the_longest_segment_has_room_in_every_part_of_the_replay() -> None:
-    """It holds all that a recorder may have of an episode, and the state behind its cut."""
+def test_longest_segment_must_fit_in_every_shard() -> None:
+    """A segment includes its context and the final state of a truncated episode."""
     sizes = {"selfplay": {"segment_length": 20}, "learner": {"num_unroll_steps": 3}}
     config = make_config(**sizes, targets={"td_steps": 6}, replay={"capacity": 29, "min_size": 1})
     assert "capacity is 29, but one segment may take 30" in problems(config)[0]
@@ -82,8 +82,8 @@ def test_sampled_reanalyze_is_accepted_with_ray() -> None:
     assert problems(config) == []
 
 
-def test_a_share_of_fresh_targets_that_reanalyze_cannot_reach_is_told_with_what_it_gets() -> None:
-    """EfficientZero's data and batches: each step plays 1 position and refreshes 4, so 5,000 of 100,000 are fresh."""
+def test_unreachable_fresh_fraction_warns_with_the_achievable_one() -> None:
+    """As in EfficientZero, a step plays 1 position and refreshes 4: 5,000 of 100,000 are fresh."""
     config = make_config(
         reanalyze={"fresh_fraction": 0.8},
         replay={"capacity": 200_000, "samples_per_insert": 256.0},

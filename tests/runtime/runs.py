@@ -1,4 +1,4 @@
-"""Small local runs, and what is waited for."""
+"""Helpers for small local runs."""
 
 import time
 from collections.abc import Callable
@@ -12,7 +12,7 @@ SMOKE = ("debug=smoke", "runtime.overlap=false", "logger.progress=none", "logger
 
 
 def make_run(run_dir: Path, *settings: str) -> LocalRuntime:
-    """A run of tic-tac-toe, or of the recipe or environment that is named; it goes on from its newest checkpoint if it has one."""
+    """Returns a smoke run (tic-tac-toe by default), resumed if `run_dir` has a checkpoint."""
     recipe = [each for each in settings if each.startswith(("experiment=", "env="))]
     others = [each for each in settings if each not in recipe]
     config = compose([*(recipe or ["experiment=tictactoe"]), *SMOKE, *others], run_dir=str(run_dir))
@@ -22,8 +22,8 @@ def make_run(run_dir: Path, *settings: str) -> LocalRuntime:
 
 
 def until(condition: Callable[[], bool], seconds: float = 20.0) -> None:
-    """Wait for what another thread or process does."""
+    """Waits until another thread or process makes `condition` true."""
     deadline = time.monotonic() + seconds
     while not condition():
-        assert time.monotonic() < deadline, "it never came to that"
+        assert time.monotonic() < deadline, "timed out"
         time.sleep(0.005)

@@ -1,4 +1,4 @@
-"""Self-play in a second process does what it does in this one, and never outlives or hangs its run."""
+"""Self-play in a child process matches in-process self-play, and never outlives its run."""
 
 import dataclasses
 import os
@@ -29,7 +29,7 @@ def config():
 
 
 def gather(gatherer, num_moves: int, weights=None):
-    """Quanta in turn; the weights come with the third."""
+    """Runs chunks of work in sequence, sending the weights with the third."""
     made = []
     for move in range(num_moves):
         is_new = weights is not None and move >= 3
@@ -49,7 +49,7 @@ def assert_same(left, right) -> None:
                 np.testing.assert_array_equal(getattr(a, field.name), getattr(b, field.name))
 
 
-def test_both_processes_make_the_same_games_and_continue_each_others_state(config):
+def test_both_collectors_play_the_same_games_and_exchange_state(config):
     builder = Builder.of(config)
     weights = {
         name: np.asarray(array + 0.1)
@@ -69,7 +69,7 @@ def test_both_processes_make_the_same_games_and_continue_each_others_state(confi
     assert not psutil.pid_exists(child)
 
 
-def test_a_killed_process_is_an_error_at_once_and_leaves_nothing(config):
+def test_killed_process_raises_immediately_and_is_cleaned_up(config):
     gatherer = ProcessGatherer(config)
     child = gatherer.child.pid
     os.kill(child, signal.SIGKILL)
@@ -78,10 +78,10 @@ def test_a_killed_process_is_an_error_at_once_and_leaves_nothing(config):
     assert not psutil.pid_exists(child)
 
 
-def test_the_command_says_how_to_go_on_without_its_killed_process(
+def test_command_explains_how_to_resume_after_a_killed_process(
     config, tmp_path, monkeypatch, capsys
 ):
-    """Memory that runs out is the usual reason, and none to read a traceback."""
+    """The usual cause is a lack of memory, for which a traceback does not help."""
     config.run_dir = str(tmp_path)
 
     def train() -> None:
@@ -96,7 +96,7 @@ def test_the_command_says_how_to_go_on_without_its_killed_process(
     assert told[1].endswith("there is none yet, so start the run again")
 
 
-def test_a_bad_environment_is_told_as_the_users_error(config):
+def test_invalid_environment_is_a_user_error(config):
     config.env.game = "no_such_game"
     with pytest.raises(ValueError, match="no_such_game") as caught:
         ProcessGatherer(config)
@@ -104,7 +104,7 @@ def test_a_bad_environment_is_told_as_the_users_error(config):
     assert "in load_game" in str(caught.value.__cause__)  # for the log
 
 
-def test_it_ends_when_its_parent_is_killed():
+def test_child_exits_when_its_parent_is_killed():
     script = (
         "from muzero.config.compose import compose\n"
         "from muzero.runtime.collection import ProcessGatherer\n"

@@ -46,7 +46,7 @@ QUIET = Perceived(
 
 @dataclass
 class Plant:
-    """Workers, limiter and learner as fluids, in steps of a tenth of a second; what the limiter refuses is reanalyzed."""
+    """A fluid model of a fleet with steps of 0.1 s. Throttled time goes to reanalyze."""
 
     num_workers: int
     demand: float
@@ -56,19 +56,19 @@ class Plant:
     reanalyze_rate: float
     samples_per_insert: float = 4.0
     bias: float = 1.0
-    """The self-play rate that is reported over the true one."""
+    """Ratio of the reported self-play rate to the true one."""
     error: float = 0.0
     fresh: float = 0.0
 
     @property
     def optimum(self) -> float:
-        """The least share of self-play with which the learner gets all that can be had."""
+        """The smallest fraction of self-play that maximizes the learner's throughput."""
         need = self.demand / (self.samples_per_insert * self.selfplay_rate * self.num_workers)
         return min(max(need, 0.125), 1.0)
 
     @property
     def best_samples(self) -> float:
-        """Samples/s with the best share."""
+        """Samples/s with the best split."""
         most = self.samples_per_insert * self.selfplay_rate * self.num_workers
         return min(self.demand, most)
 
@@ -79,7 +79,7 @@ class Plant:
         return (self.num_workers - busy) * self.reanalyze_rate
 
     def run(self, decision: Decision, dt: float = 0.1) -> tuple[Perceived, float, float]:
-        """One interval under a decision; also samples/s and reanalyzed positions/s."""
+        """Simulates one interval; also returns samples/s and reanalyzed positions/s."""
         ratio, share = self.samples_per_insert, decision.selfplay_share
         buffer = 2.0 * self.demand * dt + 2.0 * self.num_workers * self.selfplay_rate * ratio * dt
         self.error = min(max(self.error, -buffer), buffer)
@@ -118,7 +118,7 @@ class Plant:
 def close_loop(
     plant: Plant, controller: Controller, decision: Decision, ticks: int
 ) -> tuple[Decision, list[float], float, float]:
-    """Run so many ticks; the last decision, all shares, and the last samples/s and reanalyzed positions/s."""
+    """Returns the last decision, all splits, and the final learner and reanalyze rates."""
     shares = []
     samples = reanalyzed = 0.0
     for _ in range(ticks):
@@ -156,7 +156,7 @@ plants = st.builds(
 
 
 def with_need(plant: Plant, need: float) -> Plant:
-    """The plant with a demand for which this share of self-play is just enough."""
+    """Returns the plant with a demand that this fraction of self-play just meets."""
     per_worker = plant.samples_per_insert * plant.selfplay_rate
     return replace(plant, demand=need * per_worker * plant.num_workers)
 
@@ -190,7 +190,7 @@ def test_reaches_the_optimum_within_two_minutes_and_stays_without_oscillating(
     ids=str,
 )
 def test_a_step_change_is_followed(change: dict[str, float]) -> None:
-    """Of rates, which may be measured wrong as well, or of the fleet."""
+    """The change is in the rates, their measurement, or the number of workers."""
     bias = change.get("bias", 1.0)
     plant = with_need(Plant(16, 0.0, 50.0, 80.0, bias=bias), 0.45)
     controller, decision = started(0.5, 16)
@@ -202,8 +202,8 @@ def test_a_step_change_is_followed(change: dict[str, float]) -> None:
     assert_near_optimum(plant, samples, reanalyzed)
 
 
-def test_a_bottleneck_that_moves_costs_less_than_a_twentieth() -> None:
-    """Ten minutes each: a larger network, a slower environment, half of the workers lost, and back."""
+def test_moving_bottleneck_costs_less_than_five_percent() -> None:
+    """Ten minutes each of a larger network, a slower environment, and half of the workers."""
     plant = with_need(Plant(16, 0.0, 50.0, 80.0), 0.4)
     controller, decision = started(0.5, 16)
     shares_of_best, even = [], []
@@ -226,7 +226,7 @@ def test_a_bottleneck_that_moves_costs_less_than_a_twentieth() -> None:
         _, samples, _ = replace(plant).run(replace(decision, selfplay_share=0.5))
         even.append(samples / plant.best_samples)
     assert min(shares_of_best) > 0.95
-    assert min(even) < 0.6  # what a split by hand, right at first, comes to
+    assert min(even) < 0.6  # the result of a fixed split that was right at first
 
 
 def test_a_noisy_plant_is_left_alone_within_the_hysteresis() -> None:
@@ -246,7 +246,7 @@ def test_a_noisy_plant_is_left_alone_within_the_hysteresis() -> None:
     assert np.count_nonzero(np.diff(settled)) <= 10
 
 
-def test_filling_the_replay_is_self_plays_work() -> None:
+def test_selfplay_gets_the_workers_while_the_buffer_fills() -> None:
     controller = Controller(max_workers=8, reanalyzes=True)
     filling = replace(
         QUIET,
@@ -274,9 +274,9 @@ def test_unknown_rates_start_at_an_even_split() -> None:
 def test_feed_forward_is_demand_over_what_a_worker_serves() -> None:
     # 1,000 samples/s at 4 per insert are 250 positions/s: 2.5 of 8 workers, and 5 % of headroom
     controller = Controller(max_workers=8, reanalyzes=True)
-    assert controller.decide(QUIET).selfplay_share == 0.5  # nobody is refused, nobody waits
+    assert controller.decide(QUIET).selfplay_share == 0.5  # no throttling and no waiting
     refused = replace(QUIET, insert_blocked_fraction=0.15)
-    assert controller.decide(refused).selfplay_share == pytest.approx(0.375)  # a worker less
+    assert controller.decide(refused).selfplay_share == pytest.approx(0.375)  # one worker fewer
     assert controller.decide(refused).selfplay_share == pytest.approx(1.05 * 2.5 / 8)
     assert controller.decide(QUIET).selfplay_share == pytest.approx(1.05 * 2.5 / 8)
 
@@ -314,7 +314,7 @@ def test_remedy_follows_the_cause(cause: str, changed: str) -> None:
     assert getattr(full, changed) == getattr(last, changed)
 
 
-def test_memory_takes_workers_away_and_lets_none_back_until_it_has_fallen() -> None:
+def test_low_memory_removes_workers_until_it_recovers() -> None:
     controller = Controller(max_workers=64, reanalyzes=False, autoscales=True)
     short = replace(
         QUIET,
@@ -331,10 +331,10 @@ def test_memory_takes_workers_away_and_lets_none_back_until_it_has_fallen() -> N
     assert controller.decide(replace(short, num_workers=18, memory_fraction=0.7)).num_workers == 19
     for _ in range(60):
         decision = controller.decide(replace(short, num_workers=18, memory_fraction=0.99))
-    assert decision.num_workers == 17  # one step below what is alive, however often it is asked
+    assert decision.num_workers == 17  # one step below the live count, however often it decides
 
 
-def test_more_workers_are_asked_for_only_where_they_fit() -> None:
+def test_more_workers_are_requested_only_if_they_fit() -> None:
     short = replace(
         QUIET, wait_fractions={"limiter": 0.5}, learner_busy_fraction=0.5, fresh_fraction=0.0
     )
@@ -346,7 +346,7 @@ def test_more_workers_are_asked_for_only_where_they_fit() -> None:
     assert elastic.num_workers == 12
 
 
-def test_idle_workers_are_let_go_down_to_what_is_needed() -> None:
+def test_idle_workers_are_released_down_to_what_is_needed() -> None:
     controller = Controller(max_workers=10, reanalyzes=False)
     wished = [10]
     for _ in range(30):
@@ -362,7 +362,7 @@ def test_idle_workers_are_let_go_down_to_what_is_needed() -> None:
     assert controller.decide(lazy).num_workers >= 1
 
 
-def test_lost_workers_stay_wished_for_and_joined_ones_are_welcome() -> None:
+def test_lost_workers_stay_requested_and_new_ones_are_adopted() -> None:
     controller = Controller(max_workers=16, reanalyzes=True)
     assert controller.decide(QUIET).num_workers == 8
     assert controller.decide(replace(QUIET, num_workers=5)).num_workers == 8
@@ -370,8 +370,8 @@ def test_lost_workers_stay_wished_for_and_joined_ones_are_welcome() -> None:
     assert controller.decide(replace(QUIET, num_workers=40)).num_workers == 16
 
 
-def test_workers_that_idle_leave_the_split_alone() -> None:
-    # Nothing is stale, so whoever is refused idles: with less self-play it would idle as well
+def test_idle_workers_do_not_change_the_split() -> None:
+    # Nothing is stale, so throttled workers idle, as they would with less self-play.
     controller = Controller(max_workers=8, reanalyzes=True)
     idle = replace(QUIET, insert_blocked_fraction=0.3, idle_fraction=0.3)
     assert controller.decide(idle).selfplay_share == 0.5
@@ -463,7 +463,7 @@ def write_log(path: Path, rows: list[dict[str, Any]]) -> None:
     path.write_text("".join(json.dumps(row) + "\n" for row in rows))
 
 
-def test_a_recorded_run_is_decided_again_alike(tmp_path: Path) -> None:
+def test_recorded_decisions_are_reproduced(tmp_path: Path) -> None:
     plant = with_need(Plant(12, 0.0, 50.0, 80.0, bias=1.2), 0.6)
     controller, decision = started(0.2, 12)
     rows = [start_record(controller)]
@@ -489,7 +489,7 @@ def test_a_recorded_run_is_decided_again_alike(tmp_path: Path) -> None:
     assert changed[0].recorded != changed[0].decided
 
 
-def test_a_log_without_its_start_is_refused(tmp_path: Path) -> None:
+def test_log_without_a_start_line_is_rejected(tmp_path: Path) -> None:
     path = tmp_path / "controller.jsonl"
     write_log(path, [record(QUIET, Controller(max_workers=1, reanalyzes=True).decide(QUIET))])
     with pytest.raises(ValueError, match="line 1: expected the settings"):
@@ -506,6 +506,6 @@ def test_a_log_without_its_start_is_refused(tmp_path: Path) -> None:
         ({"cpus_per_worker": 0.0}, "cpus_per_worker is 0.0"),
     ],
 )
-def test_settings_out_of_range_are_refused(settings_: dict[str, Any], message: str) -> None:
+def test_settings_out_of_range_are_rejected(settings_: dict[str, Any], message: str) -> None:
     with pytest.raises(ValueError, match=message):
         Controller(**({"max_workers": 8, "reanalyzes": True} | settings_))

@@ -1,4 +1,4 @@
-"""The device that is asked for, where there is another number of them."""
+"""Device selection on machines with different numbers of GPUs."""
 
 import pytest
 import torch
@@ -15,14 +15,14 @@ from muzero.runtime.build.devices import choose_device, configure_torch
         (1, "gpu", "must be auto, cpu, cuda"),
     ],
 )
-def test_a_device_that_is_not_there_is_told(monkeypatch, num_gpus, name, words):
+def test_missing_device_is_rejected(monkeypatch, num_gpus, name, words):
     monkeypatch.setattr(torch.cuda, "is_available", lambda: num_gpus > 0)
     monkeypatch.setattr(torch.cuda, "device_count", lambda: num_gpus)
     with pytest.raises(ValueError, match=words):
         choose_device(name)
 
 
-def test_devices_that_are_there_are_taken(monkeypatch):
+def test_available_devices_are_used(monkeypatch):
     monkeypatch.setattr(torch.cuda, "is_available", lambda: True)
     monkeypatch.setattr(torch.cuda, "device_count", lambda: 2)
     assert [choose_device(name).index for name in ("cuda", "cuda:0", "cuda:1")] == [None, 0, 1]
@@ -30,6 +30,6 @@ def test_devices_that_are_there_are_taken(monkeypatch):
     assert choose_device("cpu").type == "cpu"
 
 
-def test_no_threads_are_refused():
+def test_zero_threads_are_rejected():
     with pytest.raises(ValueError, match="threads=0 must be at least 1"):
         configure_torch(0)

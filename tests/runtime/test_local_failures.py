@@ -17,7 +17,7 @@ def full_disk(*_):
     raise OSError(errno.ENOSPC, "No space left on device")
 
 
-def test_a_full_disk_in_mid_run_is_told_and_training_goes_on(tmp_path, monkeypatch, caplog):
+def test_full_disk_during_training_is_logged_and_training_continues(tmp_path, monkeypatch, caplog):
     runtime = make_run(tmp_path / "run", "runtime.checkpoint_interval=4", "evaluation.interval=0")
     write, saves = checkpoint_module.write_synced, []
 

@@ -1,4 +1,4 @@
-"""One seed gives one run, and a run that was stopped and resumed equals one that was not: byte for byte."""
+"""Local runs are reproducible bit for bit, also when they are stopped and resumed."""
 
 from pathlib import Path
 
@@ -33,7 +33,7 @@ PROGRESSIVE = (*CAPPED, *STAGES)
 PROGRESSIVE_TREES = (*ALL_TOGETHER, *STAGES)
 REUSED_RULES = (*BOARD, *PUCT, "selfplay.reuse_subtree=true", "search.dynamics=rules")
 USED_UP = (*BOARD, "replay.max_behaviour_age=3", "replay.max_times_sampled=5")
-# By learner step 13 some 130 steps of the games have been played, by step 26 some 180.
+# About 130 environment steps are done by learner step 13, and 180 by step 26.
 ENDED = (*REANALYZED, "replay.max_env_steps=110")
 ENDS = (*REANALYZED, "replay.max_env_steps=155")
 
@@ -61,7 +61,7 @@ def train(overrides, run_dir: Path, num_steps: int, checkpoint: Checkpoint | Non
 
 
 def assert_same_bytes(left: Checkpoint, right: Checkpoint) -> None:
-    """All parts equal; only what the clock measured may differ."""
+    """Asserts that all checkpoint parts are equal, except for timings."""
     assert left.step == right.step
     assert left.parts == right.parts
     for name in left.parts:
@@ -81,7 +81,7 @@ def assert_same_bytes(left: Checkpoint, right: Checkpoint) -> None:
 
 
 def without_clock(tree):
-    """JSON without what the clock measured and where the run lies."""
+    """Returns the JSON without timings and paths."""
     if not isinstance(tree, dict):
         return tree
     dropped = (
@@ -97,12 +97,12 @@ def without_clock(tree):
         kept["reductions"] = {
             key: value for key, value in kept["reductions"].items() if value["kind"] == "mean"
         }
-    kept.pop("num_steps", None)  # the stopped run was told of fewer steps
+    kept.pop("num_steps", None)  # the stopped run had a lower number of steps
     kept.pop("best_objective", None)  # and was evaluated at its end, where the other was not
     return kept
 
 
-def test_two_runs_of_one_seed_are_the_same_bytes(tmp_path):
+def test_runs_with_one_seed_are_identical(tmp_path):
     first = train(REANALYZED, tmp_path / "first", 24)
     second = train(REANALYZED, tmp_path / "second", 24)
     assert_same_bytes(first, second)
@@ -111,7 +111,7 @@ def test_two_runs_of_one_seed_are_the_same_bytes(tmp_path):
     assert [strip_timing(row) for row in rows[0]] == [strip_timing(row) for row in rows[1]]
 
 
-def test_another_seed_is_another_run(tmp_path):
+def test_different_seeds_give_different_runs(tmp_path):
     first = train(BOARD, tmp_path / "first", 6)
     second = train((*BOARD, "seed=1"), tmp_path / "second", 6)
     ours, theirs = first.tensors("acting"), second.tensors("acting")
@@ -167,7 +167,7 @@ def test_stopped_and_resumed_equals_uninterrupted(tmp_path, overrides):
 
 
 def test_an_overlapped_run_resumes_exactly_from_its_checkpoints(tmp_path):
-    """Which also says that two of one seed are the same."""
+    """This also shows that two overlapped runs with one seed are identical."""
     overrides = (*ALL_TOGETHER, "runtime.overlap=true", "evaluation.games=0")
     whole_dir, run_dir = tmp_path / "whole", tmp_path / "stopped"
     whole = train(overrides, whole_dir, 30)
@@ -212,8 +212,8 @@ def test_without_the_replay_a_resumed_run_fills_it_again_before_it_learns(tmp_pa
     assert runtime.learner_step == 12
 
 
-def test_speeds_after_a_resume_are_those_of_now(tmp_path: Path) -> None:
-    """Of thousands of moves that were made before, none is counted as made since."""
+def test_rates_after_a_resume_exclude_earlier_work(tmp_path: Path) -> None:
+    """Steps from before the resume do not count towards the rates after it."""
     overrides = (*BOARD, "runtime.log_interval=10", "evaluation.games=0")
     saved = train(overrides, tmp_path / "run", 300)
     config = make_config(overrides, tmp_path / "again", 310)

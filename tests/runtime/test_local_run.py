@@ -1,4 +1,4 @@
-"""What a whole local run does and says, against faults that users of other trainers have met (peers, section 3)."""
+"""End-to-end behaviour of local runs, checked against faults that are common in other trainers."""
 
 from concurrent.futures import ThreadPoolExecutor
 from itertools import pairwise
@@ -32,8 +32,8 @@ def make(run_dir: Path, *settings: str) -> LocalRuntime:
 
 
 @pytest.mark.parametrize("overlap", [False, True], ids=["in turn", "overlapped"])
-def test_samples_per_insert_are_those_wished_also_after_a_resume(tmp_path, overlap):
-    """Row 41: within 5 % over any stretch of 100 learner steps after the filling."""
+def test_replay_ratio_is_met_also_after_a_resume(tmp_path, overlap):
+    """The ratio is within 5 % over any 100 learner steps after the buffer has filled."""
     settings = (
         *BOARD,
         "evaluation.games=0",
@@ -47,7 +47,7 @@ def test_samples_per_insert_are_those_wished_also_after_a_resume(tmp_path, overl
     runtime.train()
     make(tmp_path / "run", *settings).train()
     rows = read_rows(tmp_path / "run" / "metrics.jsonl")
-    # An overlapped tick makes several steps, so a row may come a few steps late.
+    # An overlapped tick takes several steps, so a record may be a few steps late.
     np.testing.assert_allclose([row["learner_step"] for row in rows], range(50, 251, 50), atol=3)
     for before, after in zip(rows[:-2], rows[2:], strict=True):
         sampled = after["replay/sampled"] - before["replay/sampled"]
@@ -58,7 +58,7 @@ def test_samples_per_insert_are_those_wished_also_after_a_resume(tmp_path, overl
 
 
 def test_an_overlapped_learner_keeps_pace_with_games_that_end_together(tmp_path):
-    """Data then comes in lumps: 16 moves of all games at once. Learning it at once would leave each side waiting for the other."""
+    """Data arrive in bursts of 16 steps. Consuming them at once would make both sides wait."""
     runtime = make(
         tmp_path / "run",
         *CARTPOLE,
@@ -80,7 +80,8 @@ def test_an_overlapped_learner_keeps_pace_with_games_that_end_together(tmp_path)
             steps.append(runtime.learner_step - before)
     finally:
         runtime.close()
-    # 3 moves of 4 games, 6 samples of each position, 16 samples a step; the first lump also fills the replay.
+    # 3 steps of 4 environments, 6 samples per position and 16 per batch. The first burst also fills
+    # the buffer.
     began = next(index for index, count in enumerate(steps) if count)
     assert began >= 16 // 3
     steady = steps[began + 3 * 16 // 3 :]
@@ -88,7 +89,7 @@ def test_an_overlapped_learner_keeps_pace_with_games_that_end_together(tmp_path)
 
 
 def test_the_learners_errors_become_the_priorities_of_its_samples(tmp_path, monkeypatch):
-    """Row 35, in the loop of a run: nothing is dropped, nothing else is touched."""
+    """No priority is dropped, and no other position changes."""
     runtime = make(
         tmp_path / "run",
         *CARTPOLE,
@@ -114,8 +115,8 @@ def test_the_learners_errors_become_the_priorities_of_its_samples(tmp_path, monk
     assert runtime.replay.statistics()["replay/dropped_priorities"] == 0
 
 
-def test_reanalyze_refreshes_what_is_learned_and_tells_what_it_achieved(tmp_path):
-    """Rows 39 and 40: targets get a newer version than the weights that acted, and the rows say how many."""
+def test_reanalyze_refreshes_targets_and_reports_it(tmp_path):
+    """Targets get a newer version than the acting weights, and the metrics report how many."""
     newest, refreshed = {}, {}
     for fraction in (0.0, 0.8):
         run_dir = tmp_path / str(fraction)
@@ -143,7 +144,7 @@ def test_reanalyze_refreshes_what_is_learned_and_tells_what_it_achieved(tmp_path
 
 @pytest.mark.parametrize("recipe", [BOARD, CARTPOLE], ids=["board", "gym"])
 def test_a_resumed_agent_is_as_strong_and_its_first_loss_is_the_same(tmp_path, recipe):
-    """Row 60."""
+    """Resuming restores the weights and the data exactly."""
     settings = (*recipe, "replay.prioritized=true", "learner.average_decay=0.9")
     runtime = make(tmp_path / "run", *settings)
     runtime.stop_after(15)
@@ -162,8 +163,8 @@ def test_a_resumed_agent_is_as_strong_and_its_first_loss_is_the_same(tmp_path, r
     assert losses[0] == losses[1]
 
 
-def test_schedules_go_on_where_they_were(tmp_path):
-    """Rows 54 and 55: learning rate, temperature stage and target network's phase do not start over."""
+def test_schedules_continue_after_a_resume(tmp_path):
+    """The learning rate, the temperature and the target network's phase do not restart."""
     settings = (
         *CARTPOLE,
         "search=puct",
@@ -187,7 +188,7 @@ def test_schedules_go_on_where_they_were(tmp_path):
 
 
 def test_parts_of_a_checkpoint(tmp_path):
-    """Row 56: all that a run goes on from; what is added to a run's state has to be added here."""
+    """Lists all parts of a checkpoint. New run state has to be added here."""
     runtime = make(
         tmp_path / "run",
         *CARTPOLE,
@@ -215,7 +216,7 @@ def test_parts_of_a_checkpoint(tmp_path):
     assert checkpoint.json("replay_state").keys() >= {"limiter", "counts", "generator"}
     assert checkpoint.json("selfplay_state").keys() >= {"env", "rng", "totals"}
     assert checkpoint.json("state").keys() >= {"weights_version", "evaluated_step", "metrics"}
-    # Row 62: the whole config, from which the network can be built without any other file.
+    # The whole config, from which the network can be built without any other file.
     saved = checkpoint.json("config")
     assert saved["env"]["id"] == "CartPole-v1" and saved["learner"]["average_decay"] == 0.9
     assert set(saved) == set(Config.__dataclass_fields__)
@@ -246,7 +247,7 @@ gymnasium.register("Breaking-v0", Breaking)
 
 @pytest.mark.parametrize("overlap", [False, True], ids=["in turn", "overlapped"])
 def test_an_error_of_the_environment_ends_the_run_with_its_reason(tmp_path, monkeypatch, overlap):
-    """Row 70: wherever self-play runs, its error is raised where the run is waited for, and nothing hangs."""
+    """The error reaches the caller, and nothing hangs, wherever self-play runs."""
     (tmp_path / "breaking_environment.py").write_text(BREAKING)
     monkeypatch.syspath_prepend(str(tmp_path))
     runtime = make(
@@ -262,8 +263,8 @@ def test_an_error_of_the_environment_ends_the_run_with_its_reason(tmp_path, monk
     assert runtime.learner_step < 1000
 
 
-def test_rows_have_both_axes_and_name_where_the_time_goes(tmp_path):
-    """Rows 80, 81 and 94: rates of a run, shares of its time, and no score of a zero-sum game."""
+def test_records_have_both_step_counts_and_time_fractions(tmp_path):
+    """Records have rates and time fractions, and no score in a zero-sum game."""
     runtime = make(
         tmp_path / "run",
         *BOARD,
@@ -281,7 +282,7 @@ def test_rows_have_both_axes_and_name_where_the_time_goes(tmp_path):
             for name, value in row.items()
             if name.startswith("time/") and name.endswith("_fraction")
         }
-        # The first row's window also holds the making of the run.
+        # The first record's window includes the run's setup.
         assert (0.95 if row is rows[1] else 0.5) < sum(shares.values()) <= 1.0 + 1e-6, shares
         assert {"time/selfplay_fraction", "time/learner_fraction", "time/sampling_fraction"} <= set(
             shares
@@ -293,7 +294,7 @@ def test_rows_have_both_axes_and_name_where_the_time_goes(tmp_path):
     assert rows[-1]["evaluation/random/win_rate"] >= 0.0
 
 
-def test_rows_are_written_without_any_evaluation(tmp_path):
+def test_records_are_written_without_any_evaluation(tmp_path):
     """At every interval and at the last step, whether or not an evaluation would fall on it."""
     runtime = make(
         tmp_path / "run",
@@ -309,7 +310,7 @@ def test_rows_are_written_without_any_evaluation(tmp_path):
 
 
 def test_denormal_numbers_are_zero_in_a_run_and_its_threads() -> None:
-    """Else a learner step takes ten times as long once Adam's averages of dead units decay into them."""
+    """Otherwise Adam's averages of dead units decay to denormals and slow a step down tenfold."""
     tiny = torch.full((4,), 1e-30)
     torch.set_flush_denormal(False)  # tests before this one may have left it on
     assert (tiny * 1e-10).max() > 0.0
@@ -322,12 +323,12 @@ def test_denormal_numbers_are_zero_in_a_run_and_its_threads() -> None:
         torch.set_flush_denormal(False)
 
 
-def test_a_run_for_a_time_goes_once_through_its_schedule(tmp_path):
+def test_time_limited_run_completes_its_schedule(tmp_path):
     settings = (
         *BOARD,
         "evaluation.games=0",
         "runtime.minutes=0.05",
-        "learner.num_steps=1",  # has nothing to say
+        "learner.num_steps=1",  # ignored
         "runtime.log_interval=1",
     )
     runtime = make(tmp_path / "run", *settings)

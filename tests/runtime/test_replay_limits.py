@@ -1,4 +1,4 @@
-"""Whole runs whose positions are used only so often and only while they are fresh: never stuck."""
+"""Runs with limits on the reuse and the age of positions never deadlock."""
 
 import pytest
 
@@ -29,7 +29,7 @@ BOTH = ("replay.max_behaviour_age=1", "replay.max_times_sampled=4")
     ],
     ids=str,
 )
-def test_a_run_with_tight_limits_goes_on_to_its_end(tmp_path, limits, counter):
+def test_run_with_tight_limits_finishes(tmp_path, limits, counter):
     runtime = make_run(tmp_path / "run", *BASE, *limits)
     sampled_ages, sample = [], runtime.replay.sample
 

@@ -1,4 +1,4 @@
-"""How busy the roles and the network are is counted and logged (peers, rows 80 and 84)."""
+"""The utilization of the roles and of the network is measured and logged."""
 
 import numpy as np
 import pytest
@@ -22,7 +22,7 @@ BOARD = (
 
 
 class CountedEvaluator:
-    """Notes the rows of every call of the network itself."""
+    """Records the batch size of every network call."""
 
     def __init__(self, evaluator: Evaluator, rows: list[int]) -> None:
         self._evaluator, self._calls = evaluator, rows
@@ -69,7 +69,7 @@ def test_leaves_of_all_roots_are_evaluated_in_one_call():
     ],
     ids=str,
 )
-def test_the_mean_batch_is_that_of_the_networks_own_calls(overrides):
+def test_mean_batch_size_matches_the_network_calls(overrides):
     selfplay, rows = watched(*overrides)
     for move in range(6):
         selfplay.play(move)
@@ -82,8 +82,8 @@ def test_the_mean_batch_is_that_of_the_networks_own_calls(overrides):
 
 
 @pytest.mark.parametrize("overlap", [True, False], ids=["overlapped", "in turn"])
-def test_every_row_says_how_busy_self_play_learner_and_evaluation_were(tmp_path, overlap):
-    """Row 84."""
+def test_every_record_reports_utilization(tmp_path, overlap):
+    """Each record has the time fractions of self-play, the learner and evaluation."""
     settings = ("learner.num_steps=60", "runtime.log_interval=10", "evaluation.interval=30")
     make_run(tmp_path, *settings, "evaluation.games=4", f"runtime.overlap={overlap}").train()
     rows = read_rows(tmp_path / "metrics.jsonl")
@@ -109,12 +109,13 @@ def test_every_row_says_how_busy_self_play_learner_and_evaluation_were(tmp_path,
     if overlap:
         return
     assert 0.0 < evaluated[0]["time/evaluation_fraction"] < 1.0
-    # A share once measured is reported from then on: beside training next to nothing, and in turn none where there was none.
+    # A fraction is reported in every record once it has been measured. It is near 0 with overlap,
+    # and otherwise 0 in intervals without an evaluation.
     after = rows[rows.index(evaluated[0]) + 1]
     assert after["time/evaluation_fraction"] < 0.5 * evaluated[0]["time/evaluation_fraction"]
 
 
-def test_the_busy_share_is_of_work_alone_wherever_it_is_done():
+def test_busy_fraction_counts_only_work_in_either_process():
     config = compose([*BOARD])
     for make in (lambda: LocalGatherer(Builder.of(config)), lambda: ProcessGatherer(config)):
         gatherer = make()

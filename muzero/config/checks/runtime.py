@@ -1,4 +1,4 @@
-"""Checks of the section `runtime`."""
+"""Validation of the `runtime` section."""
 
 import re
 from collections.abc import Iterator
@@ -11,43 +11,45 @@ _ADDRESS = re.compile(r"[^\s/:]+:\d+")
 
 
 def runtime_problems(config: Config) -> Iterator[str]:
-    """What keeps a run from being set up, one sentence each."""
+    """Yields one message for each problem with the runtime settings."""
     device = config.runtime.device
     if not _DEVICE.fullmatch(device):
         yield f"runtime.device is {device!r}; it must be auto, cpu, cuda or cuda:<number>"
     if config.learner.warmup_steps > config.learner.num_steps:
         yield (
-            f"learner.warmup_steps is {config.learner.warmup_steps}; it must be at most learner.num_steps, "
-            f"{config.learner.num_steps}"
+            f"learner.warmup_steps is {config.learner.warmup_steps}; it must be at most "
+            f"learner.num_steps, {config.learner.num_steps}"
         )
     replicas, batch_size = config.learner.replicas, config.learner.batch_size
     if config.learner.sync == "allreduce" and replicas > max(1, batch_size):
         yield (
-            f"learner.replicas={replicas} share batches of learner.batch_size={batch_size} out among them; lower the one or "
-            "raise the other"
+            f"learner.replicas={replicas} cannot split batches of "
+            f"learner.batch_size={batch_size}; lower the number of replicas or raise the batch "
+            "size"
         )
     if isinstance(config.runtime, RayRuntimeConfig):
         yield from _fleet(config, config.runtime)
 
 
 def _fleet(config: Config, runtime: RayRuntimeConfig) -> Iterator[str]:
-    """What only the Ray runtime has to know."""
+    """Yields the problems that are specific to the Ray runtime."""
     workers = runtime.num_workers
     if workers != "auto" and not (workers.isdecimal() and int(workers) >= 1):
         yield f"runtime.num_workers is {workers!r}; it must be auto, or a number of at least 1"
     address = runtime.address
     if address is not None and address != "auto" and not _ADDRESS.fullmatch(address):
         yield (
-            f"runtime.address is {address!r}; it must be auto, the host:port of a running cluster, or null to start Ray on "
-            "this machine"
+            f"runtime.address is {address!r}; it must be auto, the host:port of a running "
+            "cluster, or null to start Ray on this machine"
         )
     if runtime.max_workers > 0 and (address is None or workers != "auto"):
         reason = (
             "runtime.address is null" if address is None else f"runtime.num_workers is {workers}"
         )
         yield (
-            f"runtime.max_workers={runtime.max_workers} asks Ray's autoscaler for nodes, but {reason}; name a cluster with "
-            "runtime.address and keep runtime.num_workers=auto, or leave runtime.max_workers at 0"
+            f"runtime.max_workers={runtime.max_workers} requests nodes from Ray's autoscaler, "
+            f"but {reason}; name a cluster with runtime.address and keep "
+            "runtime.num_workers=auto, or leave runtime.max_workers at 0"
         )
     for name, seconds in (
         ("deadline_seconds", runtime.deadline_seconds),
@@ -55,8 +57,9 @@ def _fleet(config: Config, runtime: RayRuntimeConfig) -> Iterator[str]:
     ):
         if seconds < 4 * runtime.lease_seconds:
             yield (
-                f"runtime.{name} is {seconds:g}, but two leases of runtime.lease_seconds={runtime.lease_seconds:g} may be out "
-                f"at once and take longer than planned; set it to at least {4 * runtime.lease_seconds:g}, or shorten the leases"
+                f"runtime.{name} is {seconds:g}, but a worker holds two leases of "
+                f"runtime.lease_seconds={runtime.lease_seconds:g}, which may overrun; set it "
+                f"to at least {4 * runtime.lease_seconds:g}, or shorten the leases"
             )
     if runtime.inference == "central":
         for name, value, plain in (
@@ -66,11 +69,13 @@ def _fleet(config: Config, runtime: RayRuntimeConfig) -> Iterator[str]:
         ):
             if value != plain:
                 yield (
-                    f"{name} is {value}, which runtime.inference='central' cannot serve: hidden states stay on the "
-                    f"server; set it to {plain}, or runtime.inference to local"
+                    f"{name} is {value}, which is not supported with "
+                    "runtime.inference='central', because latent states stay on the server; "
+                    f"set it to {plain}, or runtime.inference to local"
                 )
         if config.selfplay.num_games < 2:
             yield (
-                f"selfplay.num_games is {config.selfplay.num_games}; with runtime.inference='central' half of a worker's "
-                "games step while the other half waits for the server, so it must be at least 2"
+                f"selfplay.num_games is {config.selfplay.num_games}; with "
+                "runtime.inference='central', half of a worker's environments step while the "
+                "other half waits for the server, so it must be at least 2"
             )

@@ -42,7 +42,7 @@ def choose_device(name: str) -> torch.device:
         )
     if device.type == "cuda" and (device.index or 0) >= (count := torch.cuda.device_count()):
         raise ValueError(
-            f"runtime.device={name}: this machine shows {count} GPU(s), counted from 0; take "
+            f"runtime.device={name}: this machine shows {count} GPU(s), counted from 0; use "
             f"cuda:{count - 1}, or a lower number"
         )
     return device

@@ -1,1 +1,1 @@
-"""The Ray runtime: the trainer's roles as a fleet of processes, led by a supervisor."""
+"""The Ray runtime: a supervisor runs the trainer's roles as a fleet of actors."""

@@ -1,7 +1,7 @@
-"""The fleet's roles as Ray actors, thin shells around plain classes: here those that hold arrays.
+"""The Ray actors that only hold arrays: the weight store and the replay shards.
 
-Nothing here may import torch, which takes seconds and 200 MB in every process. Roles that compute
-with it are in `search_actors.py`, `learner_actors.py` and `match_actors.py`.
+This module must not import torch, which costs seconds and 200 MB in every process. Actors that need
+it are in `search_actors.py`, `learner_actors.py` and `match_actors.py`.
 """
 
 import os
@@ -20,22 +20,23 @@ from muzero.runtime.fleet.shard import ReplayShard
 
 
 class Actor:
-    """What every role answers."""
+    """The methods that every actor of a fleet has."""
 
     def ready(self) -> int:
-        """Answers once the constructor is through, with the process id."""
+        """Returns the process id, which signals that the constructor has finished."""
         return os.getpid()
 
     def memory_bytes(self) -> int:
-        """Resident memory; also the sign of life."""
+        """Returns the resident memory. This call also serves as the heartbeat."""
         return int(psutil.Process().memory_info().rss)
 
 
 class WeightStoreActor(Actor):
-    """Keeps the newest weights in the object store, once per host that pulls them.
+    """Keeps the latest weights in Ray's object store, which sends them once to each host.
 
     Args:
-        is_gated: Whether those who search get the weights that were accepted last, instead of the newest.
+        is_gated: Whether workers get the weights that gatekeeping accepted last, instead of the
+            latest ones.
     """
 
     def __init__(self, is_gated: bool) -> None:
@@ -48,10 +49,10 @@ class WeightStoreActor(Actor):
         self._servers: list[ServerAddress] = []
 
     def publish(self, version: int, weights: Arrays) -> bool:
-        """Keep weights as the newest; False if as new or newer ones are there."""
+        """Stores the acting weights; returns False if the stored ones are at least as new."""
         if self._version is not None and version <= self._version:
             return False
-        # Put by this process: an object goes with the process that put it, and a learner may come and go.
+        # An object dies with the process that put it, and the learner may be restarted.
         self._reference, self._version = ray.put(weights), version
         return True
 
@@ -67,18 +68,18 @@ class WeightStoreActor(Actor):
         return self._target
 
     def accept(self, version: int, reference: list[Any]) -> None:
-        """Hand out these weights from now on; the reference comes in a list, or Ray would pass what it stands for."""
+        """Serves these weights from now on. The list keeps Ray from resolving the reference."""
         (weights,) = reference
         self._accepted = version, weights
 
     def newest(self) -> tuple[int, Arrays] | None:
-        """Version and arrays of the newest weights, accepted or not; None before the first."""
+        """Returns the latest version and weights, accepted or not; None before the first."""
         if self._version is None:
             return None
         return self._version, ray.get(self._reference)
 
     def pull(self, version: int | None) -> tuple[int, Any] | None:
-        """Version and reference of the weights to search with, if newer than `version`."""
+        """Returns the version and reference of the acting weights, if newer than `version`."""
         found = self._accepted
         if not self._is_gated and self._version is not None:
             found = self._version, self._reference
@@ -87,15 +88,15 @@ class WeightStoreActor(Actor):
         return found
 
     def version(self) -> int | None:
-        """Version of the newest weights."""
+        """Returns the version of the latest weights."""
         return self._version
 
     def set_servers(self, servers: list[ServerAddress]) -> None:
-        """Take down which inference servers there are."""
+        """Records the running inference servers."""
         self._servers = servers
 
     def servers(self) -> list[ServerAddress]:
-        """The inference servers: for workers that wait for one."""
+        """Returns the running inference servers, for workers that are waiting for one."""
         return self._servers
 
 
@@ -111,5 +112,5 @@ class ShardActor(ReplayShard, Actor):
         incarnation: int,
         log_folder: Path | None,
     ) -> None:
-        signal.signal(signal.SIGINT, signal.SIG_IGN)  # the supervisor decides when to end
+        signal.signal(signal.SIGINT, signal.SIG_IGN)  # the supervisor decides when to stop
         super().__init__(config, spec, index, num_shards, incarnation, log_folder)

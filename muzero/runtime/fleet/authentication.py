@@ -1,4 +1,4 @@
-"""Token authentication for Ray. Without it, anyone who reaches a cluster's ports can run code on it."""
+"""Token authentication for Ray, without which anyone who reaches a cluster can run code on it."""
 
 import logging
 import os
@@ -16,7 +16,7 @@ ADVICE = (
 
 
 def configure_authentication(*, is_local: bool) -> None:
-    """Turns token authentication on, unless `RAY_AUTH_MODE` says otherwise; call it before `ray.init`.
+    """Turns token authentication on unless `RAY_AUTH_MODE` disables it. Call it before `ray.init`.
 
     Ray's own default depends on its version and on how the address is given.
 
@@ -34,6 +34,7 @@ def configure_authentication(*, is_local: bool) -> None:
         ray._config.initialize("")  # Ray read its variables when it was imported
     if environment.get("RAY_AUTH_MODE", "").lower() != "token":
         logger.warning(
-            "Ray is used without authentication (%s): anyone who reaches its ports can run code on the cluster",
+            "Ray is used without authentication (%s): anyone who reaches its ports can run "
+            "code on the cluster",
             f"RAY_AUTH_MODE={environment['RAY_AUTH_MODE']}" if has_token else "no token was found",
         )

@@ -1,4 +1,4 @@
-"""Calls between the fleet's processes: each with a deadline, and Ray's errors sorted into those of a role and those of a lost process."""
+"""Ray calls with deadlines, which tell a role's own errors apart from a lost process."""
 
 from contextlib import suppress
 from typing import Any
@@ -22,8 +22,9 @@ from reanalyze import Refreshed
 from reanalyze.batch_queue import Assignment
 
 GONE = (
-    exceptions.RayActorError,  # with ActorDiedError and ActorUnavailableError
-    exceptions.ObjectLostError,  # with OwnerDiedError, ObjectReconstructionFailedError, ObjectFetchTimedOutError
+    exceptions.RayActorError,  # includes ActorDiedError and ActorUnavailableError
+    # Includes OwnerDiedError, ObjectReconstructionFailedError and ObjectFetchTimedOutError.
+    exceptions.ObjectLostError,
     exceptions.OutOfMemoryError,
     exceptions.NodeDiedError,
     exceptions.WorkerCrashedError,
@@ -31,21 +32,21 @@ GONE = (
     exceptions.LocalRayletDiedError,
     exceptions.RaySystemError,
 )
-"""The process, its node or its object is gone; whoever did not answer in time (GetTimeoutError) counts as gone as well."""
+"""Errors that mean that a process, its node or its object is gone. A timeout is treated alike."""
 
 
 def ask(reference: Any, seconds: float, lost: type[Exception], name: str) -> Any:
-    """The answer to a call; `lost` if who was asked is gone or does not answer within `seconds`."""
+    """Returns a call's result. Raises `lost` if the actor is gone or exceeds `seconds`."""
     try:
         return ray.get(reference, timeout=seconds)
     except exceptions.RayTaskError:
         raise  # the role's own error
     except (*GONE, exceptions.GetTimeoutError) as error:
-        raise lost(f"{name} does not answer: {type(error).__name__}") from error
+        raise lost(f"{name} does not respond: {type(error).__name__}") from error
 
 
 def own_error(error: BaseException) -> BaseException:
-    """The exception that a role raised, out of Ray's wrapping; the error itself if the process is gone."""
+    """Unwraps the exception that a role raised; returns `error` itself if the process is gone."""
     if isinstance(error, exceptions.RayTaskError):
         cause = error.cause
         if isinstance(cause, BaseException):
@@ -54,27 +55,27 @@ def own_error(error: BaseException) -> BaseException:
 
 
 def describe(error: BaseException) -> str:
-    """What happened, for people: a role's own traceback, or that its process is gone and why."""
+    """Returns a role's traceback, or the reason why its process is gone."""
     if isinstance(error, exceptions.RayTaskError):
         return str(error).strip()
     text = " ".join(str(error).split())
-    # Ray's message ends in general advice, and begins with what its caller knows already.
+    # Keep only the detail: Ray's message starts with known facts and ends with generic advice.
     detail = text.partition("Worker exit detail: ")[2].partition(" Some common causes")[0]
     return f"its process is gone ({type(error).__name__}): {detail or text}"
 
 
 class RayCalls:
-    """Calls to shards and store, each with a deadline."""
+    """Calls to the shards and the weight store, each with a deadline."""
 
     def __init__(self, seconds: float) -> None:
         self._seconds = seconds
 
     def pull_weights(self, store: Any, version: int | None) -> tuple[int, Arrays] | None:
-        """See `WorkerCalls`."""
+        """Returns the version and the acting weights, if newer than `version`."""
         return self._fetch(store.pull.remote(version))
 
     def pull_target(self, store: Any, version: int | None) -> tuple[int, Arrays] | None:
-        """See `WorkerCalls`."""
+        """Returns the version and the target network's weights, if newer than `version`."""
         return self._fetch(store.pull_target.remote(version))
 
     def _fetch(self, pulled: Any) -> tuple[int, Arrays] | None:
@@ -85,33 +86,33 @@ class RayCalls:
         return found, ask(reference, self._seconds, StoreLost, "the weight store")
 
     def insert(self, shard: ShardAddress, stamp: Stamp, block: SegmentBlock) -> InsertAck:
-        """See `WorkerCalls`."""
+        """Inserts segments into a shard."""
         return self._ask_shard(shard, shard.handle.insert.remote(stamp, block))
 
     def take(
         self, shard: ShardAddress, count: int, version: int, learner_step: int
     ) -> Positions | None:
-        """See `WorkerCalls`."""
+        """Leases a shard's stalest positions; None if none is older than `version`."""
         return self._ask_shard(shard, shard.handle.take.remote(count, version, learner_step))
 
     def give_back(self, shard: ShardAddress, ticket: int, refreshed: Refreshed) -> bool:
-        """See `WorkerCalls`."""
+        """Returns the new targets of leased positions."""
         return self._ask_shard(shard, shard.handle.give_back.remote(ticket, refreshed))
 
     def begin_batch(self, shard: ShardAddress, worker: int, version: int) -> Assignment | None:
-        """See `WorkerCalls`."""
+        """Gets a batch to search from a shard; None if its queue has no room."""
         return self._ask_shard(shard, shard.handle.begin_batch.remote(worker, version))
 
     def finish_batch(
         self, shard: ShardAddress, worker: int, ticket: int, result: Refreshed | None
     ) -> bool:
-        """See `WorkerCalls`."""
+        """Returns the result of a batch's search, which queues it for the learner."""
         return self._ask_shard(shard, shard.handle.finish_batch.remote(worker, ticket, result))
 
     def sample(
         self, shard: ShardAddress, batch_size: int, count: int, newest_version: int
     ) -> Samples:
-        """See `LearnerCalls`."""
+        """Fetches up to `count` batches from a shard."""
         return self._ask_shard(shard, shard.handle.sample.remote(batch_size, count, newest_version))
 
     def _ask_shard(self, shard: ShardAddress, reference: Any) -> Any:
@@ -119,7 +120,7 @@ class RayCalls:
 
 
 class LearnerRayCalls(RayCalls):
-    """The learner's; the weight store is told to it, and may be another one later."""
+    """The learner's calls. The supervisor sets `store`, and replaces it after a restart."""
 
     def __init__(self, seconds: float) -> None:
         super().__init__(seconds)
@@ -127,17 +128,17 @@ class LearnerRayCalls(RayCalls):
         self._priorities: dict[int, Any] = {}
 
     def update_priorities(self, shard: ShardAddress, updates: list[PriorityUpdate]) -> None:
-        """See `LearnerCalls`: one message to a shard at a time, so that none queue up."""
+        """Sends priorities, with at most one message in flight per shard so that none pile up."""
         pending = self._priorities.pop(shard.index, None)
         try:
             if pending is not None:
                 self._ask_shard(shard, pending)
             self._priorities[shard.index] = shard.handle.update_priorities.remote(updates)
         except ShardLost:
-            pass  # its positions are gone, or were restored with the priorities of then
+            pass  # its positions are gone, or restored with their saved priorities
 
     def publish(self, version: int, weights: Arrays) -> None:
-        """See `LearnerCalls`: without a store, whoever is there next will be told the next weights."""
+        """Sends the acting weights to the store. A restarted store gets them again."""
         self._send("publish", version, weights)
 
     def publish_target(self, version: int, weights: Arrays) -> None:

@@ -1,4 +1,4 @@
-"""Ray on this machine, or a cluster that is there: started and left without a trace."""
+"""Starts a private local Ray instance or joins a cluster, and cleans up afterwards."""
 
 import logging
 import os
@@ -19,12 +19,13 @@ from muzero.runtime.fleet.ray_folder import RayFolder
 
 logger = logging.getLogger(__name__)
 
-_STORE_SHARE = 0.3  # of the free memory, Ray's own choice
+_STORE_SHARE = 0.3  # of the free memory, as in Ray's default
 _SMALLEST_STORE = 200_000_000
 _ENVIRONMENT = {
-    "RAY_USAGE_STATS_ENABLED": "0",  # no report leaves the machine
-    "RAY_ACCEL_ENV_VAR_OVERRIDE_ON_ZERO": "1",  # roles without a GPU see none, and make no context on it
-    "RAY_IGNORE_UNHANDLED_ERRORS": "1",  # answers that nobody waits for any more
+    "RAY_USAGE_STATS_ENABLED": "0",  # no telemetry
+    # Actors without a GPU see none, and so create no CUDA context.
+    "RAY_ACCEL_ENV_VAR_OVERRIDE_ON_ZERO": "1",
+    "RAY_IGNORE_UNHANDLED_ERRORS": "1",  # errors of calls that are no longer awaited
     "OMP_NUM_THREADS": "1",
     "MKL_NUM_THREADS": "1",
     "OPENBLAS_NUM_THREADS": "1",
@@ -34,12 +35,12 @@ _ENVIRONMENT = {
 class Cluster:
     """A connection to Ray.
 
-    Without an address Ray is started for this run alone: whatever cluster runs on this machine or is named in the environment
-    is left alone, the dashboard stays off, files lie in a folder that goes with the run, and processes end with this one
-    whatever ends it.
+    Without an address, Ray is started for this run only. Any cluster that runs on this machine or
+    is named in the environment is ignored. The dashboard is off, files go to a temporary directory,
+    and Ray's processes exit when this one does, even if it is killed.
 
     Args:
-        store_bytes: What the run wants of the object store of a local cluster.
+        store_bytes: Size of a local cluster's object store.
 
     Raises:
         ValueError: Ray cannot be started or reached.
@@ -57,17 +58,19 @@ class Cluster:
         }
         if ray.is_initialized():
             raise ValueError(
-                "this process is connected to Ray already; a run starts its own: call ray.shutdown() first"
+                "This process is already connected to Ray, but a run makes its own "
+                "connection; call ray.shutdown() first."
             )
         for name, value in _ENVIRONMENT.items():
             os.environ.setdefault(name, value)
         configure_authentication(is_local=self.is_local)
         if config.address is None:
-            # Ray keeps the history of 100,000 calls for its dashboard, in memory that grows for an hour.
+            # Otherwise Ray keeps 100,000 task events for its dashboard, and memory grows for an
+            # hour.
             os.environ.setdefault("RAY_task_events_report_interval_ms", "0")
-            # Ray's helper processes hold out so long for a cluster that was killed, before they end.
+            # Ray's agent processes wait this long for a killed cluster before they exit.
             os.environ.setdefault("RAY_gcs_rpc_server_reconnect_timeout_s", "20")
-            # At the low priority that Ray gives them (15), roles starve beside anything else that the machine does.
+            # At Ray's default niceness of 15, any other job on the machine starves the actors.
             os.environ.setdefault("RAY_worker_niceness", "0")
             self._folder = RayFolder()
             options |= {
@@ -107,19 +110,19 @@ class Cluster:
         return float(ray.cluster_resources().get("GPU", 0.0))
 
     def ask_for_cores(self, count: int) -> None:
-        """Have the cluster's autoscaler make room for `count` cores in all, until it is asked for another number.
+        """Requests `count` cores in total from the autoscaler, if the cluster has one.
 
-        Without an autoscaler nothing comes of it.
+        The request stands until the next one.
         """
         if count != self._cores_asked:
             request_resources(num_cpus=count)
             self._cores_asked = count
 
     def check(self) -> None:
-        """See whether the Ray that was started for this run still lives.
+        """Checks that a local Ray instance is still alive.
 
         Raises:
-            FleetStalled: One of its processes has ended, and no call will be answered any more.
+            FleetStalled: One of its processes has exited, so no call would complete.
         """
         node = ray._private.worker._global_node
         dead: list[str] = (
@@ -127,14 +130,15 @@ class Cluster:
         )
         if dead:
             raise FleetStalled(
-                f"Ray has broken down: its process {' and '.join(dead)} has ended (killed, or out of memory?)"
+                f"Ray has failed: its process {' and '.join(dead)} has ended (killed, or out "
+                "of memory?)"
             )
 
     def close(self) -> None:
-        """Leave the cluster; one that was started for this run ends."""
+        """Disconnects, and stops Ray if it was started for this run."""
         try:
-            self.ask_for_cores(0)  # a request outlives who made it
-        except Exception as error:  # the cluster may be gone, in ways that Ray cannot tell
+            self.ask_for_cores(0)  # a request outlives the driver that made it
+        except Exception as error:  # Ray raises various errors if the cluster is gone
             logger.warning("the cluster's autoscaler may keep nodes for this run: %r", error)
         ray.shutdown()
         self._remove_folder()
@@ -157,9 +161,9 @@ def _usable_gpus(device: str) -> int:
 
 @contextmanager
 def _only_gpu(device: str) -> Iterator[None]:
-    """Show a Ray that starts the GPU of `cuda:1` alone, which it would choose by itself otherwise.
+    """For a device such as `cuda:1`, hides the other GPUs while Ray starts.
 
-    Later it reads the variable no more, and the next run of this process counts all GPUs again.
+    Ray reads the variable only at startup. It is restored so that later runs see all GPUs.
     """
     index, visible = device.partition(":")[2], os.environ.get("CUDA_VISIBLE_DEVICES")
     if not index:
@@ -175,6 +179,6 @@ def _only_gpu(device: str) -> Iterator[None]:
 
 
 def store_bytes(available: int, replay_bytes: int, weight_bytes: int, num_workers: int) -> int:
-    """Size of a local object store: room for a checkpoint's copy of the replay, batches, inserts and weights."""
+    """Returns an object store size that fits a copy of the buffer, batches, inserts and weights."""
     wanted = replay_bytes + 8 * weight_bytes + 64_000_000 + 16_000_000 * num_workers
     return max(_SMALLEST_STORE, min(int(available * _STORE_SHARE), 2 * wanted))

@@ -1,4 +1,4 @@
-"""What the learner's demand asks of the workers: measured rates, the limiter's error, and their feedback."""
+"""Estimates the workers needed, from measured rates and the rate limiter's error."""
 
 import math
 from dataclasses import dataclass
@@ -7,22 +7,22 @@ from typing import NamedTuple
 from muzero.runtime.fleet.perception import Perceived
 
 WAIT_TOLERATED = 0.02
-"""Share of time the learner may wait before something is done about it."""
+"""Fraction of time that the learner may wait before the controller reacts."""
 BLOCKED_TOLERATED = 0.05
-"""Share of the workers' time that the limiter may refuse self-play before its share shrinks."""
+"""Fraction of the workers' time that self-play may be throttled before it gets less."""
 HYSTERESIS = 0.10
-"""Relative change below which an actuator stays where it is."""
+"""Smaller relative changes of a control variable are not applied."""
 HEADROOM = 1.05
-"""Self-play is aimed so far above demand: a surplus is refused by the limiter and costs nothing, a shortage stops the learner."""
+"""Target ratio of self-play to demand. A surplus is just throttled; a shortage stalls learning."""
 _BAND_GAIN, _INTEGRAL_GAIN, _FADING = 0.03, 0.5, 0.8
-_INTEGRAL_BOUND = 2.0 * HYSTERESIS  # enough to leave the hysteresis, and no more to wind up
+_INTEGRAL_BOUND = 2.0 * HYSTERESIS  # just enough to overcome the hysteresis, which limits wind-up
 _NOMINAL_SECONDS = 10.0
 _SMOOTHING = 0.5
 _MOST = 1e12
 
 
 class Need(NamedTuple):
-    """Workers asked for, which may be more than there are."""
+    """Numbers of workers needed, which may exceed those available."""
 
     selfplay: float | None
     """None while a rate is unknown."""
@@ -31,7 +31,7 @@ class Need(NamedTuple):
 
 @dataclass(slots=True)
 class Demand:
-    """Keeps smoothed rates and the integral of the limiter's error; says how many workers each kind of work needs."""
+    """Tracks smoothed rates and the integral of the limiter's error."""
 
     integral: float = 0.0
     demand: float = 0.0
@@ -41,7 +41,7 @@ class Demand:
     """Positions/s of one worker; 0 until they are known."""
 
     def note(self, seen: Perceived) -> None:
-        """Smooth the measured rates; one that was not measured keeps its value."""
+        """Updates the smoothed rates. A rate that was not measured keeps its value."""
 
         def smooth(old: float, new: float) -> float:
             if not 0.0 < new < math.inf:
@@ -54,9 +54,11 @@ class Demand:
         self.reanalyze_rate = smooth(self.reanalyze_rate, seen.reanalyze_positions_per_second)
 
     def need(self, seen: Perceived, selfplay_share: float, pressure: float) -> Need:
-        """Feed-forward and feedback; what both kinds of work leave goes to the larger error, as far as it asks for it.
+        """Returns the workers needed, from feed-forward and feedback terms.
 
-        The limiter decides whether self-play needs more or less than it has, the rates how much.
+        The limiter determines whether self-play needs more or less than it has, and the rates
+        determine how much. Spare workers go to the kind of work with the larger error, up to what
+        that error calls for.
         """
         per_worker = seen.samples_per_insert * self.selfplay_rate
         reanalyze = staleness = behind = 0.0
@@ -74,9 +76,10 @@ class Demand:
         if pressure > 0.0:
             selfplay = max(wanted, present * (1.0 + pressure))
         elif pressure < 0.0:
-            # Never below what the rates ask for: the refused time is late by a lease, and reanalyze has had it.
+            # Stay above what the rates require: throttled time is reported one lease late, and
+            # reanalyze has used it.
             selfplay = min(present, max(wanted, HEADROOM * present * (1.0 + pressure)))
-        else:  # in the band: towards its upper half, where a surplus is refused, and not back
+        else:  # inside the band: move only towards its upper half, where a surplus is throttled
             selfplay = max(present, wanted) if behind < 0.0 else present
         selfplay = min(selfplay * math.exp(self.integral), _MOST)
         rest = seen.num_workers - selfplay - reanalyze
@@ -85,9 +88,9 @@ class Demand:
         return Need(selfplay, reanalyze)
 
     def integrate(self, pressure: float, seconds: float) -> None:
-        """Add up the shortage of an interval in which the share stayed; without any, the sum fades.
+        """Accumulates the shortage of an interval with an unchanged split, or decays the sum.
 
-        Surpluses are not added up: reanalyze has what self-play is refused, so they cost nothing.
+        Surpluses are not accumulated. They cost nothing, because reanalyze uses throttled time.
         """
         intervals = min(seconds / _NOMINAL_SECONDS, 3.0)
         if pressure == 0.0:
@@ -97,16 +100,16 @@ class Demand:
         self.integral = min(max(grown, 0.0), _INTEGRAL_BOUND)
 
     def reset_integral(self) -> None:
-        """The share has moved, or cannot move further: the sum has done its work, or would only wind up."""
+        """Clears the integral after the split has moved, or at its limit to prevent wind-up."""
         self.integral = 0.0
 
 
 def limiter_pressure(seen: Perceived, selfplay_share: float) -> float:
-    """The limiter's error beyond its band, -1 to 1: positive if self-play is short, negative if it is refused."""
+    """Returns the error beyond the limiter's band: up to 1 for too little self-play, down to -1."""
     waits = seen.wait_fractions.get("limiter", 0.0)
     if waits > WAIT_TOLERATED:
         return min(waits / max(1.0 - waits, 1e-9), 1.0)
-    # Who was refused and idled instead had no reanalyze to do: a smaller share would give it none.
+    # Throttled workers that idled had nothing to reanalyze, so less self-play would not help.
     refused = seen.insert_blocked_fraction - seen.idle_fraction
     surplus = refused / selfplay_share
     if refused > BLOCKED_TOLERATED and surplus > HEADROOM - 1.0 + HYSTERESIS:

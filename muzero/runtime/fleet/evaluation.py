@@ -1,4 +1,4 @@
-"""Evaluations of a fleet, by an actor beside training."""
+"""Evaluation in a fleet, by an actor that runs concurrently with training."""
 
 import math
 
@@ -8,9 +8,10 @@ from muzero.runtime.periodic_evaluation.worker import Evaluated, Evaluation, Tas
 
 
 class EvaluationByActor(Evaluation):
-    """Evaluates in an actor of its own, which is made when it is first needed; an opponent that cannot be had is an error of the actor's.
+    """Evaluates in an actor that starts on first use.
 
-    What it works at when it is lost stays without an outcome.
+    An opponent that cannot be loaded is an error of that actor. If the actor is lost, its
+    evaluation is skipped.
     """
 
     def __init__(self, members: Members) -> None:
@@ -19,8 +20,8 @@ class EvaluationByActor(Evaluation):
         self._outcome: Evaluated | None = None
 
     def take(self, *, waits: bool = False) -> tuple[int, Evaluated] | None:
-        """See `Evaluation`."""
-        assert not waits, "a supervisor that waits could not answer its fleet"
+        """Returns a finished evaluation, if there is one, and starts the next."""
+        assert not waits, "the supervisor must not block"
         found = None
         if self._outcome is not None and self._working is not None:
             found = self._working.step, self._outcome
@@ -30,7 +31,7 @@ class EvaluationByActor(Evaluation):
 
     def _hand_over(self, task: Task) -> None:
         member = next(iter(self._members.all(EVALUATOR)), None) or self._members.add(EVALUATOR, 0)
-        if member.actor is None:  # it is being made anew
+        if member.actor is None:  # it is restarting
             return
         super()._hand_over(task)
         begin(self._evaluate(member, task))

@@ -1,4 +1,4 @@
-"""Gatekeeping in a fleet: candidates out of the weight store, matches in a process of their own, what passes back to the store."""
+"""Gatekeeping in a fleet: an actor plays candidates from the store, and winners are served."""
 
 from collections.abc import Callable
 
@@ -18,18 +18,19 @@ from muzero.runtime.periodic_evaluation.gatekeeping import (
 )
 from muzero.weights import Arrays, to_arrays, to_tensors
 
-_MATCH_SECONDS = 3600.0  # it gives way to all others for the processor
+_MATCH_SECONDS = 3600.0  # generous, because a match competes with all other roles for the CPU
 _STATE, _WEIGHTS = "gatekeeping", "weights"
 
 
 class FleetGatekeeping:
-    """Has the learner's weights judged beside training, and gives the store those that all who search are to use.
+    """Runs matches concurrently with training, and sends the accepted weights to the store.
 
-    The weights in use, and the candidates, are kept here: a store or a gatekeeper that dies loses none of them. Without
-    `gatekeeping.interval` it does nothing, and the newest weights are used.
+    The supervisor holds the accepted weights and the candidates, so they survive the loss of the
+    store or the gatekeeper. Without `gatekeeping.interval`, this class does nothing and the latest
+    weights are used.
 
     Args:
-        tell: Says something to the user.
+        log: Logs a message for the user.
     """
 
     def __init__(
@@ -49,16 +50,16 @@ class FleetGatekeeping:
 
     @property
     def is_open(self) -> bool:
-        """Whether there are weights to search with, as far as it depends on this."""
+        """Whether the store has received accepted weights, or gatekeeping is off."""
         return self._has_given or not self._is_on
 
     def note_steps(self, before: int, after: int) -> None:
-        """The learner has gone from one step to another."""
+        """Records the learner's progress from step `before` to `after`."""
         if self._is_on:
             self.candidates.note_steps(before, after)
 
     def poll(self) -> None:
-        """Do what is due: name a candidate, begin a match, give the weights in use to a store that has not got them."""
+        """Nominates a candidate, starts a match and updates the store, whichever is due."""
         if not self._is_on:
             return
         store = next(iter(self._members.serving(STORE)), None)
@@ -71,20 +72,20 @@ class FleetGatekeeping:
             begin(self._judge(gatekeeper, match))
 
     def report(self) -> dict[str, float]:
-        """Counters, under the names of the metrics reference."""
+        """Returns the gatekeeping metrics."""
         return self.candidates.report() if self._is_on else {}
 
     def parts(self) -> dict[str, Part]:
-        """Parts of a checkpoint that `restore` continues from."""
+        """Returns the checkpoint parts for `restore`."""
         in_use = self.candidates.in_use
         if not self._is_on or in_use is None:
             return {}
-        # Out of this host's store, where this process put it.
+        # This process put the object, so it is in the local object store.
         weights: Arrays = ray.get(in_use.weights)
         return {_WEIGHTS: to_tensors(weights), _STATE: self.candidates.state()}
 
     def restore(self, checkpoint: Checkpoint) -> None:
-        """Continue from a checkpoint; one of a run without gatekeeping has nothing to say."""
+        """Restores the state from a checkpoint, unless that was saved without gatekeeping."""
         if self._is_on and _STATE in checkpoint.parts:
             weights = to_arrays(checkpoint.tensors(_WEIGHTS))
             self.candidates.restore(checkpoint.json(_STATE), ray.put(weights))
@@ -98,9 +99,9 @@ class FleetGatekeeping:
             self._is_asking = False
         if newest is not None:
             version, weights = newest
-            # Put once more by this process: an object goes with the process that put it.
+            # Put it again here, because an object dies with the process that put it.
             self.candidates.nominate(Candidate(version, ray.put(weights)))
-            if not self._members.all(GATEKEEPER):  # ready for the first candidate, then
+            if not self._members.all(GATEKEEPER):  # so that it is ready for the first match
                 self._members.add(GATEKEEPER, 0)
 
     async def _give(self, store: Member) -> None:

@@ -47,7 +47,8 @@ def plan_gpus(config: Config, num_gpus: int) -> GpuPlan:
     assert isinstance(runtime, RayRuntimeConfig)
     if runtime.device.startswith("cuda") and num_gpus == 0:
         raise ValueError(
-            f"runtime.device={runtime.device}, but no node of the cluster has a GPU; use auto or cpu"
+            f"runtime.device={runtime.device}, but no node of the cluster has a GPU; use auto "
+            "or cpu"
         )
     uses_gpu = runtime.device != "cpu" and num_gpus > 0
     if uses_gpu and num_gpus < replicas:

@@ -1,4 +1,4 @@
-"""When a fleet cannot go on: a role that fails too often, or a standstill. Knows no Ray, as the command names these errors."""
+"""Detects repeated failures and stalls. The CLI imports these errors, so Ray is not imported."""
 
 import time
 from collections import deque
@@ -9,16 +9,16 @@ _FIRST_DELAY, _LONGEST_DELAY = 1.0, 60.0
 
 
 class RoleFailed(RuntimeError):
-    """A role has failed too often: the run cannot go on. The message carries the role's own last error."""
+    """A role has failed too often to continue. The message includes its last error."""
 
 
 class Failures:
-    """Counts the failures of one role: back-off that doubles, and a breaker.
+    """Counts one role's failures, with exponential back-off and a circuit breaker.
 
     Args:
-        name: Of the role, for the error.
-        limit: Failures within ten minutes that end the run.
-        clock: In seconds.
+        name: The role's name, for the error message.
+        limit: Number of failures within ten minutes that ends the run.
+        clock: Returns the time in seconds.
     """
 
     def __init__(self, name: str, limit: int, clock: Callable[[], float] = time.monotonic) -> None:
@@ -27,10 +27,10 @@ class Failures:
         self.total = 0
 
     def note(self, reason: str) -> float:
-        """Count a failure; returns the seconds to wait before the role is made anew: 1, 2, 4, at most 60.
+        """Records a failure and returns the seconds until the restart: 1, 2, 4, at most 60.
 
         Raises:
-            RoleFailed: This was one too many.
+            RoleFailed: The limit is reached.
         """
         now = self._clock()
         self._times.append(now)
@@ -40,25 +40,26 @@ class Failures:
         recent = len(self._times)
         if recent >= self._limit:
             raise RoleFailed(
-                f"{self._name} failed {recent} times within {WINDOW_SECONDS / 60:.0f} minutes, which ends the run "
-                f"(runtime.max_failures={self._limit}); its last error:\n{reason}"
+                f"{self._name} failed {recent} times within {WINDOW_SECONDS / 60:.0f} minutes, "
+                f"which ends the run (runtime.max_failures={self._limit}); its last "
+                f"error:\n{reason}"
             )
         return float(min(_LONGEST_DELAY, _FIRST_DELAY * 2 ** (recent - 1)))
 
 
 class FleetStalled(RuntimeError):
-    """Nothing has moved for too long. The message says who waits for what."""
+    """The fleet has made no progress for too long. The message describes each role's state."""
 
 
 COMPILING_SECONDS = 600.0
-"""The first run on a machine compiles kernels: half a minute, or many where other jobs take the processor."""
+"""The first run on a machine compiles kernels, which takes minutes if the CPU is busy."""
 
 
 class Watchdog:
-    """Ends a run in which no counter moves.
+    """Ends a run whose progress counters stop changing.
 
     Args:
-        seconds: How long everything may stand still.
+        seconds: How long they may stay unchanged.
     """
 
     def __init__(self, seconds: float) -> None:
@@ -74,18 +75,21 @@ class Watchdog:
         *,
         may_compile: bool = False,
     ) -> None:
-        """Look at the counters at `now`, in seconds; None while nothing can be expected to move.
+        """Compares the counters with their previous values.
 
         Args:
-            may_compile: Whether roles may still be compiling what they work with: then there are `COMPILING_SECONDS`.
+            now: The time in seconds.
+            counters: None while no progress can be expected.
+            may_compile: Whether roles may still be compiling, which allows `COMPILING_SECONDS`.
 
         Raises:
-            FleetStalled: They are the same as `seconds` ago.
+            FleetStalled: They have not changed for `seconds`.
         """
         current = None if counters is None else counters()
         if current is None or current != self._last:
             self._last, self._since = current, now
         elif now - self._since > max(self._seconds, COMPILING_SECONDS * may_compile):
             raise FleetStalled(
-                f"nothing has moved for {now - self._since:.0f} s (runtime.watchdog_seconds={self._seconds:g}): {explain()}"
+                f"no progress for {now - self._since:.0f} s "
+                f"(runtime.watchdog_seconds={self._seconds:g}): {explain()}"
             )

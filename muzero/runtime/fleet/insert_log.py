@@ -1,7 +1,8 @@
-"""A log of inserted segments on the disk: what a replay shard that died is filled from, behind its last checkpoint.
+"""An on-disk log of inserts, from which a restarted shard recovers data since its checkpoint.
 
-A log is a folder of files, one per checkpoint cut; a file is a row of records, each a header (length and checksum of the body)
-and a body in the safetensors format. A record that a kill cut short ends its file; nothing behind it is read.
+A log is a directory with one numbered file per checkpoint; a file's number is called its cut. Each
+record has a header (length and checksum) and a body in the safetensors format. Reading a file stops
+at the first truncated or damaged record.
 """
 
 import logging
@@ -23,14 +24,14 @@ from muzero.replay.segment_block import SegmentBlock
 logger = logging.getLogger(__name__)
 
 SYNC_SECONDS = 5.0
-"""What is on the disk's own cache for longer survives a power cut as well."""
+"""Interval between calls of fsync. Older records also survive a power failure."""
 _HEADER = struct.Struct("<4sQI")
 _MAGIC = b"MZIL"
 _STAMP = "stamp"
 
 
 class Stamp(NamedTuple):
-    """Who sent an insert: lets a repeated one be told from a new one."""
+    """Identifies an insert, so that duplicates can be detected."""
 
     worker: int
     incarnation: int
@@ -38,13 +39,13 @@ class Stamp(NamedTuple):
 
 
 class InsertLog:
-    """Appends inserts; one per shard.
+    """Appends one shard's inserts.
 
-    A write reaches the operating system at once, so that it survives a killed process; every five seconds it is synced.
+    Writes are unbuffered, so they survive a killed process. They are synced every five seconds.
 
     Args:
-        folder: Is made if it is not there. Old files stay until `forget_before`.
-        cut: Number of the file to begin with; above those there are.
+        folder: Created if it does not exist. Old files remain until `forget_before`.
+        cut: Number of the first file to write, above all existing ones.
     """
 
     def __init__(self, folder: Path, cut: int, clock: Callable[[], float] = time.monotonic) -> None:
@@ -61,10 +62,10 @@ class InsertLog:
         start = self._file.tell()
         rest = memoryview(_HEADER.pack(_MAGIC, len(body), zlib.crc32(body)) + body)
         try:
-            while rest:  # a disk that fills up takes a part, and refuses only the next one
+            while rest:  # a filling disk accepts a partial write and fails on the next
                 rest = rest[self._file.write(rest) :]
         except OSError:
-            self._file.truncate(start)  # half a record would hide those behind it
+            self._file.truncate(start)  # a partial record would hide all later ones
             self._file.seek(start)
             raise
         if self._clock() - self._synced >= SYNC_SECONDS:
@@ -72,14 +73,14 @@ class InsertLog:
             self._synced = self._clock()
 
     def rotate(self) -> int:
-        """Begin the next file, at a checkpoint's cut; returns its number: inserts from there on are behind the cut."""
+        """Starts the file for the inserts after a checkpoint, and returns its number."""
         self._file.close()
         self.cut += 1
         self._file = open(_path(self.folder, self.cut), "ab", buffering=0)  # noqa: SIM115
         return self.cut
 
     def forget_before(self, cut: int) -> None:
-        """Remove the files before a cut: the checkpoint that holds their inserts is safe."""
+        """Removes the files before number `cut`, whose inserts are now in a checkpoint."""
         for number in cuts(self.folder):
             if number < cut:
                 _path(self.folder, number).unlink(missing_ok=True)
@@ -92,14 +93,17 @@ class InsertLog:
 
 
 def cuts(folder: Path) -> list[int]:
-    """Numbers of the files of a log, in order."""
+    """Returns the numbers of a log's files in ascending order."""
     return sorted(int(path.stem.partition("_")[2]) for path in folder.glob("inserts_*.log"))
 
 
 def read_log(
     folder: Path, cut: int, before: int | None = None
 ) -> Iterator[tuple[Stamp, SegmentBlock]]:
-    """All inserts from a cut on (and before another), oldest first; a damaged record ends its file, and is told in the log."""
+    """Yields the inserts of the files from `cut` up to `before`, oldest first.
+
+    A damaged record ends its file, with a warning.
+    """
     for number in cuts(folder):
         if number >= cut and (before is None or number < before):
             yield from _read_file(_path(folder, number))
@@ -115,7 +119,7 @@ def _read_file(path: Path) -> Iterator[tuple[Stamp, SegmentBlock]]:
                 if magic == _MAGIC and length <= size - file.tell():
                     body = file.read(length)
             if body is None or zlib.crc32(body) != checksum:
-                logger.warning("%s ends in a record that is not whole", path)
+                logger.warning("%s ends in an incomplete record", path)
                 return
             try:
                 arrays = load(body)

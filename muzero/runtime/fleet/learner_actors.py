@@ -1,4 +1,4 @@
-"""A fleet's learner as a Ray actor, and its replicas, which it makes and asks."""
+"""The Ray actors of the learner and of its replicas, which the learner starts and drives."""
 
 import sys
 from typing import Any
@@ -23,7 +23,7 @@ CONTROL = "control"
 
 
 def own_host(config: Config) -> str:
-    """Where this process is reached by the learner's other replicas: a fleet on one machine needs no network."""
+    """Returns this process's address for other replicas; the loopback address in a local fleet."""
     assert isinstance(config.runtime, RayRuntimeConfig)
     if config.runtime.address is None:
         return LOOPBACK
@@ -39,11 +39,11 @@ class ReplicaActor(Replica, Actor):
 
 
 class ActorPlace:
-    """An actor that works as a replica; see `Place`.
+    """Hosts a replica in a Ray actor; implements `Place`.
 
     Args:
-        has_gpu: It computes on a GPU of its own.
-        is_local: On this machine, beside the fleet's other roles; otherwise on any node with a free core.
+        has_gpu: Whether it requests its own GPU.
+        is_local: Whether the fleet runs on one machine. Otherwise it needs a free core on any node.
     """
 
     def __init__(self, config: Config, *, has_gpu: bool, is_local: bool) -> None:
@@ -56,18 +56,18 @@ class ActorPlace:
         self._actor = made.options(max_restarts=0, **options).remote(config)
         self._answer = self._actor.ready.remote()
         self.process_id = 0
-        """Of the actor, once it has said that it is ready."""
+        """The actor's process id, once it is ready."""
 
     def send(self, name: str, *arguments: Any) -> None:
-        """See `Place`."""
+        """Sends a request to the replica."""
         self._answer = getattr(self._actor, name).remote(*arguments)
 
     def wait(self, seconds: float | None = None) -> bool:
-        """See `Place`."""
+        """Waits for the response; returns whether it has arrived."""
         return bool(ray.wait([self._answer], timeout=seconds)[0])
 
     def receive(self) -> Any:
-        """See `Place`."""
+        """Returns the response, or raises the replica's error."""
         try:
             answer = ray.get(self._answer)
             self.process_id = self.process_id or answer
@@ -79,12 +79,12 @@ class ActorPlace:
             raise RuntimeError(describe(error)) from error
 
     def close(self, *, at_once: bool = False) -> None:
-        """See `Place`."""
+        """Kills the actor."""
         ray.kill(self._actor)
 
 
 def replicate(learner: Learner, config: Config) -> Replicas:
-    """See `make_replicas`: with actors, on this machine or on the nodes of the cluster."""
+    """Like `make_replicas`, with Ray actors instead of child processes."""
     assert isinstance(config.runtime, RayRuntimeConfig)
     has_gpu, is_local = learner.device.type == "cuda", config.runtime.address is None
 
@@ -98,18 +98,18 @@ _beside: Any = ray.method(concurrency_group=CONTROL)
 
 
 class LearnerActor(Training, Actor):
-    """The learner; `run` occupies its main thread, and those of the group `CONTROL` are answered beside it."""
+    """The learner. `run` occupies its main thread, and `CONTROL` methods run concurrently."""
 
     def __init__(self, config: Config, incarnation: int, seconds: float) -> None:
         prepare_process(config)
-        # Loaders and learner share the interpreter: by default one may keep it from the other for 5 ms, half a small step.
+        # By default a loader thread can hold the GIL for 5 ms, which is half of a small step.
         sys.setswitchinterval(_SWITCH_SECONDS)
         self._links = LearnerRayCalls(seconds)
         super().__init__(config, incarnation, self._links, replicate)
 
     @_beside
     def meet(self, shards: list[ShardAddress], store: Any) -> None:
-        """Use these shards and this store from now on."""
+        """Sets the shards and the weight store to use."""
         is_new = self._links.store is None or store != self._links.store
         self._links.store = store
         self.connect(shards)
@@ -118,7 +118,7 @@ class LearnerActor(Training, Actor):
 
     @_beside
     def exchange(self, allowance: int) -> LearnerStatus:
-        """Take a new allowance, tell what has happened."""
+        """Sets a new sampling allowance and returns the learner's status."""
         self.allow(allowance)
         return self.status()
 

@@ -1,4 +1,4 @@
-"""What the supervisor and its search workers say to each other."""
+"""Messages between the supervisor and the search workers."""
 
 from collections.abc import Sequence
 from dataclasses import dataclass, field
@@ -10,48 +10,50 @@ from muzero.selfplay import Totals
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Lease:
-    """One quantum of work for a search worker."""
+    """One chunk of work for a search worker."""
 
     kind: str
     """`selfplay` or `reanalyze`."""
     amount: int
-    """Moves of all games, or batches of positions."""
+    """Steps per environment, or chunks of stalest positions. Sampled reanalyze is limited by time.
+    """
     reserved: int
     """Positions that the limiter has reserved for it."""
     learner_step: int
-    """Decides the temperature of self-play."""
+    """Determines the sampling temperature of self-play."""
     version: int
-    """The learner's present version: ages are counted from it."""
+    """The learner's current version, from which ages are measured."""
     shard: ShardAddress
     """Where inserts go, or positions come from."""
     store: Any
-    """The weight store: an actor."""
+    """The weight store's actor handle."""
     servers: Sequence[ServerAddress] = ()
-    """The inference servers that work."""
+    """The running inference servers."""
 
 
 @dataclass(slots=True, kw_only=True)
 class LeaseReport:
-    """What came of a lease."""
+    """The outcome of a lease."""
 
     lease: Lease
     inserted: int = 0
     """Positions that the shard has confirmed."""
     lost: int = 0
-    """Positions that no shard took."""
+    """Positions that were dropped because no shard accepted them."""
     totals: Totals = field(default_factory=Totals)
-    """What self-play did in this lease."""
+    """Self-play counters of this lease."""
     searched: int = 0
     """Positions that reanalyze searched."""
     metrics: dict[str, float] = field(default_factory=dict)
-    """Means of self-play."""
+    """Mean self-play metrics."""
     version: int = -1
-    """Weights version that worked; -1 if none did."""
+    """Version of the acting weights that were used; -1 if none were."""
     seconds: float = 0.0
-    """Length of the lease."""
+    """Duration of the lease."""
     split: dict[str, float] = field(default_factory=dict)
-    """Seconds by what they went to: `search`, `insert`, `weights`."""
+    """Seconds by activity: `search`, `insert`, `weights`, and `queue` for waiting on a full queue.
+    """
     memory_bytes: int = 0
     """Resident memory of the worker."""
     used_local_inference: bool = False
-    """Whether central inference was replaced by the worker's own, its server being lost."""
+    """Whether the worker ran the network itself because its inference server was lost."""

@@ -1,7 +1,8 @@
-"""The rate limiter of a fleet: one for all, with local credit on both sides.
+"""The fleet's rate limiter, which grants credit in advance to self-play and to the learner.
 
-The supervisor owns it. A self-play lease reserves the positions that it may insert; the learner draws samples against a
-total that it may reach, its allowance. Both credits are given in advance, so nobody asks before each insert or sample.
+The supervisor owns it. A self-play lease reserves the positions that it may insert, and the learner
+gets an allowance: a total number of samples that it may reach. Neither has to ask before each
+insert or sample.
 """
 
 import math
@@ -11,26 +12,27 @@ from typing import Any
 
 from muzero.replay.limiter import RateLimiter, smallest_error_buffer
 
-# Of the replay's capacity; more would replace what the learner sees in great lumps.
+# Fraction of the buffer's capacity. More would replace the training data in large bursts.
 _SHARE_IN_FLIGHT = 0.05
 _ANY_NUMBER = 1 << 60  # of positions
 
 
 class FleetLimiter(RateLimiter):
-    """Keeps `samples / inserts` at its target although inserts and samples happen elsewhere.
+    """Keeps the replay ratio at its target while other processes insert and sample.
 
-    It never deadlocks: a reservation is counted as if it were inserted, but every lease ends and gives back what it did not
-    use; without reservations the two sides are those of `RateLimiter`, whose band is wide enough for the longest lease.
+    It cannot deadlock. A reservation counts as inserted, but every lease ends and returns what it
+    did not use. Without reservations it behaves like `RateLimiter`, with a band wide enough for the
+    longest lease.
 
     Args:
-        capacity: Positions that the replay holds; bounds the length of leases.
-        num_games: Positions of the shortest lease: one move of all games of a worker.
-        num_leases: Leases that may be out at once.
-        num_batches: Batches that the learner draws ahead.
-        error_buffer: None takes a width that fits all of these.
+        capacity: Capacity of the replay buffer, which bounds the length of leases.
+        num_games: Positions in the shortest lease: one step of each of a worker's environments.
+        num_leases: Maximum number of concurrent leases.
+        num_batches: Batches that the learner samples ahead.
+        error_buffer: None chooses a width that accommodates all of these.
 
     Raises:
-        ValueError: If `error_buffer` is too narrow for the shortest lease.
+        ValueError: `error_buffer` is too narrow for the shortest lease.
     """
 
     def __init__(
@@ -58,17 +60,17 @@ class FleetLimiter(RateLimiter):
         self._capacity, self._num_batches = capacity, num_batches
         self._own_width = error_buffer is None
         self.reserved = 0
-        """Positions of leases that are out."""
+        """Positions reserved by leases in progress."""
         self.held: int | None = None
-        """Positions that can be sampled, as they were counted last, and those inserted since: while they are too few, inserts
-        are not refused."""
+        """Positions in the buffer at the last count, plus those inserted since. Inserts are not
+        throttled while this is below `min_size`."""
         self.longest_lease = num_games
-        """Most positions that one lease may reserve, a multiple of `num_games`."""
+        """Maximum reservation of one lease, a multiple of `num_games`."""
         self.resize(num_leases)
 
     @property
     def allowance(self) -> int:
-        """Positions that the learner may have sampled in all."""
+        """Total number of positions that the learner may sample."""
         if self.ended:
             return _ANY_NUMBER
         if self.inserts < self.min_size:
@@ -76,7 +78,7 @@ class FleetLimiter(RateLimiter):
         return max(self.samples, math.floor(self.due + self.error_buffer))
 
     def resize(self, num_leases: int) -> None:
-        """Fit lease length and band to another number of leases."""
+        """Adapts the lease length and the band to a new number of concurrent leases."""
         share = int(self._capacity * _SHARE_IN_FLIGHT) // max(1, num_leases)
         longest = max(1, share // self._num_games) * self._num_games
         if self._own_width:
@@ -96,13 +98,13 @@ class FleetLimiter(RateLimiter):
         )
 
     def reserve(self, count: int) -> bool:
-        """Reserve `count` positions for a lease, if the learner is not too far behind."""
+        """Reserves `count` positions; returns False if self-play is too far ahead."""
         if count > self.longest_lease:
             raise ValueError(
                 f"a lease of {count} positions; the limiter's band allows {self.longest_lease}"
             )
         fits = self.can_insert(self.reserved + count)
-        # A replay that has lost its positions (or used them up) has to be filled again, however far ahead self-play is.
+        # A buffer that lost or retired its positions must refill, however far ahead self-play is.
         refills = self.held is not None and self.held + self.reserved < self.min_size
         if not (fits or refills):
             return False
@@ -110,18 +112,18 @@ class FleetLimiter(RateLimiter):
         return True
 
     def settle(self, reserved: int, inserted: int) -> None:
-        """End a lease that had `reserved` positions and brought `inserted`."""
+        """Ends a lease that reserved `reserved` positions and inserted `inserted`."""
         self.reserved -= reserved
         self.record_insert(inserted)
-        if self.held is not None:  # else leases would be refilling until the next count
+        if self.held is not None:  # otherwise refilling would continue until the next count
             self.held += inserted
 
     def record_sample(self, count: int) -> None:
-        """Count `count` more positions as sampled."""
+        """Records `count` sampled positions."""
         super().record_sample(count)
-        self.can_sample(self._batch_size)  # tells the clock of waiting
+        self.can_sample(self._batch_size)  # updates the wait timer
 
     def restore(self, state: dict[str, Any]) -> None:
-        """Continue from `state`; leases that were out count as given up."""
+        """Restores the result of `state`, dropping the reservations of unfinished leases."""
         super().restore(state)
         self.reserved = 0

@@ -1,4 +1,4 @@
-"""Batches made ready ahead of the learner, and what it waits for where one is late."""
+"""Loads batches ahead of the learner, and attributes its waiting time to causes."""
 
 import math
 import threading
@@ -15,17 +15,18 @@ from muzero.runtime.fleet.messages import Samples, ShardAddress, ShardLost
 LIMITER, ASSEMBLY, TRANSFER, REANALYZE = "limiter", "assembly", "transfer", "reanalyze"
 CAUSES = (LIMITER, ASSEMBLY, TRANSFER, REANALYZE)
 MOST_THREADS = 8
-_PAUSE_SECONDS = 0.25  # behind an empty answer of a shard, which then has nothing to give
+_PAUSE_SECONDS = 0.25  # after a shard was lost or had nothing to sample
 _QUEUE_PAUSES = (0.002, 0.005, 0.01, 0.02)  # between polls of an empty batch queue
-_MOST_REQUESTS = 64  # per shard, until one is asked again for what it has
+_MOST_REQUESTS = 64  # per shard, after which a shard's mass is refreshed by asking it
 
 
 class WaitAccount:
-    """Splits the time in which the learner is blocked by what its loaders are doing then.
+    """Attributes the time that the learner is blocked to what the loader threads are doing.
 
-    The loaders say what they are at by `enter` and `leave`. A wait counts for the transfer to the device if a batch is on its
-    way there, else for the assembly of a batch if one is being made, else for the limiter, which allows none.
-    Safe between threads.
+    The threads report their stage with `enter` and `leave`. A wait counts as `transfer` if a batch
+    is being copied to the device, else as `assembly` if a shard is building one, else as
+    `reanalyze` if no searched batch is queued, and otherwise as `limiter`. The class is
+    thread-safe.
     """
 
     def __init__(self, clock: Callable[[], float] = time.monotonic) -> None:
@@ -35,26 +36,26 @@ class WaitAccount:
         self._since: float | None = None
 
     def enter(self, stage: str) -> None:
-        """A loader begins a stage."""
+        """Records that a loader thread starts a stage."""
         self._change(stage, 1)
 
     def leave(self, stage: str) -> None:
-        """A loader ends a stage."""
+        """Records that a loader thread ends a stage."""
         self._change(stage, -1)
 
     def begin(self) -> None:
-        """The learner begins to wait."""
+        """Records that the learner starts to wait."""
         with self._lock:
             self._since = self._clock()
 
     def end(self) -> None:
-        """The learner has what it waited for."""
+        """Records that the learner stops waiting."""
         with self._lock:
             self._charge()
             self._since = None
 
     def take(self) -> dict[str, float]:
-        """Seconds by cause since the last call, a wait that is going on included."""
+        """Returns the seconds per cause since the last call, including a wait in progress."""
         with self._lock:
             self._charge()
             seconds, self._seconds = self._seconds, dict.fromkeys(CAUSES, 0.0)
@@ -75,32 +76,31 @@ class WaitAccount:
 
 
 class SampleCalls(Protocol):
-    """How the learner reaches a shard; one that does not answer is `ShardLost`."""
+    """The learner's call to a shard, which raises `ShardLost` if that does not respond."""
 
     def sample(
         self, shard: ShardAddress, batch_size: int, count: int, newest_version: int
     ) -> Samples:
-        """See `ReplayShard.sample`."""
+        """Fetches up to `count` batches from a shard."""
 
 
 class Ready(NamedTuple):
-    """A batch that can be learned from."""
+    """A batch that is ready for the learner."""
 
     batch: Batch
     inputs: Any
-    """What `prepare` made of it."""
+    """The result of `prepare`."""
     shard: ShardAddress
 
 
 class Loader:
-    """Threads that draw batches from the shards, as far as the allowance and the queue's depth permit; oldest first.
+    """Threads that fetch batches from the shards, within the allowance and the queue depth.
 
     Args:
-        calls: To the shards.
-        prepare: Turns a batch into what the learner's device wants.
-        depth: Batches held ready.
-        threads: Requests at once.
-        seed: Of the choice among shards.
+        prepare: Converts a batch to inputs on the learner's device.
+        depth: Number of batches to keep ready.
+        threads: Number of concurrent requests.
+        seed: Seeds the choice of shards.
         max_weights_age: Batches that were searched with older weights are discarded.
     """
 
@@ -122,11 +122,12 @@ class Loader:
         self._calls, self._prepare, self._waits = calls, prepare, waits
         self._batch_size, self._rng = batch_size, np.random.default_rng(seed)
         self._lock = threading.Lock()
-        # Two conditions, and no more threads than are asked for: whoever is woken in vain takes the interpreter from the learner.
+        # Every needless wake-up takes the GIL from the learner, so there are two conditions, and
+        # threads start only on demand.
         self._filled, self._room = (threading.Condition(self._lock) for _ in range(2))
         self._ready: deque[tuple[Ready, float]] = deque()  # with the last version that may use it
         self._shards: list[ShardAddress] = []
-        self._mass: dict[int, float] = {}  # as each shard has told last
+        self._mass: dict[int, float] = {}  # as last reported, by shard
         self._asked: dict[int, int] = {}  # number of the last request to each shard
         self._requests = 0
         self._allowance = self._requested = self.sampled = 0
@@ -140,17 +141,17 @@ class Loader:
 
     @property
     def num_ready(self) -> int:
-        """Batches ready now."""
+        """Number of ready batches."""
         return len(self._ready)
 
     def allow(self, total: int) -> None:
-        """Let so many positions be sampled in all; a smaller total than before changes nothing."""
+        """Allows `total` positions to be sampled in all. The allowance never shrinks."""
         with self._lock:
             self._allowance = max(self._allowance, total)
             self._room.notify_all()
 
     def connect(self, shards: list[ShardAddress]) -> None:
-        """Draw from these shards from now on."""
+        """Sets the shards to sample from."""
         with self._lock:
             self._shards = list(shards)
             self._mass = {s.index: self._mass[s.index] for s in shards if s.index in self._mass}
@@ -158,7 +159,7 @@ class Loader:
             self._room.notify_all()
 
     def tune(self, depth: int, threads: int) -> None:
-        """Change depth and number of requests at once."""
+        """Sets the queue depth and the number of concurrent requests."""
         with self._lock:
             self._depth, self._active_threads = depth, min(threads, MOST_THREADS)
             for number in range(len(self._threads), self._active_threads):
@@ -170,11 +171,11 @@ class Loader:
             self._room.notify_all()
 
     def note_version(self, version: int) -> None:
-        """The learner's present version, for the shards' cut of what is too old."""
+        """Sets the learner's current version, from which the ages of data are measured."""
         self._version = version
 
     def next(self, interrupted: Callable[[], bool]) -> Ready | None:
-        """The oldest ready batch; waits for one, and gives None as soon as `interrupted` after a `wake`."""
+        """Waits for the oldest ready batch. Returns None once `interrupted` is true; see `wake`."""
         with self._lock:
             if not self._has_usable_batch() and self._error is None:
                 self._waits.begin()
@@ -202,12 +203,12 @@ class Loader:
         return bool(self._ready)
 
     def wake(self) -> None:
-        """Let `next` look whether it is interrupted."""
+        """Makes a blocked `next` check `interrupted` immediately."""
         with self._lock:
             self._filled.notify_all()
 
     def close(self) -> None:
-        """End the threads."""
+        """Stops the threads."""
         with self._lock:
             self._stopped = True
             self._room.notify_all()
@@ -219,20 +220,20 @@ class Loader:
         try:
             while (job := self._next_job(number)) is not None:
                 num_misses = self._load(*job, num_misses)
-        except BaseException as error:  # reaches the learner, which ends with it
+        except BaseException as error:  # re-raised in the learner's thread
             with self._lock:
                 self._error = error
                 self._filled.notify_all()
 
     def _next_job(self, number: int) -> tuple[ShardAddress, int] | None:
-        """A shard and a number of batches that may be asked of it; None at the end."""
+        """Waits for room and returns a shard and a number of batches; None after `close`."""
         with self._lock:
             while not self._stopped:
                 room = self._depth - len(self._ready) - self._in_flight
                 allowed = (self._allowance - self._requested) // self._batch_size
                 half = max(1, self._depth // 2)
                 count = min(room, allowed, half)
-                # One message for half a queue, not one for each batch.
+                # Request half a queue per message, to save round trips.
                 is_due = room >= half or not self._ready
                 if number < self._active_threads and count > 0 and is_due and self._shards:
                     self._in_flight += count
@@ -242,7 +243,7 @@ class Loader:
             return None
 
     def _choose(self) -> ShardAddress:
-        """In proportion to the masses; a shard of which nothing has been heard for long is asked whatever it had then."""
+        """Samples a shard in proportion to its mass, or returns one that is overdue for a check."""
         self._requests += 1
         longest = _MOST_REQUESTS * len(self._shards)
         chosen = min(self._shards, key=lambda shard: self._asked.get(shard.index, -longest))

@@ -1,4 +1,4 @@
-"""The fleet's members as the supervisor keeps them: made, asked with deadlines, missed, made anew."""
+"""Manages the fleet's actors: startup, calls with deadlines, failure detection and restarts."""
 
 import logging
 import time
@@ -20,33 +20,33 @@ GATEKEEPER = "gatekeeper"
 
 START_SECONDS = 300.0
 """Minimum deadline for starting a process, which imports torch, possibly over a network."""
-_MOST_ANSWERS = 256  # handled between two looks at the clock
+_MOST_ANSWERS = 256  # handled between two deadline checks
 
 
 @dataclass(slots=True)
 class Member:
-    """One role of the fleet; `incarnation` rises each time its process is made anew."""
+    """One actor of the fleet. `incarnation` increases each time its process is restarted."""
 
     role: str
     index: int
     failures: Failures
     incarnation: int = -1
     actor: Any = None
-    """None while it waits to be made anew."""
+    """Ray's actor handle; None while a restart is pending."""
     is_ready: bool = False
     retry_at: float = 0.0
     process_id: int = 0
     memory_bytes: int = 0
     num_calls: int = 0
-    """Answers awaited of it."""
+    """Number of pending calls."""
     serves: bool = False
-    """Whether it has been given all that it needs, and works."""
+    """Whether it is fully initialized and accepts work."""
     has_finished: dict[str, bool] = field(default_factory=dict)
     """For each kind of lease that this incarnation was given, whether it has finished one."""
 
     @property
     def name(self) -> str:
-        """For people: `search worker 3`."""
+        """The name for messages, such as `search worker 3`."""
         return f"{self.role} {self.index}"
 
 
@@ -59,18 +59,18 @@ class _Call:
 
 
 class Members:
-    """Makes actors and watches over their calls.
+    """Starts actors and monitors their calls.
 
-    A member is lost when a call says that its process is gone, when it raises an error of its own, or when it has not answered by
-    the call's deadline; its process is killed then, whoever awaits an answer of it gets MemberLost, and it is made anew after
-    a back-off. One that fails too often ends the run (`RoleFailed`).
+    An actor is lost if a call reports that its process is gone, raises an error, or misses its
+    deadline. Its process is then killed, tasks that await it get `MemberLost`, and it is restarted
+    after a back-off. An actor that fails too often ends the run with `RoleFailed`.
 
     Args:
-        make: Makes the actor of a member.
-        live: The life of a member whose constructor is through, until it is lost.
-        on_lost: Is told of each lost member, before those who await its answers.
-        fatal: Errors of a role that end the run at once, because they would only be repeated.
-        seconds: A member's time to get ready.
+        make: Creates the Ray actor and returns its handle.
+        live: Returns the task that runs after the actor's constructor, until the actor is lost.
+        on_lost: Called with each lost actor, before the tasks that await it.
+        fatal: Errors that end the run immediately, because a restart would repeat them.
+        seconds: Default deadline of a call.
     """
 
     def __init__(
@@ -90,42 +90,42 @@ class Members:
         self._members: dict[tuple[str, int], Member] = {}
         self._calls: dict[Any, _Call] = {}
         self.restarts = 0
-        """Members made anew since the start."""
+        """Number of restarts so far."""
 
     def add(self, role: str, index: int) -> Member:
-        """Make a new member."""
+        """Starts a new actor."""
         failures = Failures(f"{role} {index}", self._max_failures, self._clock)
         member = self._members[role, index] = Member(role, index, failures)
         self._begin(member)
         return member
 
     def remove(self, member: Member) -> None:
-        """End a member for good; its calls are dropped."""
+        """Stops an actor permanently and drops its pending calls."""
         self._members.pop((member.role, member.index), None)
         self._end(member)
 
     def get(self, role: str, index: int = 0) -> Member | None:
-        """A member that works; None while it does not."""
+        """Returns an actor if it is serving, else None."""
         member = self._members.get((role, index))
         return member if member is not None and member.serves else None
 
     def all(self, role: str | None = None) -> list[Member]:
-        """Members of a role (or all), ready or not."""
+        """Returns the actors of a role, or all actors, whether or not they are ready."""
         return [m for m in self._members.values() if role is None or m.role == role]
 
     def serving(self, role: str) -> list[Member]:
-        """Members of a role that work."""
+        """Returns the serving actors of a role."""
         return [m for m in self.all(role) if m.serves]
 
     def ask(
         self, member: Member, what: str, reference: Any, *, seconds: float | None = None
     ) -> Answer:
-        """The answer to come of a member, which may be awaited or left alone.
+        """Tracks a call and returns its future response, which need not be awaited.
 
         Args:
-            what: For people: what it was asked.
-            reference: Ray's, of the call.
-            seconds: Deadline; infinity waits as long as the member lives.
+            what: Describes the call in error messages.
+            reference: Ray's object reference of the call.
+            seconds: The deadline. Infinity waits for as long as the actor lives.
         """
         deadline = self._clock() + (self._seconds if seconds is None else seconds)
         member.num_calls += 1
@@ -133,10 +133,10 @@ class Members:
         return call.answer
 
     def poll(self, seconds: float) -> None:
-        """Handle answers, for at most about `seconds` while there are none; look at deadlines; make anew who is due.
+        """Handles responses, waiting up to `seconds` for one, then deadlines and due restarts.
 
         Raises:
-            RoleFailed: See `Failures`.
+            RoleFailed: An actor has failed too often.
         """
         references = list(self._calls)
         if references:
@@ -153,15 +153,16 @@ class Members:
             time.sleep(seconds)
         now = self._clock()
         for reference, call in list(self._calls.items()):
-            if now > call.deadline and reference in self._calls:  # not dropped with one before it
-                self.lose(call.member, f"no answer to {call.what!r} by its deadline")
+            # may have been dropped in this loop
+            if now > call.deadline and reference in self._calls:
+                self.lose(call.member, f"no response to {call.what!r} by its deadline")
         for member in list(self._members.values()):
             if member.actor is None and now >= member.retry_at:
                 self.restarts += 1
                 self._begin(member)
 
     def lose(self, member: Member, reason: str) -> None:
-        """A member is lost: end it, and have it made anew after a back-off."""
+        """Kills a lost actor and schedules its restart."""
         if member.actor is None:
             return
         dropped = self._end(member)
@@ -171,7 +172,7 @@ class Members:
         member.retry_at = self._clock() + member.failures.note(reason)
 
     def close(self) -> None:
-        """End all members."""
+        """Stops all actors."""
         for member in list(self._members.values()):
             self.remove(member)
 
@@ -197,13 +198,14 @@ class Members:
         if actor is not None:
             try:
                 ray.kill(actor)
-            except Exception as error:  # it is gone, and may be gone in ways that Ray cannot tell
+            # Ray raises various errors for an actor that is already gone
+            except Exception as error:
                 logger.debug("%s could not be killed: %r", member.name, error)
         return calls
 
     def _answer(self, reference: Any) -> None:
         call = self._calls.pop(reference, None)
-        if call is None:  # dropped while the answers before it were handled
+        if call is None:  # dropped while earlier responses were handled
             return
         member = call.member
         member.num_calls -= 1

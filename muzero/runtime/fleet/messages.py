@@ -1,6 +1,6 @@
-"""What the fleet's processes say to each other; leases, which need torch, are in `leases.py`.
+"""Messages between the fleet's processes. Leases need torch, so they are in `leases.py`.
 
-Whatever changes something carries who sent it, in which incarnation and as which message, so that a repeated one does no harm.
+A message that changes state carries a stamp or a ticket, so that a duplicate is harmless.
 """
 
 from dataclasses import dataclass
@@ -18,16 +18,16 @@ PriorityUpdate = tuple[npt.NDArray[np.int64], npt.NDArray[np.int64], npt.NDArray
 
 
 class ShardLost(RuntimeError):
-    """A replay shard does not answer; its data is gone or will be back with another incarnation."""
+    """A replay shard does not respond. The supervisor restarts it as a new incarnation."""
 
 
 class StoreLost(RuntimeError):
-    """The weight store does not answer; it will be back, and filled again by the learner."""
+    """The weight store does not respond. It is restarted, and the learner fills it again."""
 
 
 @dataclass(frozen=True, slots=True)
 class ShardAddress:
-    """A replay shard as others reach it."""
+    """Identifies a running replay shard."""
 
     index: int
     incarnation: int
@@ -36,30 +36,30 @@ class ShardAddress:
 
     @property
     def name(self) -> str:
-        """For people: `replay shard 1`."""
+        """The name for messages, such as `replay shard 1`."""
         return f"replay shard {self.index}"
 
 
 @dataclass(frozen=True, slots=True)
 class ServerAddress:
-    """An inference server as its clients reach it."""
+    """Identifies a running inference server."""
 
     index: int
     incarnation: int
     handle: Any
     """The actor."""
     node: str
-    """The host it is on, by Ray's name."""
+    """Ray's id of its node."""
     ticket: Any
-    """What clients on its host attach with."""
+    """Lets clients on the same host attach through shared memory."""
 
 
 @dataclass(frozen=True, slots=True)
 class InsertAck:
-    """What a shard did with an insert."""
+    """A shard's response to an insert."""
 
     inserted: int
-    """Positions that its sender may count: those of its first arrival, if this answer is the first that can reach it."""
+    """Positions for the sender to count. For a duplicate, those that were not yet counted."""
     is_repeated: bool
     """Whether the same message had arrived before."""
 
@@ -70,29 +70,29 @@ class Samples:
 
     batches: list[Batch]
     mass: float
-    """Sum of the shard's sampling weights: shards are drawn from in proportion to it."""
+    """Sum of the shard's sampling weights. Shards are sampled in proportion to it."""
     versions: list[int] | None = None
     """With `reanalyze.positions=sampled`, the version of the weights that searched each batch."""
 
 
 @dataclass(frozen=True, slots=True)
 class Positions:
-    """Positions of a reanalyze lease, keyed for the way back."""
+    """Positions that a shard has leased for reanalyze."""
 
     ticket: int
-    """The shard's own number for them."""
+    """Identifies them when the result is returned."""
     positions: RootPositions
-    """What a search needs."""
+    """Inputs for the search."""
 
 
 @dataclass(slots=True, kw_only=True)
 class LearnerStatus:
-    """What the learner tells when it is asked; sums and means are since it was asked last."""
+    """The learner's progress report. Sums and means cover the time since the previous one."""
 
     step: int
-    """Learner steps done."""
+    """Number of completed learner steps."""
     last_step: int
-    """The learner step at which training ends, as it looks now."""
+    """Current estimate of the learner step at which training ends."""
     version: int
     """Version of the newest weights."""
     sampled: int
@@ -102,13 +102,13 @@ class LearnerStatus:
     lasts: dict[str, float]
     """Newest value by metric."""
     steps: int
-    """Steps since it was asked last."""
+    """Learner steps since the previous report."""
     seconds: float
     """Wall time since then."""
     busy_seconds: float
-    """Thereof computing."""
+    """The part of it spent computing."""
     wait_seconds: dict[str, float]
-    """Thereof waiting, by cause: `limiter`, `assembly`, `transfer`, `reanalyze`."""
+    """The part spent waiting, by cause: `limiter`, `assembly`, `transfer`, `reanalyze`."""
     ready_batches: int
     """Batches ready now."""
     memory_bytes: int

@@ -1,4 +1,4 @@
-"""Where a search worker's models come from: its own network, or the central servers."""
+"""Provides a search worker's models: its own network, or clients of inference servers."""
 
 import logging
 import time
@@ -19,24 +19,24 @@ from muzero.weights import to_tensors
 logger = logging.getLogger(__name__)
 
 GROUPS = 2
-"""Groups of games of a worker that asks a server: one steps while the other waits."""
+"""Environment groups per worker with central inference: one steps while the other waits."""
 _RETRY_SECONDS = 0.25
 
 
 class OwnModels:
-    """Every worker evaluates the network itself (IMPALA's way)."""
+    """Local inference, in which every worker runs the network itself (as in IMPALA)."""
 
     @property
     def is_substituted(self) -> bool:
-        """Whether a lost server is replaced by the worker's own network at the moment."""
+        """Whether the worker's own network currently stands in for a lost server."""
         return False
 
     def groups(self, builder: Builder) -> list[tuple[int, Any]]:
-        """Games and model of each group of games; None takes the model that the builder makes."""
+        """Returns the size and the model of each environment group; None is the default model."""
         return [(builder.config.selfplay.num_games, None)]
 
     def refreshing(self, builder: Builder) -> Any:
-        """The model of reanalyze; None takes the one that the builder makes."""
+        """Returns the model for reanalyze; None is the default model."""
         return None
 
     def takes_weights(self, model: Any) -> bool:
@@ -49,25 +49,26 @@ class OwnModels:
         weights: Mapping[str, npt.NDArray[Any]],
         servers: Sequence[ServerAddress],
     ) -> None:
-        """A lease begins, with these weights as the newest and these inference servers."""
+        """Starts a lease with the latest weights and the running inference servers."""
 
     def lost(self, model: Any) -> None:
-        """A search with this model lost its server; it is to begin anew."""
+        """Handles the loss of the model's server, before the search is restarted."""
         raise AssertionError("there is no server to lose")
 
     def close(self) -> None:
-        """Let go of servers."""
+        """Disconnects from the servers."""
 
 
 class SwitchedModel:
-    """A client of a server, or the worker's own network while there is none; which of them, a search need not know.
+    """A model that uses a server, or the worker's own network while there is none.
 
-    Questions that stand for themselves (`roots`, `predict`) are asked again when a server is lost. In the middle of a tree
-    `ServerLost` is raised: hidden states are gone with the server, and the search has to begin anew.
+    Stateless requests (`roots`, `predict`) are repeated if the server is lost. Within a tree,
+    `ServerLost` is raised instead: the latent states were on the server, so the search must
+    restart.
 
     Args:
-        own: The worker's own network, with the same room.
-        wait: Blocks until there is a server again; None goes on with `own`.
+        own: The worker's own network, with the same capacity.
+        wait: Blocks until there is a server again; None continues with `own`.
     """
 
     def __init__(self, own: LocalModel, wait: Callable[["SwitchedModel"], None] | None) -> None:
@@ -79,33 +80,33 @@ class SwitchedModel:
 
     @property
     def version(self) -> int:
-        """Version of the weights that answered `roots` last."""
+        """Version of the weights that served the latest `roots` call."""
         return self.own.version if self.remote is None else self.remote.version
 
     def switch(self, remote: RemoteModel | None) -> None:
-        """Ask this server from now on, or the own network."""
+        """Switches to a server, or to the worker's own network if `remote` is None."""
         if self.remote is not None:
             self.remote.close()
         self.remote = remote
 
     def roots(self, observation: npt.NDArray[Any]) -> RootOutput:
-        """See `LocalModel.roots`."""
+        """Encodes observations as the roots of new trees."""
         return self._insist(lambda model: model.roots(observation))
 
     def predict(self, observation: npt.NDArray[Any]) -> RootOutput:
-        """See `LocalModel.predict`."""
+        """Returns the policy and the value of observations."""
         return self._insist(lambda model: model.predict(observation))
 
     def values(self, observation: npt.NDArray[Any]) -> FloatArray:
-        """See `LocalModel.values`."""
+        """Returns the values of observations."""
         return self.predict(observation).value
 
     def recurrent(self, selection: Selection) -> ModelOutput:
-        """See `LocalModel.recurrent`; raises `ServerLost`."""
+        """Expands the selected edges. Raises `ServerLost`."""
         return (self.remote or self.own).recurrent(selection)
 
     def forget_server(self) -> None:
-        """The server is lost: go on with the own network, or wait for another server."""
+        """Drops the lost server, then uses the worker's own network or waits for another server."""
         self.switch(None)
         if self._wait is not None:
             self._wait(self)
@@ -120,13 +121,13 @@ class SwitchedModel:
 
 
 class CentralModels(OwnModels):
-    """Servers evaluate the network for all workers (SEED's way); a worker has two groups of games that take turns.
+    """Central inference (as in SEED RL). A worker alternates between two environment groups.
 
     Args:
-        index: Of the worker; the workers are shared out among the servers.
-        connect: Makes a client of a server; raises `ServerLost`.
-        waits: Whether to wait for another server when one is lost, instead of evaluating the network here.
-        find: Gives the servers that work now.
+        index: The worker's index, which determines its server.
+        connect: Returns a client of a server, or raises `ServerLost`.
+        find: Returns the running servers.
+        waits: Whether to wait for a lost server's replacement instead of running the network here.
     """
 
     def __init__(
@@ -148,11 +149,11 @@ class CentralModels(OwnModels):
 
     @property
     def is_substituted(self) -> bool:
-        """See `OwnModels`."""
+        """Whether the worker's own network currently stands in for a lost server."""
         return any(model.remote is None for model in self._models.values())
 
     def groups(self, builder: Builder) -> list[tuple[int, Any]]:
-        """See `OwnModels`."""
+        """Returns the size and the model of both environment groups."""
         num_games = builder.config.selfplay.num_games
         simulations = (
             builder.config.selfplay.num_simulations or builder.config.search.num_simulations
@@ -165,7 +166,7 @@ class CentralModels(OwnModels):
         ]
 
     def refreshing(self, builder: Builder) -> Any:
-        """See `OwnModels`."""
+        """Returns the model for reanalyze; None is the default, local model."""
         config = builder.config
         if not config.reanalyze.searches_stalest:  # servers do not hold the target network
             return None
@@ -174,7 +175,7 @@ class CentralModels(OwnModels):
         return self._add("reanalyze", own)
 
     def takes_weights(self, model: Any) -> bool:
-        """See `OwnModels`."""
+        """Returns False, because the servers load their own weights."""
         return False
 
     def prepare(
@@ -183,7 +184,7 @@ class CentralModels(OwnModels):
         weights: Mapping[str, npt.NDArray[Any]],
         servers: Sequence[ServerAddress],
     ) -> None:
-        """See `OwnModels`."""
+        """Connects to this worker's server if that has changed."""
         self._weights = version, weights
         server, known = self._choose(servers), self._server
         if server is not None and (
@@ -197,11 +198,11 @@ class CentralModels(OwnModels):
                 self._load_own(model)
 
     def lost(self, model: Any) -> None:
-        """See `OwnModels`."""
+        """Drops the model's lost server."""
         model.forget_server()
 
     def close(self) -> None:
-        """See `OwnModels`."""
+        """Disconnects from the servers."""
         for model in self._models.values():
             model.switch(None)
 
@@ -223,7 +224,7 @@ class CentralModels(OwnModels):
                 model.forget_server()
 
     def _load_own(self, model: SwitchedModel) -> None:
-        """Give a worker's own network the newest weights: it is asked now."""
+        """Loads the latest weights into the worker's own network, which is about to be used."""
         assert self._weights is not None
         version, weights = self._weights
         if model.own.version != version:

@@ -1,4 +1,4 @@
-"""What the controller is told of an interval, and what it answers: plain numbers that JSON can carry."""
+"""The controller's inputs and outputs, as JSON-serializable values."""
 
 import math
 from dataclasses import dataclass, fields
@@ -7,9 +7,9 @@ from typing import Any, Self
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Perceived:
-    """One interval as the supervisor saw it.
+    """The fleet's statistics over one interval.
 
-    Rates and fractions that could not be measured in the interval are 0, which the controller takes as "unknown".
+    Rates and fractions that could not be measured are 0, which the controller treats as unknown.
     """
 
     seconds: float
@@ -19,43 +19,43 @@ class Perceived:
     num_cpus: float
     """Cores of the live nodes."""
     learner_samples_per_second: float
-    """What the learner took."""
+    """Rate at which the learner consumed samples."""
     learner_busy_fraction: float
-    """The learner's computing time over the interval, above 0 to 1: what it took over this is what it could take."""
+    """Fraction of time spent computing. The rate divided by this is the learner's capacity."""
     wait_fractions: dict[str, float]
-    """Share of the interval that the learner waited, by cause: `limiter`, `assembly`, `transfer`."""
+    """Fraction of time that the learner waited: `limiter`, `assembly`, `transfer`, `reanalyze`."""
     selfplay_positions_per_second: float
-    """Of one worker while it is on self-play leases; 0 if unknown."""
+    """Rate of one worker during self-play leases; 0 if unknown."""
     reanalyze_positions_per_second: float
-    """Of one worker while it is on reanalyze leases; 0 if unknown."""
+    """Rate of one worker during reanalyze leases; 0 if unknown."""
     samples_per_insert: float
     """The limiter's target."""
     limiter_error: float
-    """Samples that the learner is behind (positive) or ahead (negative) of the exact ratio."""
+    """Samples by which the learner lags (positive) or leads (negative) the exact ratio."""
     error_buffer: float
     """Half width of the limiter's band, in samples."""
     insert_blocked_fraction: float
-    """Share of the workers' time without a self-play lease because the limiter refused one."""
+    """Fraction of the workers' time in which the rate limiter throttled self-play."""
     idle_fraction: float
-    """Share of the workers' time without any lease."""
+    """Fraction of the workers' time without any work."""
     fresh_fraction: float
-    """Share of the sampled targets that are fresh."""
+    """Fraction of the sampled targets that are fresh."""
     fresh_fraction_target: float
-    """Its set point; 0 where reanalyze is off."""
+    """Its target; 0 if reanalyze is off."""
     num_unroll_steps: int
     """Unrolled steps K: a sample has K + 1 targets."""
     target_age_median: float
-    """Learner steps."""
+    """Median age of the sampled targets, in learner steps."""
     memory_fraction: float
     """Memory in use on the fullest host, 0 to 1."""
 
     @property
     def wait_fraction(self) -> float:
-        """Share of the interval that the learner waited, all causes together."""
+        """Fraction of time that the learner waited, for any cause."""
         return math.fsum(self.wait_fractions.values())
 
     def cleaned(self) -> Self:
-        """The same with every number that is not finite, or negative where that has no meaning, as 0."""
+        """Returns a copy with non-finite and invalid negative values replaced by 0."""
         row: dict[str, Any] = {}
         for each in fields(self):
             value = getattr(self, each.name)
@@ -72,18 +72,18 @@ class Perceived:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Decision:
-    """What the supervisor should do until the next one."""
+    """The settings that the supervisor applies until the next decision."""
 
     selfplay_share: float
-    """Self-play's share of all leases by work time; the rest is reanalyze."""
+    """Fraction of the work time for self-play; the rest is for reanalyze."""
     assembly_threads: int
-    """Batches being assembled ahead at once: prefetch requests in flight."""
+    """Number of concurrent batch requests."""
     prefetch: int
     """Depth of the learner's queue of ready batches."""
     num_workers: int
-    """Search workers wished for."""
+    """Requested number of search workers."""
     reason: str
-    """One sentence."""
+    """An explanation for the log."""
 
 
 def _fraction(value: float) -> float:

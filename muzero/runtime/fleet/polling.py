@@ -1,4 +1,4 @@
-"""What the supervisor asks at intervals: how far the learner is, what shards and servers hold, and whether all live."""
+"""The supervisor's periodic requests: learner status, statistics and heartbeats."""
 
 import math
 from collections.abc import Callable
@@ -26,10 +26,10 @@ _ANSWER_BY_WORK = (WORKER, EVALUATOR, GATEKEEPER)
 
 
 class Polling:
-    """Asks every member at its interval, each question once at a time.
+    """Sends the periodic requests, with at most one of each kind pending per actor.
 
     Args:
-        on_status: Is told what the learner answers.
+        on_status: Called with the learner's status.
     """
 
     def __init__(
@@ -43,20 +43,20 @@ class Polling:
     ) -> None:
         self._runtime, self._members = runtime, members
         self._reporter, self._scheduler, self._on_status = reporter, scheduler, on_status
-        self._asked: set[tuple[str, str]] = set()  # member and question
+        self._asked: set[tuple[str, str]] = set()  # actor name and request
         self._times: dict[str, float] = {}
 
     @property
     def awaits_shards(self) -> bool:
-        """Whether a shard's statistics are on their way."""
+        """Whether a request for a shard's statistics is pending."""
         return any(name.startswith(SHARD) for name, _ in self._asked)
 
     def ask(self, now: float, *, allowance: int, newest_version: int) -> None:
-        """Ask what is due at `now` (seconds).
+        """Sends the requests that are due at time `now`, in seconds.
 
         Args:
-            allowance: For the learner: positions that it may have sampled in all.
-            newest_version: For the shards: of the learner's weights; -1 before the first.
+            allowance: Total number of positions that the learner may sample.
+            newest_version: Version of the learner's weights, for the shards; -1 before the first.
         """
         learner = self._members.get(LEARNER)
         if learner is not None and self._is_due("exchange", now, _EXCHANGE_SECONDS):
@@ -75,7 +75,7 @@ class Polling:
                 self._ask_whether_alive(member)
 
     def ask_shards(self, newest_version: int) -> None:
-        """Ask all shards for their statistics now."""
+        """Requests the statistics of all shards."""
         for member in self._members.serving(SHARD):
             self._ask_shard(member, max(0, newest_version))
 
@@ -85,18 +85,18 @@ class Polling:
             self._scheduler.note_replay(self._reporter.held, self._reporter.fresh_fraction)
 
         self._ask(
-            member, "tell its statistics", lambda: member.actor.statistics.remote(version), note
+            member, "report its statistics", lambda: member.actor.statistics.remote(version), note
         )
 
     def _ask_server(self, member: Member) -> None:
         def note(statistics: dict[str, float]) -> None:
             self._reporter.note_server(member.index, statistics)
 
-        self._ask(member, "tell its statistics", lambda: member.actor.report.remote(), note)
+        self._ask(member, "report its statistics", lambda: member.actor.report.remote(), note)
 
     def _ask_whether_alive(self, member: Member) -> None:
-        # The learner trains in the thread that would answer; who has a lease, an evaluation or a match answers by its outcome,
-        # for which there is a deadline of its own.
+        # The learner's main thread is busy training. An actor with a lease, an evaluation or a
+        # match is monitored through that call.
         if not member.serves or member.role == LEARNER:
             return
         if member.role in _ANSWER_BY_WORK and member.num_calls > 0:
@@ -105,12 +105,12 @@ class Polling:
         def note(memory_bytes: int) -> None:
             member.memory_bytes = memory_bytes
 
-        self._ask(member, "show a sign of life", lambda: member.actor.memory_bytes.remote(), note)
+        self._ask(member, "send a heartbeat", lambda: member.actor.memory_bytes.remote(), note)
 
     def _ask(
         self, member: Member, what: str, question: Callable[[], Any], note: Callable[[Any], None]
     ) -> None:
-        """Ask, unless the same question is open."""
+        """Sends a request, unless the same one is pending."""
         if (member.name, what) not in self._asked:
             begin(self._note_answer(member, what, question(), note))
 

@@ -1,4 +1,4 @@
-"""The folder of a Ray that was started for a run: removed at its end, or by the next run if it was killed."""
+"""The temporary directory of a local Ray instance, which the next run removes after a kill."""
 
 import fcntl
 import os
@@ -6,12 +6,12 @@ import shutil
 import tempfile
 from pathlib import Path
 
-_LONGEST_FOLDER = 40  # Ray appends some 65 characters, and a socket's name has at most 107
+_LONGEST_FOLDER = 40  # Ray appends about 65 characters; socket paths are limited to 107
 _PREFIX, _OWNER = "muzero-", "owner.lock"
 
 
 class RayFolder:
-    """A new folder among the temporary files, with a lock that ends with this process; abandoned ones are removed first."""
+    """A temporary directory, locked while this process lives. Abandoned ones are removed first."""
 
     def __init__(self) -> None:
         _remove_abandoned()
@@ -23,16 +23,16 @@ class RayFolder:
         aside = lock.with_suffix(".new")
         self._descriptor = os.open(aside, os.O_RDWR | os.O_CREAT, 0o600)
         fcntl.flock(self._descriptor, fcntl.LOCK_EX)
-        aside.rename(lock)  # there, it is locked from its first moment
+        aside.rename(lock)  # so that the file never appears unlocked
 
     def remove(self) -> None:
-        """Remove it with all that Ray has left there; once."""
+        """Removes the directory and its contents. Call it only once."""
         shutil.rmtree(self.path, ignore_errors=True)
         os.close(self._descriptor)
 
 
 def _remove_abandoned() -> None:
-    """Remove the folders of this user's fleets that were killed: those whose lock nobody holds."""
+    """Removes the directories of this user's killed fleets, which are no longer locked."""
     for place in {tempfile.gettempdir(), "/tmp"}:
         for path in Path(place).glob(f"{_PREFIX}*/{_OWNER}"):
             try:

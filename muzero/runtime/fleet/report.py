@@ -1,4 +1,4 @@
-"""What a fleet tells of itself: rows of metrics from what the roles report, and what the controller perceives."""
+"""Aggregates the roles' reports into log records and into statistics for the controller."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -14,7 +14,7 @@ from muzero.runtime.fleet.loader import CAUSES
 from muzero.runtime.fleet.messages import LearnerStatus
 from muzero.runtime.fleet.scheduler import Scheduler
 
-# Of a shard's own limiter, which decides nothing here.
+# Metrics of a shard's own limiter, which a fleet does not use.
 _OWN = ("samples_per_insert", "limiter_error")
 _MEANS = (
     "used_fraction",
@@ -30,31 +30,27 @@ _MEANS = (
 
 @dataclass(slots=True)
 class Window:
-    """What has been seen since it was begun."""
+    """Sums over a time window."""
 
     seconds: float = 0.0
     busy_seconds: float = 0.0
     steps: int = 0
     waits: dict[str, float] = field(default_factory=lambda: dict.fromkeys(CAUSES, 0.0))
     worker_seconds: float = 0.0
-    """Workers times time."""
+    """Number of workers multiplied by time."""
     idle_seconds: float = 0.0
-    """Thereof without a lease."""
+    """The part of it without work."""
     blocked_seconds: float = 0.0
-    """Thereof because the limiter refused one of self-play."""
+    """The idle part in which the rate limiter throttled self-play."""
     split: dict[str, float] = field(default_factory=dict)
-    """Seconds of leases by what they went to."""
+    """Seconds of leases by activity."""
     freshness: tuple[float, float] = 0.0, 0.0
-    """Sum over learner steps of the share of fresh targets, and number of the steps."""
+    """Sum of the fraction of fresh targets over learner steps, and the number of those steps."""
     target_age: float = 0.0
 
 
 class FleetReporter:
-    """Collects what the roles report, for rows of metrics and for the controller: each has a window of its own.
-
-    Args:
-        metrics: The run's logger.
-    """
+    """Collects the roles' reports, in separate windows for logging and for the controller."""
 
     def __init__(self, config: Config, metrics: MetricsLogger, scheduler: Scheduler) -> None:
         self._config, self._metrics, self._scheduler = config, metrics, scheduler
@@ -64,10 +60,10 @@ class FleetReporter:
         self._shards: dict[int, dict[str, float]] = {}
         self._servers: dict[int, dict[str, float]] = {}
         self.newest: Row = {}
-        """The newest row."""
+        """The latest log record."""
 
     def note_status(self, status: LearnerStatus) -> None:
-        """The learner's report."""
+        """Records the learner's status."""
         metrics = self._metrics
         for name, (total, weight) in status.means.items():
             metrics.mean(name, total / weight, weight)
@@ -88,7 +84,7 @@ class FleetReporter:
                 window.freshness = window.freshness[0] + total, window.freshness[1] + weight
 
     def note_lease(self, report: LeaseReport) -> None:
-        """A worker's report of a lease."""
+        """Records a completed lease."""
         self._metrics.means(report.metrics)
         if report.lease.version >= report.version >= 0:
             self._metrics.mean("selfplay/weights_age", report.lease.version - report.version)
@@ -100,7 +96,7 @@ class FleetReporter:
             window.idle_seconds += report.split.get("queue", 0.0)
 
     def note_workers(self, seconds: float, *, workers: int, idle: int, blocked: bool) -> None:
-        """For so long so many workers were alive and so many of them had no lease."""
+        """Records a period with `workers` workers, `idle` of them without a lease."""
         for window in (self._row, self._interval):
             window.worker_seconds += seconds * workers
             window.idle_seconds += seconds * idle
@@ -108,11 +104,11 @@ class FleetReporter:
                 window.blocked_seconds += seconds * idle
 
     def note_shard(self, index: int, statistics: dict[str, float]) -> None:
-        """A shard's statistics."""
+        """Records a shard's statistics."""
         self._shards[index] = statistics
 
     def note_server(self, index: int, statistics: dict[str, float]) -> None:
-        """An inference server's statistics: means over the servers, sums of rows and clients."""
+        """Records a server's statistics. Throughput and clients are summed, the rest averaged."""
         for name, value in statistics.items():
             if name in ("inference/rows_per_second", "inference/clients"):
                 self._servers[index] = self._servers.get(index, {}) | {name: value}
@@ -124,22 +120,22 @@ class FleetReporter:
 
     @property
     def inserted(self) -> dict[int, int]:
-        """Positions that each shard has taken since the start of the run, as they were asked last."""
+        """Positions inserted into each shard since the start of the run, as last reported."""
         return {index: int(shard["replay/inserted"]) for index, shard in self._shards.items()}
 
     @property
     def fresh_fraction(self) -> float:
-        """Share of the samples whose target is fresh, of all shards as they were asked last."""
+        """Mean fraction of samples with a fresh target, as last reported by the shards."""
         shards = list(self._shards.values())
         return sum(shard["replay/fresh_fraction"] for shard in shards) / max(1, len(shards))
 
     @property
     def held(self) -> int:
-        """Positions that can be sampled, of all shards as they were asked last."""
+        """Positions that can be sampled from all shards, as last reported."""
         return int(sum(shard.get("replay/size", 0.0) for shard in self._shards.values()))
 
     def forget_shard(self, index: int) -> None:
-        """A shard is lost."""
+        """Drops the statistics of a lost shard."""
         self._shards.pop(index, None)
 
     def write(
@@ -148,7 +144,7 @@ class FleetReporter:
         extra: Mapping[str, float],
         evaluation: Mapping[str, float] | None = None,
     ) -> Row:
-        """Write a row of everything since the last one."""
+        """Writes a log record that covers the time since the previous one."""
         metrics, scheduler = self._metrics, self._scheduler
         window, self._row = self._row, Window()
         limiter, totals, account = scheduler.limiter, scheduler.totals, scheduler.account
@@ -195,7 +191,7 @@ class FleetReporter:
         return self.newest
 
     def perceive(self, *, workers: int, num_cpus: float, memory_fraction: float) -> Perceived:
-        """What the controller is to know of the interval since the last call."""
+        """Returns the controller's statistics for the interval since the last call."""
         window, self._interval = self._interval, Window()
         config, scheduler = self._config, self._scheduler
         seconds = max(window.seconds, 1e-9)
@@ -223,18 +219,18 @@ class FleetReporter:
         )
 
     def state(self) -> dict[str, Any]:
-        """JSON that `restore` continues from."""
+        """Returns the JSON-serializable state for `restore`."""
         return {"metrics": self._metrics.state(), "counted": dict(self._counted)}
 
     def restore(self, state: dict[str, Any], learner_step: int) -> None:
-        """Continue from `state`."""
-        # The row that tells what became of the checkpoint's weights is written behind the checkpoint.
+        """Restores the result of `state`."""
+        # Keep the record with the checkpoint's evaluation, which is written after the checkpoint.
         self._metrics.restore(state["metrics"] | {"num_rows": None}, learner_step)
         self._counted = {name: int(total) for name, total in state["counted"].items()}
 
 
 def _merge(shards: Sequence[dict[str, float]]) -> dict[str, float]:
-    """Statistics of all shards together: counts are added, shares are averaged."""
+    """Merges the shards' statistics: counts are summed, and fractions and means averaged."""
     merged: dict[str, float] = {}
     for name in sorted({name for shard in shards for name in shard}):
         leaf = name.partition("/")[2]

@@ -1,4 +1,4 @@
-"""How each role is put to work once its process is there: a state from the checkpoint, its neighbours, the newest weights."""
+"""Initializes each started actor with its saved state and the addresses of its peers."""
 
 import logging
 import math
@@ -28,18 +28,18 @@ from muzero.selfplay import BEGUN_ANEW
 
 logger = logging.getLogger(__name__)
 
-_RESTORE_SECONDS = 600.0  # a big replay takes its time
+_RESTORE_SECONDS = 600.0  # restoring a large replay buffer is slow
 
 
 class Roles:
-    """Puts the fleet's members to work, and tells them of each other.
+    """Starts the fleet's actors and connects them to each other.
 
     Args:
-        checkpoint: Where the run continues from; None starts afresh.
-        tell: Says something to the user.
-        on_learner_done: Is told the learner step at which training has come to its end.
-        on_learner_rewound: Is told the learner step that a learner made anew begins with.
-        on_member_lost: Is told of each member that is lost.
+        checkpoint: The checkpoint to resume from; None starts a new run.
+        log: Logs a message for the user.
+        on_learner_done: Called with the learner step at which training has ended.
+        on_learner_rewound: Called with the step from which a restarted learner continues.
+        on_member_lost: Called with each lost actor.
     """
 
     def __init__(
@@ -62,7 +62,7 @@ class Roles:
         self._on_learner_rewound = on_learner_rewound
         self._on_member_lost = on_member_lost
         self.num_workers = placement.first_workers
-        """Workers that there are to be."""
+        """Target number of workers."""
         # Fractional requests could take a part of every GPU before the learner's replicas ask for
         # whole ones, so servers and workers with GPUs start after the learner.
         self._searchers_follow_learner = placement.gpus.server + placement.gpus.worker > 0.0
@@ -85,7 +85,7 @@ class Roles:
         return None if member is None else member.actor
 
     def begin(self) -> None:
-        """Make everybody."""
+        """Starts all actors."""
         self.members.add(STORE, 0)
         for index in range(self._runtime.num_replay_shards):
             self.members.add(SHARD, index)
@@ -102,13 +102,13 @@ class Roles:
 
     @property
     def can_work(self) -> bool:
-        """Whether leases can be worked off: shards, weights, and servers if there are to be any."""
+        """Whether a shard, the weight store and any required inference server are running."""
         needs_server = self._runtime.inference == "central" and not self._tickets
         return bool(self.shards) and self.store is not None and not needs_server
 
     @property
     def shards(self) -> dict[int, ShardAddress]:
-        """Those that work."""
+        """The running shards, by index."""
         return {
             member.index: ShardAddress(member.index, member.incarnation, member.actor)
             for member in self.members.serving(SHARD)
@@ -116,7 +116,7 @@ class Roles:
 
     @property
     def servers(self) -> list[ServerAddress]:
-        """The inference servers that work."""
+        """The running inference servers."""
         return [
             ServerAddress(
                 member.index, member.incarnation, member.actor, *self._tickets[member.index]
@@ -125,7 +125,7 @@ class Roles:
         ]
 
     def set_workers(self, count: int) -> None:
-        """Have so many workers: new ones are made, the last ones end once they have no lease."""
+        """Starts or stops workers to reach `count`. A worker stops only when it has no lease."""
         self.num_workers = count
         workers = {member.index: member for member in self.members.all(WORKER)}
         for index in range(count):
@@ -138,7 +138,7 @@ class Roles:
                 self.members.remove(member)
 
     async def _live(self, member: Member) -> None:
-        """What a member does from the moment its constructor is through."""
+        """Runs an actor's task, from the end of its constructor until it is lost."""
         if member.role == SHARD:
             await self._fill_shard(member)
         elif member.role == LEARNER:
@@ -160,7 +160,7 @@ class Roles:
             since = meta["cut"] if meta["cut"] is not None else 0
             restored = actor.restore.remote(arrays, meta)
             await self._ask_long(member, "restore its positions", restored)
-        # What a run that is resumed had logged behind its checkpoint was played by weights that are gone.
+        # On a resume, log entries after the checkpoint came from weights that no longer exist.
         recovered = actor.recover.remote(since if member.incarnation > 0 else None)
         inserted = await self._ask_long(member, "read its log", recovered)
         lost = self._scheduler.note_shard(index, inserted)
@@ -188,12 +188,12 @@ class Roles:
         self._on_learner_done(step)
 
     async def _note_published(self) -> None:
-        """A learner made anew begins with versions above any that were published, which the store knows best."""
+        """Reads the latest published version, above which a restarted learner has to continue."""
         store = next(iter(self.members.serving(STORE)), None)
         if store is not None:
             with suppress(MemberLost):
                 version = store.actor.version.remote()
-                version = await self.members.ask(store, "tell its version", version)
+                version = await self.members.ask(store, "report its version", version)
                 self.newest_version = max(self.newest_version, -1 if version is None else version)
 
     def _begin_learner(self, member: Member) -> Any:
@@ -201,11 +201,11 @@ class Roles:
         if checkpoint is None and member.incarnation == 0:
             return actor.memory_bytes.remote()
         if checkpoint is None:
-            self._tell("the learner begins anew: there is no checkpoint yet")
+            self._tell("No checkpoint found; restarting the learner from step 0.")
             self._on_learner_rewound(0)
             return actor.start_over.remote(self.newest_version)
         if member.incarnation > 0:
-            self._tell(f"the learner goes on from learner step {checkpoint.step}")
+            self._tell(f"Restarting the learner from step {checkpoint.step}.")
             self._on_learner_rewound(checkpoint.step)
         tensors, meta = learner_state(checkpoint)
         offset = int(checkpoint.json("state")["version_offset"])
@@ -214,12 +214,12 @@ class Roles:
         )
 
     async def _resume_games(self, member: Member) -> None:
-        """The first worker of its index goes on with the games that a resumed run had; later ones begin new games."""
+        """Restores a worker's episodes in a resumed run. A restarted worker begins new ones."""
         checkpoint = self._checkpoint if member.incarnation == 0 else None
         saved = None if checkpoint is None else worker_state(checkpoint, member.index)
         if saved is not None:
             restored = member.actor.restore.remote(*saved)
-            lost_episodes = await self._ask_long(member, "restore its games", restored)
+            lost_episodes = await self._ask_long(member, "restore its episodes", restored)
             if lost_episodes is not None:
                 self._tell(BEGUN_ANEW % (member.name, lost_episodes))
         member.serves = True
@@ -234,7 +234,7 @@ class Roles:
         return self.members.ask(member, what, reference, seconds=_RESTORE_SECONDS)
 
     def introduce(self) -> None:
-        """Tell the learner, the servers and the store who is there."""
+        """Sends the current addresses to the learner, the servers and the store."""
         store = self.store
         if store is not None:
             for server in self.members.serving(SERVER):
@@ -255,12 +255,13 @@ class Roles:
         self._on_member_lost(member)
 
     def _newest_checkpoint(self, member: Member) -> Checkpoint | None:
-        """Where a member begins: the run's own starting point, or for one that was lost the newest checkpoint."""
+        """Returns the run's initial checkpoint, or the latest one for a restarted actor."""
         if member.incarnation == 0:
             return self._checkpoint
         try:
             self._checkpoints.wait()
-        except CheckpointError as error:  # of a save that is going on: those before it are there
+        # a background save failed; earlier checkpoints still exist
+        except CheckpointError as error:
             self._tell(str(error))
         try:
             return self._checkpoints.newest_valid()

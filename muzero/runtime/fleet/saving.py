@@ -1,7 +1,8 @@
-"""Checkpoints and evaluations of a running fleet: neither stops it.
+"""Saves and evaluates a fleet without pausing it.
 
-Shards and workers are cut before the learner, so that no position in a checkpoint was played by weights that are newer than the
-checkpoint's own. Parts are those of a local run; of further shards and workers they are numbered: `replay_1`, `selfplay_1`.
+Shards and workers are saved before the learner, so no position in a checkpoint comes from weights
+newer than the checkpoint's. The parts are those of a local run. Further shards and workers get
+numbered parts, such as `replay_1` and `selfplay_1`.
 """
 
 import time
@@ -23,38 +24,38 @@ _LAST_SECONDS = 600.0  # for the last checkpoint
 
 
 def part_name(name: str, index: int) -> str:
-    """Name of a part of the shard or worker `index`."""
+    """Returns the name of a checkpoint part for shard or worker `index`."""
     return name if index == 0 else f"{name}_{index}"
 
 
 def learner_state(checkpoint: Checkpoint) -> tuple[Arrays, dict[str, Any]]:
-    """The learner's state in a checkpoint."""
+    """Returns the learner's state in a checkpoint."""
     return to_arrays(checkpoint.tensors("learner")), checkpoint.json("learner_state")
 
 
 def check_shards(checkpoint: Checkpoint, count: int) -> None:
-    """Refuse a checkpoint of another number of replay shards than a run is to have.
+    """Checks that a checkpoint has `count` replay shards.
 
     Raises:
-        ValueError: Some would be without a state, or some states without a shard.
+        ValueError: It has a different number.
     """
     saved = sum(name.startswith("replay_state") for name in checkpoint.parts)
     if saved != count:
         raise ValueError(
-            f"runtime.num_replay_shards={count}, but the run has saved {saved}, and their number cannot change when it is "
-            f"resumed; set it to {saved}"
+            f"runtime.num_replay_shards={count}, but the run has saved {saved}, and their "
+            f"number cannot change when it is resumed; set it to {saved}"
         )
 
 
 def shard_state(checkpoint: Checkpoint, index: int) -> tuple[Arrays | None, dict[str, Any]]:
-    """A shard's state in a checkpoint."""
+    """Returns a shard's state in a checkpoint."""
     name = part_name("replay", index)
     arrays = checkpoint.arrays(name) if name in checkpoint.parts else None
     return arrays, checkpoint.json(part_name("replay_state", index))
 
 
 def worker_state(checkpoint: Checkpoint, index: int) -> tuple[Arrays, dict[str, Any]] | None:
-    """A worker's running games in a checkpoint; None if there are none of this index."""
+    """Returns a worker's unfinished episodes in a checkpoint; None if it has no such worker."""
     name = part_name("selfplay", index)
     if name not in checkpoint.parts:
         return None
@@ -62,12 +63,12 @@ def worker_state(checkpoint: Checkpoint, index: int) -> tuple[Arrays, dict[str, 
 
 
 class Saver:
-    """Cuts, saves and evaluates. What is evaluated is a checkpoint's weights, so the best checkpoint is the best evaluation.
+    """Saves checkpoints and evaluates their weights, so the best result always has a checkpoint.
 
     Args:
-        state: Gives the supervisor's own part of a checkpoint.
-        gatekeeping: Gives the parts of gatekeeping, whose weights must be no newer than the learner's.
-        tell: Says something to the user.
+        state: Returns the supervisor's part of a checkpoint.
+        gatekeeping: Returns gatekeeping's parts, whose weights must be no newer than the learner's.
+        log: Logs a message for the user.
     """
 
     def __init__(
@@ -84,29 +85,29 @@ class Saver:
         self._config, self._members, self._checkpoints = config, members, checkpoints
         self._state, self._gatekeeping, self._tell = state, gatekeeping, tell
         self.is_collecting = False
-        """Whether roles are being asked for their states."""
-        self._has_lost = False  # a role that a checkpoint cannot do without, while it is collected
+        """Whether the roles' states are being collected."""
+        self._has_lost = False  # the learner or a shard, during the collection
         self._evaluates = False
         self._logs_to_forget: dict[int, int] | None = None
         self._outcomes: list[dict[str, float]] = []
-        self._has_cut = False  # since it was set back
+        self._has_cut = False  # a checkpoint was taken since this was reset
         self._failure: CheckpointError | None = None  # of the newest save
         self.saved_step = -1
         self.evaluations = evaluations
 
     def begin(self, *, evaluates: bool) -> None:
-        """Begin a checkpoint, and an evaluation of its weights; one at a time."""
+        """Starts a checkpoint unless one is in progress, and optionally an evaluation of it."""
         self._evaluates |= evaluates
         if self.is_collecting or self._members.get(LEARNER) is None:
             return
         if len(self._members.serving(SHARD)) < len(self._members.all(SHARD)):
-            return  # without all of the replay it would be worse than the one before
+            return  # an incomplete buffer would be worse than the previous checkpoint
         self.is_collecting, self._has_lost = True, False
         begin(self._collect())
 
     def poll(self) -> None:
-        """Look whether a save or an evaluation has come to its end."""
-        if self._checkpoints.is_writing:  # whoever marks a checkpoint would have to wait
+        """Handles a finished save or evaluation."""
+        if self._checkpoints.is_writing:  # marking the best checkpoint would block
             return
         if self._logs_to_forget is not None:
             logs, self._logs_to_forget = self._logs_to_forget, None
@@ -118,13 +119,13 @@ class Saver:
             self._outcomes.append(found)
 
     def finish(self, turn: Callable[[], None], *, stops: Callable[[], bool]) -> None:
-        """Make the last checkpoint, and evaluate it; `turn` keeps the fleet going meanwhile.
+        """Saves and evaluates the final weights, calling `turn` to keep the fleet running.
 
-        Evaluations may take long: the checkpoint comes first, and once `stops` says so they are left to the resumed run. What they
-        find is saved as well.
+        Evaluations can be slow, so the checkpoint is saved first. Once `stops` returns True, they
+        are left to the resumed run. Their results are saved too.
 
         Raises:
-            CheckpointError: It cannot be saved.
+            CheckpointError: The checkpoint cannot be saved.
         """
         self._save_all(turn)
         self._evaluates = False
@@ -139,37 +140,37 @@ class Saver:
 
     @property
     def num_outcomes(self) -> int:
-        """Evaluations that have come in and that `take_evaluation` has not given yet."""
+        """Number of finished evaluations that `take_evaluation` has not returned yet."""
         return len(self._outcomes)
 
     def take_evaluation(self) -> dict[str, float] | None:
-        """Metrics of an evaluation that has come in, the oldest first; None if all have been given."""
+        """Returns the metrics of the oldest finished evaluation, or None if there is none."""
         return self._outcomes.pop(0) if self._outcomes else None
 
     def note_lost(self, member: Member) -> None:
-        """A member is lost."""
+        """Records a lost actor, which may invalidate the checkpoint in progress."""
         self._has_lost |= member.role in (LEARNER, SHARD)
 
     def restore(self, checkpoint: Checkpoint) -> None:
-        """Continue from a checkpoint."""
+        """Restores the evaluations' state from a checkpoint."""
         self.evaluations.restore(checkpoint.json("state")["saver"], checkpoint)
 
     async def _collect(self) -> None:
-        """Ask all roles for their states, the learner last, and save them."""
+        """Collects the states of all roles, the learner's last, and saves them."""
         try:
             snapshot, parts, logs = await self._states()
         except MemberLost:
-            self._tell("a role was lost while a checkpoint was made: the next one will have it")
+            self._tell("Skipping a checkpoint, because a role was lost while it was being taken.")
             return
         finally:
             self.is_collecting = False
         self._save(snapshot, parts, logs)
 
     async def _states(self) -> tuple[Snapshot, dict[str, Part], dict[int, int]]:
-        """The learner's state; the other roles' parts; by shard the number of the log file that begins behind its state.
+        """Returns the learner's state, the other parts, and each shard's next log file number.
 
         Raises:
-            MemberLost: A shard or the learner was lost meanwhile. Of a lost worker only its games are missing.
+            MemberLost: A shard or the learner was lost. A lost worker only costs its episodes.
         """
         parts: dict[str, Part] = {}
         logs: dict[int, int] = {}
@@ -195,14 +196,14 @@ class Saver:
         parts |= self._gatekeeping()
         reference = learner.actor.snapshot.remote(_SNAPSHOT_SECONDS)
         snapshot: Snapshot = await self._members.ask(
-            learner, "give its state", reference, seconds=2 * _SNAPSHOT_SECONDS
+            learner, "return its state", reference, seconds=2 * _SNAPSHOT_SECONDS
         )
         if self._has_lost:
             raise MemberLost
         return snapshot, parts, logs
 
     def _ask_state(self, member: Member) -> Answer:
-        return self._members.ask(member, "give its state", member.actor.state.remote())
+        return self._members.ask(member, "return its state", member.actor.state.remote())
 
     def _save(self, snapshot: Snapshot, parts: dict[str, Part], logs: dict[int, int]) -> None:
         self._has_cut = True
@@ -210,7 +211,7 @@ class Saver:
         if self._evaluates and step not in (evaluations.newest_step, *evaluations.due):
             self._evaluates = False
             evaluations.begin(step, snapshot.acting)
-            self.saved_step = -1  # the checkpoint is to know of it, also one that is there already
+            self.saved_step = -1  # save again if needed, to record the evaluation
         if step != self.saved_step:
             state = {**self._state(), "saver": evaluations.state()}
             parts |= {
@@ -220,13 +221,13 @@ class Saver:
                 "state": {**state, "version_offset": snapshot.version_offset},
                 "config": asdict(self._config),
             }
-            self._wait()  # for the one before, whose failure is none of this one
+            self._wait()  # so that the previous save's failure is not blamed on this one
             self._checkpoints.save(step, parts, background=True)
             self.saved_step, self._logs_to_forget = step, logs
             self._failure, evaluations.has_news = None, False
 
     def _wait(self) -> bool:
-        """Wait for a save; a failure is told, and training goes on with the older checkpoints intact."""
+        """Waits for a background save. A failure is logged, and older checkpoints remain intact."""
         try:
             self._checkpoints.wait()
         except CheckpointError as error:
@@ -236,7 +237,7 @@ class Saver:
         return True
 
     def _save_last(self, turn: Callable[[], None], *, evaluates: bool) -> None:
-        """Make a checkpoint, once all are there whom it needs: a role that is lost now is made anew first."""
+        """Saves a checkpoint, first waiting for the restart of any lost role that it needs."""
         deadline = time.monotonic() + _LAST_SECONDS
         self._has_cut = False
         while not self._has_cut:
@@ -244,11 +245,11 @@ class Saver:
                 self.begin(evaluates=evaluates)
             self._turn_until(deadline, turn)
         self._checkpoints.wait()
-        if self._failure is not None:  # `poll` has seen it first
+        if self._failure is not None:  # `poll` has already caught it
             raise self._failure
 
     def _save_all(self, turn: Callable[[], None]) -> None:
-        """Wait until the roles have given their states for a checkpoint that was begun."""
+        """Waits until the states for the checkpoint in progress have been collected."""
         deadline = time.monotonic() + _LAST_SECONDS
         while self.is_collecting:
             self._turn_until(deadline, turn)
@@ -256,6 +257,7 @@ class Saver:
     def _turn_until(self, deadline: float, turn: Callable[[], None]) -> None:
         if time.monotonic() > deadline:
             raise CheckpointError(
-                f"the last checkpoint is not done after {_LAST_SECONDS:.0f} s; resume from the newest one"
+                f"the last checkpoint is not done after {_LAST_SECONDS:.0f} s; resume from the "
+                "newest one"
             )
         turn()

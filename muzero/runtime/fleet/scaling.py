@@ -1,4 +1,4 @@
-"""How the fleet follows its controller: the mix of leases, the number of workers, the learner's loader."""
+"""Applies the controller's decisions to the leases, the workers and the learner's loader."""
 
 import json
 import time
@@ -16,11 +16,11 @@ from muzero.runtime.fleet.report import FleetReporter
 from muzero.runtime.fleet.roles import Roles
 from muzero.runtime.fleet.scheduler import LEASES_AHEAD, Scheduler
 
-_ANY_NUMBER = 1_000_000  # of workers: the cores that are there decide
+_ANY_NUMBER = 1_000_000  # of workers; the available cores are the real limit
 
 
 class Scaling:
-    """Lets the controller decide every `runtime.controller_seconds`, and writes every decision to `controller.jsonl`."""
+    """Runs the controller every `runtime.controller_seconds` and logs to `controller.jsonl`."""
 
     def __init__(
         self,
@@ -53,11 +53,11 @@ class Scaling:
         self._file = open(run_dir / "controller.jsonl", "a", encoding="utf-8")  # noqa: SIM115
 
     def begin(self) -> None:
-        """Write down what the decisions of this process start from."""
+        """Logs the controller's initial settings and state."""
         self._write(start_record(self._controller))
 
     def follow(self, now: float) -> None:
-        """Decide if it is time at `now` (seconds), and do it."""
+        """Makes and applies a decision if one is due at time `now`, in seconds."""
         learner, workers = self._members.get(LEARNER), self._members.serving(WORKER)
         if now - self._decided_at < self._interval or learner is None or not workers:
             return
@@ -80,11 +80,11 @@ class Scaling:
             self._scheduler.limiter.resize(LEASES_AHEAD * count)
 
     def state(self) -> dict[str, Any]:
-        """JSON that `restore` continues from."""
+        """Returns the JSON-serializable state for `restore`."""
         return self._controller.state()
 
     def restore(self, state: dict[str, Any]) -> None:
-        """Continue from `state`."""
+        """Restores the result of `state`."""
         self._controller.restore(state)
 
     def close(self) -> None:
@@ -92,7 +92,7 @@ class Scaling:
         self._file.close()
 
     def _wanted_workers(self, decided: int) -> int:
-        """Workers to have when the controller wishes for `decided`: the cores of a node that joins are used at once."""
+        """Returns the worker count for a request of `decided`. New nodes are used immediately."""
         most = self._placement.most_workers()
         joined, self._most_workers = most - self._most_workers, most
         if self._num_workers != "auto":

@@ -1,4 +1,4 @@
-"""Who does what next: the mix of leases, their lengths and shards, and the account of what they brought."""
+"""Chooses the kind, the length and the shard of each lease, and counts the results."""
 
 import logging
 from collections.abc import Mapping, Sequence
@@ -14,20 +14,20 @@ from muzero.selfplay import Totals
 logger = logging.getLogger(__name__)
 
 LEASES_AHEAD = 2
-"""Leases that a worker holds at once: one it works on, one that it begins without asking."""
+"""Leases per worker: one in progress, and one that it can start without waiting."""
 _SMOOTHING = 0.2  # weight of a new measurement
-_KEPT = 0.98  # of the account of work, with every lease
-_NOTHING_STALE_SECONDS = 1.0  # until a worker looks for stale positions again where there were none
+_KEPT = 0.98  # decay of the recorded work time, per lease
+_NOTHING_STALE_SECONDS = 1.0  # pause after reanalyze found no stale positions
 
 
 @dataclass(slots=True)
 class Account:
-    """What leases have brought since the start of the run."""
+    """Counters over all leases since the start of the run."""
 
     inserted: int = 0
     """Positions that shards confirmed."""
     lost: int = 0
-    """Positions that no shard took, as far as they were told."""
+    """Positions known to be lost."""
     searched: int = 0
     """Positions that reanalyze searched."""
     leases: int = 0
@@ -37,12 +37,13 @@ class Account:
 
 
 class Scheduler:
-    """Makes leases in the controller's mix; the limiter has the last word on self-play.
+    """Creates leases in the mix that the controller sets. The rate limiter can veto self-play.
 
-    Lengths follow the measured speed: a lease lasts `runtime.lease_seconds`, within what the limiter's band allows.
+    A lease is sized from the measured speed to last `runtime.lease_seconds`, as far as the
+    limiter's band allows.
 
     Args:
-        reanalyzes: Whether there is reanalyze work.
+        reanalyzes: Whether reanalyze is on.
     """
 
     def __init__(
@@ -60,13 +61,13 @@ class Scheduler:
         self.splits_time = reanalyzes and not self._searches_samples
         """Whether the controller divides the workers' time between self-play and reanalyze."""
         self.selfplay_share = 0.5 if self.splits_time else 1.0
-        """Share of self-play in the workers' time, set by the controller."""
+        """Fraction of the workers' time for self-play, set by the controller."""
         self.selfplay_rate = self.reanalyze_rate = 0.0
         """Positions per second of one worker; 0 until it is known."""
-        self._seconds = {SELFPLAY: 0.0, REANALYZE: 0.0}  # of work, forgotten slowly
-        self._out = {SELFPLAY: 0, REANALYZE: 0}  # leases
+        self._seconds = {SELFPLAY: 0.0, REANALYZE: 0.0}  # decaying sum of work time
+        self._out = {SELFPLAY: 0, REANALYZE: 0}  # leases in progress
         self.is_fresh = False
-        """Whether the wished share of the targets is fresh: reanalyze then rests."""
+        """Whether enough targets are fresh, in which case reanalyze pauses."""
         self._nothing_stale_until = 0.0
         self._is_refused = False
         self._directed: dict[int, int] = {}  # positions reserved for each shard so far
@@ -76,10 +77,10 @@ class Scheduler:
         self.confirmed: dict[int, int] = {}
         """Positions that each shard has confirmed, in all its incarnations."""
         self.saved_confirmed: dict[int, int] = {}
-        """What `confirmed` was when the checkpoint was made that the run continues from."""
+        """The value of `confirmed` in the checkpoint that the run resumed from."""
 
     def state(self) -> dict[str, Any]:
-        """JSON that `restore` continues from."""
+        """Returns the JSON-serializable state for `restore`."""
         return {
             "limiter": self.limiter.state(),
             "selfplay_share": self.selfplay_share,
@@ -88,7 +89,7 @@ class Scheduler:
         }
 
     def restore(self, state: dict[str, Any]) -> None:
-        """Continue from `state`; speeds are measured anew."""
+        """Restores the result of `state`. Speeds are measured again."""
         self.limiter.restore(state["limiter"])
         self.selfplay_share = state["selfplay_share"] if self.splits_time else 1.0
         self.totals = Totals(**state["totals"])
@@ -105,11 +106,12 @@ class Scheduler:
         store: Any,
         servers: Sequence[ServerAddress],
     ) -> Lease | None:
-        """The next lease; None if there is nothing to do at `now` (seconds): self-play is ahead, and no target is stale.
+        """Returns the next lease, or None if self-play is ahead and there is nothing to reanalyze.
 
         Args:
-            shards: Those that work, by index.
-            servers: The inference servers that work.
+            now: The time in seconds.
+            shards: The running shards, by index.
+            servers: The running inference servers.
         """
         can_reanalyze = self._reanalyzes and not self.is_fresh and now >= self._nothing_stale_until
         if self._searches_samples:
@@ -119,7 +121,7 @@ class Scheduler:
         moves = self._reserve_moves() if wants_selfplay or not can_reanalyze else 0
         if moves > 0:
             kind, amount, reserved = SELFPLAY, moves, moves * self._num_games
-            # Inserts go where the fewest have gone.
+            # Balance the inserts over the shards.
             index = min(shards, key=lambda index: (self._directed.get(index, 0), index))
             self._directed[index] = self._directed.get(index, 0) + reserved
         elif can_reanalyze:
@@ -142,12 +144,12 @@ class Scheduler:
         )
 
     def done(self, report: LeaseReport, now: float) -> None:
-        """A lease has ended."""
+        """Records a completed lease."""
         lease = report.lease
         self._out[lease.kind] -= 1
         for kind in self._seconds:
             self._seconds[kind] *= _KEPT
-        # Reanalyze that filled a gap, because the limiter refused self-play, is no reason for more self-play later.
+        # Reanalyze that only filled in for throttled self-play does not earn more self-play later.
         if lease.kind == SELFPLAY or not self._is_refused:
             self._seconds[lease.kind] += report.seconds
         self.limiter.settle(lease.reserved, report.inserted)
@@ -173,27 +175,28 @@ class Scheduler:
             self._nothing_stale_until = now + _NOTHING_STALE_SECONDS
 
     def lost(self, lease: Lease) -> None:
-        """The worker of a lease died: what it had not handed in is played by nobody, and was never counted."""
+        """Releases the lease of a lost worker, whose unsent positions were never counted."""
         self._out[lease.kind] -= 1
         self.limiter.settle(lease.reserved, 0)
         self.account.lost_leases += 1
 
     def note_replay(self, held: int, fresh_fraction: float) -> None:
-        """All shards together can sample so many positions, of whose targets this share is fresh."""
+        """Records the number of positions in all shards and the fraction with fresh targets."""
         self.limiter.held, self.is_fresh = held, fresh_fraction >= self._wished_freshness
 
     def note_shard(self, index: int, inserted: int) -> int | None:
-        """A shard begins to work and has taken so many positions in all its incarnations.
+        """Records a started shard, which reports `inserted` positions over all its incarnations.
 
-        Returns how many of those that it had confirmed are lost; None if it has not worked before in this process.
+        Returns:
+            How many of its confirmed positions are lost; None on its first start in this process.
         """
         known = self.confirmed.get(index)
         if known is None:
-            # The run begins, or is resumed: its checkpoint's shards were cut a moment earlier than the rest.
+            # A new or resumed run. Shards are saved slightly earlier than the supervisor.
             self._settle_shard(index, inserted, self.saved_confirmed.get(index, inserted))
             return None
         if inserted >= known:
-            # The rest was confirmed to a worker that died before it could tell.
+            # The difference was confirmed to a worker that died before reporting it.
             self._settle_shard(index, inserted, known)
             return 0
         self.confirmed[index] = inserted
@@ -201,7 +204,7 @@ class Scheduler:
         return known - inserted
 
     def settle_shards(self, inserted: Mapping[int, int]) -> None:
-        """Count what shards have confirmed to workers that died before they could tell; no lease is out any more."""
+        """Counts inserts of workers that died before reporting them. All leases must have ended."""
         for index, count in inserted.items():
             self._settle_shard(index, count, self.confirmed.get(index, 0))
 
@@ -211,7 +214,7 @@ class Scheduler:
         self.limiter.settle(0, inserted - known)
 
     def _reserve_moves(self) -> int:
-        """Moves of all games of a worker for a lease of self-play, whose positions are reserved; 0 if none is allowed."""
+        """Reserves positions for self-play; returns the steps per environment, or 0."""
         moves = max(1, round(self.selfplay_rate * self._lease_seconds / self._num_games))
         moves = min(moves, self.limiter.longest_lease // self._num_games)
         if self._max_env_steps is not None:
@@ -221,20 +224,20 @@ class Scheduler:
         return 0 if self._is_refused else moves
 
     def _note_end_of_data(self) -> None:
-        """Let the learner go on by itself once another move of a worker's games would exceed `replay.max_env_steps`."""
+        """Ends self-play if another step of a worker's environments would exceed the budget."""
         limit, played = self._max_env_steps, self.totals.env_steps
         if limit is None or self.limiter.ended or played + self._num_games <= limit:
             return
         self.limiter.ended = True
         logger.info(
-            "self-play has ended after %d steps of the environment (replay.max_env_steps=%d); learning goes on with the "
-            "positions that replay holds",
+            "Self-play has ended after %d environment steps (replay.max_env_steps=%d); "
+            "learning continues on the positions in the replay buffer.",
             played,
             limit,
         )
 
     def _work(self, kind: str) -> float:
-        """Seconds of work of a kind, leases that are out included."""
+        """Returns the recent work time of a kind of lease, including those in progress."""
         return self._seconds[kind] + self._out[kind] * self._lease_seconds
 
 

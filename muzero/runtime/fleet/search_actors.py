@@ -1,4 +1,4 @@
-"""The fleet's roles that search, and that compute for those who do, as Ray actors."""
+"""The Ray actors of search workers and inference servers."""
 
 import os
 import threading
@@ -35,9 +35,9 @@ from muzero.weights import to_tensors
 
 
 def _or_end(work: Callable[[], None]) -> None:
-    """Work in a thread without which the process is of no use: it ends with it.
+    """Runs an essential thread's work, and exits the process when that ends.
 
-    The supervisor then makes another.
+    The supervisor then restarts the actor.
     """
     try:
         work()
@@ -67,7 +67,7 @@ class WorkerActor(SearchWorker, Actor):
         super().__init__(config, index, incarnation, RayCalls(seconds), models)
 
     def _connect(self, server: ServerAddress, name: str) -> RemoteModel:
-        """A client of a server: through shared memory on its host, by calls from others."""
+        """Connects to a server: through shared memory on the same host, otherwise by Ray calls."""
         if server.node == ray.get_runtime_context().get_node_id():
             return RemoteModel(RingTransport(server.ticket))
         client = f"worker {self.index} of {self.incarnation}, {name}"
@@ -81,7 +81,7 @@ class WorkerActor(SearchWorker, Actor):
         return RemoteModel(CallTransport(call, info))
 
     def _find_servers(self) -> list[ServerAddress]:
-        """The inference servers as the weight store has them."""
+        """Returns the inference servers that are registered with the weight store."""
         try:
             return ask(self.store.servers.remote(), self._seconds, StoreLost, "the weight store")
         except StoreLost:
@@ -102,27 +102,27 @@ class InferenceActor(Actor):
             threading.Thread(target=_or_end, args=(work,), name=name, daemon=True).start()
 
     def set_store(self, store: Any) -> None:
-        """Pull weights from this store from now on."""
+        """Sets the store from which to pull weights."""
         self._store = store
 
     def ticket(self) -> tuple[str, Any]:
-        """The node it is on, and what clients there attach with."""
+        """Returns this server's node id, and the ticket with which clients on that node attach."""
         return ray.get_runtime_context().get_node_id(), self._server.ticket()
 
     def attach(self, client: str) -> Any:
-        """See `InferenceServer`."""
+        """Registers a client on another host."""
         return self._server.attach(client)
 
     def answer(self, client: str, request: CallRequest) -> CallReply:
-        """See `InferenceServer`."""
+        """Serves a request of a client on another host."""
         return self._server.answer(client, request)
 
     def report(self) -> dict[str, float]:
-        """See `InferenceServer`."""
+        """Returns the server's metrics."""
         return self._server.report()
 
     def _pull(self) -> None:
-        """Load newer weights as they come, for as long as the process lives."""
+        """Loads new weights as they are published, for as long as the process lives."""
         version = None
         while True:
             if self._store is not None:
@@ -136,7 +136,7 @@ class InferenceActor(Actor):
 
 
 def _make_server(builder: Builder, clients: int) -> InferenceServer:
-    """A server with room for so many clients of this run."""
+    """Returns an inference server with room for `clients` clients."""
     config = builder.config
     search, selfplay, reanalyze = config.search, config.selfplay, config.reanalyze
     rows = split_rows(selfplay.num_games)  # of the larger group

@@ -1,4 +1,4 @@
-"""A replay shard: a part of the replay in a process of its own."""
+"""A replay shard: one part of the replay buffer, in its own process."""
 
 import logging
 import time
@@ -25,19 +25,20 @@ from reanalyze.leases import Lease, ReanalyzeWorker, Refreshed
 
 logger = logging.getLogger(__name__)
 
-# A worker that died brings nothing back: its positions may be taken by another.
+# Positions that a dead worker had leased become available again after this time.
 _LEASE_SECONDS = 300.0
 
 
 class ReplayShard:
-    """Holds positions, samples batches with targets, gives positions to reanalyze.
+    """Stores positions, builds batches and hands out reanalyze work.
 
-    Messages are answered one at a time. An insert that arrives twice (a worker repeats what it had no answer to) counts once.
+    Messages are handled one at a time. A worker resends an insert that got no response, so
+    duplicates are detected and counted once.
 
     Args:
-        num_shards: The shards share `replay.capacity`.
-        incarnation: Rises each time the shard is made anew.
-        log_folder: Where inserts are logged; None keeps none.
+        num_shards: Number of shards that share `replay.capacity`.
+        incarnation: Number of earlier starts of this shard.
+        log_folder: Directory of the insert log; None disables the log.
     """
 
     def __init__(
@@ -64,18 +65,20 @@ class ReplayShard:
         self._taken: OrderedDict[int, tuple[float, Lease]] = OrderedDict()
         self._next_ticket = 0
         self._newest: dict[int, tuple[int, int]] = {}  # (incarnation, sequence) by worker
-        self._last_insert: dict[int, tuple[tuple[int, int], int]] = {}  # the same, and positions
+        # latest stamp and its number of positions, by worker
+        self._last_insert: dict[int, tuple[tuple[int, int], int]] = {}
         self._repeated = self._log_errors = 0
         self._log: InsertLog | None = None
         if log_folder is not None:
             self._log = InsertLog(log_folder, max(cuts(log_folder), default=-1) + 1)
 
     def insert(self, stamp: Stamp, block: SegmentBlock) -> InsertAck:
-        """Insert segments, copied; a message that has arrived before is not inserted again."""
+        """Inserts copies of the segments, unless this message has arrived before."""
         newest = stamp.incarnation, stamp.sequence
         if newest <= self._newest.get(stamp.worker, (-1, -1)):
             self._repeated += 1
-            # Its sender had no answer, so nobody has counted it; of an earlier incarnation's the supervisor has.
+            # The sender got no response, so these positions are not counted yet. The supervisor has
+            # already counted those of an earlier incarnation of the shard.
             last, inserted = self._last_insert.get(stamp.worker, ((-1, -1), 0))
             return InsertAck(inserted if last == newest else 0, True)
         inserted = self._add(block)
@@ -84,14 +87,18 @@ class ReplayShard:
         if self._log is not None:
             try:
                 self._log.append(stamp, block)
-            except OSError as error:  # training goes on; the loss of this shard would cost more now
+            # training continues, but losing this shard would now lose data
+            except OSError as error:
                 self._log_errors += 1
                 if self._log_errors == 1:
                     logger.error("replay shard %d cannot log its inserts: %s", self.index, error)
         return InsertAck(inserted, False)
 
     def sample(self, batch_size: int, count: int, newest_version: int) -> Samples:
-        """Draw `count` batches; fewer if nothing is left to sample. What is too old beside `newest_version` is left out."""
+        """Returns up to `count` batches, after expiring data too old for `newest_version`.
+
+        With `reanalyze.positions=sampled`, they come from the queue of searched batches.
+        """
         self._replay.expire(newest_version)
         self._learner_version = newest_version
         if self._config.reanalyze.searches_samples:
@@ -107,12 +114,12 @@ class ReplayShard:
     def update_priorities(
         self, updates: Sequence[tuple[npt.NDArray[np.int64], npt.NDArray[np.int64], Any]]
     ) -> None:
-        """Set new value errors: (slot, generation, error) of some batches."""
+        """Sets priorities from the (slot, generation, value error) of several batches."""
         for slot, generation, error in updates:
             self._replay.update_priorities(slot, generation, error)
 
     def take(self, count: int, version: int, learner_step: int) -> Positions | None:
-        """The `count` stalest positions for weights `version`; None if no target is older."""
+        """Leases the `count` stalest positions; None if no target is older than `version`."""
         now = time.monotonic()
         while self._taken and now - next(iter(self._taken.values()))[0] > _LEASE_SECONDS:
             _, (_, lost) = self._taken.popitem(last=False)
@@ -127,7 +134,7 @@ class ReplayShard:
         return Positions(self._next_ticket, lease.positions)
 
     def give_back(self, ticket: int, refreshed: Refreshed) -> bool:
-        """Write new targets over the old ones; False if the ticket is not known (given back before, or too late)."""
+        """Writes new targets; returns False if the ticket has expired or was already used."""
         taken = self._taken.pop(ticket, None)
         if taken is None:
             return False
@@ -144,7 +151,7 @@ class ReplayShard:
         return self._queue.finish(worker, ticket, result, learner_step=step)
 
     def statistics(self, newest_version: int) -> dict[str, float]:
-        """Metrics of the shard: totals, and reanalyze's means since the last call."""
+        """Returns the shard's totals, and reanalyze's means since the last call."""
         statistics = self._replay.statistics() | self._reanalyze.report()
         if self._config.reanalyze.searches_samples:
             statistics["reanalyze/queued_batches"] = len(self._queue)
@@ -157,7 +164,7 @@ class ReplayShard:
         }
 
     def state(self) -> tuple[Arrays, dict[str, Any]]:
-        """Arrays and JSON for a checkpoint; the log begins a new file with this cut."""
+        """Returns arrays and JSON for a checkpoint, and starts a new log file."""
         arrays, state = self._replay.state()
         cut = None if self._log is None else self._log.rotate()
         meta = {
@@ -170,15 +177,16 @@ class ReplayShard:
         return {name: array.copy() for name, array in kept.items()}, meta
 
     def restore(self, arrays: Arrays | None, meta: dict[str, Any]) -> None:
-        """Continue from `state`."""
+        """Restores the result of `state`."""
         self._replay.restore(arrays or None, meta["replay"])
         self._reanalyze.restore(meta["reanalyze"])
         self._newest = {int(worker): (pair[0], pair[1]) for worker, pair in meta["newest"].items()}
 
     def recover(self, cut: int | None) -> int:
-        """Insert what the log holds from a cut on, or forget all that it holds (None).
+        """Replays the insert log from file number `cut` on, or deletes it if `cut` is None.
 
-        Returns the positions inserted into this shard since the start of the run, in all its incarnations.
+        Returns:
+            The positions inserted into this shard since the start of the run, in all incarnations.
         """
         if self._log is not None and cut is None:
             self._log.forget_before(self._log.cut)
@@ -191,7 +199,7 @@ class ReplayShard:
         return int(self._replay.statistics()["replay/inserted"])
 
     def forget_before(self, cut: int) -> None:
-        """The checkpoint with this cut is safe: the log before it can go."""
+        """Deletes the log files before number `cut`, whose inserts are now in a checkpoint."""
         if self._log is not None:
             self._log.forget_before(cut)
 

@@ -1,4 +1,4 @@
-"""The supervisor of a fleet: gives leases, keeps the limiter, watches, decides, saves."""
+"""The fleet's supervisor: grants leases, owns the rate limiter, restarts actors and saves."""
 
 import time
 import uuid
@@ -41,19 +41,20 @@ _LAST_LEASES_SECONDS = 60.0
 class FleetRuntime(Runtime):
     """Trains with a fleet of Ray actors.
 
-    The schedule depends on the machines' speed, so two runs of one seed differ; a run that was stopped, or killed, continues
-    from its newest checkpoint with all of its state. `train` also raises RoleFailed, where a role fails too often, and FleetStalled,
-    where nothing moves for `runtime.watchdog_seconds`.
+    The schedule depends on the machines' speed, so two runs with one seed differ. A run that was
+    stopped or killed resumes from its latest checkpoint with its full state. `train` additionally
+    raises `RoleFailed` if a role fails too often, and `FleetStalled` if there is no progress for
+    `runtime.watchdog_seconds`.
 
     Example:
         >>> metrics = FleetRuntime(config, Path(config.run_dir)).train()
 
     Args:
-        checkpoint: Where to continue from; None starts afresh.
+        checkpoint: The checkpoint to resume from; None starts a new run.
 
     Raises:
-        ValueError: Ray cannot be had, or has not the cores that the config asks for, or the checkpoint has another number of
-            replay shards.
+        ValueError: Ray cannot be started, the cluster has fewer CPUs or GPUs than the config needs,
+            or the checkpoint has a different number of replay shards.
     """
 
     def __init__(self, config: Config, run_dir: Path, checkpoint: Checkpoint | None = None) -> None:
@@ -65,10 +66,10 @@ class FleetRuntime(Runtime):
         self._runtime = runtime
         self._learner_step = self._first_step = 0 if checkpoint is None else checkpoint.step
         self._last_step = config.learner.num_steps
-        self._has_learned = False  # to the end, or as far as it was allowed to
-        self._sampled = 0  # of the learner's present incarnation, as it told last
-        self._sampled_before = 0  # when that incarnation began
-        self._is_blocked = False  # whether the limiter has kept a worker idle in this round
+        self._has_learned = False  # the learner has finished or stopped
+        self._sampled = 0  # by the learner's current incarnation, as last reported
+        self._sampled_before = 0  # before that incarnation started
+        self._is_blocked = False  # whether the limiter left a worker idle in this iteration
         builder = Builder.of(config)
         weights = sum(p.numel() * 4 for p in builder.network().parameters())
         replay = memory_need(builder).replay
@@ -149,21 +150,21 @@ class FleetRuntime(Runtime):
 
     @property
     def learner_step(self) -> int:
-        """Learner steps done, as the learner told last."""
+        """Number of completed learner steps, as last reported."""
         return self._learner_step
 
     @property
     def totals(self) -> Totals:
-        """What self-play has done since the start of the run."""
+        """Self-play counters since the start of the run."""
         return self.scheduler.totals
 
     @property
     def last_step(self) -> int:
-        """The learner step at which training ends, as the learner saw it last."""
+        """The learner's latest estimate of the step at which training ends."""
         return self._last_step
 
     def close(self) -> None:
-        """End the fleet and leave Ray; a background save is finished first."""
+        """Stops all actors and disconnects from Ray, after finishing any background save."""
         try:
             self.checkpoints.close()
         finally:
@@ -183,7 +184,7 @@ class FleetRuntime(Runtime):
         self._turn()
 
     def _turn(self, *, grants: bool = True) -> None:
-        """One round of the supervisor's loop."""
+        """Runs one iteration of the supervisor's loop."""
         before = time.monotonic()
         self._cluster.check()
         self.members.poll(_POLL_SECONDS)
@@ -201,12 +202,12 @@ class FleetRuntime(Runtime):
             now - before, workers=len(workers), idle=idle, blocked=self._is_blocked
         )
         self.saver.poll()
-        if self.saver.num_outcomes > 1:  # a row has room for one
+        if self.saver.num_outcomes > 1:  # a log record holds only one evaluation
             self._write_row()
         if grants:
             self.gatekeeping.poll()
             self._scaling.follow(now)
-            # Whoever is being made, or filled from a checkpoint, has deadlines of its own.
+            # Actors that are starting or restoring a checkpoint have their own deadlines.
             is_complete = all(member.serves for member in self.members.all())
             self._watchdog.check(
                 now,
@@ -216,7 +217,7 @@ class FleetRuntime(Runtime):
             )
 
     def _give_leases(self) -> None:
-        """Give leases to all workers that have too few: to each its first before anybody's second."""
+        """Tops up every worker's leases. All get their first before any gets a second."""
         now, roles = time.monotonic(), self._roles
         self._is_blocked = False
         if not (roles.can_work and roles.newest_version >= 0 and self.gatekeeping.is_open):
@@ -240,7 +241,7 @@ class FleetRuntime(Runtime):
                 begin(self._work_off(lease, member))
 
     async def _work_off(self, lease: Lease, member: Member) -> None:
-        """The course of a lease: from the worker that gets it into the account."""
+        """Sends a lease to a worker and records the outcome."""
         worked = member.actor.work.remote(lease)
         # The first lease of each kind may compile kernels, and delays the one queued after it.
         member.has_finished.setdefault(lease.kind, False)
@@ -249,7 +250,7 @@ class FleetRuntime(Runtime):
             seconds = max(seconds, COMPILING_SECONDS)
         try:
             report = await self.members.ask(
-                member, f"work off a lease of {lease.kind}", worked, seconds=seconds
+                member, f"process a {lease.kind} lease", worked, seconds=seconds
             )
         except MemberLost:
             self.scheduler.lost(lease)
@@ -297,7 +298,7 @@ class FleetRuntime(Runtime):
         self.metrics.rewind(step)
 
     def _note_lost(self, member: Member) -> None:
-        """A member is lost; another is made."""
+        """Updates the counters after an actor was lost. It is restarted elsewhere."""
         self.saver.note_lost(member)
         if member.role == LEARNER:
             self._sampled, self._sampled_before = 0, self.limiter.samples
@@ -305,7 +306,7 @@ class FleetRuntime(Runtime):
             self._reporter.forget_shard(member.index)
 
     def _end(self, stop: GracefulStop) -> None:
-        """Bring everything to rest: the learner stops, leases run out; then save, evaluate, and say the last."""
+        """Stops the learner and drains the leases, then saves, evaluates and logs."""
         if not stop.requested:
             self._last_step = self._learner_step
         learner, stopped = self.members.get(LEARNER), stop.requested and self._is_learning
@@ -326,7 +327,7 @@ class FleetRuntime(Runtime):
         self._write_row()
 
     def _state(self) -> dict[str, Any]:
-        """The supervisor's own part of a checkpoint."""
+        """Returns the supervisor's part of a checkpoint."""
         return {
             "leasing": self.scheduler.state(),
             "confirmed": {str(index): n for index, n in self.scheduler.confirmed.items()},
@@ -354,11 +355,12 @@ class FleetRuntime(Runtime):
     def _account_of_waits(self) -> str:
         limiter = self.limiter
         roles = ", ".join(
-            f"{member.name} {'works' if member.serves else 'is being made'}"
-            f" ({member.num_calls} answers awaited)"
+            f"{member.name} {'is running' if member.serves else 'is starting'} "
+            f"({member.num_calls} pending calls)"
             for member in self.members.all()
         )
         return (
-            f"learner step {self.learner_step}; {limiter.inserts} positions inserted, {limiter.reserved} reserved, "
-            f"{limiter.samples} sampled of {limiter.allowance} allowed, {limiter.held} held; roles: {roles}"
+            f"learner step {self.learner_step}; {limiter.inserts} positions inserted, "
+            f"{limiter.reserved} reserved, {limiter.samples} sampled of {limiter.allowance} "
+            f"allowed, {limiter.held} held; roles: {roles}"
         )

@@ -1,6 +1,6 @@
-"""The supervisor's tasks: coroutines that await the answers of members, all in the thread of its loop.
+"""The supervisor's tasks: coroutines that await actors' responses in the supervisor's thread.
 
-A task runs inside `Members.poll`, between two looks at the clock, so nothing here is locked, and tests give answers by hand.
+Tasks run only inside `Members.poll`, so they need no locks, and tests can supply the responses.
 """
 
 from collections.abc import Coroutine, Generator
@@ -8,11 +8,11 @@ from typing import Any
 
 
 class MemberLost(Exception):
-    """A member was lost before it answered."""
+    """An actor was lost before it responded."""
 
 
 class Answer:
-    """An answer to come. One task may await it; MemberLost is raised there if the member is lost first."""
+    """A future response, for one task to await. Raises `MemberLost` if the actor is lost first."""
 
     def __init__(self) -> None:
         self._task: Task | None = None
@@ -28,12 +28,12 @@ class Answer:
         return self._result
 
     def give(self, result: Any) -> None:
-        """The member has answered: its task goes on."""
+        """Sets the result and resumes the waiting task."""
         self._result = result
         self._settle()
 
     def fail(self, error: MemberLost) -> None:
-        """The member is lost: its task goes on with this error."""
+        """Resumes the waiting task with `error`."""
         self._error = error
         self._settle()
 
@@ -43,7 +43,7 @@ class Answer:
             begin(self._task)
 
     def wake(self, task: "Task") -> None:
-        """Have a task go on once the answer is there."""
+        """Registers the task to resume when the response arrives."""
         self._task = task
 
 
@@ -51,9 +51,10 @@ Task = Coroutine[Answer, None, None]
 
 
 def begin(task: Task) -> None:
-    """Run a task until it awaits an answer that is not there yet, with which it goes on by itself.
+    """Runs a task until it awaits a pending response, which resumes it later.
 
-    It ends with a member that it asks, unless it catches MemberLost. Any other error reaches whoever gave the answer.
+    A task ends silently if it does not catch `MemberLost`. Any other error propagates to the caller
+    that delivered the response.
     """
     try:
         awaited = task.send(None)

@@ -1,4 +1,4 @@
-"""The learner of a fleet: one loop that trains, threads beside it that load batches and publish weights."""
+"""The learner of a fleet: a training loop, with threads that load batches and publish weights."""
 
 import threading
 import time
@@ -25,17 +25,17 @@ from muzero.runtime.report import step_metrics
 from muzero.weights import Arrays, copy_state, to_arrays, to_tensors
 from reanalyze.batch_queue import max_weights_age
 
-_PRIORITY_STEPS = 8  # are sent together
+_PRIORITY_STEPS = 8  # priorities are sent for this many steps at once
 
 
 class LearnerCalls(SampleCalls, Protocol):
-    """How the learner reaches the others."""
+    """The learner's calls to other roles."""
 
     def update_priorities(self, shard: ShardAddress, updates: list[PriorityUpdate]) -> None:
-        """See `ReplayShard.update_priorities`; what cannot be delivered is dropped."""
+        """Sends new priorities to a shard. They are dropped if it does not respond."""
 
     def publish(self, version: int, weights: Arrays) -> None:
-        """Hand the acting weights to the weight store."""
+        """Sends the acting weights to the weight store."""
 
     def publish_target(self, version: int, weights: Arrays) -> None:
         """Sends the target network's weights to the weight store."""
@@ -53,14 +53,15 @@ class Snapshot:
 
 
 class Training:
-    """Trains to the learner's last step; other threads may ask, allow and stop.
+    """Trains to the last step. Other threads may query, throttle and stop it meanwhile.
 
-    Versions are learner steps plus an offset. A learner that goes on from an older checkpoint while the fleet has seen newer
-    versions gets an offset that puts its own above those, so that versions never repeat.
+    A version is the learner step plus an offset. If the learner restarts from a checkpoint after
+    the fleet has seen newer versions, the offset places its versions above those, so that none
+    repeats.
 
     Args:
-        incarnation: Rises each time the learner is made anew; its randomness is another then.
-        replicate: Makes of the learner those that `learner.replicas` asks for.
+        incarnation: Number of earlier starts of the learner. Each gets different random numbers.
+        replicate: Adds the replicas that `learner.replicas` specifies.
     """
 
     def __init__(
@@ -112,21 +113,21 @@ class Training:
     def restore(
         self, tensors: Arrays, meta: dict[str, Any], *, offset: int, newest_version: int
     ) -> None:
-        """Go on from a snapshot, with versions above `newest_version`."""
+        """Restores a snapshot, and continues with versions above `newest_version`."""
         copies = to_tensors(tensors)
         self._learner.restore(copies, meta)
         self._offset = max(offset, newest_version + 1 - self._learner.num_steps_done)
         self._first_version = newest_version + 1
 
     def start_over(self, newest_version: int) -> None:
-        """Begin with untrained weights whose versions lie above `newest_version`."""
+        """Starts from untrained weights, with versions above `newest_version`."""
         self._offset = self._first_version = newest_version + 1
 
     def run(self) -> int:
-        """Train to the end, or until `stop`; returns the learner steps done.
+        """Trains to the end or until `stop`, and returns the number of completed steps.
 
         Raises:
-            TrainingDiverged: See `Learner`.
+            TrainingDiverged: Too many consecutive steps had a non-finite loss.
         """
         learner = self._learner
         self._loader.note_version(self.version)
@@ -152,24 +153,24 @@ class Training:
         return self._learner.num_steps_done
 
     def allow(self, total: int) -> None:
-        """Let so many positions be sampled in all since this incarnation began."""
+        """Allows this incarnation to sample `total` positions in all."""
         self._loader.allow(total)
 
     def connect(self, shards: list[ShardAddress]) -> None:
-        """Draw batches from these shards."""
+        """Sets the shards to sample from."""
         self._loader.connect(shards)
 
     def tune(self, prefetch: int, assembly_threads: int) -> None:
-        """Change the depth of the queue of ready batches, and how many are asked for at once."""
+        """Sets the depth of the queue of ready batches and the number of concurrent requests."""
         self._loader.tune(prefetch, assembly_threads)
 
     def stop(self) -> None:
-        """End after the step that is running."""
+        """Stops after the current step."""
         self._stop.set()
         self._loader.wake()
 
     def snapshot(self, timeout_seconds: float) -> Snapshot:
-        """The state between two steps. Raises TimeoutError if the loop does not get there."""
+        """Returns the state between two steps. Raises TimeoutError if a step takes too long."""
         future: Future[Snapshot] = Future()
         with self._lock:
             has_ended = self._has_ended
@@ -181,7 +182,7 @@ class Training:
         return future.result(timeout_seconds)
 
     def status(self) -> LearnerStatus:
-        """What has happened since the last call."""
+        """Returns the progress and the metrics since the last call."""
         with self._lock:
             seconds = time.monotonic() - self._window_start
             status = LearnerStatus(
@@ -203,7 +204,7 @@ class Training:
             return status
 
     def publish_anew(self) -> None:
-        """There is another weight store: give it the weights at the next opportunity."""
+        """Sends the weights again at the next opportunity, because the store was restarted."""
         self._publishes_anew = True
         self._loader.wake()
 
@@ -216,7 +217,7 @@ class Training:
 
     def _prepare(self, batch: Batch) -> tuple[Batch, Any]:
         if self._augmenter is not None:
-            with self._lock:  # its generator is one for all loaders
+            with self._lock:  # all loader threads share its generator
                 batch = self._augmenter(batch)
         return batch, self._replicas.prepare(batch)
 
@@ -231,7 +232,7 @@ class Training:
             self._note(done)
 
     def _note(self, done: Finished) -> None:
-        """Take down what a step tells, and send its priorities back."""
+        """Records a step's metrics and queues its priorities for the shard."""
         batch, report, shard = done
         means, lasts = step_metrics(batch, report, self.version, self._config)
         with self._lock:
@@ -253,9 +254,10 @@ class Training:
             self._calls.update_priorities(shard, batches)
 
     def _publish(self, *, wait: bool = False) -> None:
-        """Give the weights to the publisher, unless the last ones are too young or still on their way."""
+        """Publishes the weights, unless the previous ones are too recent or still being sent."""
         anew = self._publishes_anew
-        if anew:  # set back before the weights go out, and only if seen: a store that comes now is not forgotten
+        # Cleared before sending and only if it was set, so that a new request is not lost.
+        if anew:
             self._publishes_anew = False
         if self._config.reanalyze.searches_samples:
             self._publish_target(force=anew)

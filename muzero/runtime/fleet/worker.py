@@ -1,4 +1,4 @@
-"""A search worker: plays games or searches stored positions again, whichever its lease says."""
+"""A search worker, which runs self-play or reanalyze as its lease specifies."""
 
 import logging
 import socket
@@ -41,53 +41,57 @@ from reanalyze.batches import search_request
 logger = logging.getLogger(__name__)
 
 T = TypeVar("T")
-# A message that is bigger is hard to place in an object store that is nearly full.
+# Larger messages are hard to fit into an object store that is nearly full.
 _BLOCK_BYTES = 16_000_000
 _MOST_UNSENT = 64  # blocks
-_PAUSE_SECONDS = 0.25  # behind an insert that failed: a shard takes seconds to be back
+_PAUSE_SECONDS = 0.25  # after a failed insert; a shard takes seconds to restart
 # Sleeps between attempts while the batch queue is full. The lease ends after the last one, so
 # that the worker is free for self-play if that is what the learner is waiting for.
 _QUEUE_PAUSES = (0.005, 0.01, 0.02, 0.04, 0.04, 0.04)
 
 
 class WorkerCalls(Protocol):
-    """How a worker reaches the others. Each call has a deadline; a shard that does not answer is `ShardLost`."""
+    """A worker's calls to other roles. A shard that misses the deadline raises `ShardLost`."""
 
     def pull_weights(self, store: Any, version: int | None) -> tuple[int, Arrays] | None:
-        """Version and arrays of the newest weights, if newer than `version`. A store that does not answer is `StoreLost`."""
+        """Returns the version and the acting weights if newer than `version`, else None.
+
+        Raises:
+            StoreLost: The weight store does not respond.
+        """
 
     def pull_target(self, store: Any, version: int | None) -> tuple[int, Arrays] | None:
         """Like `pull_weights`, for the learner's target network."""
 
     def begin_batch(self, shard: ShardAddress, worker: int, version: int) -> Assignment | None:
-        """See `ReplayShard.begin_batch`."""
+        """Gets a batch to search from a shard; None if its queue has no room."""
 
     def finish_batch(
         self, shard: ShardAddress, worker: int, ticket: int, result: Refreshed | None
     ) -> bool:
-        """See `ReplayShard.finish_batch`."""
+        """Returns the result of a batch's search, which queues it for the learner."""
 
     def insert(self, shard: ShardAddress, stamp: Stamp, block: SegmentBlock) -> InsertAck:
-        """See `ReplayShard.insert`."""
+        """Inserts segments into a shard."""
 
     def take(
         self, shard: ShardAddress, count: int, version: int, learner_step: int
     ) -> Positions | None:
-        """See `ReplayShard.take`."""
+        """Leases a shard's stalest positions; None if none is older than `version`."""
 
     def give_back(self, shard: ShardAddress, ticket: int, refreshed: Refreshed) -> bool:
-        """See `ReplayShard.give_back`."""
+        """Returns the new targets of leased positions."""
 
 
 class SearchWorker:
-    """Works off one lease at a time, with the newest weights there are when it begins.
+    """Processes one lease at a time, with the latest weights at its start.
 
-    Self-play and reanalyze are the same work, batched search with weights; a worker has both at hand and changes between
-    them without a cost. Segments that a lost shard did not confirm are kept and sent again under the same stamp.
+    Self-play and reanalyze are both batched searches, so a worker switches between them at no cost.
+    Segments that a lost shard did not confirm are kept and resent with the same stamp.
 
     Args:
-        incarnation: Rises each time the worker is made anew; its randomness is another then.
-        models: Where self-play's models come from: one per group of games.
+        incarnation: Number of earlier starts of this worker. Each gets different random numbers.
+        models: Provides the models for self-play, one per group of environments.
     """
 
     def __init__(
@@ -107,7 +111,7 @@ class SearchWorker:
         self._threads = ThreadPoolExecutor(len(self._groups), thread_name_prefix="games")
         self._refresher: Refresher | None = builder.refresher(models.refreshing(builder))
         self.store: Any = None
-        """The weight store of the present lease."""
+        """The weight store of the current lease."""
         self._weights: tuple[int, Arrays] | None = None
         self._target_version: int | None = None
         self._sequence = 0
@@ -116,10 +120,11 @@ class SearchWorker:
         self._split: dict[str, float] = {}
 
     def work(self, lease: Lease) -> LeaseReport:
-        """Work off a lease.
+        """Processes a lease.
 
         Raises:
-            RuntimeError: The environment or the search failed: names worker, seed, host, and carries the cause.
+            RuntimeError: The environment or the search failed. The message names the worker, its
+                seed, its host and the cause.
         """
         start = time.monotonic()
         self._split = {"search": 0.0, "insert": 0.0, "weights": 0.0}
@@ -135,13 +140,14 @@ class SearchWorker:
                 self._pull(lease)
                 self._search_again(lease, report)
         except StoreLost:
-            # Without weights nothing can be done; the next lease finds the store again.
+            # There are no weights to work with. The next lease names the restarted store.
             return report
         except Exception as error:
             seed = role_seed(self._config, Role.WORKER, self.index, self.incarnation)
             raise RuntimeError(
-                f"search worker {self.index} (incarnation {self.incarnation}, seed {seed.entropy} branch "
-                f"{list(seed.spawn_key)}, host {socket.gethostname()}) failed in a lease of {lease.kind}: {error!r}"
+                f"search worker {self.index} (incarnation {self.incarnation}, seed "
+                f"{seed.entropy} branch {list(seed.spawn_key)}, host {socket.gethostname()}) "
+                f"failed in a {lease.kind} lease: {error!r}"
             ) from error
         report.split, report.seconds = self._split, time.monotonic() - start
         report.memory_bytes = self._process.memory_info().rss
@@ -149,7 +155,7 @@ class SearchWorker:
         return report
 
     def state(self) -> tuple[Arrays, dict[str, Any]]:
-        """Arrays and JSON of the running games, for a checkpoint."""
+        """Returns the unfinished episodes as arrays and JSON, for a checkpoint."""
         arrays: Arrays = {}
         meta: dict[str, Any] = {"groups": []}
         for number, group in enumerate(self._groups):
@@ -159,9 +165,12 @@ class SearchWorker:
         return arrays, meta
 
     def restore(self, arrays: Arrays, meta: dict[str, Any]) -> str | None:
-        """Go on with saved games; returns why some cannot be continued and new ones begin, or None."""
+        """Restores saved episodes. Returns why some had to be restarted, or None."""
         if len(meta["groups"]) != len(self._groups):
-            return f"there were {len(meta['groups'])} groups of games, and are {len(self._groups)}"
+            return (
+                f"the number of environment groups changed from {len(meta['groups'])} to "
+                f"{len(self._groups)}"
+            )
         reasons = []
         for number, (group, state) in enumerate(zip(self._groups, meta["groups"], strict=True)):
             prefix = f"{number}/"
@@ -174,7 +183,7 @@ class SearchWorker:
         return next(filter(None, reasons), None)
 
     def close(self) -> None:
-        """Free what it holds."""
+        """Closes the models and the environments."""
         self._threads.shutdown()
         self._models.close()
         for group in self._groups:
@@ -231,7 +240,7 @@ class SearchWorker:
             self._send(lease.shard, report)
 
     def _send(self, shard: ShardAddress, report: LeaseReport) -> None:
-        """Hand in what is not confirmed yet, in order; other shards' blocks wait for a lease of theirs."""
+        """Sends the unconfirmed blocks for `shard` in order, and keeps those for other shards."""
         waiting: deque[tuple[int, Stamp, SegmentBlock]] = deque()
         lost = False
         for index, stamp, block in self._unsent:
@@ -251,9 +260,9 @@ class SearchWorker:
     def _search_again(self, lease: Lease, report: LeaseReport) -> None:
         refresher = self._refresher
         if refresher is None:
-            raise AssertionError("a lease of reanalyze, which is off")
+            raise AssertionError("got a reanalyze lease, but reanalyze is off")
         assert self._weights is not None
-        # A server's may be a little older: what is not newer is not written.
+        # A server's weights may be slightly older. Targets that are not newer are not written.
         report.version = self._weights[0]
         for _ in range(lease.amount):
             try:
@@ -320,7 +329,7 @@ class SearchWorker:
         return True
 
     def _insist(self, search: Callable[[], T], model: Any) -> T:
-        """What a search gives; one that lost its server begins anew."""
+        """Returns the result of `search`, restarting it whenever its inference server is lost."""
         while True:
             try:
                 return search()
@@ -338,7 +347,7 @@ class SearchWorker:
 
 
 def _difference(groups: Sequence[SelfPlay], before: Sequence[dict[str, int]]) -> Totals:
-    """What has been added to the totals of all groups."""
+    """Returns the increase of the counters since `before`, summed over the groups."""
     return Totals(
         **{
             field.name: sum(
@@ -351,7 +360,7 @@ def _difference(groups: Sequence[SelfPlay], before: Sequence[dict[str, int]]) ->
 
 
 def _means(reports: Sequence[dict[str, float]]) -> dict[str, float]:
-    """Means over the groups; totals, which the supervisor counts itself, are left out."""
+    """Averages metrics over the groups, except for the totals that the supervisor counts."""
     totals = {f"selfplay/{field.name}" for field in fields(Totals)}
     names = {name for report in reports for name in report} - totals
     return {
@@ -361,7 +370,7 @@ def _means(reports: Sequence[dict[str, float]]) -> dict[str, float]:
 
 
 def _chunks(segments: Sequence[Segment]) -> list[list[Segment]]:
-    """Segments in pieces of at most 16 MB."""
+    """Groups segments into messages of at most 16 MB."""
     chunks: list[list[Segment]] = []
     size = _BLOCK_BYTES
     for segment in segments:

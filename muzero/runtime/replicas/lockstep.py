@@ -27,8 +27,10 @@ class Lockstep(Several):
     BatchNorm is the exception: in training, each part of the batch is normalized with its own
     statistics.
 
-    If a replica dies or hangs, only its part of one step is lost. The others form a new process
-    group, and its replacement joins as a copy of the first learner.
+    On CPUs (gloo), a replica that dies or hangs costs only its part of one step. The others form a
+    new process group, and its replacement joins as a copy of the first learner. On GPUs, NCCL's
+    watchdog aborts the other replicas' processes when a collective fails or times out. A local run
+    then ends and has to be resumed, and a fleet restarts its learner from the latest checkpoint.
 
     Args:
         host: This machine's address, for process groups.

@@ -199,7 +199,7 @@ class Members:
         self._failures[rank] += 1
         self._absent[rank] = self._clock() + delay
         logger.warning(
-            "replica %d of the learner is lost, and the others go on: %s; it restarts in %g s",
+            "replica %d of the learner is lost: %s; it restarts in %g s",
             rank,
             reason,
             delay,

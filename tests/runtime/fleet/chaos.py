@@ -1,4 +1,4 @@
-"""Runs of a small fleet, with a hand that kills its processes."""
+"""Helpers for running a small fleet while a script kills its processes."""
 
 import os
 import signal
@@ -50,19 +50,19 @@ FLEET = [
     pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning"),
 ]
 """Marks of tests that start Ray."""
-ENDLESS = ("learner.num_steps=100000",)  # until the hand ends it
+ENDLESS = ("learner.num_steps=100000",)  # until the script stops it
 ROLES = ("search worker", "replay shard", "weight store", "learner")
 DEADLINE_SECONDS = 300.0
-"""A run that waits for a deed for so long is ended: generous, for machines that do other things as well."""
+"""Timeout of a script; generous, because test machines may be busy."""
 
 Step = Callable[[FleetRuntime], bool]
 
 
 class Hand(threading.Thread):
-    """Does one thing after the other, each as soon as its moment has come.
+    """A thread that executes steps in order while a run trains.
 
-    A step looks at the run and says whether it has done its deed. A run whose steps are not all done by its end has not met
-    what the test is about: `assert_done`.
+    A step inspects the run and returns whether it is done; otherwise it is called again.
+    `assert_done` fails if the run ended with steps left.
     """
 
     def __init__(self, runtime: FleetRuntime, steps: Sequence[Step]) -> None:
@@ -93,7 +93,7 @@ class Hand(threading.Thread):
 
 
 def train_with(runtime: FleetRuntime, *steps: Step) -> None:
-    """Train while a hand does these steps, and see that every position is accounted for."""
+    """Trains while a script executes `steps`, then checks that all positions are accounted for."""
     hand = Hand(runtime, steps)
     hand.start()
     runtime.train()
@@ -102,7 +102,7 @@ def train_with(runtime: FleetRuntime, *steps: Step) -> None:
 
 
 def assert_accounted(runtime: FleetRuntime) -> None:
-    """Inserted = what the shards confirmed (held or evicted) + what was told lost."""
+    """Inserted positions equal those that shards confirmed plus those reported lost."""
     account, confirmed = runtime.scheduler.account, runtime.scheduler.confirmed
     assert account.inserted == sum(confirmed.values()) + account.lost == runtime.limiter.inserts
     last = read_rows(runtime.run_dir / "metrics.jsonl")[-1]
@@ -111,7 +111,7 @@ def assert_accounted(runtime: FleetRuntime) -> None:
 
 
 def kill(role: str, *, at_step: int = 0, index: int = 0) -> Step:
-    """Kill -9 the process of a role once the learner has made so many steps and the role works."""
+    """Returns a step that sends SIGKILL to a running role after `at_step` learner steps."""
 
     def step(runtime: FleetRuntime) -> bool:
         member = runtime.members.get(role, index)
@@ -124,7 +124,7 @@ def kill(role: str, *, at_step: int = 0, index: int = 0) -> Step:
 
 
 def back(role: str, *, incarnation: int = 1, index: int = 0) -> Step:
-    """Wait until a role works again."""
+    """Returns a step that waits until a role has restarted."""
 
     def step(runtime: FleetRuntime) -> bool:
         member = runtime.members.get(role, index)
@@ -134,7 +134,7 @@ def back(role: str, *, incarnation: int = 1, index: int = 0) -> Step:
 
 
 def end_in(steps: int) -> Step:
-    """Have the run end so many learner steps later."""
+    """Returns a step that stops the run `steps` learner steps later."""
 
     def step(runtime: FleetRuntime) -> bool:
         runtime.stop_after(runtime.learner_step + steps)

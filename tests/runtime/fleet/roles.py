@@ -1,4 +1,4 @@
-"""What the fleet's tests share: a small config, whole games drawn at random, and calls to roles in this process."""
+"""Shared by the fleet's tests: a small config, random episodes and in-process calls."""
 
 import threading
 from collections import Counter
@@ -35,7 +35,7 @@ def _composed(overrides: tuple[str, ...]) -> Config:
 
 
 def small(*overrides: str) -> Config:
-    """Tic-tac-toe, everything small; sections may be changed."""
+    """Returns a small tic-tac-toe config whose sections may be modified."""
     config = _composed(overrides)
     sections = ("env", "replay", "learner", "selfplay", "reanalyze", "search", "runtime")
     return replace(config, **{name: replace(getattr(config, name)) for name in sections})
@@ -47,7 +47,7 @@ def spec() -> EnvSpec:
 
 
 def game(rng: np.random.Generator, length: int | None = None, version: int = 0) -> Segment:
-    """A whole episode of the small config's size, its contents drawn at random."""
+    """Returns a complete episode with random contents."""
     length, env = length or int(rng.integers(1, 10)), spec()
     policy = rng.random((length, env.num_actions)).astype(np.float32)
     frames = rng.integers(0, 2, (length, *env.frame_shape))
@@ -86,9 +86,10 @@ class Store:
 
 
 class FleetCalls:
-    """Every role's calls, to shards and a store in this process.
+    """Implements every role's calls with shards and a store in this process.
 
-    `lost` shards do not answer; those in `forgets_answers` do what they are asked, and then do not answer.
+    Shards in `lost` do not respond. Those in `forgets_answers` handle a call and then do not
+    respond.
     """
 
     def __init__(self, *shards: ReplayShard) -> None:
@@ -113,7 +114,7 @@ class FleetCalls:
         assert store.weights is not None
         weights = {name: array.copy() for name, array in store.weights.items()}
         for array in weights.values():
-            array.flags.writeable = False  # as what comes out of an object store
+            array.flags.writeable = False  # like arrays from the object store
         return store.version, weights
 
     def insert(self, shard: ShardAddress, stamp: Stamp, block: SegmentBlock) -> InsertAck:
@@ -186,7 +187,7 @@ def lease(kind: str, store: Store, *, shard: ShardAddress | None = None, **rest:
 
 
 def assert_same_replay(left: ReplayShard, right: ReplayShard) -> None:
-    """Sizes, columns, priorities and totals of two shards."""
+    """Asserts that two shards have equal sizes, columns, priorities and totals."""
     ours, theirs = left.state(), right.state()
     assert ours[0].keys() == theirs[0].keys()
     for name, array in ours[0].items():
@@ -201,11 +202,11 @@ def assert_same_replay(left: ReplayShard, right: ReplayShard) -> None:
 
 
 def fill_shard(shard: ReplayShard, num_games: int) -> int:
-    """Insert so many games; returns their positions."""
+    """Inserts `num_games` episodes and returns their number of positions."""
     made = block(np.random.default_rng(shard.index), num_games)
     return shard.insert(Stamp(999, shard.incarnation, 1), made).inserted
 
 
 def loader_threads() -> set[threading.Thread]:
-    """Those of all loaders that live in this process."""
+    """Returns the threads of all loaders in this process."""
     return {thread for thread in threading.enumerate() if thread.name == "loader"}

@@ -1,4 +1,4 @@
-"""The fleet around its limiter, in a few counters: workers with leases that end in lumps, die or bring nothing, a learner with credit."""
+"""A counter-based model of a fleet around its rate limiter, with bursty and failing workers."""
 
 from dataclasses import dataclass
 
@@ -31,13 +31,13 @@ class Sizes:
     batches: int
     capacity: int
     slack: float | None
-    """Of a user's `error_buffer` above the least; None leaves the width to the limiter."""
+    """Margin of a user's `error_buffer` above the minimum; None lets the limiter choose."""
     unsent: int
-    """Most positions that workers hold back, since whole episodes are handed in."""
+    """Maximum positions that workers hold back, because they insert whole episodes."""
 
 
 class Fleet:
-    """The processes around the limiter, in a few counters; every step ends with `check`."""
+    """The simulated processes. Every step ends with `check`."""
 
     def __init__(self, sizes: Sizes) -> None:
         self.sizes = sizes
@@ -60,7 +60,7 @@ class Fleet:
         self.widest = self.limit.error_buffer
 
     def lease(self, part: float) -> None:
-        """Ask for a lease; the answer is the formula's."""
+        """Requests a lease and compares the decision with the formula."""
         limit, sizes = self.limit, self.sizes
         longest = limit.longest_lease // sizes.games
         count = sizes.games * (1 + int(part * (longest - 1)))
@@ -70,7 +70,7 @@ class Fleet:
         known = self.known_held
         refills = known is not None and known + sum(self.leases) < sizes.min_size
         granted = limit.reserve(count)
-        if abs(ahead - limit.error_buffer) > 1e-6:  # else rounding decides
+        if abs(ahead - limit.error_buffer) > 1e-6:  # otherwise rounding decides
             assert granted == (fits or refills)
         if granted:
             self.leases.append(count)
@@ -78,7 +78,7 @@ class Fleet:
                 self.refilled += count
 
     def end(self, which: float, part: float) -> None:
-        """A lease ends; it brings nothing, or also what was held back in earlier ones."""
+        """Ends a lease, which inserts nothing or also what earlier ones held back."""
         if not self.leases:
             return
         reserved = self.leases.pop(int(which * len(self.leases)))
@@ -99,7 +99,7 @@ class Fleet:
             self.unsent -= round(part * self.unsent)
 
     def sample(self, most: int) -> None:
-        """The learner draws batches within its allowance."""
+        """The learner samples batches within its allowance."""
         allowed = (self.limit.allowance - self.samples) // self.sizes.batch
         count = min(most, allowed) * self.sizes.batch if self.held else 0
         self.limit.record_sample(count)
@@ -110,7 +110,7 @@ class Fleet:
         self.held -= round(part * self.held)
 
     def count(self) -> None:
-        """The shards tell what they hold."""
+        """The shards report their sizes."""
         self.limit.held = self.known_held = self.held
 
     def resize(self, leases: int) -> None:
@@ -118,7 +118,7 @@ class Fleet:
         self.widest = max(self.widest, self.limit.error_buffer)
 
     def restore(self) -> None:
-        """The run is resumed: leases that were out are given up."""
+        """The run resumes, dropping the leases in progress."""
         self.limit.restore(self.limit.state())
         self.leases.clear()
 

@@ -12,7 +12,7 @@ from muzero.runtime.fleet import authentication
 
 @pytest.fixture
 def environment(tmp_path, monkeypatch) -> dict[str, str]:
-    """An empty environment and home; the Ray of this process is left as it is."""
+    """Provides an empty environment and home directory, without touching this process's Ray."""
     variables = {"HOME": str(tmp_path)}
     monkeypatch.setattr(os, "environ", variables)
     config = SimpleNamespace(initialize=lambda _: None)

@@ -1,4 +1,4 @@
-"""A local cluster's folders, its processes, and the GPU that it is shown."""
+"""A local cluster's temporary directories, processes and visible GPUs."""
 
 import os
 import tempfile
@@ -15,13 +15,13 @@ from muzero.runtime.fleet.health import FleetStalled
 from muzero.runtime.fleet.ray_folder import RayFolder
 
 
-def test_folders_of_killed_fleets_are_removed_and_no_others(tmp_path, monkeypatch):
+def test_only_directories_of_killed_fleets_are_removed(tmp_path, monkeypatch):
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     running = RayFolder()
     killed, compiled, other = (tmp_path / f"muzero-{name}" for name in ("a", "compiled-0", "b"))
     for folder in (killed, compiled, other):
         folder.mkdir()
-    (killed / "owner.lock").touch()  # which nobody holds
+    (killed / "owner.lock").touch()  # not locked
     with monkeypatch.context() as another_user:
         another_user.setattr(os, "getuid", lambda: 12345)
         RayFolder().remove()
@@ -33,7 +33,7 @@ def test_folders_of_killed_fleets_are_removed_and_no_others(tmp_path, monkeypatc
     assert not os.path.exists(running.path)
 
 
-def test_a_dead_process_of_rays_ends_the_run_with_its_name(monkeypatch):
+def test_dead_ray_process_ends_the_run_and_is_named(monkeypatch):
     local = cluster.Cluster.__new__(cluster.Cluster)
     local._address, dead = None, []
     node = SimpleNamespace(dead_processes=lambda: dead)
@@ -44,8 +44,8 @@ def test_a_dead_process_of_rays_ends_the_run_with_its_name(monkeypatch):
         local.check()
 
 
-def test_the_gpu_of_a_fleet_is_the_one_asked_for(monkeypatch):
-    """Of every fleet that a process starts, one after the other."""
+def test_fleet_uses_the_requested_gpu(monkeypatch):
+    """This holds for each of several fleets that one process starts in turn."""
     shown = []
 
     def init(**_) -> None:
@@ -73,8 +73,8 @@ def test_the_gpu_of_a_fleet_is_the_one_asked_for(monkeypatch):
         (["runtime.num_workers=4", "runtime.address=auto"], "cluster at auto has 4 cores; lower"),
     ],
 )
-def test_what_a_cluster_has_not_is_told_as_the_users_to_mend(monkeypatch, tmp_path, settings, told):
-    """By a ValueError, which commands print without a traceback."""
+def test_missing_resources_are_a_user_error(monkeypatch, tmp_path, settings, told):
+    """It is a ValueError, which commands print without a traceback."""
     node = SimpleNamespace(get_node_id=lambda: "0" * 56)
     monkeypatch.setattr(ray, "get_runtime_context", lambda: node)
     config = compose(["experiment=tictactoe", "runtime=ray", *settings])
@@ -83,7 +83,7 @@ def test_what_a_cluster_has_not_is_told_as_the_users_to_mend(monkeypatch, tmp_pa
         placement.Placement(config, None, tmp_path, poor)
 
 
-def test_a_head_without_a_gpu_may_lead_nodes_with_one(monkeypatch):
+def test_head_without_a_gpu_accepts_device_cuda(monkeypatch):
     monkeypatch.setattr(torch.cuda, "is_available", lambda: False)
     fleet = ["experiment=tictactoe", "runtime=ray", "runtime.device=cuda"]
     assert Builder.of(compose([*fleet, "runtime.address=auto"])).device.type == "cpu"

@@ -1,4 +1,4 @@
-"""The fleet's limiter under random schedules: workers with leases that end in lumps, die or bring nothing, and a learner with credit."""
+"""The fleet's rate limiter, including random schedules with bursty and failing workers."""
 
 import itertools
 
@@ -23,8 +23,8 @@ def random_sizes(rng: np.random.Generator) -> Sizes:
     )
 
 
-def test_long_random_schedules_never_stand_still() -> None:
-    """More than 10^5 steps; each schedule has its own mood, so that each side is at its bound in some."""
+def test_long_random_schedules_never_deadlock() -> None:
+    """Over 10^5 steps. Schedules have different biases, so that each side reaches its bound."""
     rng, steps = np.random.default_rng(3), 0
     for _ in range(250):
         fleet = Fleet(random_sizes(rng))
@@ -58,7 +58,7 @@ def test_long_random_schedules_never_stand_still() -> None:
 @pytest.mark.parametrize("slack", [0.0, None], ids=["narrowest", "own width"])
 @pytest.mark.parametrize("spi", [0.25, 4.0])
 @pytest.mark.parametrize("eager", ["self-play", "learner"])
-def test_the_long_run_ratio_is_the_wish(slack: float | None, spi: float, eager: str) -> None:
+def test_long_run_ratio_matches_the_target(slack: float | None, spi: float, eager: str) -> None:
     fleet = Fleet(Sizes(spi, 500, 32, 8, 4, 3, 4000, slack, 100))
     rng = np.random.default_rng(0)
     while fleet.inserts < 40_000:
@@ -74,13 +74,13 @@ def test_the_long_run_ratio_is_the_wish(slack: float | None, spi: float, eager: 
     assert fleet.limit.achieved_samples_per_insert == pytest.approx(spi, rel=0.05)
 
 
-def test_a_band_too_narrow_for_the_shortest_lease_is_refused() -> None:
+def test_band_too_narrow_for_the_shortest_lease_is_rejected() -> None:
     with pytest.raises(ValueError, match=r"replay.error_buffer is 11.9.*at least 12; raise it"):
         limiter(error_buffer=11.9)  # (4 * 2 + 16) / 2
     assert limiter(error_buffer=12.0).longest_lease == 4
 
 
-def test_leases_fit_the_band_and_their_share_of_the_replay() -> None:
+def test_leases_fit_the_band_and_their_fraction_of_the_buffer() -> None:
     assert limiter().longest_lease == 100  # 5 % of 4000, for two leases
     assert limiter(num_leases=10).longest_lease == 20
     assert limiter(num_leases=1000).longest_lease == 4
@@ -109,7 +109,7 @@ def test_reservations_count_as_inserts_until_they_end() -> None:
     assert limit.error == -12.0 and limit.allowance == 20
 
 
-def test_a_replay_that_has_lost_its_positions_is_filled_again_and_no_further() -> None:
+def test_emptied_buffer_refills_only_to_min_size() -> None:
     limit = limiter(min_size=8, num_leases=1, capacity=80, batch_size=4, num_batches=1)
     limit.settle(0, 14)
     assert not limit.reserve(4)
@@ -117,7 +117,7 @@ def test_a_replay_that_has_lost_its_positions_is_filled_again_and_no_further() -
     assert limit.reserve(4) and limit.reserve(4) and not limit.reserve(4)
     limit.settle(4, 4)
     limit.settle(4, 4)
-    assert not limit.reserve(4)  # although the next count is still to come
+    assert not limit.reserve(4)  # even before the next count
     limit.held = 9
     assert not limit.reserve(4)
 

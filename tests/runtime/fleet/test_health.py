@@ -29,7 +29,7 @@ def test_failures_are_forgotten_after_the_window() -> None:
     assert failures.note("x") == 1 and failures.total == 4
 
 
-def test_one_too_many_ends_the_run_with_the_roles_last_error() -> None:
+def test_failure_limit_ends_the_run_with_the_last_error() -> None:
     failures = Failures("search worker 3", 5, Clock())
     for number in range(4):
         failures.note(f"error {number}")
@@ -46,26 +46,26 @@ def unexpected() -> str:
     raise AssertionError("nothing is to be explained")
 
 
-def test_one_counter_that_moves_is_enough() -> None:
+def test_one_changing_counter_counts_as_progress() -> None:
     watchdog = Watchdog(10.0)
     watchdog.check(0.0, lambda: (1, 5), unexpected)
     watchdog.check(9.0, lambda: (1, 6), unexpected)
     watchdog.check(19.0, lambda: (1, 6), unexpected)  # 10 s are allowed
 
 
-def test_a_standstill_ends_with_its_account() -> None:
+def test_stall_raises_with_a_description() -> None:
     watchdog = Watchdog(10.0)
-    watchdog.check(1000.0, lambda: (3, 4), unexpected)  # a late start is no standstill
+    watchdog.check(1000.0, lambda: (3, 4), unexpected)  # a late start is not a stall
     watchdog.check(1005.0, lambda: (3, 4), unexpected)
     with pytest.raises(FleetStalled) as told:
-        watchdog.check(1011.0, lambda: (3, 4), lambda: "learner 0 works (1 answers awaited)")
+        watchdog.check(1011.0, lambda: (3, 4), lambda: "learner 0 is running")
     assert str(told.value) == (
-        "nothing has moved for 11 s (runtime.watchdog_seconds=10): learner 0 works (1 answers awaited)"
+        "no progress for 11 s (runtime.watchdog_seconds=10): learner 0 is running"
     )
 
 
-def test_a_counter_that_goes_back_has_moved() -> None:
-    """A learner that begins anew counts from an older step."""
+def test_decreasing_counter_counts_as_progress() -> None:
+    """A restarted learner counts from an earlier step."""
     watchdog = Watchdog(10.0)
     watchdog.check(0.0, lambda: (9,), unexpected)
     watchdog.check(8.0, lambda: (2,), unexpected)
@@ -74,7 +74,7 @@ def test_a_counter_that_goes_back_has_moved() -> None:
         watchdog.check(19.0, lambda: (2,), lambda: "")
 
 
-def test_nothing_is_expected_to_move_while_roles_are_being_made() -> None:
+def test_no_progress_is_expected_while_roles_start() -> None:
     watchdog = Watchdog(10.0)
     watchdog.check(0.0, lambda: (1,), unexpected)
     watchdog.check(9.0, None, unexpected)

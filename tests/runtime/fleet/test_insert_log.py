@@ -1,4 +1,4 @@
-"""The log of inserts: what was written is read again exactly, and whatever happens to its end costs no more than the end."""
+"""The insert log round-trips exactly, and damage to its end loses only the end."""
 
 import errno
 import os
@@ -23,7 +23,7 @@ def tiny(number: int) -> SegmentBlock:
 
 
 def numbers(folder: Path, cut: int = 0, before: int | None = None) -> list[int]:
-    """What `tiny` records are read, checked against their stamps."""
+    """Reads the `tiny` records and checks them against their stamps."""
     found = []
     for stamp, block in read_log(folder, cut, before):
         assert stamp.sequence == block.arrays["x"][0]
@@ -54,7 +54,7 @@ STAMPS = st.builds(Stamp, st.integers(0, 999), st.integers(0, 999), st.integers(
 @given(records=st.lists(st.tuples(STAMPS, ARRAYS), max_size=5), transposed=st.booleans())
 def test_round_trip(tmp_path_factory, records: list, transposed: bool) -> None:
     folder = tmp_path_factory.mktemp("log")
-    if transposed:  # what is not contiguous is written by its values, not by its memory
+    if transposed:  # non-contiguous arrays are written by value
         records = [(stamp, {n: a.T for n, a in arrays.items()}) for stamp, arrays in records]
     log = InsertLog(folder, 0)
     for stamp, arrays in records:
@@ -69,8 +69,8 @@ def test_round_trip(tmp_path_factory, records: list, transposed: bool) -> None:
             np.testing.assert_array_equal(block.arrays[name], array)
 
 
-def test_what_an_older_run_has_logged_is_read(tmp_path: Path) -> None:
-    """Its moves were all drawn by the policies, as far as anyone knows."""
+def test_log_of_an_older_version_is_readable(tmp_path: Path) -> None:
+    """Its actions are assumed to have been sampled from the stored policies."""
     arrays = roles.block(np.random.default_rng(0)).arrays
     log = InsertLog(tmp_path, 0)
     log.append(Stamp(1, 2, 3), SegmentBlock({n: a for n, a in arrays.items() if n != "behaviour"}))
@@ -87,12 +87,12 @@ def whole(tmp_path: Path) -> tuple[Path, list[int]]:
     path, ends = tmp_path / "log" / "inserts_000000.log", []
     for number in (1, 2, 3):
         append(log, number)
-        ends.append(path.stat().st_size)  # a record is with the operating system at once
+        ends.append(path.stat().st_size)  # records are not buffered
     log.close()
     return path, ends
 
 
-def test_a_record_cut_short_anywhere_costs_itself_alone(whole: tuple[Path, list[int]]) -> None:
+def test_truncation_at_any_byte_loses_only_that_record(whole: tuple[Path, list[int]]) -> None:
     path, ends = whole
     content = path.read_bytes()
     assert ends[2] == len(content) > ends[1] + 50
@@ -103,8 +103,8 @@ def test_a_record_cut_short_anywhere_costs_itself_alone(whole: tuple[Path, list[
     assert numbers(path.parent) == [1, 2, 3]
 
 
-def test_what_lies_behind_a_torn_file_is_read(whole: tuple[Path, list[int]]) -> None:
-    """A shard that died goes on in a file of its own."""
+def test_files_after_a_truncated_one_are_read(whole: tuple[Path, list[int]]) -> None:
+    """A restarted shard continues in a new file."""
     path, ends = whole
     path.write_bytes(path.read_bytes()[: ends[1] + 20])
     log = InsertLog(path.parent, max(cuts(path.parent)) + 1)
@@ -113,7 +113,7 @@ def test_what_lies_behind_a_torn_file_is_read(whole: tuple[Path, list[int]]) -> 
     assert numbers(path.parent) == [1, 2, 4, 5]
 
 
-def test_a_changed_byte_ends_the_file_and_is_told(
+def test_corrupt_byte_ends_the_file_with_a_warning(
     whole: tuple[Path, list[int]], caplog: pytest.LogCaptureFixture
 ) -> None:
     path, ends = whole
@@ -125,8 +125,8 @@ def test_a_changed_byte_ends_the_file_and_is_told(
         assert str(path) in caplog.text
 
 
-def test_a_body_that_is_no_record_is_told(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
-    """The checksum fits, the content does not: another program's file."""
+def test_invalid_body_is_reported(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+    """The checksum is valid but the content is not, as in another program's file."""
     for body in (b"no safetensors", insert_log.save({"x": np.zeros(2)})):
         path = tmp_path / "inserts_000000.log"
         header = insert_log._HEADER.pack(b"MZIL", len(body), insert_log.zlib.crc32(body))
@@ -135,7 +135,7 @@ def test_a_body_that_is_no_record_is_told(tmp_path: Path, caplog: pytest.LogCapt
         assert numbers(tmp_path) == [] and "cannot be read" in caplog.text
 
 
-def test_files_begin_at_cuts_and_are_forgotten_before_them(tmp_path: Path) -> None:
+def test_files_rotate_at_checkpoints_and_old_ones_are_deleted(tmp_path: Path) -> None:
     folder = tmp_path / "a" / "log"
     log = InsertLog(folder, 7)
     append(log, 1, 2)
@@ -155,7 +155,7 @@ def test_files_begin_at_cuts_and_are_forgotten_before_them(tmp_path: Path) -> No
 
 
 class FullDisk:
-    """A file that takes `room` bytes, and refuses what comes then."""
+    """A file that accepts `room` bytes and then fails."""
 
     def __init__(self, file: object, room: int) -> None:
         self._file, self.room = file, room
@@ -172,11 +172,11 @@ class FullDisk:
 
 
 @pytest.mark.parametrize("room", [0, 1, 15, 16, 17, 60])
-def test_a_full_disk_costs_its_records_alone(tmp_path: Path, room: int) -> None:
+def test_full_disk_loses_only_the_failed_records(tmp_path: Path, room: int) -> None:
     log = InsertLog(tmp_path, 0)
     append(log, 1)
     size = (tmp_path / "inserts_000000.log").stat().st_size
-    for _ in range(2):  # the second failure must not find the place of the first
+    for _ in range(2):  # the second failure must truncate at the right offset too
         log._file = FullDisk(log._file, room)
         with pytest.raises(OSError, match="No space left"):
             append(log, 2)
@@ -188,8 +188,8 @@ def test_a_full_disk_costs_its_records_alone(tmp_path: Path, room: int) -> None:
     log.close()
 
 
-def test_a_disk_that_takes_a_record_in_parts(tmp_path: Path) -> None:
-    """A short write is no error: the rest follows."""
+def test_partial_writes_are_completed(tmp_path: Path) -> None:
+    """A short write is not an error; the rest is written next."""
     log = InsertLog(tmp_path, 0)
     real = log._file
 

@@ -1,4 +1,4 @@
-"""Batches ahead of the learner: within the allowance whatever the threads do, from every shard its share, in their order."""
+"""The loader respects its allowance, samples shards by mass and keeps batches in order."""
 
 import threading
 from collections import Counter
@@ -28,7 +28,7 @@ SIZE = 8  # positions of a batch
 
 
 class Shards:
-    """Gives numbered batches; `mass` says what a shard has, 0 that it is empty."""
+    """Returns numbered batches. A shard with `mass` 0 is empty."""
 
     def __init__(self) -> None:
         self.lock = threading.Lock()
@@ -65,16 +65,16 @@ class Fixture(SimpleNamespace):
     waits: WaitAccount
 
     def next(self) -> Any:
-        """The next batch; an error if there is none within a while."""
+        """Returns the next batch, or fails after a timeout."""
         return self.loader.next(self.patience())
 
     @staticmethod
     def patience() -> Callable[[], bool]:
         looks = iter(range(15))
-        return lambda: next(looks, None) is None  # `next` looks once a second
+        return lambda: next(looks, None) is None  # `next` checks once a second
 
     def settle(self, ready: int) -> None:
-        """Wait until so many batches are ready and the loaders are at rest."""
+        """Waits until this many batches are ready and the loader threads are idle."""
 
         def is_settled() -> bool:
             with self.loader._lock:
@@ -120,7 +120,7 @@ def test_batches_come_oldest_first_with_their_inputs_and_shard(made) -> None:
     assert all(ready.inputs == -ready.batch and ready.shard == address(2) for ready in taken)
 
 
-def test_no_more_is_held_ready_than_the_depth(made) -> None:
+def test_queue_never_exceeds_its_depth(made) -> None:
     fixture = made(depth=3, threads=4)
     fixture.loader.connect([address()])
     fixture.loader.allow(100 * SIZE)
@@ -137,7 +137,7 @@ def test_no_more_is_held_ready_than_the_depth(made) -> None:
 def test_the_allowance_is_never_exceeded_and_always_used(made, threads: int) -> None:
     fixture, rng = made(depth=16, threads=threads), np.random.default_rng(0)
     loader, shards = fixture.loader, fixture.shards
-    shards.mass[1], shards.lost = 0.0, {2}  # requests that bring nothing are taken back
+    shards.mass[1], shards.lost = 0.0, {2}  # empty responses return their allowance
     loader.connect([address(0), address(1), address(2)])
     allowed = taken = 0
     for _ in range(60):
@@ -170,7 +170,7 @@ def test_without_shards_or_allowance_it_waits_and_can_be_interrupted(made) -> No
     assert fixture.next().batch == 0
 
 
-def test_a_ready_batch_is_given_also_when_interrupted(made) -> None:
+def test_ready_batch_is_returned_even_when_interrupted(made) -> None:
     fixture = made()
     fixture.loader.connect([address()])
     fixture.loader.allow(SIZE)
@@ -179,7 +179,7 @@ def test_a_ready_batch_is_given_also_when_interrupted(made) -> None:
     assert fixture.loader.next(lambda: True) is None
 
 
-def test_a_lost_shard_takes_nothing_of_the_allowance(made) -> None:
+def test_lost_shard_consumes_no_allowance(made) -> None:
     fixture = made()
     fixture.shards.lost = {0}
     fixture.loader.connect([address(0)])
@@ -192,8 +192,8 @@ def test_a_lost_shard_takes_nothing_of_the_allowance(made) -> None:
     assert fixture.shards.given == 5
 
 
-def test_an_empty_shard_is_drawn_from_once_it_has_something(made) -> None:
-    """What a shard has is known from its answers alone: one that had nothing then must be asked again."""
+def test_empty_shard_is_sampled_once_it_has_data(made) -> None:
+    """Masses are known only from responses, so an empty shard must be asked again."""
     fixture = made(depth=2)
     shards, loader = fixture.shards, fixture.loader
     shards.mass = {0: 1000.0, 1: 0.0}
@@ -209,7 +209,7 @@ def test_an_empty_shard_is_drawn_from_once_it_has_something(made) -> None:
 
 
 @pytest.mark.parametrize("mass", [{0: 30.0, 1: 10.0}, {0: 3000.0, 1: 1000.0}])
-def test_shards_are_drawn_from_in_proportion_to_their_mass(made, mass: dict) -> None:
+def test_shards_are_sampled_in_proportion_to_their_mass(made, mass: dict) -> None:
     fixture = made(depth=2)
     fixture.shards.mass = mass
     fixture.loader.connect([address(0), address(1)])
@@ -218,7 +218,7 @@ def test_shards_are_drawn_from_in_proportion_to_their_mass(made, mass: dict) -> 
     assert drawn[0] / 1200 == pytest.approx(0.75, abs=0.05)
 
 
-def test_a_shard_made_anew_is_asked_what_it_has(made) -> None:
+def test_restarted_shard_is_asked_for_its_mass(made) -> None:
     fixture = made(depth=1)
     loader, shards = fixture.loader, fixture.shards
     shards.mass = {0: 1.0, 1: 1e6}
@@ -237,7 +237,7 @@ def test_a_shard_made_anew_is_asked_what_it_has(made) -> None:
 
 @pytest.mark.parametrize("threads", [1, 4])
 def test_an_error_of_a_loader_reaches_the_learner(made, threads: int) -> None:
-    """At once: also if other threads could still load, and batches are ready."""
+    """It does so immediately, even if other threads work and batches are ready."""
 
     def prepare(batch: Any) -> tuple[Any, Any]:
         if batch == 5:
@@ -263,7 +263,7 @@ def test_an_error_of_a_shard_reaches_a_learner_that_waits(made) -> None:
         fixture.next()
 
 
-def test_shards_are_told_the_learners_version(made) -> None:
+def test_shards_receive_the_learners_version(made) -> None:
     fixture = made()
     fixture.loader.note_version(77)
     fixture.loader.connect([address()])
@@ -273,7 +273,7 @@ def test_shards_are_told_the_learners_version(made) -> None:
 
 
 def test_waits_are_charged_to_their_cause(made) -> None:
-    """The account's clock is turned once the wait, and then each stage, has begun."""
+    """The clock advances after the wait has begun, and again in each stage."""
     gate, clock, begun = threading.Event(), Clock(), set()
 
     class Watched(WaitAccount):

@@ -1,4 +1,4 @@
-"""A fleet's evaluator and gatekeeper get their share of a busy machine."""
+"""The evaluator and the gatekeeper get enough CPU time on a busy machine."""
 
 import os
 

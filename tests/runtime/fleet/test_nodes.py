@@ -21,7 +21,7 @@ RAY = Path(sys.executable).with_name("ray")
 
 
 class Nodes(Cluster):
-    """A cluster that others than its own thread can let nodes join."""
+    """A cluster to which other threads can add nodes."""
 
     def __init__(self) -> None:
         configure_authentication(is_local=True)
@@ -31,12 +31,12 @@ class Nodes(Cluster):
         self._joined: list[subprocess.Popen[bytes]] = []
 
     def join(self) -> None:
-        """One core more."""
+        """Adds a node with one core."""
         command = [str(RAY), "start", f"--address={self.address}", "--num-cpus=1", "--block"]
         self._joined.append(subprocess.Popen(command, start_new_session=True))
 
     def lose(self) -> None:
-        """A node less, not the one that this process is connected to, which Ray chooses."""
+        """Removes a node other than the one that Ray connected this process to."""
         own = ray._private.worker.global_worker.node._raylet_socket_name
         others = [node for node in self.worker_nodes if node._raylet_socket_name != own]
         self.remove_node(others[0], allow_graceful=False)
@@ -58,13 +58,13 @@ def nodes() -> Iterator[Nodes]:
 
 
 def fleet_on(nodes: Nodes, run_dir: Path, *settings: str) -> FleetRuntime:
-    """A run without end on these nodes, once all of them are there."""
+    """Returns an endless run on these nodes, once all of them are up."""
     nodes.wait_for_nodes()
     return make(run_dir, *ENDLESS, f"runtime.address={nodes.address}", *settings)
 
 
 def test_a_node_with_workers_is_lost_and_another_joins(tmp_path, nodes):
-    """The workers of the lost node are made anew where there is room; a node that joins is used."""
+    """The lost node's workers restart where there is room, and a new node is used."""
     for _ in range(2):
         nodes.add_node(num_cpus=1)
     runtime = fleet_on(
@@ -88,8 +88,8 @@ def test_a_node_with_workers_is_lost_and_another_joins(tmp_path, nodes):
     train_with(runtime, lose_node, shrunk, joins(nodes), has_two_workers, end_in(50))
 
 
-def test_nodes_are_asked_for_while_self_play_is_short(tmp_path, monkeypatch, nodes):
-    """Ray's autoscaler is told how many cores a run could use, and that it needs none once the run is over."""
+def test_nodes_are_requested_while_selfplay_is_too_slow(tmp_path, monkeypatch, nodes):
+    """The autoscaler gets a request for the cores that a run could use, and for none at its end."""
     asked: list[int] = []
     request = fleet_cluster.request_resources
 
@@ -128,8 +128,8 @@ def has_two_workers(run) -> bool:
     return len(run.members.serving("search worker")) == 2
 
 
-def test_workers_of_other_nodes_ask_a_server_by_calls(tmp_path, nodes):
-    """Three nodes, one server: whoever is not on its node cannot share memory with it."""
+def test_workers_on_other_nodes_reach_a_server_by_ray_calls(tmp_path, nodes):
+    """With three nodes and one server, some workers cannot use shared memory."""
     for _ in range(2):
         nodes.add_node(num_cpus=1)
     runtime = fleet_on(nodes, tmp_path / "run", "runtime.inference=central")
@@ -144,7 +144,7 @@ def test_workers_of_other_nodes_ask_a_server_by_calls(tmp_path, nodes):
 
 
 def nodes_of(name: str) -> set[str]:
-    """Where the live actors of a class are."""
+    """Returns the nodes of a class's live actors."""
     return {
         actor["Address"]["NodeID"]
         for actor in actors().values()
@@ -152,7 +152,7 @@ def nodes_of(name: str) -> set[str]:
     }
 
 
-def test_a_cluster_that_happens_to_run_here_is_left_alone(tmp_path, monkeypatch, nodes):
+def test_unrelated_local_cluster_is_not_joined(tmp_path, monkeypatch, nodes):
     monkeypatch.setenv("RAY_ADDRESS", nodes.address)
     runtime = make(tmp_path / "run", "learner.num_steps=50")
     assert ray.get_runtime_context().gcs_address != nodes.address
@@ -160,5 +160,5 @@ def test_a_cluster_that_happens_to_run_here_is_left_alone(tmp_path, monkeypatch,
     assert runtime.learner_step == 50
     assert not ray.is_initialized()
     ray.init(address=nodes.address, log_to_driver=False)
-    assert len(ray.nodes()) == 1  # it lives, and nobody has joined it
+    assert len(ray.nodes()) == 1  # it is alive, and no node has joined it
     assert ray.available_resources()["CPU"] == 1.0

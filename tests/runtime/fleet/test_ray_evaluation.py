@@ -1,4 +1,4 @@
-"""What a real fleet's evaluator draws reaches TensorBoard's file."""
+"""The policy plots of a real fleet's evaluator reach TensorBoard."""
 
 import numpy as np
 import pytest
@@ -15,8 +15,8 @@ pytestmark = [*FLEET, pytest.mark.slow]
 EVALUATES = ("evaluation.games=4", "evaluation.exhaustive=false", "learner.num_steps=60")
 
 
-def test_the_evaluator_draws_the_weights_that_it_evaluates(tmp_path):
-    """Each picture stands at the learner step whose weights it shows, the run's last one among them."""
+def test_evaluator_plots_the_weights_that_it_evaluates(tmp_path):
+    """Each plot is logged at the learner step of its weights, including the last step."""
     accumulator = pytest.importorskip("tensorboard.backend.event_processing.event_accumulator")
     run_dir = tmp_path / "run"
     settings = ("evaluation.interval=20", "logger.tensorboard=true")

@@ -1,4 +1,4 @@
-"""A fleet whose processes are killed: it goes on, loses no more than it says, and leaves nothing behind."""
+"""A fleet survives killed processes, reports what it loses, and cleans up."""
 
 import contextlib
 import json
@@ -28,19 +28,19 @@ from tests.runtime.fleet.chaos import (
 pytestmark = FLEET
 
 
-def have_their_share(runtime) -> bool:
-    """Roles at a lower priority would starve beside whatever else the machine does."""
+def have_normal_priority(runtime) -> bool:
+    """Roles keep the normal priority, because other jobs would starve them otherwise."""
     members = [member for member in runtime.members.all() if member.serves]
     own = os.getpriority(os.PRIO_PROCESS, 0)
     assert {os.getpriority(os.PRIO_PROCESS, member.process_id) for member in members} <= {own}
     return len(members) >= len(ROLES)
 
 
-def test_every_role_is_killed_and_the_run_ends_as_if_nothing_had_been(tmp_path):
+def test_run_survives_the_kill_of_every_role(tmp_path):
     runtime = make(tmp_path / "run", *ENDLESS, "runtime.checkpoint_interval=100")
     steps = [step for role in ROLES for step in (kill(role, at_step=110), back(role))]
-    train_with(runtime, have_their_share, *steps, end_in(100))
-    assert runtime.scheduler.account.lost == 0  # the log gave back what the shard had
+    train_with(runtime, have_normal_priority, *steps, end_in(100))
+    assert runtime.scheduler.account.lost == 0  # the insert log restored the shard
     rows = read_rows(tmp_path / "run" / "metrics.jsonl")
     assert rows[-1]["fleet/restarts"] == len(ROLES)
     steps_told = [row["learner_step"] for row in rows]
@@ -48,7 +48,7 @@ def test_every_role_is_killed_and_the_run_ends_as_if_nothing_had_been(tmp_path):
 
 
 @pytest.mark.slow
-def test_a_shard_without_a_log_loses_what_came_behind_its_checkpoint_and_says_so(tmp_path):
+def test_shard_without_a_log_reports_the_data_lost_since_its_checkpoint(tmp_path):
     runtime = make(
         tmp_path / "run",
         *ENDLESS,
@@ -150,7 +150,7 @@ def leftovers(processes: list[psutil.Process]) -> list[psutil.Process]:
 
 
 def shared_files(processes: list[psutil.Process]) -> set[Path]:
-    """Files in shared memory that these processes have mapped: other tests have theirs beside them."""
+    """Returns the shared-memory files that these processes map; other tests have their own."""
     found = set()
     for process in processes:
         with contextlib.suppress(psutil.NoSuchProcess):
@@ -163,14 +163,14 @@ def shared_files(processes: list[psutil.Process]) -> set[Path]:
 
 
 def is_agent(process: psutil.Process) -> bool:
-    """Whether it is one of the two helpers that take Ray a minute to end after a kill."""
+    """Whether it is one of Ray's two agents, which take a minute to exit after a kill."""
     # They are called ray::DashboardAgent and ray::RuntimeEnvAgent.
     return process.cmdline()[0].strip().endswith("Agent")
 
 
 @pytest.mark.parametrize("waits_for_agents", [False, pytest.param(True, marks=pytest.mark.slow)])
-def test_a_killed_run_leaves_nothing_and_goes_on_where_it_was_saved(tmp_path, waits_for_agents):
-    """Kill -9 of everything; then resume and SIGTERM."""
+def test_killed_run_cleans_up_and_resumes_from_its_checkpoint(tmp_path, waits_for_agents):
+    """Sends SIGKILL to the command, then resumes it and sends SIGTERM."""
     run_dir = tmp_path / "run"
     settings = [*SMALL, "learner.num_steps=100000", "runtime.checkpoint_interval=100"]
     process = start_command(*settings, f"run_dir={run_dir}")
@@ -182,7 +182,7 @@ def test_a_killed_run_leaves_nothing_and_goes_on_where_it_was_saved(tmp_path, wa
     process.kill()
     process.communicate(timeout=60)
     assert len(killed) >= 5  # Ray's own processes, and the roles
-    assert shared  # Ray's store of objects
+    assert shared  # Ray's object store
 
     process = start_command(f"resume={run_dir}")
     saved = max(int(p.name[5:]) for p in run_dir.glob("checkpoints/step_????????"))

@@ -1,4 +1,4 @@
-"""Gatekeeping in a real fleet: the learner goes on, the workers have what was accepted, whoever dies."""
+"""Gatekeeping in a real fleet: workers use only accepted weights, whichever role dies."""
 
 import pytest
 import torch
@@ -32,7 +32,7 @@ def kill_while_judging(runtime: FleetRuntime) -> bool:
 
 
 def judged(count: int):
-    """Wait until so many matches have been played."""
+    """Returns a step that waits until this many matches have been played."""
 
     def step(runtime: FleetRuntime) -> bool:
         report = runtime.gatekeeping.report()
@@ -46,7 +46,7 @@ def behaviour_versions(checkpoint) -> set[int]:
     return set(checkpoint.arrays("replay")["behaviour_version"].tolist()) - {-1}
 
 
-def test_what_is_never_accepted_is_never_used_whoever_dies(tmp_path):
+def test_rejected_weights_are_never_used_even_after_failures(tmp_path):
     run_dir = tmp_path / "run"
     runtime = make(run_dir, *ENDLESS, *REJECTS)
     store = "weight store"
@@ -63,7 +63,7 @@ def test_what_is_never_accepted_is_never_used_whoever_dies(tmp_path):
     assert behaviour_versions(checkpoint) == {0}
     row = read_rows(run_dir / "metrics.jsonl")[-1]
     assert row["gatekeeping/version"] == row["gatekeeping/accepted"] == 0
-    # A match may come to its end between the last checkpoint and the last row.
+    # A match may finish between the last checkpoint and the last log record.
     assert 0 <= row["gatekeeping/rejected"] - state["rejected"] <= 1
     assert row["fleet/restarts"] == 2
     scores = [
@@ -74,7 +74,7 @@ def test_what_is_never_accepted_is_never_used_whoever_dies(tmp_path):
     assert scores and all(0 <= score < 1 for score in scores)
 
 
-def test_a_resumed_run_goes_on_with_the_accepted_weights(tmp_path):
+def test_resume_restores_the_accepted_weights(tmp_path):
     run_dir = tmp_path / "run"
     make(run_dir, "learner.num_steps=45", *REJECTS).train()
     before = open_checkpoint(run_dir)
@@ -93,7 +93,7 @@ def test_a_resumed_run_goes_on_with_the_accepted_weights(tmp_path):
 
 
 @pytest.mark.parametrize("inference", ["local", "central"])
-def test_workers_play_with_accepted_weights_alone(tmp_path, inference):
+def test_workers_play_only_with_accepted_weights(tmp_path, inference):
     run_dir, told = tmp_path / "run", []
     settings = ("reanalyze=on", "reanalyze.fresh_fraction=0.5", f"runtime.inference={inference}")
     runtime = make(run_dir, *ENDLESS, *ACCEPTS, *settings)

@@ -47,7 +47,7 @@ def num_replicas(replicas: Replicas) -> float:
 
 
 def test_actors_reduce_and_are_replaced_when_they_die(config):
-    """Nobody waits for them: the first learner trains by itself until they are there."""
+    """Training does not wait for them: the first learner works alone until they are ready."""
     single, learner = (Builder.of(config).learner() for _ in range(2))
     replicas = replicate(learner, config)
     batch = random_batch(learner.network.spec, 15, learner.config.num_unroll_steps)

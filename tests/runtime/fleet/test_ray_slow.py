@@ -1,4 +1,4 @@
-"""A fleet with central inference, on a bad disk, without games, and to the end of a recipe."""
+"""Slow fleet tests: central inference, disk failures, a step budget and a whole recipe."""
 
 import errno
 import os
@@ -26,7 +26,7 @@ pytestmark = [*FLEET, pytest.mark.slow]
 
 
 @pytest.mark.parametrize("on_lost", ["local", "wait"])
-def test_an_inference_server_is_killed_and_the_workers_go_on(tmp_path, on_lost):
+def test_workers_continue_when_an_inference_server_is_killed(tmp_path, on_lost):
     server = "inference server"
     runtime = make(
         tmp_path / "run",
@@ -36,7 +36,8 @@ def test_an_inference_server_is_killed_and_the_workers_go_on(tmp_path, on_lost):
         "reanalyze=on",
         "reanalyze.fresh_fraction=0.5",
         "reanalyze.max_target_age=20",
-        "replay.samples_per_insert=32",  # the learner is the bottleneck, so that there is time for reanalyze
+        # the learner is the bottleneck, so there is time for reanalyze
+        "replay.samples_per_insert=32",
         "runtime.controller_seconds=1",
     )
 
@@ -49,14 +50,14 @@ def test_an_inference_server_is_killed_and_the_workers_go_on(tmp_path, on_lost):
     if on_lost == "wait":
         assert substituted == 0.0
     clients = max(row.get("inference/clients", 0.0) for row in rows)
-    assert clients >= 3  # two groups of games and reanalyze
+    assert clients >= 3  # two environment groups, and reanalyze
     decisions = replay_decisions(tmp_path / "run" / "controller.jsonl")
     assert len(decisions) >= 3
     assert all(decision.recorded == decision.decided for decision in decisions)
 
 
 def kill_while_saving(role: str):
-    """Kill -9 a role while its state is being collected for a checkpoint."""
+    """Returns a step that kills a role while its state is being collected for a checkpoint."""
 
     def step(runtime) -> bool:
         return runtime.saver.is_collecting and kill(role)(runtime)
@@ -69,7 +70,7 @@ def saved_anew(runtime) -> bool:
 
 
 @pytest.mark.parametrize("role", ROLES)
-def test_a_role_is_killed_as_soon_as_it_works_and_while_a_checkpoint_is_made(tmp_path, role):
+def test_run_survives_kills_right_after_startup_and_during_a_checkpoint(tmp_path, role):
     runtime = make(tmp_path / "run", *ENDLESS, "runtime.checkpoint_interval=50")
     steps = [kill(role), back(role), saved_anew, kill_while_saving(role), back(role, incarnation=2)]
     train_with(runtime, *steps, end_in(100))
@@ -78,8 +79,8 @@ def test_a_role_is_killed_as_soon_as_it_works_and_while_a_checkpoint_is_made(tmp
     assert checkpoint.step == runtime.learner_step
 
 
-def test_a_full_disk_is_told_and_training_goes_on(tmp_path, monkeypatch, caplog):
-    """Checkpoints cannot be written for a while; those before stay, and the last one is written again."""
+def test_full_disk_is_logged_and_training_continues(tmp_path, monkeypatch, caplog):
+    """While saves fail, earlier checkpoints remain, and the final one is written afterwards."""
     runtime = make(tmp_path / "run", "learner.num_steps=600", "runtime.checkpoint_interval=100")
     save = runtime.checkpoints._write
     refused = []
@@ -104,8 +105,8 @@ def test_a_full_disk_is_told_and_training_goes_on(tmp_path, monkeypatch, caplog)
     assert steps[-1] == 600
 
 
-def test_a_slow_disk_stops_nobody(tmp_path, monkeypatch):
-    """A checkpoint that takes seconds: the learner's wait stays what it is without."""
+def test_slow_disk_does_not_block_training(tmp_path, monkeypatch):
+    """A checkpoint that takes seconds does not make the learner wait longer."""
     runtime = make(tmp_path / "run", "learner.num_steps=600", "runtime.checkpoint_interval=50")
     save = runtime.checkpoints._write
     writing = threading.Event()
@@ -125,7 +126,7 @@ def test_a_slow_disk_stops_nobody(tmp_path, monkeypatch):
 
 
 def test_a_stopped_run_reaches_the_same_strength(tmp_path):
-    """Tic-tac-toe by the fleet, stopped half-way and resumed: perfect play, as by one process."""
+    """A fleet that is stopped halfway and resumed reaches perfect tic-tac-toe, like a local run."""
     recipe = (
         "selfplay.num_games=128",
         "search.num_simulations=16",
@@ -155,8 +156,8 @@ def test_a_stopped_run_reaches_the_same_strength(tmp_path):
     assert_accounted(second)
 
 
-def test_the_learner_goes_on_without_games(tmp_path) -> None:
-    """At the ratio of this run 600 steps of the game would pay for less than half of the learner steps."""
+def test_learner_continues_after_the_step_budget(tmp_path) -> None:
+    """At this replay ratio, 600 environment steps allow less than half of the learner steps."""
     settings = (
         "replay.max_env_steps=600",
         "learner.num_steps=800",

@@ -1,4 +1,4 @@
-"""What a fleet tells: one row of all roles, and the controller's view of its own interval."""
+"""A fleet's log records, and the controller's separate statistics."""
 
 from pathlib import Path
 
@@ -70,7 +70,7 @@ def perceive(case: Case):
     return case.reporter.perceive(workers=3, num_cpus=4.0, memory_fraction=0.25)
 
 
-def test_counts_of_shards_are_added_and_shares_averaged() -> None:
+def test_shard_counts_are_summed_and_fractions_averaged() -> None:
     merged = _merge(
         [
             {"replay/size": 10.0, "replay/used_fraction": 0.2, "replay/limiter_error": 5.0},
@@ -84,7 +84,7 @@ def test_counts_of_shards_are_added_and_shares_averaged() -> None:
     assert _merge([]) == {}
 
 
-def test_what_is_held_is_that_of_the_shards_that_live(case: Case) -> None:
+def test_buffer_size_counts_only_live_shards(case: Case) -> None:
     assert case.reporter.held == 0
     case.reporter.note_shard(0, {"replay/size": 10.0})
     case.reporter.note_shard(1, {"replay/size": 30.0})
@@ -95,7 +95,7 @@ def test_what_is_held_is_that_of_the_shards_that_live(case: Case) -> None:
     assert case.reporter.held == 31
 
 
-def test_a_row_tells_of_all_roles(case: Case) -> None:
+def test_record_covers_all_roles(case: Case) -> None:
     reporter, scheduler = case.reporter, case.scheduler
     reporter.note_shard(0, {"replay/size": 10.0, "replay/samples_per_insert": 99.0})
     reporter.note_shard(1, {"replay/size": 30.0})
@@ -151,7 +151,7 @@ def test_a_row_tells_of_all_roles(case: Case) -> None:
     assert read_rows(case.folder / "metrics.jsonl") == [row] and reporter.newest == row
 
 
-def test_a_second_row_tells_of_its_own_time(case: Case) -> None:
+def test_second_record_covers_only_its_own_interval(case: Case) -> None:
     reporter = case.reporter
     reporter.note_status(status())
     case.scheduler.totals.env_steps = 100
@@ -196,7 +196,7 @@ def test_the_controller_sees_its_own_interval(case: Case) -> None:
     assert seen.memory_fraction == 0.25
 
 
-def test_the_controllers_next_interval_begins_with_nothing(case: Case) -> None:
+def test_controller_interval_starts_empty(case: Case) -> None:
     case.reporter.note_status(status())
     case.reporter.note_workers(1.0, workers=4, idle=2, blocked=True)
     perceive(case)
@@ -206,8 +206,8 @@ def test_the_controllers_next_interval_begins_with_nothing(case: Case) -> None:
     assert seen.fresh_fraction == seen.target_age_median == 0.0
 
 
-def test_a_moment_without_steps_says_nothing_of_ages(case: Case) -> None:
-    """The learner is asked twenty times a second: the last answer before a decision may tell of no step."""
+def test_status_without_steps_leaves_ages_unchanged(case: Case) -> None:
+    """The learner is polled 20 times a second, so the last status may contain no step."""
     case.reporter.note_status(status())
     case.reporter.note_status(status(**QUIET))
     seen = perceive(case)
@@ -215,8 +215,8 @@ def test_a_moment_without_steps_says_nothing_of_ages(case: Case) -> None:
     assert seen.learner_samples_per_second == 10 * 16 / 4.0
 
 
-def test_freshness_is_that_of_the_samples(case: Case) -> None:
-    """Answers that tell of many steps weigh more."""
+def test_freshness_is_weighted_by_steps(case: Case) -> None:
+    """Reports that cover more steps weigh more."""
     case.reporter.note_status(status())
     one = {"reanalyze/fresh_fraction": (1.0, 1.0)}
     case.reporter.note_status(status(steps=1, means=one))
@@ -229,7 +229,7 @@ def test_a_lease_without_weights_has_no_age(case: Case) -> None:
     assert "selfplay/weights_age" not in case.reporter.write(1, {})
 
 
-def test_central_inference_that_fell_back_is_told(case: Case) -> None:
+def test_fallback_to_local_inference_is_reported(case: Case) -> None:
     for fell_back in (True, False, False, False):
         made = LeaseReport(lease=lease(REANALYZE, Store()), used_local_inference=fell_back)
         case.reporter.note_lease(made)

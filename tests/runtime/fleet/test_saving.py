@@ -1,4 +1,4 @@
-"""What the supervisor asks of its evaluator, and of whom it asks for a sign of life; the roles are fakes."""
+"""The supervisor's checkpoints, evaluations and heartbeats, with fake actors."""
 
 from pathlib import Path
 from types import SimpleNamespace
@@ -28,7 +28,7 @@ WEIGHTS = {"w": np.zeros((4, 6), np.float32)}
 
 
 class Method:
-    """Stands for an actor's method: keeps what it was called with."""
+    """A fake actor method that records its arguments."""
 
     def __init__(self) -> None:
         self.calls: list[tuple] = []
@@ -39,7 +39,7 @@ class Method:
 
 
 class Members:
-    """Members that work; answers are given by hand."""
+    """Fake actors whose responses the test supplies."""
 
     def __init__(self, *members: Member) -> None:
         self.members, self.waiting = list(members), []
@@ -59,14 +59,14 @@ class Members:
         return answer
 
     def answer(self, value, what=None):
-        """Answer the oldest call, or the oldest of one kind."""
+        """Responds to the oldest call, or to the oldest of one kind."""
         place = next(i for i, call in enumerate(self.waiting) if what in (None, call[1]))
         member, _, answer = self.waiting.pop(place)
         member.num_calls -= 1
         answer.give(value)
 
     def lose(self, member):
-        """A member is lost, with what it was asked."""
+        """Loses an actor and fails its pending calls."""
         lost = [call for call in self.waiting if call[0] is member]
         self.waiting = [call for call in self.waiting if call[0] is not member]
         for _, _, answer in lost:
@@ -79,7 +79,7 @@ def member(role: str) -> Member:
 
 
 class Metrics:
-    """Draws nothing."""
+    """Plots nothing."""
 
     shows_images = False
 
@@ -112,7 +112,7 @@ def make_saver(
 
 
 def save(saver: Saver, members: Members, step: int, *, evaluates: bool) -> None:
-    """Have a checkpoint made at a learner step."""
+    """Saves a checkpoint at a learner step."""
     saver.begin(evaluates=evaluates)
     members.answer(Snapshot(step, WEIGHTS, {}, WEIGHTS, 0), "give its state")
     saver._checkpoints.wait()
@@ -120,13 +120,13 @@ def save(saver: Saver, members: Members, step: int, *, evaluates: bool) -> None:
 
 
 def find(saver: Saver, members: Members, wins: int) -> None:
-    """The evaluation that goes on comes to its end, with so many games of four won and the others lost."""
+    """Finishes the current evaluation, with this many of four games won and the rest lost."""
     members.answer(Evaluated([REPORT | {"wins": wins, "draws": 0, "losses": 4 - wins}], None))
     saver.poll()
 
 
 @pytest.mark.parametrize("is_on", [True, False])
-def test_the_evaluator_draws_if_there_is_a_tensorboard(tmp_path, is_on):
+def test_evaluator_plots_only_with_tensorboard(tmp_path, is_on):
     if is_on:
         accumulator = pytest.importorskip("tensorboard.backend.event_processing.event_accumulator")
     evaluator = member(EVALUATOR)
@@ -149,8 +149,8 @@ def test_the_evaluator_draws_if_there_is_a_tensorboard(tmp_path, is_on):
         assert [event.step for event in reader.Images(PICTURE)] == [40]
 
 
-def test_what_is_evaluated_is_kept_until_its_outcome_is_there_and_the_best_for_good(tmp_path):
-    """Only the newest checkpoint is kept for itself, and outcomes come when later ones have been saved."""
+def test_checkpoint_is_kept_until_evaluated_and_the_best_permanently(tmp_path):
+    """Only one recent checkpoint is kept, and results arrive after later saves."""
     members = Members(member(LEARNER), member(EVALUATOR))
     with CheckpointManager(tmp_path / "checkpoints", kept=1) as checkpoints:
         saver = make_saver(tmp_path, members, checkpoints)
@@ -169,15 +169,15 @@ def test_what_is_evaluated_is_kept_until_its_outcome_is_there_and_the_best_for_g
         assert go_on(21) == [10, 21] and checkpoints.best_step == 10
         save(saver, members, 30, evaluates=True)
         find(saver, members, 3)
-        assert go_on(31) == [10, 31] and checkpoints.best_step == 10  # as good is not better
+        assert go_on(31) == [10, 31] and checkpoints.best_step == 10  # a tie is not an improvement
         save(saver, members, 40, evaluates=True)
         find(saver, members, 4)
         assert go_on(41) == [40, 41] and checkpoints.best_step == 40
 
 
 @pytest.mark.parametrize("ends", ["killed", "stopped", "saved by an older version"])
-def test_a_resumed_fleet_marks_nothing_worse_than_the_best_there_was(tmp_path, ends):
-    """Outcomes come behind the checkpoint of their weights, which is the one that a run continues from."""
+def test_resume_remembers_the_best_evaluation(tmp_path, ends):
+    """Results arrive after the checkpoint of their weights, from which the run resumes."""
     members = Members(member(LEARNER), member(EVALUATOR))
     with CheckpointManager(tmp_path / "checkpoints") as checkpoints:
         saver = make_saver(tmp_path, members, checkpoints)
@@ -199,7 +199,7 @@ def test_a_resumed_fleet_marks_nothing_worse_than_the_best_there_was(tmp_path, e
         assert resumed.evaluations.due == ([] if ends == "stopped" else [10])
         save(resumed, members, 20, evaluates=True)
         if ends != "stopped":
-            find(resumed, members, 3)  # what the same weights had before
+            find(resumed, members, 3)  # the earlier result of the same weights
         find(resumed, members, 2)
         assert resumed.evaluations.newest_step == 20 and checkpoints.best_step == 10
         save(resumed, members, 30, evaluates=True)
@@ -208,14 +208,14 @@ def test_a_resumed_fleet_marks_nothing_worse_than_the_best_there_was(tmp_path, e
 
 
 def answer_states(saver: Saver, members: Members, step: int) -> None:
-    """A round of the fleet in which the learner gives its state."""
+    """One supervisor iteration, in which the learner returns its state."""
     saver.poll()
     if any(what == "give its state" for _, what, _ in members.waiting):
         members.answer(Snapshot(step, WEIGHTS, {}, WEIGHTS, 0), "give its state")
 
 
-def test_who_is_at_work_is_not_asked_for_a_sign_of_life():
-    """The answer would come behind the work: an evaluation that outlasts the deadline is no death."""
+def test_busy_actors_get_no_heartbeat():
+    """The response would queue after the work, and a long evaluation is not a failure."""
     members = [member(role) for role in (WORKER, EVALUATOR, GATEKEEPER, STORE)]
     fleet = Members(*members)
     polling = Polling(
@@ -247,7 +247,10 @@ def test_who_is_at_work_is_not_asked_for_a_sign_of_life():
 
 
 def finish(folder: Path, *, stops: int, evaluations_end: int) -> list[str]:
-    """End a run at step 40 while step 30 is evaluated; evaluations come to their ends from one round on, and from another a stop is wanted."""
+    """Ends a run at step 40 while step 30 is being evaluated.
+
+    The arguments give the iterations from which evaluations finish and a stop is requested.
+    """
     members, told, rounds = Members(member(LEARNER), member(EVALUATOR)), [], 0
 
     def turn() -> None:
@@ -264,7 +267,7 @@ def finish(folder: Path, *, stops: int, evaluations_end: int) -> list[str]:
         saver.finish(turn, stops=lambda: rounds >= stops)
     outcomes = [saver.take_evaluation() for _ in range(saver.num_outcomes)]
     found = [outcome["evaluation/learner_step"] for outcome in outcomes]
-    assert found == ([] if stops == 0 else [30, 40])  # none in the place of another
+    assert found == ([] if stops == 0 else [30, 40])  # no result overwrites another
     return told
 
 
@@ -281,7 +284,7 @@ def test_a_stop_request_leaves_evaluations_to_the_resumed_run(tmp_path):
         assert resumed.evaluations.due == [30]
 
 
-def test_the_last_weights_are_evaluated_once_those_before_them_are_and_that_is_saved(tmp_path):
+def test_final_weights_are_evaluated_last_and_the_result_is_saved(tmp_path):
     assert finish(tmp_path, stops=1000, evaluations_end=20) == [
         "evaluating learner step 30",
         "evaluating learner step 40",
@@ -292,7 +295,7 @@ def test_the_last_weights_are_evaluated_once_those_before_them_are_and_that_is_s
     assert state["best_objective"] == 0.875
 
 
-def test_the_last_checkpoint_waits_for_a_role_that_is_being_made_anew(tmp_path):
+def test_final_checkpoint_waits_for_a_restarting_role(tmp_path):
     members, rounds = Members(), 0
 
     def turn() -> None:
@@ -301,7 +304,7 @@ def test_the_last_checkpoint_waits_for_a_role_that_is_being_made_anew(tmp_path):
         assert rounds < 100
         if rounds == 5:
             members.members.append(member(LEARNER))
-        elif rounds == 7:  # and is lost once more, while it is asked for its state
+        elif rounds == 7:  # it is lost again while its state is requested
             saver.note_lost(members.members[0])
             members.lose(members.members[0])
         answers = rounds > 8
@@ -314,8 +317,8 @@ def test_the_last_checkpoint_waits_for_a_role_that_is_being_made_anew(tmp_path):
 
 
 @pytest.mark.parametrize(("saved", "wished"), [(2, 1), (1, 2)])
-def test_a_resumed_fleet_has_the_shards_that_were_saved(tmp_path, saved, wished):
-    """Positions of a shard that is left out would be lost unseen."""
+def test_resume_requires_the_saved_number_of_shards(tmp_path, saved, wished):
+    """The positions of an omitted shard would be lost silently."""
     checkpoint = SimpleNamespace(
         step=5, parts=["replay_state", "replay_state_1", "learner"][:saved]
     )
@@ -323,9 +326,7 @@ def test_a_resumed_fleet_has_the_shards_that_were_saved(tmp_path, saved, wished)
         make_runtime(small(f"runtime.num_replay_shards={wished}"), tmp_path, checkpoint)
 
 
-def test_a_last_checkpoint_that_cannot_be_written_is_an_error_whoever_sees_it_first(
-    tmp_path, monkeypatch
-):
+def test_failed_final_checkpoint_always_raises(tmp_path, monkeypatch):
     def fail(*_) -> None:
         raise CheckpointError("disk full")
 

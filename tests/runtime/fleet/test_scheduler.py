@@ -1,4 +1,4 @@
-"""Who does what next, and what it brought: the controller's mix, lengths by measured speed, the limiter's last word."""
+"""The lease scheduler: the mix of work, lease lengths, throttling and accounting."""
 
 import math
 from collections import Counter
@@ -20,7 +20,7 @@ GAMES, BATCH = 4, 16
 def limiter(**settings: object) -> FleetLimiter:
     defaults: dict = {
         "samples_per_insert": 1.0,
-        "min_size": 10**6,  # the filling stage: nothing is refused
+        "min_size": 10**6,  # the filling stage: nothing is throttled
         "batch_size": BATCH,
         "capacity": 4000,
         "num_games": GAMES,
@@ -63,7 +63,7 @@ def finish(scheduler: Scheduler, lease: Lease, now: float = 0.0, **rest: object)
 
 
 def work(scheduler: Scheduler, seconds: dict[str, float], count: int) -> Counter[str]:
-    """Leases of so many seconds, two out at a time; returns the seconds worked by kind."""
+    """Runs leases of fixed duration, two at a time, and returns the seconds worked by kind."""
     out = [next_lease(scheduler)]
     worked: Counter[str] = Counter()
     for _ in range(count):
@@ -85,15 +85,15 @@ def work(scheduler: Scheduler, seconds: dict[str, float], count: int) -> Counter
 
 @pytest.mark.parametrize("share", [0.125, 0.3, 0.5, 0.9, 1.0])
 @pytest.mark.parametrize("seconds", [(0.5, 0.5), (0.1, 0.4), (0.6, 0.2)])
-def test_the_mix_of_work_time_is_the_controllers(share: float, seconds: tuple) -> None:
+def test_work_time_follows_the_controllers_split(share: float, seconds: tuple) -> None:
     scheduler = make()
     scheduler.selfplay_share = share
     worked = work(scheduler, {SELFPLAY: seconds[0], REANALYZE: seconds[1]}, 1500)
     assert worked[SELFPLAY] / worked.total() == pytest.approx(share, abs=0.05)
 
 
-def test_the_mix_follows_a_change_of_mind_soon() -> None:
-    """What was done long ago is forgotten, so that a new share does not have to make up for all of the past."""
+def test_mix_follows_a_new_split_quickly() -> None:
+    """Old work decays, so a new split does not have to compensate for the whole past."""
     scheduler, seconds = make(), {SELFPLAY: 0.5, REANALYZE: 0.5}
     scheduler.selfplay_share = 0.9
     work(scheduler, seconds, 2000)
@@ -103,7 +103,7 @@ def test_the_mix_follows_a_change_of_mind_soon() -> None:
     assert worked[SELFPLAY] / worked.total() == pytest.approx(0.2, abs=0.04)
 
 
-def test_reanalyze_rests_while_enough_is_fresh() -> None:
+def test_reanalyze_pauses_while_enough_targets_are_fresh() -> None:
     scheduler = make()
     scheduler.selfplay_share = 0.2
     scheduler.is_fresh = True
@@ -112,8 +112,8 @@ def test_reanalyze_rests_while_enough_is_fresh() -> None:
     assert next_lease(scheduler).kind == REANALYZE
 
 
-def test_reanalyze_that_fills_a_gap_is_not_made_up_for() -> None:
-    """The limiter refuses self-play for long; once it allows it again, the mix is as before and not all self-play."""
+def test_reanalyze_during_throttling_earns_no_extra_selfplay() -> None:
+    """After a long throttling of self-play, the mix returns to normal, not to all self-play."""
     scheduler, seconds = make(min_size=8), {SELFPLAY: 0.5, REANALYZE: 0.5}
     scheduler.selfplay_share = 0.5
     assert work(scheduler, seconds, 500)[REANALYZE] > 200.0
@@ -133,7 +133,7 @@ def test_without_reanalyze_all_is_selfplay_or_nothing() -> None:
     assert next_lease(scheduler) is not None
 
 
-def test_what_the_limiter_refuses_goes_to_reanalyze() -> None:
+def test_throttled_time_goes_to_reanalyze() -> None:
     scheduler = make(min_size=8)
     scheduler.selfplay_share = 1.0
     kinds = [next_lease(scheduler).kind for _ in range(300)]
@@ -142,7 +142,7 @@ def test_what_the_limiter_refuses_goes_to_reanalyze() -> None:
     assert next_lease(scheduler).kind == SELFPLAY
 
 
-def test_where_nothing_is_stale_selfplay_takes_over_for_a_second() -> None:
+def test_selfplay_takes_over_for_a_second_if_nothing_is_stale() -> None:
     scheduler = make()
     scheduler.selfplay_share = 0.2
     lease = next_lease(scheduler)
@@ -153,7 +153,7 @@ def test_where_nothing_is_stale_selfplay_takes_over_for_a_second() -> None:
     assert next_lease(scheduler, 11.0).kind == REANALYZE
 
 
-def test_nothing_to_do_is_none() -> None:
+def test_no_lease_without_work() -> None:
     scheduler = make(min_size=8)
     leases = [next_lease(scheduler) for _ in range(300)]
     finish(scheduler, leases[-1], now=5.0, searched=0)
@@ -161,7 +161,7 @@ def test_nothing_to_do_is_none() -> None:
     assert next_lease(scheduler, 6.0).kind == REANALYZE
 
 
-def test_a_lost_store_says_nothing_of_speed_or_staleness() -> None:
+def test_lost_store_does_not_affect_speed_or_staleness() -> None:
     scheduler = make()
     scheduler.selfplay_share = 0.2
     lease = next(p for p in (next_lease(scheduler) for _ in range(9)) if p.kind == REANALYZE)
@@ -173,7 +173,7 @@ def test_a_lost_store_says_nothing_of_speed_or_staleness() -> None:
 def test_lengths_follow_the_measured_speed() -> None:
     scheduler = make(seconds=0.5)
     first = next_lease(scheduler)
-    assert shape(first) == (SELFPLAY, 1, GAMES)  # of unknown speed: the shortest
+    assert shape(first) == (SELFPLAY, 1, GAMES)  # unknown speed: the shortest lease
     finish(scheduler, first, seconds=4 / 100)  # 100 positions a second
     assert scheduler.selfplay_rate == pytest.approx(100.0)
     reanalyze = next_lease(scheduler)
@@ -185,7 +185,7 @@ def test_lengths_follow_the_measured_speed() -> None:
     finish(scheduler, reanalyze, seconds=0.1, searched=2 * BATCH)
     assert scheduler.reanalyze_rate == pytest.approx(160.0 + 0.2 * 160.0)  # smoothed
     finish(scheduler, first, seconds=4 / 100, totals=Totals(env_steps=1, opening_steps=3))
-    assert scheduler.selfplay_rate == pytest.approx(100.0)  # openings are moves as well
+    assert scheduler.selfplay_rate == pytest.approx(100.0)  # opening moves count too
 
 
 def test_lengths_are_capped_by_the_limiter() -> None:
@@ -203,8 +203,8 @@ def test_lengths_are_capped_by_the_limiter() -> None:
     st.floats(0.05, 5.0),
     st.floats(0.0, 1.0),
 )
-def test_every_lease_can_be_given(leases: list, seconds: float, share: float) -> None:
-    """Whole moves of all games, within the limiter; reservations are given back by whichever end."""
+def test_every_lease_is_valid(leases: list, seconds: float, share: float) -> None:
+    """Leases are whole steps within the limiter's band, and always return their reservation."""
     scheduler = make(seconds=seconds, min_size=200)
     scheduler.selfplay_share = share
     out: list[Lease] = []
@@ -238,7 +238,7 @@ def test_accounts() -> None:
     assert (scheduler.limiter.inserts, scheduler.limiter.reserved) == (7, 0)
 
 
-def test_a_resumed_run_goes_on_counting_and_measures_anew() -> None:
+def test_resume_restores_counters_but_not_speeds() -> None:
     scheduler = make()
     scheduler.selfplay_share = 0.3
     finish(scheduler, next_lease(scheduler), inserted=7)
@@ -255,8 +255,8 @@ def test_a_resumed_run_goes_on_counting_and_measures_anew() -> None:
     assert without.selfplay_share == 1.0
 
 
-def test_inserts_go_where_the_fewest_have_gone() -> None:
-    """Leases differ in length; shards are to be filled alike."""
+def test_inserts_are_balanced_over_shards() -> None:
+    """Leases differ in length, but shards should fill evenly."""
     scheduler, directed = make(reanalyzes=False), Counter[int]()
     for rate in (1000.0, 8.0, 8.0, 16.0, 1000.0, 8.0, 200.0, 8.0, 8.0):
         scheduler.selfplay_rate = rate
@@ -274,12 +274,12 @@ def test_stale_positions_are_taken_from_all_shards_in_turn() -> None:
     assert taken == {0: 3, 1: 3, 2: 3}
 
 
-def test_what_a_shard_has_is_compared_with_what_it_had_confirmed() -> None:
+def test_restarted_shard_is_reconciled_with_its_confirmed_inserts() -> None:
     scheduler = make()
     scheduler.saved_confirmed = {0: 100}
-    assert scheduler.note_shard(0, 107) is None  # was cut a moment before the rest
+    assert scheduler.note_shard(0, 107) is None  # saved slightly before the supervisor
     assert (scheduler.account.inserted, scheduler.limiter.inserts) == (7, 7)
-    assert scheduler.note_shard(1, 30) is None  # has no past
+    assert scheduler.note_shard(1, 30) is None  # a new shard
     finish(scheduler, next_lease(scheduler), inserted=5)
     assert scheduler.confirmed == {0: 112, 1: 30}
     assert scheduler.note_shard(0, 114) == 0  # two were confirmed to a worker that died
@@ -290,8 +290,8 @@ def test_what_a_shard_has_is_compared_with_what_it_had_confirmed() -> None:
     assert scheduler.limiter.inserts == 15
 
 
-def test_games_end_for_good_and_the_learner_goes_on() -> None:
-    """`replay.max_env_steps`: never a step too many, whatever is out; then all is reanalyze, and no sample is held back."""
+def test_step_budget_ends_selfplay_and_learning_continues() -> None:
+    """`replay.max_env_steps` is never exceeded. Afterwards only reanalyze runs, unthrottled."""
     config = small("replay.max_env_steps=90", "replay.min_size=8")
     scheduler = Scheduler(config, limiter(min_size=8), lease_seconds=0.5, reanalyzes=True)
     scheduler.selfplay_share = 1.0
@@ -301,13 +301,13 @@ def test_games_end_for_good_and_the_learner_goes_on() -> None:
         ]
         assert scheduler.totals.env_steps + scheduler.limiter.reserved <= 90
         lost, *worked = out
-        scheduler.lost(lost)  # was played by nobody
+        scheduler.lost(lost)  # never played
         for lease in worked:
             finish(scheduler, lease, seconds=0.1, inserted=lease.reserved)
         scheduler.limiter.record_sample(scheduler.limiter.allowance - scheduler.limiter.samples)
-        if not worked:  # one lease of the last positions: it has to be worked off in the end
+        if not worked:  # the lease with the last positions must complete eventually
             finish(scheduler, next_lease(scheduler), seconds=0.1, inserted=GAMES)
-    assert scheduler.totals.env_steps == 88  # 90 are no whole moves of 4 games
+    assert scheduler.totals.env_steps == 88  # 90 is not a multiple of 4 environments
     assert {next_lease(scheduler).kind for _ in range(9)} == {REANALYZE}
     assert scheduler.limiter.allowance > 10**12 and scheduler.limiter.error == 0.0
     resumed = Scheduler(config, limiter(min_size=8), lease_seconds=0.5, reanalyzes=True)

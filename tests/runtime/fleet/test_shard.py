@@ -1,4 +1,4 @@
-"""A replay shard: what arrives twice counts once, and one that died is the same again."""
+"""A replay shard counts duplicates once, and recovers its exact state after a crash."""
 
 from collections.abc import Iterator
 from pathlib import Path
@@ -26,7 +26,7 @@ def make(
 
 @pytest.fixture(autouse=True)
 def close_logs() -> Iterator[None]:
-    """Those of shards that "died" stay open until the end, as a kill leaves them."""
+    """Logs of crashed shards stay open until the end, as after a kill."""
     yield
     while _made:
         _made.pop().close()
@@ -53,7 +53,7 @@ def test_a_message_that_arrives_twice_counts_once() -> None:
     ack = shard.insert(Stamp(3, 0, 1), first)
     assert (ack.inserted, ack.is_repeated) == (first.num_sampled, False)
     again = shard.insert(Stamp(3, 0, 1), first)
-    # Whoever repeats itself had no answer the first time, and has counted nothing.
+    # The sender got no response the first time, so it has counted nothing.
     assert (again.inserted, again.is_repeated) == (first.num_sampled, True)
     second = block(rng)
     assert shard.insert(Stamp(3, 0, 5), second).inserted == second.num_sampled
@@ -62,7 +62,7 @@ def test_a_message_that_arrives_twice_counts_once() -> None:
     other = block(rng)
     assert shard.insert(Stamp(4, 0, 1), other).inserted == other.num_sampled  # another worker
     anew = block(rng)
-    assert shard.insert(Stamp(3, 1, 1), anew).inserted == anew.num_sampled  # the worker made anew
+    assert shard.insert(Stamp(3, 1, 1), anew).inserted == anew.num_sampled  # the restarted worker
     assert shard.insert(Stamp(3, 0, 9), block(rng)).is_repeated  # its dead predecessor
     held = sum(each.num_sampled for each in (first, second, other, anew))
     statistics = shard.statistics(0)
@@ -71,7 +71,7 @@ def test_a_message_that_arrives_twice_counts_once() -> None:
 
 
 def test_inserts_are_copied() -> None:
-    """What an object store lends may vanish."""
+    """Arrays borrowed from the object store may be freed."""
     shard, lent, kept = make(), block(np.random.default_rng(0)), make()
     kept.insert(Stamp(0, 0, 1), SegmentBlock({n: a.copy() for n, a in lent.arrays.items()}))
     shard.insert(Stamp(0, 0, 1), lent)
@@ -80,7 +80,7 @@ def test_inserts_are_copied() -> None:
     assert_same_replay(shard, kept)
 
 
-def test_a_bad_block_is_refused() -> None:
+def test_invalid_block_is_rejected() -> None:
     bad = block(np.random.default_rng(0))
     bad.arrays["reward"][2] = np.nan
     with pytest.raises(ValueError, match=r"reward of a segment.*contains NaN"):
@@ -88,8 +88,8 @@ def test_a_bad_block_is_refused() -> None:
 
 
 @pytest.mark.parametrize("capacity", [4000, 120], ids=["all kept", "oldest evicted"])
-def test_one_that_died_is_the_same_again(tmp_path: Path, capacity: int) -> None:
-    """Restored from the checkpoint and filled from the log, against one that lived."""
+def test_crashed_shard_recovers_its_state(tmp_path: Path, capacity: int) -> None:
+    """Compares a shard restored from checkpoint and log with one that never crashed."""
     setting = (f"replay.capacity={capacity}", "selfplay.segment_length=16")
     lived = make(None, *setting)
     total = fill(lived, range(1, 9)) + fill(lived, range(1, 6), worker=1)
@@ -104,14 +104,14 @@ def test_one_that_died_is_the_same_again(tmp_path: Path, capacity: int) -> None:
     back.restore(arrays, meta)
     assert back.recover(meta["cut"]) == total
     assert_same_replay(lived, back)
-    # What the workers send once more, since they had no answer, is known.
+    # Inserts that workers resend for lack of a response are recognized as duplicates.
     assert fill(back, range(7, 9)) == 0 and fill(back, range(5, 6), worker=1) == 0
     assert fill(back, range(9, 11)) == fill(lived, range(9, 11)) > 0
     assert back.statistics(0)["replay/size"] == lived.statistics(0)["replay/size"]
 
 
-def test_one_that_dies_again_and_again_is_the_same_again(tmp_path: Path) -> None:
-    """Each incarnation logs to a file of its own, and is filled from all files behind the cut."""
+def test_shard_recovers_from_repeated_crashes(tmp_path: Path) -> None:
+    """Each incarnation writes its own file, and recovers from all files since the checkpoint."""
     lived, total = make(), 0
     shard, meta = make(tmp_path), None
     for incarnation in range(1, 5):
@@ -129,7 +129,7 @@ def test_one_that_dies_again_and_again_is_the_same_again(tmp_path: Path) -> None
     assert min(cuts(tmp_path)) == meta["cut"]
 
 
-def test_a_torn_log_costs_its_last_insert(tmp_path: Path) -> None:
+def test_truncated_log_loses_only_its_last_insert(tmp_path: Path) -> None:
     dies = make(tmp_path)
     fill(dies, range(1, 5))
     path = max(tmp_path.iterdir())
@@ -148,10 +148,10 @@ def assert_same_replay_but_repeats(left: ReplayShard, right: ReplayShard) -> Non
     assert right.statistics(0)["replay/repeated_inserts"] == 3
 
 
-def test_a_run_that_is_resumed_forgets_what_was_logged_behind_its_checkpoint(
+def test_resume_discards_the_log_after_the_checkpoint(
     tmp_path: Path,
 ) -> None:
-    """It was played by weights that are gone."""
+    """Those inserts came from weights that no longer exist."""
     saved = make(tmp_path)
     total = fill(saved, range(1, 4))
     arrays, meta = saved.state()
@@ -163,7 +163,7 @@ def test_a_run_that_is_resumed_forgets_what_was_logged_behind_its_checkpoint(
     assert fill(resumed, range(4, 6)) > 0
 
 
-def test_a_log_that_reaches_back_behind_the_checkpoint_counts_once(tmp_path: Path) -> None:
+def test_log_entries_already_in_the_checkpoint_count_once(tmp_path: Path) -> None:
     dies, lived = make(tmp_path), make()
     fill(dies, range(1, 4))
     arrays, meta = dies.state()
@@ -187,7 +187,7 @@ def test_without_a_log_only_the_checkpoint_comes_back() -> None:
 
 
 def test_without_positions_in_the_checkpoint_the_rest_is_restored(tmp_path: Path) -> None:
-    """`replay.save_with_checkpoint=false`: totals and stamps go on, positions come from the log behind the cut alone."""
+    """With `replay.save_with_checkpoint=false`, positions come only from the log."""
     off = "replay.save_with_checkpoint=false"
     dies = make(tmp_path, off)
     before = fill(dies, range(1, 4))
@@ -214,7 +214,7 @@ def test_a_checkpoints_arrays_do_not_change_with_the_shard(tmp_path: Path) -> No
         np.testing.assert_array_equal(array, kept[name])
 
 
-def test_a_log_that_cannot_be_written_stops_nothing(tmp_path: Path, monkeypatch, caplog) -> None:
+def test_log_write_errors_do_not_stop_inserts(tmp_path: Path, monkeypatch, caplog) -> None:
     shard = make(tmp_path)
 
     def refuse(*_: object) -> None:
@@ -237,7 +237,7 @@ def test_samples_carry_the_mass_and_an_empty_shard_gives_none() -> None:
     assert shard.statistics(0)["replay/sampled"] == 24
 
 
-def test_what_is_used_up_or_too_old_is_given_no_longer() -> None:
+def test_used_up_and_expired_positions_are_not_sampled() -> None:
     shard = make(None, "replay.max_times_sampled=4")
     total = fill(shard, range(1, 2))
     batches = shard.sample(4, 1000, 0).batches
@@ -249,7 +249,7 @@ def test_what_is_used_up_or_too_old_is_given_no_longer() -> None:
     assert old.sample(64, 1, 9).batches == []
 
 
-def test_shards_share_the_capacity_and_draw_differently() -> None:
+def test_shards_split_the_capacity_and_sample_independently() -> None:
     shards = [make(index=index, shards=4) for index in range(4)]
     for shard in shards:
         fill(shard, range(1, 4))
@@ -260,7 +260,7 @@ def test_shards_share_the_capacity_and_draw_differently() -> None:
     assert len(drawn | {tuple(anew.sample(16, 1, 0).batches[0].slot)}) == 5
 
 
-def test_priorities_of_the_learner_weigh_in() -> None:
+def test_priority_updates_affect_sampling() -> None:
     shard = make(None, "replay.prioritized=true", "replay.priority_exponent=1")
     fill(shard, range(1, 4))
     before = shard.sample(4, 1, 0)
@@ -276,7 +276,7 @@ def test_priorities_of_the_learner_weigh_in() -> None:
     assert shard.statistics(0)["replay/dropped_priorities"] == 1
 
 
-def test_tickets_are_good_once(monkeypatch) -> None:
+def test_tickets_are_valid_once(monkeypatch) -> None:
     clock = SimpleNamespace(now=0.0)
     monkeypatch.setattr(shard_module, "time", SimpleNamespace(monotonic=lambda: clock.now))
     shard = make()
@@ -293,7 +293,7 @@ def test_tickets_are_good_once(monkeypatch) -> None:
     assert statistics["reanalyze/target_age"] == pytest.approx((7 + 7 + 7) / 1)
     assert "reanalyze/target_age" not in shard.statistics(7)  # means since the last call
 
-    clock.now = 301.0  # the two that were not brought back may be had by another
+    clock.now = 301.0  # the two that were not returned can be leased again
     again = shard.take(9, 7, 7)
     assert len(again.positions.root_value) == 5
     assert not shard.give_back(second.ticket, refreshed(second.positions, 7))

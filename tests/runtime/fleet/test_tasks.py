@@ -1,4 +1,4 @@
-"""Coroutines of the supervisor, which await the answers of members."""
+"""The supervisor's coroutines, which await actors' responses."""
 
 import pytest
 
@@ -10,7 +10,7 @@ async def collect(answers, into):
         into.append(await answer)
 
 
-def test_a_task_goes_on_with_each_answer_and_needs_no_order():
+def test_task_resumes_on_responses_in_any_order():
     first, second, third, got = Answer(), Answer(), Answer(), []
     begin(collect([first, second, third], got))
     second.give(2)
@@ -21,7 +21,7 @@ def test_a_task_goes_on_with_each_answer_and_needs_no_order():
     assert got == [None, 2, 3]
 
 
-def test_a_task_ends_with_a_lost_member_unless_it_minds():
+def test_task_ends_with_a_lost_actor_unless_it_catches_the_error():
     async def ask_another(answer, other, into):
         try:
             into.append(await answer)
@@ -39,7 +39,7 @@ def test_a_task_ends_with_a_lost_member_unless_it_minds():
     assert ended == []
 
 
-def test_an_error_in_a_task_reaches_whoever_gave_the_answer():
+def test_task_error_propagates_to_the_caller_that_resumed_it():
     async def fail(answer):
         raise ValueError(await answer)
 

@@ -1,4 +1,4 @@
-"""The fleet's learner with calls to a shard in this process: its loop, and what others may ask of it meanwhile."""
+"""The fleet's training loop and its concurrent requests, with a shard in this process."""
 
 import threading
 from collections.abc import Callable, Iterator
@@ -25,7 +25,7 @@ BATCH, STEPS = 16, 20
 
 
 class Case:
-    """A training, its calls, and a thread in which it runs."""
+    """A `Training` with its fake calls and a thread to run it in."""
 
     def __init__(self, config: Config, incarnation: int = 0) -> None:
         self.calls = FleetCalls(ReplayShard(config, spec(), 0, 1, 0))
@@ -53,7 +53,7 @@ class Case:
 
     def wait_until_it_waits(self, step: int) -> None:
         until(lambda: self.learner.num_steps_done == step)
-        self.training.status()  # takes the waits so far
+        self.training.status()  # resets the wait times
         until(lambda: any(self.training.status().wait_seconds.values()))
 
     def close(self) -> None:
@@ -86,7 +86,7 @@ def assert_equal(left: Arrays, right: Arrays) -> None:
         np.testing.assert_array_equal(array, right[name], err_msg=name)
 
 
-def test_it_trains_to_the_end_and_tells_what_it_did(make) -> None:
+def test_trains_to_the_end_and_reports_its_status(make) -> None:
     case = make()
     assert case.train(1000) == STEPS
     status = case.training.status()
@@ -114,13 +114,13 @@ def test_weights_are_published_with_rising_versions_from_the_first_to_the_last(m
     assert any(not np.array_equal(changed[name], array) for name, array in untrained.items())
 
 
-def test_weights_are_not_published_more_often_than_wished(make) -> None:
+def test_publishing_respects_its_interval(make) -> None:
     case = make(publish_seconds=1e9)
     case.train()
     assert [version for version, _ in case.calls.published] == [0, STEPS]
 
 
-def test_publishing_never_holds_the_training_up(make) -> None:
+def test_publishing_never_blocks_training(make) -> None:
     case = make()
     gate, publish = threading.Event(), case.calls.publish
 
@@ -141,7 +141,7 @@ def test_publishing_never_holds_the_training_up(make) -> None:
     assert set(versions) == {0, versions[1], 6}  # those between were skipped
 
 
-def test_it_goes_no_further_than_allowed_and_can_be_stopped_while_it_waits(make) -> None:
+def test_learner_respects_its_allowance_and_stops_while_waiting(make) -> None:
     case = make()
     case.training.allow(5 * BATCH + 7)
     run = case.start()
@@ -166,7 +166,7 @@ def test_a_store_that_comes_later_gets_the_weights_while_the_learner_waits(make)
     assert case.calls.published[1][0] == 3
 
 
-def test_a_snapshot_between_two_steps_is_whole(make) -> None:
+def test_snapshot_between_steps_is_complete(make) -> None:
     case = make("learner.num_steps=100000")
     states: dict[int, Arrays] = {0: to_arrays(case.learner.state()[0])}
     step = case.learner.step
@@ -188,7 +188,7 @@ def test_a_snapshot_between_two_steps_is_whole(make) -> None:
     case.training.stop()
 
 
-def test_a_snapshot_can_be_had_before_during_and_after_the_training(
+def test_snapshot_works_before_during_and_after_training(
     make,
 ) -> None:
     case = make()
@@ -208,7 +208,7 @@ def test_a_snapshot_can_be_had_before_during_and_after_the_training(
     assert_equal(late.acting, to_arrays(case.learner.acting_weights()))
 
 
-def test_a_snapshot_does_not_tear_the_step_that_a_stop_lets_end(make) -> None:
+def test_snapshot_after_a_stop_waits_for_the_current_step(make) -> None:
     case = make()
     begun, gate, step = threading.Event(), threading.Event(), case.learner.step
 
@@ -229,7 +229,7 @@ def test_a_snapshot_does_not_tear_the_step_that_a_stop_lets_end(make) -> None:
     assert snapshot.result(20.0).step == case.run.result(20.0) == 1
 
 
-def test_a_restored_learner_goes_on_with_versions_that_nobody_has_seen(make) -> None:
+def test_restored_learner_continues_with_unused_versions(make) -> None:
     first = make()
     first.training.allow(8 * BATCH)
     first.start()
@@ -291,7 +291,7 @@ def test_errors_of_a_skipped_step_are_not_sent(make) -> None:
     assert sum(len(updates) for _, updates in case.calls.priorities) == STEPS - 1
 
 
-def test_training_that_diverges_ends_the_run_and_leaves_no_question_open(make) -> None:
+def test_divergence_ends_the_run_and_answers_pending_requests(make) -> None:
     before = loader_threads()
     case = make()
     begun, gate = threading.Event(), threading.Event()
@@ -326,7 +326,7 @@ def test_a_loaders_error_ends_the_run(make, monkeypatch) -> None:
         case.start().result(20.0)
 
 
-def test_a_shard_that_comes_back_goes_on_being_learned_from(make, monkeypatch) -> None:
+def test_restarted_shard_is_sampled_again(make, monkeypatch) -> None:
     case = make()
     sample, failures = case.calls.sample, iter(range(3))
 
@@ -340,7 +340,7 @@ def test_a_shard_that_comes_back_goes_on_being_learned_from(make, monkeypatch) -
     assert case.training.status().sampled == STEPS * BATCH
 
 
-def test_more_may_be_loaded_at_once(make) -> None:
+def test_loader_concurrency_can_be_raised(make) -> None:
     case = make()
     case.training.tune(8, 3)
     case.training.allow(STEPS * BATCH)

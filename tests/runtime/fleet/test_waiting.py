@@ -18,7 +18,7 @@ EVENTS = st.lists(
 @settings(max_examples=150, deadline=None)
 @given(EVENTS)
 def test_waits_add_up_second_by_second(events: list[tuple[int, str, bool]]) -> None:
-    """Against a timeline in which every second has its one cause, or none."""
+    """Compares with a timeline in which every second has at most one cause."""
     clock = Clock()
     account = WaitAccount(clock)
     assembling = transferring = 0

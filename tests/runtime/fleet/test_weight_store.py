@@ -1,4 +1,4 @@
-"""What the weight store hands out, with and without gatekeeping; Ray's object store is a list here."""
+"""The weight store with and without gatekeeping. A list stands in for Ray's object store."""
 
 import numpy as np
 import pytest
@@ -17,7 +17,8 @@ def make(monkeypatch):
 
     monkeypatch.setattr(actors.ray, "put", put)
     monkeypatch.setattr(actors.ray, "get", lambda name: objects[int(name.split()[1])])
-    monkeypatch.setattr(actors.signal, "signal", lambda *_: None)  # this process heeds its own
+    # keep this process's signal handlers
+    monkeypatch.setattr(actors.signal, "signal", lambda *_: None)
     return WeightStoreActor
 
 
@@ -25,7 +26,7 @@ def weights(version: int) -> dict[str, np.ndarray]:
     return {"w": np.full(3, version, np.float32)}
 
 
-def test_without_gatekeeping_the_newest_are_handed_out(make):
+def test_latest_weights_are_served_without_gatekeeping(make):
     store = make(False)
     assert store.pull(None) is None and store.newest() is None
     for version in (0, 4, 9):
@@ -37,7 +38,7 @@ def test_without_gatekeeping_the_newest_are_handed_out(make):
     assert version == 9 and newest["w"][0] == 9
 
 
-def test_with_gatekeeping_the_accepted_are_handed_out_however_many_newer_ones_come(make):
+def test_only_accepted_weights_are_served_with_gatekeeping(make):
     store = make(True)
     store.publish(0, weights(0))
     assert store.pull(None) is None and store.version() == 0
@@ -52,7 +53,7 @@ def test_with_gatekeeping_the_accepted_are_handed_out_however_many_newer_ones_co
     assert store.pull(30) is None
 
 
-def test_a_store_made_anew_waits_for_what_was_accepted(make):
+def test_restarted_store_waits_for_the_accepted_weights(make):
     store = make(True)
     store.publish(50, weights(50))
     assert store.pull(30) is None and store.pull(None) is None

@@ -1,4 +1,4 @@
-"""A search worker against shards and a store in this process that may fail to answer."""
+"""A search worker with in-process shards and a weight store that can fail to respond."""
 
 import dataclasses
 import socket
@@ -17,7 +17,7 @@ from muzero.runtime.fleet.worker import SearchWorker
 from muzero.weights import Arrays, to_arrays
 from tests.runtime.fleet.roles import FleetCalls, Store, address, lease, small, spec
 
-GAME = 9  # most moves of a game of tic-tac-toe
+GAME = 9  # maximum length of a tic-tac-toe game
 
 
 @pytest.fixture(autouse=True)
@@ -57,11 +57,11 @@ def size(calls: FleetCalls, index: int = 0) -> int:
 
 
 def sent(calls: FleetCalls, index: int = 0) -> list[int]:
-    """Sequence numbers of the messages to a shard, as often as they were sent."""
+    """Returns the sequence numbers of all messages sent to a shard, including repeats."""
     return [stamp.sequence for shard, stamp, _ in calls.inserts if shard == index]
 
 
-def test_a_lease_of_selfplay_plays_and_hands_in(calls, store, worker) -> None:
+def test_selfplay_lease_plays_and_inserts(calls, store, worker) -> None:
     given = lease(SELFPLAY, store, amount=GAME, reserved=36, version=3)
     report = worker.work(given)
     assert report.lease is given and report.version == 1
@@ -84,7 +84,7 @@ def test_totals_are_those_of_the_lease(store, worker) -> None:
     assert moves == [4, 12]
 
 
-def test_a_lease_of_reanalyze_searches_stale_positions_again(calls, store, worker) -> None:
+def test_reanalyze_lease_searches_stale_positions(calls, store, worker) -> None:
     played = worker.work(lease(SELFPLAY, store, amount=2 * GAME)).inserted
     assert worker.work(lease(REANALYZE, store, amount=2)).searched == 0  # nothing is older
     store.version = 4
@@ -119,28 +119,28 @@ def test_newer_weights_are_pulled_and_older_kept(config, calls, store, worker, w
         assert not np.allclose(found.prior_logits, untrained.prior_logits, rtol=1e-3)
 
 
-def test_a_lost_store_is_no_reason_to_stop(calls, store, worker) -> None:
+def test_worker_continues_without_its_store(calls, store, worker) -> None:
     store.is_lost = True
     idle = worker.work(lease(SELFPLAY, store))
     assert (idle.totals.env_steps, idle.seconds, calls.inserts) == (0, 0.0, [])
     store.is_lost = False
     worker.work(lease(SELFPLAY, store, amount=2))
-    store.is_lost = True  # those it has are good enough
+    store.is_lost = True  # it continues with its current weights
     report = worker.work(lease(SELFPLAY, store, amount=GAME))
     assert report.version == 1 and report.totals.env_steps > 0
 
 
-def test_a_store_without_weights_has_nothing_to_do_for_it(calls, worker) -> None:
+def test_lease_does_nothing_without_weights(calls, worker) -> None:
     report = worker.work(lease(SELFPLAY, Store()))
     assert (report.totals.env_steps, report.seconds, calls.inserts) == (0, 0.0, [])
 
 
-def test_what_a_lost_shard_did_not_confirm_is_sent_again_once(calls, store, worker) -> None:
+def test_unconfirmed_blocks_are_resent_once(calls, store, worker) -> None:
     calls.lost = {0}
     first = worker.work(lease(SELFPLAY, store, amount=GAME))
     second = worker.work(lease(SELFPLAY, store, amount=GAME))
     assert (first.inserted, second.inserted, second.lost, size(calls)) == (0, 0, 0, 0)
-    assert calls.calls["insert"] == 2  # one failed call a lease: deadlines do not add up
+    assert calls.calls["insert"] == 2  # one failed call per lease, so deadlines do not add up
     calls.lost = set()
     third = worker.work(lease(SELFPLAY, store, amount=GAME))
     assert sent(calls) == [1, 2, 3]
@@ -162,7 +162,7 @@ def test_an_insert_whose_answer_was_lost_counts_once(calls, store, worker) -> No
 
 
 def test_blocks_wait_for_their_own_shard(calls, store, worker) -> None:
-    """Stamps of a shard rise: one that went elsewhere meanwhile would be taken for a repetition."""
+    """A shard expects increasing stamps, so a block sent elsewhere could look like a duplicate."""
     calls.lost = {0}
     worker.work(lease(SELFPLAY, store, amount=GAME, shard=address(0)))
     report = worker.work(lease(SELFPLAY, store, amount=GAME, shard=address(1)))
@@ -176,7 +176,7 @@ def test_blocks_wait_for_their_own_shard(calls, store, worker) -> None:
     assert calls.shards[0].statistics(0)["replay/repeated_inserts"] == 0
 
 
-def test_only_so_much_is_kept_and_the_rest_is_told(calls, store, worker, monkeypatch) -> None:
+def test_unsent_blocks_are_bounded_and_losses_reported(calls, store, worker, monkeypatch) -> None:
     monkeypatch.setattr(worker_module, "_MOST_UNSENT", 8)
     calls.lost = {0}
     reports = [worker.work(lease(SELFPLAY, store, amount=GAME)) for _ in range(12)]
@@ -187,7 +187,7 @@ def test_only_so_much_is_kept_and_the_rest_is_told(calls, store, worker, monkeyp
     assert recent == list(range(5, 14)) and last.lost == 0 and last.inserted == size(calls)
 
 
-def test_big_leases_are_handed_in_in_pieces(calls, store, worker, monkeypatch) -> None:
+def test_large_leases_are_inserted_in_chunks(calls, store, worker, monkeypatch) -> None:
     monkeypatch.setattr(worker_module, "_BLOCK_BYTES", 1500)
     report = worker.work(lease(SELFPLAY, store, amount=3 * GAME))
     sizes = [
@@ -208,7 +208,7 @@ def test_reanalyze_ends_with_its_shard(calls, store, worker) -> None:
     assert worker.work(lease(REANALYZE, store, amount=9)).searched == 0
 
 
-def test_games_go_on_where_they_were_saved(config, calls, store, worker) -> None:
+def test_episodes_continue_after_a_restore(config, calls, store, worker) -> None:
     worker.work(lease(SELFPLAY, store, amount=4))
     arrays, meta = worker.state()
     arrays = {name: np.array(array) for name, array in arrays.items()}
@@ -221,13 +221,13 @@ def test_games_go_on_where_they_were_saved(config, calls, store, worker) -> None
     finally:
         other.close()
     (_, _, ours), (_, stamp, theirs) = calls.inserts[-1], other_links.inserts[-1]
-    assert tuple(stamp) == (5, 3, 1)  # a new incarnation counts anew
+    assert tuple(stamp) == (5, 3, 1)  # a new incarnation counts from the start
     assert ours.arrays.keys() == theirs.arrays.keys()
     for name, array in ours.arrays.items():
         np.testing.assert_array_equal(array, theirs.arrays[name])
 
 
-def test_games_of_another_grouping_begin_anew(store, worker) -> None:
+def test_episodes_restart_if_the_grouping_changed(store, worker) -> None:
     arrays, meta = worker.state()
     assert "groups of games" in worker.restore(arrays, {"groups": meta["groups"] * 2})
     assert worker.work(lease(SELFPLAY, store)).totals.opening_steps >= 0
@@ -260,13 +260,13 @@ def test_an_error_of_the_environment_names_worker_seed_and_host(store, worker, m
 
 
 class TwoGroups(OwnModels):
-    """Two games each, as with central inference."""
+    """Two environment groups, as with central inference."""
 
     def groups(self, builder: Builder) -> list:
         return [(2, None), (2, None)]
 
 
-def test_groups_play_side_by_side_and_are_counted_together(config, calls, store) -> None:
+def test_groups_play_concurrently_and_are_counted_together(config, calls, store) -> None:
     worker = SearchWorker(config, 0, 0, calls, TwoGroups())
     try:
         report = worker.work(lease(SELFPLAY, store, amount=GAME))

@@ -18,12 +18,12 @@ MEGABYTES = bytes(8_000_000)
 
 
 def service(_) -> SimpleNamespace:
-    """What the child of the tests below does."""
+    """The service that runs in the child process of the tests below."""
     return SimpleNamespace(size=len, zeros=bytes, sleep=time.sleep)
 
 
 class Hung:
-    """A replica that starts and then answers nothing; waiting for it advances the test's clock."""
+    """A replica that starts and then hangs. Waiting for it advances the test's clock."""
 
     def __init__(self, clock: list[float]) -> None:
         self._clock, self._answers, self.is_closed = clock, ["ready"], False

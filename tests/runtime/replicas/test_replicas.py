@@ -1,4 +1,4 @@
-"""Several learners of one run, with processes of their own, against a single one with the same batches."""
+"""Compares learner replicas in separate processes with a single learner on the same batches."""
 
 import os
 import signal
@@ -48,7 +48,7 @@ def batches(learner: Learner, count: int, size: int = 15) -> list[Batch]:
 
 @pytest.fixture(scope="module")
 def members() -> Iterator[Members]:
-    """One replica, which every test has to itself: it begins as a copy of the test's learner."""
+    """One shared replica process, which each test resets to a copy of its learner."""
     config = small("learner.replicas=2")
     replicas = make_replicas(learner_of(), config)
     assert isinstance(replicas, Lockstep)
@@ -71,7 +71,7 @@ def num_replicas(replicas: Replicas) -> float:
 
 
 def test_allreduce_has_the_loss_curve_of_one_learner(members):
-    """Same batches, of which each replica has its share (15 samples: 8 and 7)."""
+    """The replicas split each batch of 15 samples into 8 and 7."""
     single, replicas = learner_of(), Lockstep(learner_of(), members)
     for number, batch in enumerate(batches(single, 30)):
         expected, [done] = single.step(batch), replicas.learn(batch, origin=number)
@@ -84,12 +84,12 @@ def test_allreduce_has_the_loss_curve_of_one_learner(members):
     assert num_replicas(replicas) == 2.0
 
 
-def test_all_skip_a_step_that_one_of_them_cannot_make(members):
+def test_all_replicas_skip_a_step_that_is_non_finite_in_one(members):
     replicas = Lockstep(learner_of(), members)
     [batch] = batches(replicas.learner, 1)
     replicas.learn(batch)
     before = weights(replicas.learner)
-    batch.observation[-1] = np.nan  # in the other one's share
+    batch.observation[-1] = np.nan  # in the other replica's part
     [done] = replicas.learn(batch)
     assert done.report.skipped
     np.testing.assert_array_equal(weights(replicas.learner), before)
@@ -109,7 +109,7 @@ def test_gossip_keeps_two_different_learners_close(members):
 
 
 @pytest.mark.parametrize("kind", [GossipReplicas, AsynchronousReplicas])
-def test_every_batch_is_learned_from_once(members, kind: type[Loose]):
+def test_every_batch_is_used_once(members, kind: type[Loose]):
     learner = learner_of("learner.num_steps=40", "learner.max_gradient_lag=40")
     replicas, data, done = kind(learner, members), batches(learner, 40), []
     for number, batch in enumerate(data):
@@ -152,8 +152,8 @@ class Here:
         pass
 
 
-def test_replicas_bring_the_norm_statistics_that_an_average_needs():
-    """Each step's own: running ones belong to weights of ten steps ago."""
+def test_replicas_return_the_batchnorm_statistics_for_weight_averaging():
+    """They must be each step's own statistics; running ones lag the weights by ten steps."""
     settings = ("network.norm=batch", "learner.average_decay=0.9", "learner.sync=async")
     config = small(*settings, "learner.replicas=2")
     single, first = learner_of(*settings), learner_of(*settings)
@@ -178,7 +178,7 @@ def test_gradients_of_old_weights_are_dropped(members):
     assert replicas.report()["learner/dropped_gradients"] == 1.0
 
 
-def test_a_lost_replica_costs_its_share_of_a_step_and_is_replaced(members):
+def test_lost_replica_costs_its_part_of_one_step_and_is_replaced(members):
     replicas = Lockstep(learner_of(), members)
     first, *others = batches(replicas.learner, 5)
     replicas.learn(first)
@@ -187,7 +187,7 @@ def test_a_lost_replica_costs_its_share_of_a_step_and_is_replaced(members):
     assert [len(done.batch.slot) for [done] in steps] == [8, 15, 15, 15]
     assert num_replicas(replicas) == 1.0
     until(lambda: bool(replicas.learn(first)) and num_replicas(replicas) == 2.0, 200.0)
-    # Its successor is a copy of the first: both together make the step that one would make.
+    # Its replacement is a copy of the first learner, so together they match a single learner.
     single = learner_of()
     single.restore(*replicas.learner.state())
     [done], expected = replicas.learn(others[0]), single.step(others[0])
@@ -196,7 +196,7 @@ def test_a_lost_replica_costs_its_share_of_a_step_and_is_replaced(members):
 
 
 @pytest.mark.parametrize("kind", [GossipReplicas, AsynchronousReplicas])
-def test_nobody_waits_for_a_lost_replica(members, kind: type[Loose]):
+def test_training_does_not_wait_for_a_lost_replica(members, kind: type[Loose]):
     replicas = kind(learner_of(), members)
     data = batches(replicas.learner, 6)
     replicas.learn(data[0])
@@ -204,7 +204,7 @@ def test_nobody_waits_for_a_lost_replica(members, kind: type[Loose]):
     kill(members)
     for batch in data[1:]:
         replicas.learn(batch)
-    assert replicas.learner.num_steps_done >= 5  # of six: it may have taken one with it
+    assert replicas.learner.num_steps_done >= 5  # of six; one may have been lost with the replica
     assert num_replicas(replicas) == 1.0
     until(lambda: replicas.learn(data[0]) is not None and num_replicas(replicas) == 2.0, 200.0)
     replicas.settle()

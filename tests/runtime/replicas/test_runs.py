@@ -19,7 +19,7 @@ BASE = (
 
 
 @pytest.mark.parametrize("sync", ["gossip", pytest.param("async", marks=pytest.mark.slow)])
-def test_a_run_is_trained_by_two_stopped_and_resumed(tmp_path, sync):
+def test_run_with_two_replicas_stops_and_resumes(tmp_path, sync):
     runtime = make_run(tmp_path / "run", *BASE, f"learner.sync={sync}")
     runtime.stop_after(20)
     runtime.train()
@@ -32,7 +32,7 @@ def test_a_run_is_trained_by_two_stopped_and_resumed(tmp_path, sync):
     assert all(np.isfinite(row["learner/loss"]) for row in rows)
 
 
-def test_two_runs_that_reduce_give_the_same_bytes(tmp_path):
+def test_allreduce_runs_are_reproducible(tmp_path):
     runs = [make_run(tmp_path / name, *BASE, "learner.num_steps=20") for name in ("a", "b")]
     states = []
     for run in runs:
@@ -42,7 +42,7 @@ def test_two_runs_that_reduce_give_the_same_bytes(tmp_path):
         np.testing.assert_array_equal(value, states[1][name], err_msg=name)
 
 
-def test_a_killed_replica_costs_no_run(tmp_path):
+def test_run_survives_a_killed_replica(tmp_path):
     runtime = make_run(tmp_path / "run", *BASE)
     step, killed = runtime.learner.step, []
 
