@@ -37,8 +37,8 @@ from muzero.host.machine import usable_cores
 from muzero.learner import LearnerReport
 from muzero.replay import Batch
 from muzero.runtime.fleet import placement
+from muzero.runtime.fleet.actor_manager import LEARNER, WORKER
 from muzero.runtime.fleet.learner_actors import CONTROL, LearnerActor
-from muzero.runtime.fleet.members import LEARNER, WORKER
 from muzero.runtime.fleet.search_actors import WorkerActor
 from muzero.runtime.fleet.supervisor import FleetRuntime
 from reanalyze import Refreshed

@@ -16,6 +16,7 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from muzero.runtime.fleet.controller_data import Decision, Perceived
 from muzero.runtime.fleet.demand import (
     HEADROOM,
     HYSTERESIS,
@@ -24,7 +25,6 @@ from muzero.runtime.fleet.demand import (
     Need,
     limiter_pressure,
 )
-from muzero.runtime.fleet.perception import Decision, Perceived
 
 __all__ = [
     "Controller",

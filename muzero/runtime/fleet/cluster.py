@@ -15,7 +15,7 @@ from muzero.config.runtime import RayRuntimeConfig
 from muzero.host.machine import usable_cores
 from muzero.runtime.fleet.authentication import ADVICE, configure_authentication
 from muzero.runtime.fleet.health import FleetStalled
-from muzero.runtime.fleet.ray_folder import RayFolder
+from muzero.runtime.fleet.ray_directory import RayFolder
 
 logger = logging.getLogger(__name__)
 

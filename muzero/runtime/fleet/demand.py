@@ -4,7 +4,7 @@ import math
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from muzero.runtime.fleet.perception import Perceived
+from muzero.runtime.fleet.controller_data import Perceived
 
 WAIT_TOLERATED = 0.02
 """Fraction of time that the learner may wait before the controller reacts."""

@@ -2,7 +2,7 @@
 
 import math
 
-from muzero.runtime.fleet.members import EVALUATOR, Member, Members
+from muzero.runtime.fleet.actor_manager import EVALUATOR, Member, Members
 from muzero.runtime.fleet.tasks import MemberLost, begin
 from muzero.runtime.periodic_evaluation.worker import Evaluated, Evaluation, Task
 

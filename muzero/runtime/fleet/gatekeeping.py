@@ -7,7 +7,7 @@ import ray
 from muzero.checkpoint import Checkpoint, Part
 from muzero.config.schema import Config
 from muzero.metrics import MetricsLogger
-from muzero.runtime.fleet.members import GATEKEEPER, STORE, Member, Members
+from muzero.runtime.fleet.actor_manager import GATEKEEPER, STORE, Member, Members
 from muzero.runtime.fleet.tasks import MemberLost, begin
 from muzero.runtime.periodic_evaluation.gatekeeping import (
     Candidate,

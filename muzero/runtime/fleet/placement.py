@@ -12,12 +12,7 @@ from ray.util.scheduling_strategies import NodeAffinitySchedulingStrategy
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
-from muzero.runtime.fleet.actors import Actor, ShardActor, WeightStoreActor
-from muzero.runtime.fleet.cluster import Cluster
-from muzero.runtime.fleet.gpus import plan_gpus
-from muzero.runtime.fleet.learner_actors import CONTROL, LearnerActor
-from muzero.runtime.fleet.match_actors import EvaluatorActor, GatekeeperActor
-from muzero.runtime.fleet.members import (
+from muzero.runtime.fleet.actor_manager import (
     EVALUATOR,
     GATEKEEPER,
     LEARNER,
@@ -26,6 +21,11 @@ from muzero.runtime.fleet.members import (
     WORKER,
     Member,
 )
+from muzero.runtime.fleet.actors import Actor, ShardActor, WeightStoreActor
+from muzero.runtime.fleet.cluster import Cluster
+from muzero.runtime.fleet.gpus import plan_gpus
+from muzero.runtime.fleet.learner_actors import CONTROL, LearnerActor
+from muzero.runtime.fleet.match_actors import EvaluatorActor, GatekeeperActor
 from muzero.runtime.fleet.models import GROUPS
 from muzero.runtime.fleet.search_actors import InferenceActor, WorkerActor
 

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from typing import Any
 
 from muzero.config.runtime import RayRuntimeConfig
-from muzero.runtime.fleet.members import (
+from muzero.runtime.fleet.actor_manager import (
     EVALUATOR,
     GATEKEEPER,
     LEARNER,

@@ -10,7 +10,7 @@ from muzero.checkpoint import Checkpoint, CheckpointError, CheckpointManager
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.learner import TrainingDiverged
-from muzero.runtime.fleet.members import (
+from muzero.runtime.fleet.actor_manager import (
     LEARNER,
     SERVER,
     SHARD,

@@ -13,7 +13,7 @@ from typing import Any
 
 from muzero.checkpoint import Checkpoint, CheckpointError, CheckpointManager, Part
 from muzero.config.schema import Config
-from muzero.runtime.fleet.members import LEARNER, SHARD, WORKER, Member, Members
+from muzero.runtime.fleet.actor_manager import LEARNER, SHARD, WORKER, Member, Members
 from muzero.runtime.fleet.tasks import Answer, MemberLost, begin
 from muzero.runtime.fleet.training import Snapshot
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations

@@ -9,8 +9,8 @@ from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.host.machine import used_memory_fraction
 from muzero.runtime.controller import Controller, record, start_record
+from muzero.runtime.fleet.actor_manager import LEARNER, WORKER
 from muzero.runtime.fleet.cluster import Cluster
-from muzero.runtime.fleet.members import LEARNER, WORKER
 from muzero.runtime.fleet.placement import Placement
 from muzero.runtime.fleet.report import FleetReporter
 from muzero.runtime.fleet.roles import Roles

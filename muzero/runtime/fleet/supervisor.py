@@ -14,13 +14,13 @@ from muzero.host.machine import available_memory, usable_cores
 from muzero.runtime.base import Runtime
 from muzero.runtime.build.components import Builder
 from muzero.runtime.build.devices import configure_torch
+from muzero.runtime.fleet.actor_manager import LEARNER, SHARD, WORKER, Member
 from muzero.runtime.fleet.cluster import Cluster, store_bytes
 from muzero.runtime.fleet.evaluation import EvaluationByActor
 from muzero.runtime.fleet.gatekeeping import FleetGatekeeping
 from muzero.runtime.fleet.health import COMPILING_SECONDS, Watchdog
 from muzero.runtime.fleet.leases import Lease
 from muzero.runtime.fleet.limiter import FleetLimiter
-from muzero.runtime.fleet.members import LEARNER, SHARD, WORKER, Member
 from muzero.runtime.fleet.messages import LearnerStatus
 from muzero.runtime.fleet.placement import Placement
 from muzero.runtime.fleet.polling import Polling

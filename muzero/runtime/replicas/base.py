@@ -5,7 +5,7 @@ from typing import Any, NamedTuple
 from muzero.learner import Learner, LearnerReport
 from muzero.learner.inputs import Inputs
 from muzero.replay.batch import Batch
-from muzero.runtime.replicas.members import Members
+from muzero.runtime.replicas.pool import Members
 
 
 class Finished(NamedTuple):

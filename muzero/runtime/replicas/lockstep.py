@@ -12,7 +12,7 @@ from muzero.learner.inputs import Inputs
 from muzero.learner.replication import LOOPBACK, AllReduce, Alone, MeetingPlace, join_group
 from muzero.replay.batch import Batch
 from muzero.runtime.replicas.base import Finished, Several
-from muzero.runtime.replicas.members import Member, Members
+from muzero.runtime.replicas.pool import Member, Members
 
 logger = logging.getLogger(__name__)
 

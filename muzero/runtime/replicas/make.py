@@ -12,9 +12,9 @@ from muzero.learner.replication import LOOPBACK
 from muzero.runtime.child import Child
 from muzero.runtime.replicas import process
 from muzero.runtime.replicas.base import Replicas
+from muzero.runtime.replicas.independent import AsynchronousReplicas, GossipReplicas
 from muzero.runtime.replicas.lockstep import Lockstep
-from muzero.runtime.replicas.loose import AsynchronousReplicas, GossipReplicas
-from muzero.runtime.replicas.members import Members, Place
+from muzero.runtime.replicas.pool import Members, Place
 
 
 def make_replicas(

@@ -12,7 +12,7 @@ from muzero.config.compose import compose
 from muzero.runtime.build.components import Builder
 from muzero.runtime.fleet import cluster, placement
 from muzero.runtime.fleet.health import FleetStalled
-from muzero.runtime.fleet.ray_folder import RayFolder
+from muzero.runtime.fleet.ray_directory import RayFolder
 
 
 def test_only_directories_of_killed_fleets_are_removed(tmp_path, monkeypatch):

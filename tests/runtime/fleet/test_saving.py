@@ -9,9 +9,9 @@ import pytest
 from muzero.checkpoint import CheckpointError, CheckpointManager
 from muzero.config.schema import LoggerConfig
 from muzero.metrics import MetricsLogger
+from muzero.runtime.fleet.actor_manager import EVALUATOR, GATEKEEPER, LEARNER, STORE, WORKER, Member
 from muzero.runtime.fleet.evaluation import EvaluationByActor
 from muzero.runtime.fleet.health import Failures
-from muzero.runtime.fleet.members import EVALUATOR, GATEKEEPER, LEARNER, STORE, WORKER, Member
 from muzero.runtime.fleet.polling import Polling
 from muzero.runtime.fleet.saving import Saver
 from muzero.runtime.fleet.tasks import Answer, MemberLost

@@ -10,8 +10,8 @@ import pytest
 from muzero.config.runtime import RayRuntimeConfig, RuntimeConfig, replica_timeout
 from muzero.runtime.child import Child, ChildDied
 from muzero.runtime.replicas import make_replicas
-from muzero.runtime.replicas.loose import GossipReplicas
-from muzero.runtime.replicas.members import Members
+from muzero.runtime.replicas.independent import GossipReplicas
+from muzero.runtime.replicas.pool import Members
 from tests.runtime.replicas.test_replicas import batches, learner_of, num_replicas, small
 
 MEGABYTES = bytes(8_000_000)

@@ -15,9 +15,9 @@ from muzero.learner import Learner
 from muzero.replay.batch import Batch
 from muzero.runtime.build.components import Builder
 from muzero.runtime.replicas import Replicas, make_replicas
+from muzero.runtime.replicas.independent import AsynchronousReplicas, GossipReplicas, Loose
 from muzero.runtime.replicas.lockstep import Lockstep
-from muzero.runtime.replicas.loose import AsynchronousReplicas, GossipReplicas, Loose
-from muzero.runtime.replicas.members import Members
+from muzero.runtime.replicas.pool import Members
 from muzero.runtime.replicas.process import Replica
 from tests.learner.conftest import random_batch
 from tests.runtime.runs import until

@@ -11,7 +11,7 @@ from muzero.learner.inputs import Inputs
 from muzero.learner.replication import Gossip, Vector, in_peer, spread, to_vector, write_vector
 from muzero.replay.batch import Batch
 from muzero.runtime.replicas.base import Finished, Several
-from muzero.runtime.replicas.members import Member, Members
+from muzero.runtime.replicas.pool import Member, Members
 from muzero.weights import to_tensors
 
 
