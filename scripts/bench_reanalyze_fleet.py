@@ -121,12 +121,12 @@ def measure(
             sleep(0.2)
 
     def run_at(step_seconds: float, settle_seconds: float) -> tuple[float, float]:
-        learner = runtime.members.get(LEARNER)
+        learner = runtime.actors.get(LEARNER)
         assert learner is not None
         marks = []
         for seconds in (0.0, settle_seconds, options.seconds):
             sleep(seconds)
-            marks.append(np.array(ray.get(learner.actor.pace.remote(step_seconds))))
+            marks.append(np.array(ray.get(learner.handle.pace.remote(step_seconds))))
         elapsed, steps, slept = marks[2] - marks[1]
         return steps / elapsed, max(0.0, 1.0 - slept / elapsed)
 
@@ -136,7 +136,7 @@ def measure(
     assert isinstance(runtime.config.runtime, RayRuntimeConfig)
     for count in sorted(options.workers, reverse=True):
         runtime.config.runtime.num_workers = str(count)
-        until(lambda count=count: len(runtime.members.serving(WORKER)) == count)  # type: ignore[misc]
+        until(lambda count=count: len(runtime.actors.serving(WORKER)) == count)  # type: ignore[misc]
         ideal = count / options.search_seconds
         rate, _ = run_at(0.0, 3 * options.search_seconds)
         _, waiting = run_at(1.0 / (options.load * ideal), 8 * options.search_seconds)

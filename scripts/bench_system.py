@@ -210,7 +210,7 @@ def time_to_score(workload: Workload, minutes: float, overrides: list[str]) -> d
         ]
     seconds, step, env_steps = found[0] if found else (None, None, None)
     return {
-        "score": f"{workload.metric} {'<=' if workload.less_is_better else '>='} {workload.score:g}",
+        "score": f"{workload.metric} {'<' if workload.less_is_better else '>'}= {workload.score:g}",
         "minutes_to_score": None if seconds is None else round(seconds / 60.0, 2),
         "learner_step": step,
         "env_steps": env_steps,

@@ -87,7 +87,7 @@ class Runtime(ABC):
                 before = self.learner_step
                 self._advance()
                 if self.learner_step > before:
-                    self._keep_house(before)
+                    self._run_periodic_tasks(before)
                 progress.tick(self.learner_step, self.totals.env_steps)
                 self.checkpoints.announce()
                 if self._callbacks.stopped_by is not None and self._is_learning:
@@ -121,7 +121,7 @@ class Runtime(ABC):
         """Does one chunk of work, which may include any number of learner steps."""
 
     @abstractmethod
-    def _keep_house(self, before: int) -> None:
+    def _run_periodic_tasks(self, before: int) -> None:
         """Runs the gatekeeping, logging, evaluation and saving due since learner step `before`."""
 
     @abstractmethod
@@ -132,14 +132,14 @@ class Runtime(ABC):
         """Whether a multiple of `interval` was passed since step `before`; False if it is 0."""
         return interval > 0 and self.learner_step // interval > before // interval
 
-    def _evaluations_by(self, evaluation: Evaluation | None) -> Evaluations:
+    def _make_evaluations(self, evaluation: Evaluation | None) -> Evaluations:
         """Returns the tracker of the run's evaluations; `evaluation` is None if there are none."""
         return Evaluations(
             self.config.evaluation,
             self.run_dir.resolve(),
             self.checkpoints,
             self.metrics,
-            self._say,
+            self._log,
             evaluation,
         )
 
@@ -150,5 +150,5 @@ class Runtime(ABC):
             self._progress.total_steps = self.last_step
             self._progress.update(row, force=force)
 
-    def _say(self, text: str, level: int = logging.INFO) -> None:
+    def _log(self, text: str, level: int = logging.INFO) -> None:
         logger.log(level, "%s", text)  # the console's handler prints above the live display

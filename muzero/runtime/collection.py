@@ -48,7 +48,7 @@ class Restored:
 
 
 @dataclass(frozen=True, slots=True)
-class Gathered:
+class Collected:
     """The results of a chunk of work."""
 
     segments: list[Segment]
@@ -59,7 +59,7 @@ class Gathered:
     """Self-play counters since the start of the run."""
 
 
-class LocalGatherer:
+class LocalCollector:
     """Collects data in this process, one chunk at a time: `begin`, then `finish`."""
 
     def __init__(self, builder: Builder) -> None:
@@ -73,13 +73,13 @@ class LocalGatherer:
         """Starts a chunk of work. Its arrays must not change until `finish`."""
         self._work = work
 
-    def finish(self) -> Gathered:
+    def finish(self) -> Collected:
         """Completes the chunk of work that `begin` started."""
         work, self._work = self._work, None
         assert work is not None
-        return self.gather(work)
+        return self.collect(work)
 
-    def gather(self, work: Work) -> Gathered:
+    def collect(self, work: Work) -> Collected:
         """Does a chunk of work."""
         with self._timer.measure("busy"):
             self._load(work)
@@ -89,7 +89,7 @@ class LocalGatherer:
             refreshed = None
             if work.positions is not None and self.refresher is not None:
                 refreshed = self.refresher.refresh(work.positions)
-        return Gathered(segments, refreshed, replace(self.selfplay.totals))
+        return Collected(segments, refreshed, replace(self.selfplay.totals))
 
     def report(self) -> dict[str, float]:
         """Returns self-play's metrics, and the fraction of time worked since the last call."""
@@ -119,8 +119,8 @@ class LocalGatherer:
             self.refresher.model.load(state, work.version)
 
 
-class ProcessGatherer:
-    """Runs a `LocalGatherer` in a child process, which works between `begin` and `finish`.
+class ProcessCollector:
+    """Runs a `LocalCollector` in a child process, which works between `begin` and `finish`.
 
     A thread would gain little. Self-play and a small network's learner step both consist of short
     compiled calls with Python in between, so they contend for the GIL (measured: 58 learner steps/s
@@ -133,9 +133,9 @@ class ProcessGatherer:
 
     def begin(self, work: Work) -> None:
         """Starts a chunk of work in the child process."""
-        self.child.send("gather", work)
+        self.child.send("collect", work)
 
-    def finish(self) -> Gathered:
+    def finish(self) -> Collected:
         """Waits for the results. Raises the errors of `Child.receive`."""
         return self.child.receive()
 
@@ -156,6 +156,9 @@ class ProcessGatherer:
         self.child.close()
 
 
-def service(config: Config) -> LocalGatherer:
+LocalGatherer, ProcessGatherer = LocalCollector, ProcessCollector  # former names
+
+
+def service(config: Config) -> LocalCollector:
     """Creates the object that serves requests in the child process; see `Child`."""
-    return LocalGatherer(Builder.of(config))
+    return LocalCollector(Builder.of(config))

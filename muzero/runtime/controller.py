@@ -108,26 +108,26 @@ class Controller:
 
     def decide(self, perceived: Perceived) -> Decision:
         """Returns the decision for the next interval. Non-finite statistics count as unknown."""
-        seen = perceived.cleaned()
-        self._welcome(seen.num_workers)
-        if seen.seconds <= 0.0:
+        stats = perceived.cleaned()
+        self._note_workers(stats.num_workers)
+        if stats.seconds <= 0.0:
             return self._decision(["no time has passed"])
-        self._demand.note(seen)
-        pressure = limiter_pressure(seen, self._share)
-        need = self._demand.need(seen, self._share, pressure)
-        reasons = [self._move_share(seen, need, pressure)]
-        self._watch_memory(seen.memory_fraction)
-        reasons += self._move_assembly(seen)
-        reasons += self._move_workers(seen, need)
+        self._demand.note(stats)
+        pressure = limiter_pressure(stats, self._share)
+        need = self._demand.need(stats, self._share, pressure)
+        reasons = [self._move_share(stats, need, pressure)]
+        self._watch_memory(stats.memory_fraction)
+        reasons += self._move_assembly(stats)
+        reasons += self._move_workers(stats, need)
         return self._decision([reason for reason in reasons if reason])
 
-    def _move_share(self, seen: Perceived, need: Need, pressure: float) -> str:
+    def _move_share(self, stats: Perceived, need: Need, pressure: float) -> str:
         """Changes self-play's fraction by at most one step, and returns the reason."""
         if not self._settings["reanalyzes"]:
             return "self-play runs whenever the rate limiter allows it"
-        if seen.num_workers < 1:
+        if stats.num_workers < 1:
             return "no worker is alive, so the split stays"
-        step = max(1.0 / seen.num_workers, STEP)
+        step = max(1.0 / stats.num_workers, STEP)
         if need.selfplay is None:
             if pressure <= 0.0:
                 return "rates are not known yet, so the split stays"
@@ -137,7 +137,7 @@ class Controller:
                 f"{self._share:.0%}"
             )
         least: float = self._settings["min_selfplay_share"]
-        aim = need.selfplay / seen.num_workers
+        aim = need.selfplay / stats.num_workers
         target = min(max(aim, least), 1.0)
         old = self._share
         holds = abs(aim / old - 1.0) <= HYSTERESIS or target == old
@@ -147,7 +147,7 @@ class Controller:
         if self._share != old or (pressure != 0.0 and at_end):
             self._demand.reset_integral()
         else:
-            self._demand.integrate(pressure, seen.seconds)
+            self._demand.integrate(pressure, stats.seconds)
         if self._share == old:
             return f"demand requires {aim:.0%} self-play, so {old:.0%} stays"
         return (
@@ -161,10 +161,10 @@ class Controller:
         elif fraction < MEMORY_LOW:
             self._memory_high = False
 
-    def _move_assembly(self, seen: Perceived) -> list[str]:
+    def _move_assembly(self, stats: Perceived) -> list[str]:
         """Raises the number of concurrent requests or the queue depth if the learner waits."""
         reasons = []
-        waits = seen.wait_fractions
+        waits = stats.wait_fractions
         if self._memory_high:
             return []
         if waits.get("assembly", 0.0) > WAIT_TOLERATED:
@@ -180,36 +180,36 @@ class Controller:
             )
         return reasons
 
-    def _welcome(self, alive: int) -> None:
+    def _note_workers(self, alive: int) -> None:
         """Raises the requested count when workers join. Lost workers remain requested."""
         if alive > self._seen_workers:
             self._wished = max(self._wished, alive)
         self._seen_workers = alive
         self._wished = min(max(self._wished, 1), self._settings["max_workers"])
 
-    def _move_workers(self, seen: Perceived, need: Need) -> list[str]:
+    def _move_workers(self, stats: Perceived, need: Need) -> list[str]:
         """Requests fewer workers if memory is low or they are idle, and more if work is waiting."""
-        alive, old = seen.num_workers, self._wished
+        alive, old = stats.num_workers, self._wished
         step = max(1, int(STEP * old))
         # Reanalyze stops at its target, so the fraction stays just below it.
-        fresh = seen.fresh_fraction >= (1.0 - WAIT_TOLERATED) * seen.fresh_fraction_target
-        stale = seen.fresh_fraction < (1.0 - HYSTERESIS) * seen.fresh_fraction_target
-        stale &= seen.idle_fraction <= HYSTERESIS  # more workers would idle as well
-        waits = seen.wait_fractions
+        fresh = stats.fresh_fraction >= (1.0 - WAIT_TOLERATED) * stats.fresh_fraction_target
+        stale = stats.fresh_fraction < (1.0 - HYSTERESIS) * stats.fresh_fraction_target
+        stale &= stats.idle_fraction <= HYSTERESIS  # more workers would idle as well
+        waits = stats.wait_fractions
         short = waits.get("limiter", 0.0) + waits.get("reanalyze", 0.0) > WAIT_TOLERATED
         if self._memory_high:
-            if seen.memory_fraction > MEMORY_HIGH:
+            if stats.memory_fraction > MEMORY_HIGH:
                 self._wished = min(old, max(1, alive - max(1, int(STEP * alive))))
                 return [
-                    f"memory is at {seen.memory_fraction:.0%}, so {self._wished} workers are "
+                    f"memory is at {stats.memory_fraction:.0%}, so {self._wished} workers are "
                     "requested"
                 ]
-        elif seen.wait_fraction <= WAIT_TOLERATED and fresh and seen.idle_fraction > HYSTERESIS:
-            busy = math.ceil(alive * (1.0 - seen.idle_fraction + HEADROOM - 1.0))
+        elif stats.wait_fraction <= WAIT_TOLERATED and fresh and stats.idle_fraction > HYSTERESIS:
+            busy = math.ceil(alive * (1.0 - stats.idle_fraction + HEADROOM - 1.0))
             self._wished = max(1, min(old, max(busy, old - step)))
             if self._wished < old:
                 return [
-                    f"the learner is busy, targets are fresh and {seen.idle_fraction:.0%} of "
+                    f"the learner is busy, targets are fresh and {stats.idle_fraction:.0%} of "
                     f"the workers are idle, so {self._wished} are requested"
                 ]
         elif (short or stale) and need.selfplay is not None:
@@ -218,7 +218,7 @@ class Controller:
                 wanted = max(wanted, alive / max(1.0 - starved, STEP))
             most: float = self._settings["max_workers"]
             if not self._settings["autoscales"]:
-                most = min(most, max(alive, seen.num_cpus // self._settings["cpus_per_worker"]))
+                most = min(most, max(alive, stats.num_cpus // self._settings["cpus_per_worker"]))
             if wanted > (1.0 + HYSTERESIS) * old:
                 self._wished = max(old, int(min(wanted + 1.0, old + step, most)))
             if self._wished > old:

@@ -15,7 +15,7 @@ from muzero.runtime import snapshot
 from muzero.runtime.base import Runtime
 from muzero.runtime.build.components import Builder
 from muzero.runtime.build.devices import configure_torch
-from muzero.runtime.collection import LocalGatherer, ProcessGatherer, Work
+from muzero.runtime.collection import LocalCollector, ProcessGatherer, Work
 from muzero.runtime.local_components import LocalComponents
 from muzero.runtime.periodic_evaluation.gatekeeping import (
     Candidate,
@@ -81,7 +81,7 @@ class LocalRuntime(Runtime):
     def _make(self, builder: Builder, held: ExitStack) -> None:
         """Creates the components. Child processes come early, because they start slowly."""
         config = self.config
-        self.evaluations = self._evaluations_by(make_evaluation(builder))
+        self.evaluations = self._make_evaluations(make_evaluation(builder))
         held.callback(self.evaluations.close)
         self.reanalyze_process: ReanalyzeProcess | None = None
         if config.reanalyze.searches_samples and self._overlaps and config.reanalyze.prefetch > 0:
@@ -90,10 +90,10 @@ class LocalRuntime(Runtime):
         self.learner, self.replay = builder.learner(), builder.replay()
         self.replicas = make_replicas(self.learner, config)
         held.callback(self.replicas.close)
-        self.gatherer: LocalGatherer | ProcessGatherer = (
-            ProcessGatherer(config) if self._overlaps else LocalGatherer(builder)
+        self.collector: LocalCollector | ProcessGatherer = (
+            ProcessGatherer(config) if self._overlaps else LocalCollector(builder)
         )
-        held.callback(self.gatherer.close)
+        held.callback(self.collector.close)
         self.timer = Stopwatch()
         refresher, submit = None, None
         if self.reanalyze_process is not None:
@@ -121,7 +121,7 @@ class LocalRuntime(Runtime):
             learner=self.learner,
             replicas=self.replicas,
             replay=self.replay,
-            collector=self.gatherer,
+            collector=self.collector,
             reanalyze=self.refreshing,
             augmenter=self.augmenter,
             candidates=self.candidates,
@@ -168,20 +168,20 @@ class LocalRuntime(Runtime):
 
     def _begin(self) -> None:
         """Finishes a match or an evaluation that a stop request interrupted before the resume."""
-        self._judge()
-        if self._stands_still:
+        self._run_gatekeeping()
+        if self._waits_for_evaluation:
             self._conclude()
 
     def _advance(self) -> None:
         """Takes a learner step, or one step in every environment, or both concurrently."""
         if self.replay.limiter.ended:
-            self._tick_without_games()
+            self._tick_without_selfplay()
         elif self._overlaps:
             self._tick_overlapped()
         elif self.replay.limiter.can_sample(self._batch_size):
             self._learn()
         else:
-            self._finish_gathering(self._begin_gathering())
+            self._finish_collection(self._begin_collection())
 
     def _tick_overlapped(self) -> None:
         """Collects data in the second process while taking the corresponding learner steps here.
@@ -190,12 +190,12 @@ class LocalRuntime(Runtime):
         them up as soon as they arrived, it would then wait for self-play, and self-play for it.
         """
         num_moves = self._moves_per_tick()
-        lease = self._begin_gathering(num_moves)
-        for _ in range(self._steps_beside(num_moves)):
+        lease = self._begin_collection(num_moves)
+        for _ in range(self._concurrent_steps(num_moves)):
             if not (self._is_learning and self.replay.limiter.can_sample(self._batch_size)):
                 break
             self._learn()
-        self._finish_gathering(lease)
+        self._finish_collection(lease)
 
     def _moves_per_tick(self) -> int:
         """Returns the steps per environment that correspond to `STEPS_PER_TICK` learner steps.
@@ -215,7 +215,7 @@ class LocalRuntime(Runtime):
     def _steps_per_position(self) -> float:
         return self.config.replay.samples_per_insert / self._batch_size
 
-    def _steps_beside(self, num_moves: int) -> int:
+    def _concurrent_steps(self, num_moves: int) -> int:
         """Returns the learner steps for this tick, rounded to keep the replay ratio on average."""
         before = self.totals.env_steps
         after = before + num_moves * self.config.selfplay.num_games
@@ -223,13 +223,13 @@ class LocalRuntime(Runtime):
             before * self._steps_per_position
         )
 
-    def _tick_without_games(self) -> None:
+    def _tick_without_selfplay(self) -> None:
         """After self-play has ended: takes a learner step, concurrently with any lease due."""
         refreshes = self.refreshing.num_due(self.totals.env_steps) > 0
-        lease = self._begin_gathering() if refreshes else None
+        lease = self._begin_collection() if refreshes else None
         self._learn()
         if refreshes:
-            self._finish_gathering(lease)
+            self._finish_collection(lease)
 
     def _note_end_of_data(self) -> None:
         """Ends self-play if another step of all environments would exceed the step budget."""
@@ -238,13 +238,13 @@ class LocalRuntime(Runtime):
         if limit is None or limiter.ended or played + self.config.selfplay.num_games <= limit:
             return
         limiter.ended = True
-        self._say(
+        self._log(
             f"Self-play has ended after {played} environment steps "
             f"(replay.max_env_steps={limit}); learning continues on the {self.replay.size} "
             "positions in the replay buffer."
         )
 
-    def _begin_gathering(self, num_moves: int = 1) -> Lease | None:
+    def _begin_collection(self, num_moves: int = 1) -> Lease | None:
         """Starts a chunk of self-play, and a reanalyze lease if one is due."""
         step, weights = self.learner_step, None
         with self.timer.measure("selfplay"):
@@ -257,7 +257,7 @@ class LocalRuntime(Runtime):
         positions = None if lease is None else lease.positions
         with self.timer.measure("selfplay"):
             num_moves = 0 if self.replay.limiter.ended else num_moves
-            self.gatherer.begin(Work(step, self.acting_version, weights, positions, num_moves))
+            self.collector.begin(Work(step, self.acting_version, weights, positions, num_moves))
         return lease
 
     def _publish(self, weights: dict[str, Tensor]) -> None:
@@ -271,16 +271,16 @@ class LocalRuntime(Runtime):
         assert published is not None
         return to_arrays(published[1])
 
-    def _finish_gathering(self, lease: Lease | None) -> None:
+    def _finish_collection(self, lease: Lease | None) -> None:
         """Waits for the chunk of work and stores its results in the replay buffer."""
         with self.timer.measure("selfplay"):  # the learner is blocked here
-            gathered = self.gatherer.finish()
-        self._totals = gathered.totals
+            collected = self.collector.finish()
+        self._totals = collected.totals
         with self.timer.measure("replay"):
-            for segment in gathered.segments:
+            for segment in collected.segments:
                 self.replay.add(segment)
-            if lease is not None and gathered.refreshed is not None and self.reanalyze is not None:
-                self.reanalyze.give_back(self.replay, lease, gathered.refreshed)
+            if lease is not None and collected.refreshed is not None and self.reanalyze is not None:
+                self.reanalyze.give_back(self.replay, lease, collected.refreshed)
             self.replay.expire(self.learner_step)
         self._note_end_of_data()
 
@@ -301,38 +301,38 @@ class LocalRuntime(Runtime):
                 self.reporter.note_step(done, report)
             self.replay.expire(self.learner_step)
 
-    def _keep_house(self, before: int) -> None:
+    def _run_periodic_tasks(self, before: int) -> None:
         config, is_last = self.config, not self._is_learning
         if self.candidates is not None:
             self.candidates.note_steps(before, self.learner_step)
-        self._judge()
+        self._run_gatekeeping()
         if self._crossed(config.evaluation.interval, before) and not is_last:
             self._begin_evaluation()
         # The last record is logged after the loop, with the final evaluation if there is one.
         logs = self._crossed(config.runtime.log_interval, before)
         logs = config.evaluation.games == 0 if is_last else logs
         saves = self._crossed(config.runtime.checkpoint_interval, before)
-        if saves and self._stands_still:
-            self._save_or_tell()
+        if saves and self._waits_for_evaluation:
+            self._try_save()
         self._conclude(logs=logs, saves=saves, takes=not is_last)
 
     def _conclude(self, *, logs: bool = False, saves: bool = False, takes: bool = True) -> None:
         """Collects a finished evaluation, then logs and saves if either is due."""
         found = self._take_evaluation() if takes else None
-        if found is not None or (logs and not self._stands_still):
+        if found is not None or (logs and not self._waits_for_evaluation):
             self.reporter.write(self.totals, found)
         self._show(self.reporter.newest, force=found is not None)
         # Weights under evaluation are saved too, because they may turn out to be the best.
         is_awaited = self.learner_step in self.checkpoints.awaited
         if saves or self.evaluations.is_best or is_awaited:
-            self._save_or_tell()
+            self._try_save()
 
     @property
-    def _stands_still(self) -> bool:
+    def _waits_for_evaluation(self) -> bool:
         """Whether training waits for an evaluation, whose result belongs in this step's record."""
         return not self._overlaps and bool(self.evaluations.due)
 
-    def _judge(self) -> None:
+    def _run_gatekeeping(self) -> None:
         """Plays a gatekeeping match if one is due, and publishes the candidate if it wins."""
         candidates, gatekeeper = self.candidates, self._gatekeeper
         if candidates is None or gatekeeper is None:
@@ -351,7 +351,7 @@ class LocalRuntime(Runtime):
             return
         candidates.decide(is_accepted=verdict.is_accepted)
         self.metrics.last("gatekeeping/score", verdict.score)
-        self._say(described(match, verdict))
+        self._log(described(match, verdict))
         if verdict.is_accepted:
             self._publish(match.candidate.weights)
 
@@ -371,7 +371,7 @@ class LocalRuntime(Runtime):
         if self.evaluations.newest_step == self.learner_step or stop.requested:
             return
         self._begin_evaluation()
-        self._save_or_tell()
+        self._try_save()
         self._write_evaluated(stop)
 
     def _write_evaluated(self, stop: GracefulStop) -> None:
@@ -393,13 +393,13 @@ class LocalRuntime(Runtime):
         except StopRequested:
             return None
 
-    def _save_or_tell(self) -> None:
+    def _try_save(self) -> None:
         """Saves during training. A failure is logged, and older checkpoints remain intact."""
         for attempt in (self.checkpoints.wait, self._save):  # previous save, then this one
             try:
                 attempt()
             except CheckpointError as error:
-                self._say(str(error), logging.ERROR)
+                self._log(str(error), logging.ERROR)
                 self.saved_step = -1
 
     def _save(self) -> None:

@@ -7,7 +7,7 @@ from muzero.learner import Learner
 from muzero.metrics import MetricsLogger
 from muzero.replay.augment import SymmetryAugmenter
 from muzero.replay.buffer import ReplayBuffer
-from muzero.runtime.collection import LocalGatherer, ProcessGatherer
+from muzero.runtime.collection import LocalCollector, ProcessCollector
 from muzero.runtime.periodic_evaluation.gatekeeping import Candidates
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
 from muzero.runtime.replicas import Replicas
@@ -23,7 +23,7 @@ class LocalComponents:
     learner: Learner
     replicas: Replicas
     replay: ReplayBuffer
-    collector: LocalGatherer | ProcessGatherer
+    collector: LocalCollector | ProcessCollector
     reanalyze: LocalReanalyze
     augmenter: SymmetryAugmenter | None
     candidates: Candidates | None

@@ -37,7 +37,7 @@ from tests.config.test_validate import make_config
         ),
         (
             {"targets": {"correction": "retrace"}, "search": {"num_sampled_actions": 4}},
-            "searches here look at drawn actions only",
+            "considers only sampled actions",
         ),
         (
             {

@@ -12,7 +12,7 @@ from muzero.metrics import read_rows
 from muzero.runtime import reanalyze_process
 from muzero.runtime.build.components import Builder
 from muzero.runtime.child import ChildDied
-from muzero.runtime.collection import LocalGatherer
+from muzero.runtime.collection import LocalCollector
 from reanalyze import ReanalyzeWorker, SampleRefresher
 from reanalyze.batches import plan_batch, search_request
 from reanalyze.prefetch import Prefetcher
@@ -125,7 +125,7 @@ def in_process(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(reanalyze_process, "Child", InProcessChild)
     monkeypatch.setattr(InProcessChild, "num_requests", 0)
     monkeypatch.setattr(
-        "muzero.runtime.local.ProcessGatherer", lambda config: LocalGatherer(Builder.of(config))
+        "muzero.runtime.local.ProcessGatherer", lambda config: LocalCollector(Builder.of(config))
     )
 
 

@@ -17,7 +17,7 @@ from muzero.config.compose import compose
 from muzero.metrics import strip_timing
 from muzero.runtime.build.components import Builder
 from muzero.runtime.child import ChildDied
-from muzero.runtime.collection import LocalGatherer, ProcessGatherer, Work
+from muzero.runtime.collection import LocalCollector, ProcessCollector, Work
 from muzero.weights import to_arrays
 
 SMALL = ("experiment=tictactoe", "debug=smoke", "selfplay.num_games=8")
@@ -28,14 +28,14 @@ def config():
     return compose([*SMALL, "reanalyze.fresh_fraction=0.5"])
 
 
-def gather(gatherer, num_moves: int, weights=None):
+def collect(collector, num_moves: int, weights=None):
     """Runs chunks of work in sequence, sending the weights with the third."""
     made = []
     for move in range(num_moves):
         is_new = weights is not None and move >= 3
         work = Work(move, 7 if is_new else 0, weights if is_new else None, None)
-        gatherer.begin(work)
-        made.append(gatherer.finish())
+        collector.begin(work)
+        made.append(collector.finish())
     return made
 
 
@@ -55,14 +55,14 @@ def test_both_collectors_play_the_same_games_and_exchange_state(config):
         name: np.asarray(array + 0.1)
         for name, array in to_arrays(builder.network().state_dict()).items()
     }
-    here, there = LocalGatherer(builder), ProcessGatherer(config)
+    here, there = LocalCollector(builder), ProcessCollector(config)
     try:
-        assert_same(gather(here, 12, weights), gather(there, 12, weights))
+        assert_same(collect(here, 12, weights), collect(there, 12, weights))
         assert strip_timing(here.report()) == strip_timing(there.report())
         arrays, meta = there.state()
-        fresh = LocalGatherer(builder)
+        fresh = LocalCollector(builder)
         fresh.restore(arrays, meta, Work(12, 7, weights, None))
-        assert_same(gather(fresh, 9), gather(there, 9))
+        assert_same(collect(fresh, 9), collect(there, 9))
     finally:
         child = there.child.pid
         there.close()
@@ -70,11 +70,11 @@ def test_both_collectors_play_the_same_games_and_exchange_state(config):
 
 
 def test_killed_process_raises_immediately_and_is_cleaned_up(config):
-    gatherer = ProcessGatherer(config)
-    child = gatherer.child.pid
+    collector = ProcessCollector(config)
+    child = collector.child.pid
     os.kill(child, signal.SIGKILL)
     with pytest.raises(RuntimeError, match=r"died \(exit code -9\); resume"):
-        gather(gatherer, 50)
+        collect(collector, 50)
     assert not psutil.pid_exists(child)
 
 
@@ -99,7 +99,7 @@ def test_command_explains_how_to_resume_after_a_killed_process(
 def test_invalid_environment_is_a_user_error(config):
     config.env.game = "no_such_game"
     with pytest.raises(ValueError, match="no_such_game") as caught:
-        ProcessGatherer(config)
+        ProcessCollector(config)
     assert "Traceback" not in str(caught.value)
     assert "in load_game" in str(caught.value.__cause__)  # for the log
 
@@ -107,8 +107,8 @@ def test_invalid_environment_is_a_user_error(config):
 def test_child_exits_when_its_parent_is_killed():
     script = (
         "from muzero.config.compose import compose\n"
-        "from muzero.runtime.collection import ProcessGatherer\n"
-        f"gatherer = ProcessGatherer(compose({list(SMALL)!r}))\n"
+        "from muzero.runtime.collection import ProcessCollector\n"
+        f"gatherer = ProcessCollector(compose({list(SMALL)!r}))\n"
         "print(gatherer.child.pid, flush=True)\n"
         "import time; time.sleep(60)\n"
     )

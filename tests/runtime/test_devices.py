@@ -10,8 +10,8 @@ from muzero.runtime.build.devices import choose_device, configure_torch
     ("num_gpus", "name", "words"),
     [
         (0, "cuda", "needs CUDA"),
-        (2, "cuda:9", r"shows 2 GPU\(s\), counted from 0; take cuda:1"),
-        (1, "cuda:1", "take cuda:0"),
+        (2, "cuda:9", r"shows 2 GPU\(s\), counted from 0; use cuda:1"),
+        (1, "cuda:1", "use cuda:0"),
         (1, "gpu", "must be auto, cpu, cuda"),
     ],
 )

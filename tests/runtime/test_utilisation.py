@@ -7,7 +7,7 @@ from muzero.config.compose import compose
 from muzero.inference.evaluators import Evaluator
 from muzero.metrics import read_rows
 from muzero.runtime.build.components import Builder
-from muzero.runtime.collection import LocalGatherer, ProcessGatherer, Work
+from muzero.runtime.collection import LocalCollector, ProcessCollector, Work
 from muzero.selfplay import SelfPlay
 from tests.runtime.runs import make_run
 
@@ -117,13 +117,13 @@ def test_every_record_reports_utilization(tmp_path, overlap):
 
 def test_busy_fraction_counts_only_work_in_either_process():
     config = compose([*BOARD])
-    for make in (lambda: LocalGatherer(Builder.of(config)), lambda: ProcessGatherer(config)):
-        gatherer = make()
+    for make in (lambda: LocalCollector(Builder.of(config)), lambda: ProcessCollector(config)):
+        collector = make()
         try:
-            gatherer.report()
-            assert gatherer.report()["selfplay/busy_time_fraction"] == 0.0
-            gatherer.begin(Work(0, 0, None, None))
-            gatherer.finish()
-            assert 0.0 < gatherer.report()["selfplay/busy_time_fraction"] <= 1.0
+            collector.report()
+            assert collector.report()["selfplay/busy_time_fraction"] == 0.0
+            collector.begin(Work(0, 0, None, None))
+            collector.finish()
+            assert 0.0 < collector.report()["selfplay/busy_time_fraction"] <= 1.0
         finally:
-            gatherer.close()
+            collector.close()

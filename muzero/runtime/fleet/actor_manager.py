@@ -10,7 +10,7 @@ import ray
 
 from muzero.runtime.fleet.calls import describe, own_error
 from muzero.runtime.fleet.health import Failures
-from muzero.runtime.fleet.tasks import Answer, MemberLost, Task, begin
+from muzero.runtime.fleet.tasks import ActorLost, Answer, Task, begin
 
 logger = logging.getLogger(__name__)
 
@@ -20,18 +20,18 @@ GATEKEEPER = "gatekeeper"
 
 START_SECONDS = 300.0
 """Minimum deadline for starting a process, which imports torch, possibly over a network."""
-_MOST_ANSWERS = 256  # handled between two deadline checks
+_MAX_RESPONSES = 256  # handled between two deadline checks
 
 
 @dataclass(slots=True)
-class Member:
+class ManagedActor:
     """One actor of the fleet. `incarnation` increases each time its process is restarted."""
 
     role: str
     index: int
     failures: Failures
     incarnation: int = -1
-    actor: Any = None
+    handle: Any = None
     """Ray's actor handle; None while a restart is pending."""
     is_ready: bool = False
     retry_at: float = 0.0
@@ -52,17 +52,17 @@ class Member:
 
 @dataclass(slots=True)
 class _Call:
-    member: Member
+    actor: ManagedActor
     what: str
     answer: Answer
     deadline: float
 
 
-class Members:
+class ActorManager:
     """Starts actors and monitors their calls.
 
     An actor is lost if a call reports that its process is gone, raises an error, or misses its
-    deadline. Its process is then killed, tasks that await it get `MemberLost`, and it is restarted
+    deadline. Its process is then killed, tasks that await it get `ActorLost`, and it is restarted
     after a back-off. An actor that fails too often ends the run with `RoleFailed`.
 
     Args:
@@ -75,50 +75,50 @@ class Members:
 
     def __init__(
         self,
-        make: Callable[[Member], Any],
+        make: Callable[[ManagedActor], Any],
         *,
-        live: Callable[[Member], Task],
-        on_lost: Callable[[Member, str], None],
+        live: Callable[[ManagedActor], Task],
+        on_lost: Callable[[ManagedActor, str], None],
         fatal: tuple[type[BaseException], ...],
         max_failures: int,
         seconds: float,
         clock: Callable[[], float] = time.monotonic,
     ) -> None:
-        self._make, self._live, self._on_lost = make, live, on_lost
+        self._make, self._run_actor, self._on_lost = make, live, on_lost
         self._fatal, self._max_failures = fatal, max_failures
         self._seconds, self._clock = seconds, clock
-        self._members: dict[tuple[str, int], Member] = {}
+        self._actors: dict[tuple[str, int], ManagedActor] = {}
         self._calls: dict[Any, _Call] = {}
         self.restarts = 0
         """Number of restarts so far."""
 
-    def add(self, role: str, index: int) -> Member:
+    def add(self, role: str, index: int) -> ManagedActor:
         """Starts a new actor."""
         failures = Failures(f"{role} {index}", self._max_failures, self._clock)
-        member = self._members[role, index] = Member(role, index, failures)
-        self._begin(member)
-        return member
+        actor = self._actors[role, index] = ManagedActor(role, index, failures)
+        self._begin(actor)
+        return actor
 
-    def remove(self, member: Member) -> None:
+    def remove(self, actor: ManagedActor) -> None:
         """Stops an actor permanently and drops its pending calls."""
-        self._members.pop((member.role, member.index), None)
-        self._end(member)
+        self._actors.pop((actor.role, actor.index), None)
+        self._end(actor)
 
-    def get(self, role: str, index: int = 0) -> Member | None:
+    def get(self, role: str, index: int = 0) -> ManagedActor | None:
         """Returns an actor if it is serving, else None."""
-        member = self._members.get((role, index))
-        return member if member is not None and member.serves else None
+        actor = self._actors.get((role, index))
+        return actor if actor is not None and actor.serves else None
 
-    def all(self, role: str | None = None) -> list[Member]:
+    def all(self, role: str | None = None) -> list[ManagedActor]:
         """Returns the actors of a role, or all actors, whether or not they are ready."""
-        return [m for m in self._members.values() if role is None or m.role == role]
+        return [m for m in self._actors.values() if role is None or m.role == role]
 
-    def serving(self, role: str) -> list[Member]:
+    def serving(self, role: str) -> list[ManagedActor]:
         """Returns the serving actors of a role."""
         return [m for m in self.all(role) if m.serves]
 
     def ask(
-        self, member: Member, what: str, reference: Any, *, seconds: float | None = None
+        self, actor: ManagedActor, what: str, reference: Any, *, seconds: float | None = None
     ) -> Answer:
         """Tracks a call and returns its future response, which need not be awaited.
 
@@ -128,8 +128,8 @@ class Members:
             seconds: The deadline. Infinity waits for as long as the actor lives.
         """
         deadline = self._clock() + (self._seconds if seconds is None else seconds)
-        member.num_calls += 1
-        call = self._calls[reference] = _Call(member, what, Answer(), deadline)
+        actor.num_calls += 1
+        call = self._calls[reference] = _Call(actor, what, Answer(), deadline)
         return call.answer
 
     def poll(self, seconds: float) -> None:
@@ -145,7 +145,7 @@ class Members:
             )
             if done:
                 done, _ = ray.wait(
-                    references, num_returns=min(len(references), _MOST_ANSWERS), timeout=0
+                    references, num_returns=min(len(references), _MAX_RESPONSES), timeout=0
                 )
             for reference in done:
                 self._answer(reference)
@@ -155,66 +155,66 @@ class Members:
         for reference, call in list(self._calls.items()):
             # may have been dropped in this loop
             if now > call.deadline and reference in self._calls:
-                self.lose(call.member, f"no response to {call.what!r} by its deadline")
-        for member in list(self._members.values()):
-            if member.actor is None and now >= member.retry_at:
+                self.lose(call.actor, f"no response to {call.what!r} by its deadline")
+        for actor in list(self._actors.values()):
+            if actor.handle is None and now >= actor.retry_at:
                 self.restarts += 1
-                self._begin(member)
+                self._begin(actor)
 
-    def lose(self, member: Member, reason: str) -> None:
+    def lose(self, actor: ManagedActor, reason: str) -> None:
         """Kills a lost actor and schedules its restart."""
-        if member.actor is None:
+        if actor.handle is None:
             return
-        dropped = self._end(member)
-        self._on_lost(member, reason)
+        dropped = self._end(actor)
+        self._on_lost(actor, reason)
         for call in dropped:
-            call.answer.fail(MemberLost(member.name))
-        member.retry_at = self._clock() + member.failures.note(reason)
+            call.answer.fail(ActorLost(actor.name))
+        actor.retry_at = self._clock() + actor.failures.note(reason)
 
     def close(self) -> None:
         """Stops all actors."""
-        for member in list(self._members.values()):
-            self.remove(member)
+        for actor in list(self._actors.values()):
+            self.remove(actor)
 
-    def _begin(self, member: Member) -> None:
-        member.incarnation += 1
-        member.is_ready = member.serves = False
-        member.has_finished = {}
-        member.actor = self._make(member)
-        begin(self._get_ready(member))
+    def _begin(self, actor: ManagedActor) -> None:
+        actor.incarnation += 1
+        actor.is_ready = actor.serves = False
+        actor.has_finished = {}
+        actor.handle = self._make(actor)
+        begin(self._get_ready(actor))
 
-    async def _get_ready(self, member: Member) -> None:
-        ready, seconds = member.actor.ready.remote(), max(self._seconds, START_SECONDS)
-        member.process_id = await self.ask(member, "get ready", ready, seconds=seconds)
-        member.is_ready = True
-        await self._live(member)
+    async def _get_ready(self, actor: ManagedActor) -> None:
+        ready, seconds = actor.handle.ready.remote(), max(self._seconds, START_SECONDS)
+        actor.process_id = await self.ask(actor, "get ready", ready, seconds=seconds)
+        actor.is_ready = True
+        await self._run_actor(actor)
 
-    def _end(self, member: Member) -> list[_Call]:
-        actor, member.actor = member.actor, None
-        member.is_ready = member.serves = False
-        dropped = [ref for ref, call in self._calls.items() if call.member is member]
+    def _end(self, actor: ManagedActor) -> list[_Call]:
+        handle, actor.handle = actor.handle, None
+        actor.is_ready = actor.serves = False
+        dropped = [ref for ref, call in self._calls.items() if call.actor is actor]
         calls = [self._calls.pop(reference) for reference in dropped]
-        member.num_calls = 0
-        if actor is not None:
+        actor.num_calls = 0
+        if handle is not None:
             try:
-                ray.kill(actor)
+                ray.kill(handle)
             # Ray raises various errors for an actor that is already gone
             except Exception as error:
-                logger.debug("%s could not be killed: %r", member.name, error)
+                logger.debug("%s could not be killed: %r", actor.name, error)
         return calls
 
     def _answer(self, reference: Any) -> None:
         call = self._calls.pop(reference, None)
         if call is None:  # dropped while earlier responses were handled
             return
-        member = call.member
-        member.num_calls -= 1
+        actor = call.actor
+        actor.num_calls -= 1
         try:
             answer = ray.get(reference, timeout=self._seconds)
         except ray.exceptions.RayError as error:
             if isinstance(own_error(error), self._fatal):
                 raise own_error(error) from error
-            self.lose(member, f"asked to {call.what}: {describe(error)}")
-            call.answer.fail(MemberLost(member.name))
+            self.lose(actor, f"asked to {call.what}: {describe(error)}")
+            call.answer.fail(ActorLost(actor.name))
             return
         call.answer.give(answer)

@@ -15,7 +15,7 @@ from muzero.config.runtime import RayRuntimeConfig
 from muzero.host.machine import usable_cores
 from muzero.runtime.fleet.authentication import ADVICE, configure_authentication
 from muzero.runtime.fleet.health import FleetStalled
-from muzero.runtime.fleet.ray_directory import RayFolder
+from muzero.runtime.fleet.ray_directory import RayDirectory
 
 logger = logging.getLogger(__name__)
 
@@ -48,8 +48,8 @@ class Cluster:
 
     def __init__(self, config: RayRuntimeConfig, namespace: str, store_bytes: int) -> None:
         self._address = config.address
-        self._folder: RayFolder | None = None
-        self._cores_asked = 0
+        self._directory: RayDirectory | None = None
+        self._cores_requested = 0
         options: dict[str, Any] = {
             "namespace": namespace,
             "log_to_driver": False,
@@ -72,11 +72,11 @@ class Cluster:
             os.environ.setdefault("RAY_gcs_rpc_server_reconnect_timeout_s", "20")
             # At Ray's default niceness of 15, any other job on the machine starves the actors.
             os.environ.setdefault("RAY_worker_niceness", "0")
-            self._folder = RayFolder()
+            self._directory = RayDirectory()
             options |= {
                 "address": "local",
                 "include_dashboard": False,
-                "_temp_dir": self._folder.path,
+                "_temp_dir": self._directory.path,
                 "object_store_memory": store_bytes,
                 "num_cpus": usable_cores(),
                 "num_gpus": _usable_gpus(config.device),
@@ -87,7 +87,7 @@ class Cluster:
             with _only_gpu(config.device if self.is_local else ""):
                 ray.init(**options)
         except (AuthenticationError, RuntimeError, ValueError, OSError) as error:
-            self._remove_folder()
+            self._remove_directory()
             where = "on this machine" if config.address is None else f"at {config.address}"
             advice = "" if self.is_local else f"\n{ADVICE}"
             raise ValueError(
@@ -109,14 +109,14 @@ class Cluster:
         """GPUs of the live nodes."""
         return float(ray.cluster_resources().get("GPU", 0.0))
 
-    def ask_for_cores(self, count: int) -> None:
+    def request_cores(self, count: int) -> None:
         """Requests `count` cores in total from the autoscaler, if the cluster has one.
 
         The request stands until the next one.
         """
-        if count != self._cores_asked:
+        if count != self._cores_requested:
             request_resources(num_cpus=count)
-            self._cores_asked = count
+            self._cores_requested = count
 
     def check(self) -> None:
         """Checks that a local Ray instance is still alive.
@@ -137,16 +137,16 @@ class Cluster:
     def close(self) -> None:
         """Disconnects, and stops Ray if it was started for this run."""
         try:
-            self.ask_for_cores(0)  # a request outlives the driver that made it
+            self.request_cores(0)  # a request outlives the driver that made it
         except Exception as error:  # Ray raises various errors if the cluster is gone
             logger.warning("the cluster's autoscaler may keep nodes for this run: %r", error)
         ray.shutdown()
-        self._remove_folder()
+        self._remove_directory()
 
-    def _remove_folder(self) -> None:
-        if self._folder is not None:
-            self._folder.remove()
-            self._folder = None
+    def _remove_directory(self) -> None:
+        if self._directory is not None:
+            self._directory.remove()
+            self._directory = None
 
 
 def _usable_gpus(device: str) -> int:

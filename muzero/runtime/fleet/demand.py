@@ -14,11 +14,11 @@ HYSTERESIS = 0.10
 """Smaller relative changes of a control variable are not applied."""
 HEADROOM = 1.05
 """Target ratio of self-play to demand. A surplus is just throttled; a shortage stalls learning."""
-_BAND_GAIN, _INTEGRAL_GAIN, _FADING = 0.03, 0.5, 0.8
+_BAND_GAIN, _INTEGRAL_GAIN, _DECAY = 0.03, 0.5, 0.8
 _INTEGRAL_BOUND = 2.0 * HYSTERESIS  # just enough to overcome the hysteresis, which limits wind-up
 _NOMINAL_SECONDS = 10.0
 _SMOOTHING = 0.5
-_MOST = 1e12
+_MAX_WORKERS = 1e12
 
 
 class Need(NamedTuple):
@@ -40,7 +40,7 @@ class Demand:
     reanalyze_rate: float = 0.0
     """Positions/s of one worker; 0 until they are known."""
 
-    def note(self, seen: Perceived) -> None:
+    def note(self, stats: Perceived) -> None:
         """Updates the smoothed rates. A rate that was not measured keeps its value."""
 
         def smooth(old: float, new: float) -> float:
@@ -48,31 +48,33 @@ class Demand:
                 return old
             return new if old == 0.0 else old + _SMOOTHING * (new - old)
 
-        taken, busy = seen.learner_samples_per_second, seen.learner_busy_fraction
+        taken, busy = stats.learner_samples_per_second, stats.learner_busy_fraction
         self.demand = smooth(self.demand, taken / busy if busy > 1e-3 else 0.0)
-        self.selfplay_rate = smooth(self.selfplay_rate, seen.selfplay_positions_per_second)
-        self.reanalyze_rate = smooth(self.reanalyze_rate, seen.reanalyze_positions_per_second)
+        self.selfplay_rate = smooth(self.selfplay_rate, stats.selfplay_positions_per_second)
+        self.reanalyze_rate = smooth(self.reanalyze_rate, stats.reanalyze_positions_per_second)
 
-    def need(self, seen: Perceived, selfplay_share: float, pressure: float) -> Need:
+    def need(self, stats: Perceived, selfplay_share: float, pressure: float) -> Need:
         """Returns the workers needed, from feed-forward and feedback terms.
 
         The limiter determines whether self-play needs more or less than it has, and the rates
         determine how much. Spare workers go to the kind of work with the larger error, up to what
         that error calls for.
         """
-        per_worker = seen.samples_per_insert * self.selfplay_rate
-        reanalyze = staleness = behind = 0.0
-        if seen.fresh_fraction_target > 0.0:
-            staleness = max(0.0, 1.0 - seen.fresh_fraction / seen.fresh_fraction_target)
+        per_worker = stats.samples_per_insert * self.selfplay_rate
+        reanalyze = staleness = lag = 0.0
+        if stats.fresh_fraction_target > 0.0:
+            staleness = max(0.0, 1.0 - stats.fresh_fraction / stats.fresh_fraction_target)
             if self.reanalyze_rate > 0.0:
-                targets = self.demand * (seen.num_unroll_steps + 1)
-                reanalyze = min(seen.fresh_fraction_target * targets / self.reanalyze_rate, _MOST)
+                targets = self.demand * (stats.num_unroll_steps + 1)
+                reanalyze = min(
+                    stats.fresh_fraction_target * targets / self.reanalyze_rate, _MAX_WORKERS
+                )
         if per_worker <= 0.0 or self.demand <= 0.0:
             return Need(None, reanalyze)
-        if seen.error_buffer > 0.0:
-            behind = min(max(seen.limiter_error / seen.error_buffer, -1.0), 1.0)
-        wanted = HEADROOM * self.demand / per_worker * math.exp(-_BAND_GAIN * behind)
-        present = selfplay_share * seen.num_workers
+        if stats.error_buffer > 0.0:
+            lag = min(max(stats.limiter_error / stats.error_buffer, -1.0), 1.0)
+        wanted = HEADROOM * self.demand / per_worker * math.exp(-_BAND_GAIN * lag)
+        present = selfplay_share * stats.num_workers
         if pressure > 0.0:
             selfplay = max(wanted, present * (1.0 + pressure))
         elif pressure < 0.0:
@@ -80,9 +82,9 @@ class Demand:
             # reanalyze has used it.
             selfplay = min(present, max(wanted, HEADROOM * present * (1.0 + pressure)))
         else:  # inside the band: move only towards its upper half, where a surplus is throttled
-            selfplay = max(present, wanted) if behind < 0.0 else present
-        selfplay = min(selfplay * math.exp(self.integral), _MOST)
-        rest = seen.num_workers - selfplay - reanalyze
+            selfplay = max(present, wanted) if lag < 0.0 else present
+        selfplay = min(selfplay * math.exp(self.integral), _MAX_WORKERS)
+        rest = stats.num_workers - selfplay - reanalyze
         if rest > 0.0 and pressure > staleness:
             selfplay += min(rest, pressure * selfplay)
         return Need(selfplay, reanalyze)
@@ -94,7 +96,7 @@ class Demand:
         """
         intervals = min(seconds / _NOMINAL_SECONDS, 3.0)
         if pressure == 0.0:
-            self.integral *= _FADING**intervals
+            self.integral *= _DECAY**intervals
             return
         grown = self.integral + _INTEGRAL_GAIN * pressure * intervals
         self.integral = min(max(grown, 0.0), _INTEGRAL_BOUND)
@@ -104,14 +106,14 @@ class Demand:
         self.integral = 0.0
 
 
-def limiter_pressure(seen: Perceived, selfplay_share: float) -> float:
+def limiter_pressure(stats: Perceived, selfplay_share: float) -> float:
     """Returns the error beyond the limiter's band: up to 1 for too little self-play, down to -1."""
-    waits = seen.wait_fractions.get("limiter", 0.0)
+    waits = stats.wait_fractions.get("limiter", 0.0)
     if waits > WAIT_TOLERATED:
         return min(waits / max(1.0 - waits, 1e-9), 1.0)
     # Throttled workers that idled had nothing to reanalyze, so less self-play would not help.
-    refused = seen.insert_blocked_fraction - seen.idle_fraction
-    surplus = refused / selfplay_share
-    if refused > BLOCKED_TOLERATED and surplus > HEADROOM - 1.0 + HYSTERESIS:
+    throttled = stats.insert_blocked_fraction - stats.idle_fraction
+    surplus = throttled / selfplay_share
+    if throttled > BLOCKED_TOLERATED and surplus > HEADROOM - 1.0 + HYSTERESIS:
         return -min(surplus, 1.0)
     return 0.0

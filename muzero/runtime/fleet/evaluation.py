@@ -2,8 +2,8 @@
 
 import math
 
-from muzero.runtime.fleet.actor_manager import EVALUATOR, Member, Members
-from muzero.runtime.fleet.tasks import MemberLost, begin
+from muzero.runtime.fleet.actor_manager import EVALUATOR, ActorManager, ManagedActor
+from muzero.runtime.fleet.tasks import ActorLost, begin
 from muzero.runtime.periodic_evaluation.worker import Evaluated, Evaluation, Task
 
 
@@ -14,9 +14,9 @@ class EvaluationByActor(Evaluation):
     evaluation is skipped.
     """
 
-    def __init__(self, members: Members) -> None:
+    def __init__(self, actors: ActorManager) -> None:
         super().__init__()
-        self._members = members
+        self._actors = actors
         self._outcome: Evaluated | None = None
 
     def take(self, *, waits: bool = False) -> tuple[int, Evaluated] | None:
@@ -30,15 +30,15 @@ class EvaluationByActor(Evaluation):
         return found
 
     def _hand_over(self, task: Task) -> None:
-        member = next(iter(self._members.all(EVALUATOR)), None) or self._members.add(EVALUATOR, 0)
-        if member.actor is None:  # it is restarting
+        actor = next(iter(self._actors.all(EVALUATOR)), None) or self._actors.add(EVALUATOR, 0)
+        if actor.handle is None:  # it is restarting
             return
         super()._hand_over(task)
-        begin(self._evaluate(member, task))
+        begin(self._evaluate(actor, task))
 
-    async def _evaluate(self, member: Member, task: Task) -> None:
-        evaluated = member.actor.evaluate.remote(task)
+    async def _evaluate(self, actor: ManagedActor, task: Task) -> None:
+        evaluated = actor.handle.evaluate.remote(task)
         try:
-            self._outcome = await self._members.ask(member, "evaluate", evaluated, seconds=math.inf)
-        except MemberLost:
+            self._outcome = await self._actors.ask(actor, "evaluate", evaluated, seconds=math.inf)
+        except ActorLost:
             self._working = None

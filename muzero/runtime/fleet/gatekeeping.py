@@ -7,8 +7,8 @@ import ray
 from muzero.checkpoint import Checkpoint, Part
 from muzero.config.schema import Config
 from muzero.metrics import MetricsLogger
-from muzero.runtime.fleet.actor_manager import GATEKEEPER, STORE, Member, Members
-from muzero.runtime.fleet.tasks import MemberLost, begin
+from muzero.runtime.fleet.actor_manager import GATEKEEPER, STORE, ActorManager, ManagedActor
+from muzero.runtime.fleet.tasks import ActorLost, begin
 from muzero.runtime.periodic_evaluation.gatekeeping import (
     Candidate,
     Candidates,
@@ -36,14 +36,14 @@ class FleetGatekeeping:
     def __init__(
         self,
         config: Config,
-        members: Members,
+        actors: ActorManager,
         metrics: MetricsLogger,
         *,
-        tell: Callable[[str], None],
+        log: Callable[[str], None],
     ) -> None:
         self._is_on = config.gatekeeping.interval > 0
         self.candidates = Candidates(max(1, config.gatekeeping.interval))
-        self._members, self._metrics, self._tell = members, metrics, tell
+        self._actors, self._metrics, self._log = actors, metrics, log
         self._is_asking = False
         self._given: tuple[int, int] | None = None  # incarnation of the store, version
         self._has_given = False
@@ -62,12 +62,12 @@ class FleetGatekeeping:
         """Nominates a candidate, starts a match and updates the store, whichever is due."""
         if not self._is_on:
             return
-        store = next(iter(self._members.serving(STORE)), None)
+        store = next(iter(self._actors.serving(STORE)), None)
         if store is not None:
             if self.candidates.wants_nomination and not self._is_asking:
                 begin(self._nominate_newest(store))
             begin(self._give(store))
-        gatekeeper = self._members.get(GATEKEEPER)
+        gatekeeper = self._actors.get(GATEKEEPER)
         if gatekeeper is not None and (match := self.candidates.next_match()) is not None:
             begin(self._judge(gatekeeper, match))
 
@@ -90,10 +90,10 @@ class FleetGatekeeping:
             weights = to_arrays(checkpoint.tensors(_WEIGHTS))
             self.candidates.restore(checkpoint.json(_STATE), ray.put(weights))
 
-    async def _nominate_newest(self, store: Member) -> None:
+    async def _nominate_newest(self, store: ManagedActor) -> None:
         self._is_asking = True
         try:
-            asked = self._members.ask(store, "name a candidate", store.actor.newest.remote())
+            asked = self._actors.ask(store, "name a candidate", store.handle.newest.remote())
             newest: tuple[int, Arrays] | None = await asked
         finally:
             self._is_asking = False
@@ -101,26 +101,26 @@ class FleetGatekeeping:
             version, weights = newest
             # Put it again here, because an object dies with the process that put it.
             self.candidates.nominate(Candidate(version, ray.put(weights)))
-            if not self._members.all(GATEKEEPER):  # so that it is ready for the first match
-                self._members.add(GATEKEEPER, 0)
+            if not self._actors.all(GATEKEEPER):  # so that it is ready for the first match
+                self._actors.add(GATEKEEPER, 0)
 
-    async def _give(self, store: Member) -> None:
+    async def _give(self, store: ManagedActor) -> None:
         in_use = self.candidates.in_use
         if in_use is not None and self._given != (store.incarnation, in_use.version):
             self._given = store.incarnation, in_use.version
-            accepted = store.actor.accept.remote(in_use.version, [in_use.weights])
-            await self._members.ask(store, "take the accepted weights", accepted)
+            accepted = store.handle.accept.remote(in_use.version, [in_use.weights])
+            await self._actors.ask(store, "take the accepted weights", accepted)
             self._has_given = True
 
-    async def _judge(self, gatekeeper: Member, match: Match) -> None:
-        judged = gatekeeper.actor.judge.remote(*match.candidate, *match.in_use)
+    async def _judge(self, gatekeeper: ManagedActor, match: Match) -> None:
+        judged = gatekeeper.handle.judge.remote(*match.candidate, *match.in_use)
         try:
-            verdict: Verdict = await self._members.ask(
+            verdict: Verdict = await self._actors.ask(
                 gatekeeper, "judge a candidate", judged, seconds=_MATCH_SECONDS
             )
-        except MemberLost:
+        except ActorLost:
             self.candidates.interrupt()
             return
         self.candidates.decide(is_accepted=verdict.is_accepted)
         self._metrics.last("gatekeeping/score", verdict.score)
-        self._tell(described(match, verdict))
+        self._log(described(match, verdict))

@@ -38,8 +38,8 @@ class ReplicaActor(Replica, Actor):
         super().__init__(Builder.of(config).learner(), own_host(config))
 
 
-class ActorPlace:
-    """Hosts a replica in a Ray actor; implements `Place`.
+class ActorHost:
+    """Hosts a replica in a Ray actor; implements `ReplicaHost`.
 
     Args:
         has_gpu: Whether it requests its own GPU.
@@ -88,13 +88,13 @@ def replicate(learner: Learner, config: Config) -> Replicas:
     assert isinstance(config.runtime, RayRuntimeConfig)
     has_gpu, is_local = learner.device.type == "cuda", config.runtime.address is None
 
-    def make(rank: int, own: Config) -> ActorPlace:
-        return ActorPlace(own, has_gpu=has_gpu, is_local=is_local)
+    def make(rank: int, own: Config) -> ActorHost:
+        return ActorHost(own, has_gpu=has_gpu, is_local=is_local)
 
     return make_replicas(learner, config, make, host=own_host(config))
 
 
-_beside: Any = ray.method(concurrency_group=CONTROL)
+_concurrent: Any = ray.method(concurrency_group=CONTROL)
 
 
 class LearnerActor(Training, Actor):
@@ -107,21 +107,21 @@ class LearnerActor(Training, Actor):
         self._links = LearnerRayCalls(seconds)
         super().__init__(config, incarnation, self._links, replicate)
 
-    @_beside
-    def meet(self, shards: list[ShardAddress], store: Any) -> None:
+    @_concurrent
+    def set_peers(self, shards: list[ShardAddress], store: Any) -> None:
         """Sets the shards and the weight store to use."""
         is_new = self._links.store is None or store != self._links.store
         self._links.store = store
         self.connect(shards)
         if is_new:
-            self.publish_anew()
+            self.republish()
 
-    @_beside
+    @_concurrent
     def exchange(self, allowance: int) -> LearnerStatus:
         """Sets a new sampling allowance and returns the learner's status."""
         self.allow(allowance)
         return self.status()
 
-    tune = _beside(Training.tune)
-    snapshot = _beside(Training.snapshot)
-    stop = _beside(Training.stop)
+    tune = _concurrent(Training.tune)
+    snapshot = _concurrent(Training.snapshot)
+    stop = _concurrent(Training.stop)

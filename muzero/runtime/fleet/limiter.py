@@ -14,7 +14,7 @@ from muzero.replay.limiter import RateLimiter, smallest_error_buffer
 
 # Fraction of the buffer's capacity. More would replace the training data in large bursts.
 _SHARE_IN_FLIGHT = 0.05
-_ANY_NUMBER = 1 << 60  # of positions
+_UNLIMITED = 1 << 60  # of positions
 
 
 class FleetLimiter(RateLimiter):
@@ -72,7 +72,7 @@ class FleetLimiter(RateLimiter):
     def allowance(self) -> int:
         """Total number of positions that the learner may sample."""
         if self.ended:
-            return _ANY_NUMBER
+            return _UNLIMITED
         if self.inserts < self.min_size:
             return self.samples
         return max(self.samples, math.floor(self.due + self.error_buffer))

@@ -14,10 +14,10 @@ from muzero.runtime.fleet.messages import Samples, ShardAddress, ShardLost
 
 LIMITER, ASSEMBLY, TRANSFER, REANALYZE = "limiter", "assembly", "transfer", "reanalyze"
 CAUSES = (LIMITER, ASSEMBLY, TRANSFER, REANALYZE)
-MOST_THREADS = 8
+MAX_THREADS = 8
 _PAUSE_SECONDS = 0.25  # after a shard was lost or had nothing to sample
 _QUEUE_PAUSES = (0.002, 0.005, 0.01, 0.02)  # between polls of an empty batch queue
-_MOST_REQUESTS = 64  # per shard, after which a shard's mass is refreshed by asking it
+_MAX_REQUESTS = 64  # per shard, after which a shard's mass is refreshed by asking it
 
 
 class WaitAccount:
@@ -161,7 +161,7 @@ class Loader:
     def tune(self, depth: int, threads: int) -> None:
         """Sets the queue depth and the number of concurrent requests."""
         with self._lock:
-            self._depth, self._active_threads = depth, min(threads, MOST_THREADS)
+            self._depth, self._active_threads = depth, min(threads, MAX_THREADS)
             for number in range(len(self._threads), self._active_threads):
                 thread = threading.Thread(
                     target=self._serve, args=(number,), name="loader", daemon=True
@@ -245,7 +245,7 @@ class Loader:
     def _choose(self) -> ShardAddress:
         """Samples a shard in proportion to its mass, or returns one that is overdue for a check."""
         self._requests += 1
-        longest = _MOST_REQUESTS * len(self._shards)
+        longest = _MAX_REQUESTS * len(self._shards)
         chosen = min(self._shards, key=lambda shard: self._asked.get(shard.index, -longest))
         if self._requests - self._asked.get(chosen.index, -longest) < longest:
             mass = np.array([self._mass.get(shard.index, 0.0) for shard in self._shards]) + 1e-12
@@ -272,13 +272,13 @@ class Loader:
             )
             self._waits.enter(TRANSFER)
             try:
-                turned, inputs = self._prepare(batch)
+                augmented, inputs = self._prepare(batch)
             finally:
                 self._waits.leave(TRANSFER)
             with self._lock:
                 self._in_flight -= 1
                 self.sampled += self._batch_size
-                self._ready.append((Ready(turned, inputs, shard), last_version))
+                self._ready.append((Ready(augmented, inputs, shard), last_version))
                 self._filled.notify_all()
         missing = count - len(batches)
         with self._lock:

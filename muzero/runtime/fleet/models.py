@@ -91,11 +91,11 @@ class SwitchedModel:
 
     def roots(self, observation: npt.NDArray[Any]) -> RootOutput:
         """Encodes observations as the roots of new trees."""
-        return self._insist(lambda model: model.roots(observation))
+        return self._retry(lambda model: model.roots(observation))
 
     def predict(self, observation: npt.NDArray[Any]) -> RootOutput:
         """Returns the policy and the value of observations."""
-        return self._insist(lambda model: model.predict(observation))
+        return self._retry(lambda model: model.predict(observation))
 
     def values(self, observation: npt.NDArray[Any]) -> FloatArray:
         """Returns the values of observations."""
@@ -111,7 +111,7 @@ class SwitchedModel:
         if self._wait is not None:
             self._wait(self)
 
-    def _insist(self, ask: Callable[[Any], Any]) -> Any:
+    def _retry(self, ask: Callable[[Any], Any]) -> Any:
         while True:
             try:
                 return ask(self.remote or self.own)

@@ -19,7 +19,7 @@ from muzero.runtime.fleet.actor_manager import (
     SERVER,
     SHARD,
     WORKER,
-    Member,
+    ManagedActor,
 )
 from muzero.runtime.fleet.actors import Actor, ShardActor, WeightStoreActor
 from muzero.runtime.fleet.cluster import Cluster
@@ -54,7 +54,7 @@ class Placement:
         self._supervisor_node = NodeAffinitySchedulingStrategy(
             ray.get_runtime_context().get_node_id(), soft=True
         )
-        self.first_workers = self.most_workers()
+        self.first_workers = self.max_workers()
         """Number of workers at the start."""
         self._learner_cpus = self._worker_cpus = 1.0
         cpus = cluster.num_cpus
@@ -83,7 +83,7 @@ class Placement:
                 "them, or set runtime.num_workers=auto"
             )
 
-    def most_workers(self) -> int:
+    def max_workers(self) -> int:
         """Returns the number of workers that the live nodes have room for; at least 1."""
         cluster, wanted = self._cluster, self._runtime.num_workers
         limits = [self.gpus.max_workers(int(cluster.num_gpus))]
@@ -93,24 +93,24 @@ class Placement:
             limits.append(int(cluster.num_cpus) - self._config.learner.replicas)
         return max(1, int(min(limits)))
 
-    def make(self, member: Member) -> Any:
-        """Creates the actor of `member` and returns its handle."""
+    def make(self, actor: ManagedActor) -> Any:
+        """Creates the actor of `actor` and returns its handle."""
         config, seconds = self._config, self._runtime.deadline_seconds
-        role, index, incarnation = member.role, member.index, member.incarnation
+        role, index, incarnation = actor.role, actor.index, actor.incarnation
         if role == WORKER:
             gpus = self.gpus.worker
             options: dict[str, Any] = {"num_cpus": self._worker_cpus, "num_gpus": gpus}
             if not self._cluster.is_local:
                 options["scheduling_strategy"] = "SPREAD"
-            actor = _remote(WorkerActor, **options)
-            return actor.remote(_with_device(config, gpus), index, incarnation, seconds)
+            actor_class = _remote(WorkerActor, **options)
+            return actor_class.remote(_with_device(config, gpus), index, incarnation, seconds)
         if role == LEARNER:
             gpus = self.gpus.learner
             options = {"num_cpus": self._learner_cpus, "num_gpus": gpus}
             if gpus == 0.0:
                 options["scheduling_strategy"] = self._supervisor_node
-            actor = _remote(LearnerActor, **options)
-            return actor.remote(_with_device(config, gpus), incarnation, seconds)
+            actor_class = _remote(LearnerActor, **options)
+            return actor_class.remote(_with_device(config, gpus), incarnation, seconds)
         if role == SERVER:
             return self._make_server()
         config = _with_device(config, 0.0)
@@ -119,8 +119,8 @@ class Placement:
             directory = self._run_dir / "replay_log" / f"shard_{index}"
             count = self._runtime.num_replay_shards
             log = directory if self._runtime.log_inserts else None
-            actor = _remote(ShardActor, **options)
-            return actor.remote(config, self._spec, index, count, incarnation, log)
+            actor_class = _remote(ShardActor, **options)
+            return actor_class.remote(config, self._spec, index, count, incarnation, log)
         if role == EVALUATOR:
             return _remote(EvaluatorActor, **options).remote(config)
         if role == GATEKEEPER:
@@ -134,20 +134,22 @@ class Placement:
         if gpus == 0.0:
             is_local = self._cluster.is_local
             options["scheduling_strategy"] = self._supervisor_node if is_local else "SPREAD"
-        workers = -(-self.most_workers() // self._runtime.num_inference_servers) + _SPARE_WORKERS
+        workers = -(-self.max_workers() // self._runtime.num_inference_servers) + _SPARE_WORKERS
         clients = workers * (GROUPS + int(config.reanalyze.searches_stalest))
-        actor = _remote(InferenceActor, **options)
-        return actor.remote(_with_device(config, gpus), clients, self._runtime.deadline_seconds)
+        actor_class = _remote(InferenceActor, **options)
+        return actor_class.remote(
+            _with_device(config, gpus), clients, self._runtime.deadline_seconds
+        )
 
 
-def _remote(actor: type[Actor], **options: Any) -> Any:
+def _remote(actor_class: type[Actor], **options: Any) -> Any:
     """Returns a Ray actor class with `options`. The supervisor restarts actors, Ray never does."""
     decorate: Any = ray.remote
-    if actor is InferenceActor:
+    if actor_class is InferenceActor:
         options["max_concurrency"] = 64  # calls from other hosts wait for a shared batch
-    if issubclass(actor, LearnerActor):
+    if issubclass(actor_class, LearnerActor):
         decorate = decorate(concurrency_groups={CONTROL: 4})
-    return decorate(actor).options(max_restarts=0, max_task_retries=0, **options)
+    return decorate(actor_class).options(max_restarts=0, max_task_retries=0, **options)
 
 
 def _with_device(config: Config, gpus: float) -> Config:

@@ -6,17 +6,17 @@ import shutil
 import tempfile
 from pathlib import Path
 
-_LONGEST_FOLDER = 40  # Ray appends about 65 characters; socket paths are limited to 107
+_MAX_PATH_LENGTH = 40  # Ray appends about 65 characters; socket paths are limited to 107
 _PREFIX, _OWNER = "muzero-", "owner.lock"
 
 
-class RayFolder:
+class RayDirectory:
     """A temporary directory, locked while this process lives. Abandoned ones are removed first."""
 
     def __init__(self) -> None:
         _remove_abandoned()
         self.path = tempfile.mkdtemp(prefix=_PREFIX)
-        if len(self.path) > _LONGEST_FOLDER:
+        if len(self.path) > _MAX_PATH_LENGTH:
             os.rmdir(self.path)
             self.path = tempfile.mkdtemp(prefix=_PREFIX, dir="/tmp")
         lock = Path(self.path, _OWNER)

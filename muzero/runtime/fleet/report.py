@@ -190,7 +190,9 @@ class FleetReporter:
         self.newest = metrics.write(learner_step, totals.env_steps)
         return self.newest
 
-    def perceive(self, *, workers: int, num_cpus: float, memory_fraction: float) -> Perceived:
+    def controller_statistics(
+        self, *, workers: int, num_cpus: float, memory_fraction: float
+    ) -> Perceived:
         """Returns the controller's statistics for the interval since the last call."""
         window, self._interval = self._interval, Window()
         config, scheduler = self._config, self._scheduler

@@ -13,8 +13,8 @@ from typing import Any
 
 from muzero.checkpoint import Checkpoint, CheckpointError, CheckpointManager, Part
 from muzero.config.schema import Config
-from muzero.runtime.fleet.actor_manager import LEARNER, SHARD, WORKER, Member, Members
-from muzero.runtime.fleet.tasks import Answer, MemberLost, begin
+from muzero.runtime.fleet.actor_manager import LEARNER, SHARD, WORKER, ActorManager, ManagedActor
+from muzero.runtime.fleet.tasks import ActorLost, Answer, begin
 from muzero.runtime.fleet.training import Snapshot
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
 from muzero.weights import Arrays, to_arrays, to_tensors
@@ -74,23 +74,23 @@ class Saver:
     def __init__(
         self,
         config: Config,
-        members: Members,
+        actors: ActorManager,
         checkpoints: CheckpointManager,
         evaluations: Evaluations,
         *,
         state: Callable[[], dict[str, Any]],
         gatekeeping: Callable[[], dict[str, Part]],
-        tell: Callable[[str], None],
+        log: Callable[[str], None],
     ) -> None:
-        self._config, self._members, self._checkpoints = config, members, checkpoints
-        self._state, self._gatekeeping, self._tell = state, gatekeeping, tell
+        self._config, self._actors, self._checkpoints = config, actors, checkpoints
+        self._state, self._gatekeeping, self._log = state, gatekeeping, log
         self.is_collecting = False
         """Whether the roles' states are being collected."""
         self._has_lost = False  # the learner or a shard, during the collection
         self._evaluates = False
         self._logs_to_forget: dict[int, int] | None = None
         self._outcomes: list[dict[str, float]] = []
-        self._has_cut = False  # a checkpoint was taken since this was reset
+        self._has_saved = False  # a checkpoint was taken since this was reset
         self._failure: CheckpointError | None = None  # of the newest save
         self.saved_step = -1
         self.evaluations = evaluations
@@ -98,9 +98,9 @@ class Saver:
     def begin(self, *, evaluates: bool) -> None:
         """Starts a checkpoint unless one is in progress, and optionally an evaluation of it."""
         self._evaluates |= evaluates
-        if self.is_collecting or self._members.get(LEARNER) is None:
+        if self.is_collecting or self._actors.get(LEARNER) is None:
             return
-        if len(self._members.serving(SHARD)) < len(self._members.all(SHARD)):
+        if len(self._actors.serving(SHARD)) < len(self._actors.all(SHARD)):
             return  # an incomplete buffer would be worse than the previous checkpoint
         self.is_collecting, self._has_lost = True, False
         begin(self._collect())
@@ -112,14 +112,14 @@ class Saver:
         if self._logs_to_forget is not None:
             logs, self._logs_to_forget = self._logs_to_forget, None
             if self._wait():
-                for member in self._members.serving(SHARD):
-                    if member.index in logs:
-                        member.actor.forget_before.remote(logs[member.index])
+                for actor in self._actors.serving(SHARD):
+                    if actor.index in logs:
+                        actor.handle.forget_before.remote(logs[actor.index])
         if (found := self.evaluations.take()) is not None:
             self._outcomes.append(found)
 
-    def finish(self, turn: Callable[[], None], *, stops: Callable[[], bool]) -> None:
-        """Saves and evaluates the final weights, calling `turn` to keep the fleet running.
+    def finish(self, poll_fleet: Callable[[], None], *, stops: Callable[[], bool]) -> None:
+        """Saves and evaluates the final weights, calling `poll_fleet` to keep the fleet running.
 
         Evaluations can be slow, so the checkpoint is saved first. Once `stops` returns True, they
         are left to the resumed run. Their results are saved too.
@@ -127,16 +127,16 @@ class Saver:
         Raises:
             CheckpointError: The checkpoint cannot be saved.
         """
-        self._save_all(turn)
+        self._save_all(poll_fleet)
         self._evaluates = False
-        self._save_last(turn, evaluates=self._config.evaluation.games > 0 and not stops())
+        self._save_last(poll_fleet, evaluates=self._config.evaluation.games > 0 and not stops())
         while self.evaluations.due and not stops():
-            turn()
+            poll_fleet()
         for step in self.evaluations.due:
-            self._tell(f"the evaluation of learner step {step} is left to the resumed run")
+            self._log(f"the evaluation of learner step {step} is left to the resumed run")
         if self.evaluations.has_news:
             self.saved_step = -1
-            self._save_last(turn, evaluates=False)
+            self._save_last(poll_fleet, evaluates=False)
 
     @property
     def num_outcomes(self) -> int:
@@ -147,9 +147,9 @@ class Saver:
         """Returns the metrics of the oldest finished evaluation, or None if there is none."""
         return self._outcomes.pop(0) if self._outcomes else None
 
-    def note_lost(self, member: Member) -> None:
+    def note_lost(self, actor: ManagedActor) -> None:
         """Records a lost actor, which may invalidate the checkpoint in progress."""
-        self._has_lost |= member.role in (LEARNER, SHARD)
+        self._has_lost |= actor.role in (LEARNER, SHARD)
 
     def restore(self, checkpoint: Checkpoint) -> None:
         """Restores the evaluations' state from a checkpoint."""
@@ -159,8 +159,8 @@ class Saver:
         """Collects the states of all roles, the learner's last, and saves them."""
         try:
             snapshot, parts, logs = await self._states()
-        except MemberLost:
-            self._tell("Skipping a checkpoint, because a role was lost while it was being taken.")
+        except ActorLost:
+            self._log("Skipping a checkpoint, because a role was lost while it was being taken.")
             return
         finally:
             self.is_collecting = False
@@ -170,12 +170,12 @@ class Saver:
         """Returns the learner's state, the other parts, and each shard's next log file number.
 
         Raises:
-            MemberLost: A shard or the learner was lost. A lost worker only costs its episodes.
+            ActorLost: A shard or the learner was lost. A lost worker only costs its episodes.
         """
         parts: dict[str, Part] = {}
         logs: dict[int, int] = {}
         shards, workers = (
-            [(member.index, self._ask_state(member)) for member in self._members.serving(role)]
+            [(actor.index, self._ask_state(actor)) for actor in self._actors.serving(role)]
             for role in (SHARD, WORKER)
         )
         for index, answer in shards:
@@ -186,27 +186,27 @@ class Saver:
             if state["cut"] is not None:
                 logs[index] = state["cut"]
         for index, answer in workers:
-            with suppress(MemberLost):
+            with suppress(ActorLost):
                 arrays, state = await answer
                 parts[part_name("selfplay", index)] = arrays
                 parts[part_name("selfplay_state", index)] = state
-        learner = self._members.get(LEARNER)
+        learner = self._actors.get(LEARNER)
         if self._has_lost or learner is None:
-            raise MemberLost
+            raise ActorLost
         parts |= self._gatekeeping()
-        reference = learner.actor.snapshot.remote(_SNAPSHOT_SECONDS)
-        snapshot: Snapshot = await self._members.ask(
+        reference = learner.handle.snapshot.remote(_SNAPSHOT_SECONDS)
+        snapshot: Snapshot = await self._actors.ask(
             learner, "return its state", reference, seconds=2 * _SNAPSHOT_SECONDS
         )
         if self._has_lost:
-            raise MemberLost
+            raise ActorLost
         return snapshot, parts, logs
 
-    def _ask_state(self, member: Member) -> Answer:
-        return self._members.ask(member, "return its state", member.actor.state.remote())
+    def _ask_state(self, actor: ManagedActor) -> Answer:
+        return self._actors.ask(actor, "return its state", actor.handle.state.remote())
 
     def _save(self, snapshot: Snapshot, parts: dict[str, Part], logs: dict[int, int]) -> None:
-        self._has_cut = True
+        self._has_saved = True
         step, evaluations = snapshot.step, self.evaluations
         if self._evaluates and step not in (evaluations.newest_step, *evaluations.due):
             self._evaluates = False
@@ -231,33 +231,33 @@ class Saver:
         try:
             self._checkpoints.wait()
         except CheckpointError as error:
-            self._tell(str(error))
+            self._log(str(error))
             self.saved_step, self._failure = -1, error
             return False
         return True
 
-    def _save_last(self, turn: Callable[[], None], *, evaluates: bool) -> None:
+    def _save_last(self, poll_fleet: Callable[[], None], *, evaluates: bool) -> None:
         """Saves a checkpoint, first waiting for the restart of any lost role that it needs."""
         deadline = time.monotonic() + _LAST_SECONDS
-        self._has_cut = False
-        while not self._has_cut:
+        self._has_saved = False
+        while not self._has_saved:
             if not self.is_collecting:
                 self.begin(evaluates=evaluates)
-            self._turn_until(deadline, turn)
+            self._poll_until(deadline, poll_fleet)
         self._checkpoints.wait()
         if self._failure is not None:  # `poll` has already caught it
             raise self._failure
 
-    def _save_all(self, turn: Callable[[], None]) -> None:
+    def _save_all(self, poll_fleet: Callable[[], None]) -> None:
         """Waits until the states for the checkpoint in progress have been collected."""
         deadline = time.monotonic() + _LAST_SECONDS
         while self.is_collecting:
-            self._turn_until(deadline, turn)
+            self._poll_until(deadline, poll_fleet)
 
-    def _turn_until(self, deadline: float, turn: Callable[[], None]) -> None:
+    def _poll_until(self, deadline: float, poll_fleet: Callable[[], None]) -> None:
         if time.monotonic() > deadline:
             raise CheckpointError(
                 f"the last checkpoint is not done after {_LAST_SECONDS:.0f} s; resume from the "
                 "newest one"
             )
-        turn()
+        poll_fleet()

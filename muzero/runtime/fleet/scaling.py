@@ -16,7 +16,7 @@ from muzero.runtime.fleet.report import FleetReporter
 from muzero.runtime.fleet.roles import Roles
 from muzero.runtime.fleet.scheduler import LEASES_AHEAD, Scheduler
 
-_ANY_NUMBER = 1_000_000  # of workers; the available cores are the real limit
+_UNLIMITED = 1_000_000  # of workers; the available cores are the real limit
 
 
 class Scaling:
@@ -35,15 +35,15 @@ class Scaling:
         runtime = config.runtime
         assert isinstance(runtime, RayRuntimeConfig)
         self._cluster, self._placement = cluster, placement
-        self._roles, self._members = roles, roles.members
+        self._roles, self._actors = roles, roles.actors
         self._scheduler, self._reporter = scheduler, reporter
         self._interval = runtime.controller_seconds
-        self._most_workers = placement.first_workers
+        self._max_workers = placement.first_workers
         workers = self._num_workers = runtime.num_workers
         self._autoscales = runtime.max_workers > 0
         self._replicas = config.learner.replicas
         self._controller = Controller(
-            max_workers=runtime.max_workers or (_ANY_NUMBER if workers == "auto" else int(workers)),
+            max_workers=runtime.max_workers or (_UNLIMITED if workers == "auto" else int(workers)),
             autoscales=self._autoscales,
             reanalyzes=scheduler.splits_time,
             prefetch=runtime.prefetch,
@@ -58,11 +58,11 @@ class Scaling:
 
     def follow(self, now: float) -> None:
         """Makes and applies a decision if one is due at time `now`, in seconds."""
-        learner, workers = self._members.get(LEARNER), self._members.serving(WORKER)
+        learner, workers = self._actors.get(LEARNER), self._actors.serving(WORKER)
         if now - self._decided_at < self._interval or learner is None or not workers:
             return
         self._decided_at = now
-        perceived = self._reporter.perceive(
+        perceived = self._reporter.controller_statistics(
             workers=len(workers),
             num_cpus=self._cluster.num_cpus,
             memory_fraction=used_memory_fraction(),
@@ -70,12 +70,12 @@ class Scaling:
         decision = self._controller.decide(perceived)
         self._write(record(perceived, decision))
         self._scheduler.selfplay_share = decision.selfplay_share
-        tuned = learner.actor.tune.remote(decision.prefetch, decision.assembly_threads)
-        self._members.ask(learner, "tune its loader", tuned)
+        tuned = learner.handle.tune.remote(decision.prefetch, decision.assembly_threads)
+        self._actors.ask(learner, "tune its loader", tuned)
         if self._autoscales:
-            self._cluster.ask_for_cores(decision.num_workers + self._replicas)
+            self._cluster.request_cores(decision.num_workers + self._replicas)
         count = self._wanted_workers(decision.num_workers)
-        if count != self._roles.num_workers or len(self._members.all(WORKER)) > count:
+        if count != self._roles.num_workers or len(self._actors.all(WORKER)) > count:
             self._roles.set_workers(count)
             self._scheduler.limiter.resize(LEASES_AHEAD * count)
 
@@ -93,8 +93,8 @@ class Scaling:
 
     def _wanted_workers(self, decided: int) -> int:
         """Returns the worker count for a request of `decided`. New nodes are used immediately."""
-        most = self._placement.most_workers()
-        joined, self._most_workers = most - self._most_workers, most
+        most = self._placement.max_workers()
+        joined, self._max_workers = most - self._max_workers, most
         if self._num_workers != "auto":
             return most
         if joined > 0:

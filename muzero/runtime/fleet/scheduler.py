@@ -16,7 +16,7 @@ logger = logging.getLogger(__name__)
 LEASES_AHEAD = 2
 """Leases per worker: one in progress, and one that it can start without waiting."""
 _SMOOTHING = 0.2  # weight of a new measurement
-_KEPT = 0.98  # decay of the recorded work time, per lease
+_DECAY = 0.98  # decay of the recorded work time, per lease
 _NOTHING_STALE_SECONDS = 1.0  # pause after reanalyze found no stale positions
 
 
@@ -53,7 +53,7 @@ class Scheduler:
         self._num_games = config.selfplay.num_games
         self._max_env_steps = config.replay.max_env_steps
         self._batch_size = config.reanalyze.batch_size
-        self._wished_freshness = config.reanalyze.fresh_fraction
+        self._target_freshness = config.reanalyze.fresh_fraction
         self._lease_seconds, self._reanalyzes = lease_seconds, reanalyzes
         self._searches_samples = reanalyzes and config.reanalyze.searches_samples
         # The learner needs both new positions and searched batches, and each kind of work stops
@@ -69,7 +69,7 @@ class Scheduler:
         self.is_fresh = False
         """Whether enough targets are fresh, in which case reanalyze pauses."""
         self._nothing_stale_until = 0.0
-        self._is_refused = False
+        self._is_throttled = False
         self._directed: dict[int, int] = {}  # positions reserved for each shard so far
         self._turn = 0
         self.totals = Totals()
@@ -148,9 +148,9 @@ class Scheduler:
         lease = report.lease
         self._out[lease.kind] -= 1
         for kind in self._seconds:
-            self._seconds[kind] *= _KEPT
+            self._seconds[kind] *= _DECAY
         # Reanalyze that only filled in for throttled self-play does not earn more self-play later.
-        if lease.kind == SELFPLAY or not self._is_refused:
+        if lease.kind == SELFPLAY or not self._is_throttled:
             self._seconds[lease.kind] += report.seconds
         self.limiter.settle(lease.reserved, report.inserted)
         index, account = lease.shard.index, self.account
@@ -182,7 +182,7 @@ class Scheduler:
 
     def note_replay(self, held: int, fresh_fraction: float) -> None:
         """Records the number of positions in all shards and the fraction with fresh targets."""
-        self.limiter.held, self.is_fresh = held, fresh_fraction >= self._wished_freshness
+        self.limiter.held, self.is_fresh = held, fresh_fraction >= self._target_freshness
 
     def note_shard(self, index: int, inserted: int) -> int | None:
         """Records a started shard, which reports `inserted` positions over all its incarnations.
@@ -220,8 +220,8 @@ class Scheduler:
         if self._max_env_steps is not None:
             left = self._max_env_steps - self.totals.env_steps - self.limiter.reserved
             moves = min(moves, left // self._num_games)
-        self._is_refused = moves < 1 or not self.limiter.reserve(moves * self._num_games)
-        return 0 if self._is_refused else moves
+        self._is_throttled = moves < 1 or not self.limiter.reserve(moves * self._num_games)
+        return 0 if self._is_throttled else moves
 
     def _note_end_of_data(self) -> None:
         """Ends self-play if another step of a worker's environments would exceed the budget."""

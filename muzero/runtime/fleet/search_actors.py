@@ -34,7 +34,7 @@ from muzero.runtime.fleet.worker import SearchWorker
 from muzero.weights import to_tensors
 
 
-def _or_end(work: Callable[[], None]) -> None:
+def _run_or_exit(work: Callable[[], None]) -> None:
     """Runs an essential thread's work, and exits the process when that ends.
 
     The supervisor then restarts the actor.
@@ -99,7 +99,7 @@ class InferenceActor(Actor):
         self._pause = config.runtime.publish_seconds / 2
         self._server = _make_server(Builder.of(config), num_clients)
         for name, work in (("inference", self._server.serve), ("weights", self._pull)):
-            threading.Thread(target=_or_end, args=(work,), name=name, daemon=True).start()
+            threading.Thread(target=_run_or_exit, args=(work,), name=name, daemon=True).start()
 
     def set_store(self, store: Any) -> None:
         """Sets the store from which to pull weights."""

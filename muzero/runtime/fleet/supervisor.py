@@ -14,7 +14,7 @@ from muzero.host.machine import available_memory, usable_cores
 from muzero.runtime.base import Runtime
 from muzero.runtime.build.components import Builder
 from muzero.runtime.build.devices import configure_torch
-from muzero.runtime.fleet.actor_manager import LEARNER, SHARD, WORKER, Member
+from muzero.runtime.fleet.actor_manager import LEARNER, SHARD, WORKER, ManagedActor
 from muzero.runtime.fleet.cluster import Cluster, store_bytes
 from muzero.runtime.fleet.evaluation import EvaluationByActor
 from muzero.runtime.fleet.gatekeeping import FleetGatekeeping
@@ -29,7 +29,7 @@ from muzero.runtime.fleet.roles import Roles
 from muzero.runtime.fleet.saving import Saver, check_shards
 from muzero.runtime.fleet.scaling import Scaling
 from muzero.runtime.fleet.scheduler import LEASES_AHEAD, Scheduler
-from muzero.runtime.fleet.tasks import MemberLost, begin
+from muzero.runtime.fleet.tasks import ActorLost, begin
 from muzero.runtime.memory import memory_need
 from muzero.runtime.signals import GracefulStop
 from muzero.selfplay import Totals
@@ -105,31 +105,31 @@ class FleetRuntime(Runtime):
             checkpoint,
             self.checkpoints,
             self.scheduler,
-            tell=self._say,
+            log=self._log,
             on_learner_done=self._note_learner_done,
             on_learner_rewound=self._note_rewound,
-            on_member_lost=self._note_lost,
+            on_actor_lost=self._note_lost,
         )
-        self.members = self._roles.members
+        self.actors = self._roles.actors
         self.limiter.resize(LEASES_AHEAD * self._roles.num_workers)
         self._reporter = FleetReporter(config, self.metrics, self.scheduler)
-        self.gatekeeping = FleetGatekeeping(config, self.members, self.metrics, tell=self._say)
+        self.gatekeeping = FleetGatekeeping(config, self.actors, self.metrics, log=self._log)
         evaluates = config.evaluation.games > 0
-        self.evaluations = self._evaluations_by(
-            EvaluationByActor(self.members) if evaluates else None
+        self.evaluations = self._make_evaluations(
+            EvaluationByActor(self.actors) if evaluates else None
         )
         self.saver = Saver(
             config,
-            self.members,
+            self.actors,
             self.checkpoints,
             self.evaluations,
             state=self._state,
             gatekeeping=self.gatekeeping.parts,
-            tell=self._say,
+            log=self._log,
         )
         self._polling = Polling(
             runtime,
-            self.members,
+            self.actors,
             self._reporter,
             self.scheduler,
             on_status=self._note_status,
@@ -168,7 +168,7 @@ class FleetRuntime(Runtime):
         try:
             self.checkpoints.close()
         finally:
-            self.members.close()
+            self.actors.close()
             self.metrics.close()
             self._scaling.close()
             self._cluster.close()
@@ -181,42 +181,42 @@ class FleetRuntime(Runtime):
         self._roles.begin()
 
     def _advance(self) -> None:
-        self._turn()
+        self._poll_once()
 
-    def _turn(self, *, grants: bool = True) -> None:
+    def _poll_once(self, *, grants: bool = True) -> None:
         """Runs one iteration of the supervisor's loop."""
         before = time.monotonic()
         self._cluster.check()
-        self.members.poll(_POLL_SECONDS)
+        self.actors.poll(_POLL_SECONDS)
         if grants:
-            self._give_leases()
+            self._grant_leases()
         now = time.monotonic()
         self._polling.ask(
             now,
             allowance=max(0, self.limiter.allowance - self._sampled_before),
             newest_version=self._roles.newest_version,
         )
-        workers = self.members.serving(WORKER)
-        idle = sum(member.num_calls == 0 for member in workers)
+        workers = self.actors.serving(WORKER)
+        idle = sum(actor.num_calls == 0 for actor in workers)
         self._reporter.note_workers(
             now - before, workers=len(workers), idle=idle, blocked=self._is_blocked
         )
         self.saver.poll()
         if self.saver.num_outcomes > 1:  # a log record holds only one evaluation
-            self._write_row()
+            self._log_metrics()
         if grants:
             self.gatekeeping.poll()
             self._scaling.follow(now)
             # Actors that are starting or restoring a checkpoint have their own deadlines.
-            is_complete = all(member.serves for member in self.members.all())
+            is_complete = all(actor.serves for actor in self.actors.all())
             self._watchdog.check(
                 now,
                 self._progress_made if is_complete else None,
-                self._account_of_waits,
+                self._describe_state,
                 may_compile=self._learner_step == self._first_step,
             )
 
-    def _give_leases(self) -> None:
+    def _grant_leases(self) -> None:
         """Tops up every worker's leases. All get their first before any gets a second."""
         now, roles = time.monotonic(), self._roles
         self._is_blocked = False
@@ -224,8 +224,8 @@ class FleetRuntime(Runtime):
             return
         shards, store, servers = roles.shards, roles.store, roles.servers
         for ahead in range(1, LEASES_AHEAD + 1):
-            for member in self.members.serving(WORKER):
-                if member.index >= roles.num_workers or member.num_calls >= ahead:
+            for actor in self.actors.serving(WORKER):
+                if actor.index >= roles.num_workers or actor.num_calls >= ahead:
                     continue
                 lease = self.scheduler.next_lease(
                     now,
@@ -238,24 +238,24 @@ class FleetRuntime(Runtime):
                 if lease is None:
                     self._is_blocked = True
                     return
-                begin(self._work_off(lease, member))
+                begin(self._run_lease(lease, actor))
 
-    async def _work_off(self, lease: Lease, member: Member) -> None:
+    async def _run_lease(self, lease: Lease, actor: ManagedActor) -> None:
         """Sends a lease to a worker and records the outcome."""
-        worked = member.actor.work.remote(lease)
+        worked = actor.handle.work.remote(lease)
         # The first lease of each kind may compile kernels, and delays the one queued after it.
-        member.has_finished.setdefault(lease.kind, False)
+        actor.has_finished.setdefault(lease.kind, False)
         seconds = self._runtime.deadline_seconds
-        if not all(member.has_finished.values()):
+        if not all(actor.has_finished.values()):
             seconds = max(seconds, COMPILING_SECONDS)
         try:
-            report = await self.members.ask(
-                member, f"process a {lease.kind} lease", worked, seconds=seconds
+            report = await self.actors.ask(
+                actor, f"process a {lease.kind} lease", worked, seconds=seconds
             )
-        except MemberLost:
+        except ActorLost:
             self.scheduler.lost(lease)
             return
-        member.has_finished[lease.kind] = True
+        actor.has_finished[lease.kind] = True
         self.scheduler.done(report, time.monotonic())
         self._reporter.note_lease(report)
 
@@ -266,11 +266,11 @@ class FleetRuntime(Runtime):
         self._learner_step, self._last_step = status.step, status.last_step
         self._roles.newest_version = max(self._roles.newest_version, status.version)
 
-    def _keep_house(self, before: int) -> None:
+    def _run_periodic_tasks(self, before: int) -> None:
         config = self.config
         self.gatekeeping.note_steps(before, self.learner_step)
         if self._crossed(config.runtime.log_interval, before):
-            self._write_row()
+            self._log_metrics()
         is_last = self.learner_step >= self.last_step
         evaluates = config.evaluation.games > 0
         evaluates = evaluates and self._crossed(config.evaluation.interval, before)
@@ -278,12 +278,12 @@ class FleetRuntime(Runtime):
         if saves and not is_last:
             self.saver.begin(evaluates=evaluates)
 
-    def _write_row(self) -> None:
-        members = self.members.all()
+    def _log_metrics(self) -> None:
+        actors = self.actors.all()
         extra = {
-            "fleet/workers": len(self.members.serving(WORKER)),
-            "fleet/restarts": self.members.restarts,
-            "fleet/memory_bytes": sum(member.memory_bytes for member in members),
+            "fleet/workers": len(self.actors.serving(WORKER)),
+            "fleet/restarts": self.actors.restarts,
+            "fleet/memory_bytes": sum(actor.memory_bytes for actor in actors),
             **self.gatekeeping.report(),
         }
         evaluation = self.saver.take_evaluation()
@@ -297,34 +297,34 @@ class FleetRuntime(Runtime):
         self._learner_step = step
         self.metrics.rewind(step)
 
-    def _note_lost(self, member: Member) -> None:
+    def _note_lost(self, actor: ManagedActor) -> None:
         """Updates the counters after an actor was lost. It is restarted elsewhere."""
-        self.saver.note_lost(member)
-        if member.role == LEARNER:
+        self.saver.note_lost(actor)
+        if actor.role == LEARNER:
             self._sampled, self._sampled_before = 0, self.limiter.samples
-        elif member.role == SHARD:
-            self._reporter.forget_shard(member.index)
+        elif actor.role == SHARD:
+            self._reporter.forget_shard(actor.index)
 
     def _end(self, stop: GracefulStop) -> None:
         """Stops the learner and drains the leases, then saves, evaluates and logs."""
         if not stop.requested:
             self._last_step = self._learner_step
-        learner, stopped = self.members.get(LEARNER), stop.requested and self._is_learning
+        learner, stopped = self.actors.get(LEARNER), stop.requested and self._is_learning
         if stopped and learner is not None:
-            learner.actor.stop.remote()
+            learner.handle.stop.remote()
         deadline = time.monotonic() + _LAST_LEASES_SECONDS
         while time.monotonic() < deadline and (
-            (stopped and self._is_learning and self.members.get(LEARNER) is not None)
-            or any(member.num_calls for member in self.members.serving(WORKER))
+            (stopped and self._is_learning and self.actors.get(LEARNER) is not None)
+            or any(actor.num_calls for actor in self.actors.serving(WORKER))
         ):
-            self._turn(grants=False)
-        self.saver.finish(partial(self._turn, grants=False), stops=lambda: stop.requested)
+            self._poll_once(grants=False)
+        self.saver.finish(partial(self._poll_once, grants=False), stops=lambda: stop.requested)
         deadline = time.monotonic() + _LAST_LEASES_SECONDS
         self._polling.ask_shards(self._roles.newest_version)
         while time.monotonic() < deadline and self._polling.awaits_shards:
-            self._turn(grants=False)
+            self._poll_once(grants=False)
         self.scheduler.settle_shards(self._reporter.inserted)
-        self._write_row()
+        self._log_metrics()
 
     def _state(self) -> dict[str, Any]:
         """Returns the supervisor's part of a checkpoint."""
@@ -350,14 +350,14 @@ class FleetRuntime(Runtime):
         # Leases do not count, because they also end when they have found nothing to do.
         totals, account = self.totals, self.scheduler.account
         work = totals.env_steps, totals.opening_steps, account.searched
-        return self.learner_step, self.members.restarts, self.limiter.samples, *work
+        return self.learner_step, self.actors.restarts, self.limiter.samples, *work
 
-    def _account_of_waits(self) -> str:
+    def _describe_state(self) -> str:
         limiter = self.limiter
         roles = ", ".join(
-            f"{member.name} {'is running' if member.serves else 'is starting'} "
-            f"({member.num_calls} pending calls)"
-            for member in self.members.all()
+            f"{actor.name} {'is running' if actor.serves else 'is starting'} "
+            f"({actor.num_calls} pending calls)"
+            for actor in self.actors.all()
         )
         return (
             f"learner step {self.learner_step}; {limiter.inserts} positions inserted, "

@@ -1,24 +1,24 @@
 """The supervisor's tasks: coroutines that await actors' responses in the supervisor's thread.
 
-Tasks run only inside `Members.poll`, so they need no locks, and tests can supply the responses.
+Tasks run only inside `ActorManager.poll`, so they need no locks, and tests can supply responses.
 """
 
 from collections.abc import Coroutine, Generator
 from typing import Any
 
 
-class MemberLost(Exception):
+class ActorLost(Exception):
     """An actor was lost before it responded."""
 
 
 class Answer:
-    """A future response, for one task to await. Raises `MemberLost` if the actor is lost first."""
+    """A future response, for one task to await. Raises `ActorLost` if the actor is lost first."""
 
     def __init__(self) -> None:
         self._task: Task | None = None
         self._is_there = False
         self._result: Any = None
-        self._error: MemberLost | None = None
+        self._error: ActorLost | None = None
 
     def __await__(self) -> Generator["Answer", None, Any]:
         if not self._is_there:
@@ -32,7 +32,7 @@ class Answer:
         self._result = result
         self._settle()
 
-    def fail(self, error: MemberLost) -> None:
+    def fail(self, error: ActorLost) -> None:
         """Resumes the waiting task with `error`."""
         self._error = error
         self._settle()
@@ -53,11 +53,11 @@ Task = Coroutine[Answer, None, None]
 def begin(task: Task) -> None:
     """Runs a task until it awaits a pending response, which resumes it later.
 
-    A task ends silently if it does not catch `MemberLost`. Any other error propagates to the caller
+    A task ends silently if it does not catch `ActorLost`. Any other error propagates to the caller
     that delivered the response.
     """
     try:
         awaited = task.send(None)
-    except (StopIteration, MemberLost):
+    except (StopIteration, ActorLost):
         return
     awaited.wake(task)

@@ -97,7 +97,7 @@ class Training:
         self._publisher = ThreadPoolExecutor(1, thread_name_prefix="publisher")
         self._publishing: Future[None] | None = None
         self._published_at = -float("inf")
-        self._publishes_anew = False
+        self._must_republish = False
         self._stop = threading.Event()
         self._has_ended = False
         self._snapshots: list[Future[Snapshot]] = []
@@ -203,9 +203,9 @@ class Training:
             self._reset_window()
             return status
 
-    def publish_anew(self) -> None:
+    def republish(self) -> None:
         """Sends the weights again at the next opportunity, because the store was restarted."""
-        self._publishes_anew = True
+        self._must_republish = True
         self._loader.wake()
 
     def _reset_window(self) -> None:
@@ -255,13 +255,13 @@ class Training:
 
     def _publish(self, *, wait: bool = False) -> None:
         """Publishes the weights, unless the previous ones are too recent or still being sent."""
-        anew = self._publishes_anew
+        is_forced = self._must_republish
         # Cleared before sending and only if it was set, so that a new request is not lost.
-        if anew:
-            self._publishes_anew = False
+        if is_forced:
+            self._must_republish = False
         if self._config.reanalyze.searches_samples:
-            self._publish_target(force=anew)
-        if wait or anew:
+            self._publish_target(force=is_forced)
+        if wait or is_forced:
             if self._publishing is not None:
                 self._publishing.result()
             self._calls.publish(self.version, to_arrays(self._learner.acting_weights()))
@@ -303,7 +303,7 @@ class Training:
             self._calls.publish_target(*self._unsent_target.pop())
 
     def _is_interrupted(self) -> bool:
-        return self._stop.is_set() or self._publishes_anew or bool(self._snapshots)
+        return self._stop.is_set() or self._must_republish or bool(self._snapshots)
 
     def _answer_snapshots(self) -> None:
         with self._lock:

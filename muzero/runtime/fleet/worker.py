@@ -43,7 +43,7 @@ logger = logging.getLogger(__name__)
 T = TypeVar("T")
 # Larger messages are hard to fit into an object store that is nearly full.
 _BLOCK_BYTES = 16_000_000
-_MOST_UNSENT = 64  # blocks
+_MAX_UNSENT = 64  # blocks
 _PAUSE_SECONDS = 0.25  # after a failed insert; a shard takes seconds to restart
 # Sleeps between attempts while the batch queue is full. The lease ends after the last one, so
 # that the worker is free for self-play if that is what the learner is waiting for.
@@ -138,7 +138,7 @@ class SearchWorker:
                 self._fill_queue(lease, report)
             else:
                 self._pull(lease)
-                self._search_again(lease, report)
+                self._reanalyze_stalest(lease, report)
         except StoreLost:
             # There are no weights to work with. The next lease names the restarted store.
             return report
@@ -221,7 +221,7 @@ class SearchWorker:
             return [
                 segment
                 for _ in range(lease.amount)
-                for segment in self._insist(lambda: group.play(lease.learner_step), group.model)
+                for segment in self._retry(lambda: group.play(lease.learner_step), group.model)
             ]
 
         with self._measured("search"):
@@ -253,11 +253,11 @@ class SearchWorker:
                 lost = True
                 waiting.append((index, stamp, block))
                 time.sleep(_PAUSE_SECONDS)
-        while len(waiting) > _MOST_UNSENT:
+        while len(waiting) > _MAX_UNSENT:
             report.lost += waiting.popleft()[2].num_sampled
         self._unsent = waiting
 
-    def _search_again(self, lease: Lease, report: LeaseReport) -> None:
+    def _reanalyze_stalest(self, lease: Lease, report: LeaseReport) -> None:
         refresher = self._refresher
         if refresher is None:
             raise AssertionError("got a reanalyze lease, but reanalyze is off")
@@ -276,7 +276,7 @@ class SearchWorker:
                 if taken is None:
                     return
                 with self._measured("search"):
-                    refreshed = self._insist(
+                    refreshed = self._retry(
                         partial(refresher.refresh, taken.positions), refresher.model
                     )
                 with self._measured("insert"):
@@ -328,7 +328,7 @@ class SearchWorker:
         report.searched += len(assignment.request)
         return True
 
-    def _insist(self, search: Callable[[], T], model: Any) -> T:
+    def _retry(self, search: Callable[[], T], model: Any) -> T:
         """Returns the result of `search`, restarting it whenever its inference server is lost."""
         while True:
             try:

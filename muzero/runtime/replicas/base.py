@@ -5,7 +5,7 @@ from typing import Any, NamedTuple
 from muzero.learner import Learner, LearnerReport
 from muzero.learner.inputs import Inputs
 from muzero.replay.batch import Batch
-from muzero.runtime.replicas.pool import Members
+from muzero.runtime.replicas.pool import ReplicaPool
 
 
 class Finished(NamedTuple):
@@ -59,12 +59,12 @@ class Replicas:
         """Stops the processes of the other replicas."""
 
 
-class Several(Replicas):
-    """A learner with the additional replicas `members`."""
+class ReplicaGroup(Replicas):
+    """A learner with the additional replicas `pool`."""
 
-    def __init__(self, learner: Learner, members: Members) -> None:
+    def __init__(self, learner: Learner, pool: ReplicaPool) -> None:
         super().__init__(learner)
-        self._members = members
+        self._pool = pool
 
     def prepare(self, batch: Batch) -> Inputs | None:
         """Returns None: only `learn` knows which replica gets the batch, or which part of it."""
@@ -72,8 +72,8 @@ class Several(Replicas):
 
     def report(self) -> dict[str, float]:
         """Returns the number of live replicas."""
-        return {"learner/replicas": 1.0 + len(self._members.present)}
+        return {"learner/replicas": 1.0 + len(self._pool.present)}
 
     def close(self) -> None:
         """Stops the processes of the other replicas."""
-        self._members.close()
+        self._pool.close()

@@ -10,8 +10,8 @@ from muzero.learner import Learner, LearnerReport
 from muzero.learner.inputs import Inputs
 from muzero.learner.replication import Gossip, Vector, in_peer, spread, to_vector, write_vector
 from muzero.replay.batch import Batch
-from muzero.runtime.replicas.base import Finished, Several
-from muzero.runtime.replicas.pool import Member, Members
+from muzero.runtime.replicas.base import Finished, ReplicaGroup
+from muzero.runtime.replicas.pool import ReplicaHandle, ReplicaPool
 from muzero.weights import to_tensors
 
 
@@ -22,22 +22,22 @@ class _Task(NamedTuple):
     """Learner step at which the batch was assigned."""
 
 
-class Loose(Several, ABC):
+class IndependentReplicas(ReplicaGroup, ABC):
     """Assigns each batch to the idle replica with the fewest so far, including the first learner.
 
     The batch of a replica that dies or hangs is dropped.
     """
 
-    def __init__(self, learner: Learner, members: Members) -> None:
-        super().__init__(learner, members)
-        self._begun: list[Member] = []
+    def __init__(self, learner: Learner, pool: ReplicaPool) -> None:
+        super().__init__(learner, pool)
+        self._begun: list[ReplicaHandle] = []
         self._num_batches = 0  # of the first learner
         self._step_seconds = 0.0  # duration of its latest step
 
     @property
     def wants_batch(self) -> bool:
         """Whether any steps remain beyond those in progress."""
-        num_out = sum(member.task is not None for member in self._members.present)
+        num_out = sum(replica.task is not None for replica in self._pool.present)
         return self.learner.num_steps_done + num_out < self.learner.last_step
 
     def learn(
@@ -46,8 +46,8 @@ class Loose(Several, ABC):
         """Assigns the batch to a replica and returns the steps finished meanwhile."""
         self._admit()
         finished = self._collect(waits=False)
-        free = [member for member in self._members.present if member.task is None]
-        chosen = min(free, key=lambda member: member.num_batches, default=None)
+        free = [replica for replica in self._pool.present if replica.task is None]
+        chosen = min(free, key=lambda replica: replica.num_batches, default=None)
         task = _Task(batch, origin, self.learner.num_steps_done)
         if chosen is not None and chosen.num_batches <= self._num_batches:
             chosen.num_batches += 1
@@ -65,39 +65,39 @@ class Loose(Several, ABC):
         return self._collect(waits=True)
 
     def _admit(self) -> None:
-        self._members.admit()
-        newcomers = [member for member in self._members.present if member not in self._begun]
+        self._pool.admit()
+        newcomers = [replica for replica in self._pool.present if replica not in self._begun]
         if newcomers:
-            self._members.begin(newcomers, self.learner)
-            for member in newcomers:
-                member.task, member.num_batches = None, self._num_batches
-                self._welcome(member)
-            self._begun = list(self._members.present)
+            self._pool.begin(newcomers, self.learner)
+            for replica in newcomers:
+                replica.task, replica.num_batches = None, self._num_batches
+                self._on_started(replica)
+            self._begun = list(self._pool.present)
 
     def _collect(self, *, waits: bool) -> list[Finished]:
         """Collects the results that are ready, or all of them with `waits`."""
         finished = []
-        for member in list(self._members.present):
-            task: _Task | None = member.task
-            if task is None or not (waits or self._members.is_due(member, self._step_seconds)):
+        for replica in list(self._pool.present):
+            task: _Task | None = replica.task
+            if task is None or not (waits or self._pool.is_due(replica, self._step_seconds)):
                 continue
-            answer = self._members.result(member, self._step_seconds)
-            member.task, member.is_warm = None, True
-            report = None if answer is None else self._take(member, task, answer)
+            answer = self._pool.result(replica, self._step_seconds)
+            replica.task, replica.is_warm = None, True
+            report = None if answer is None else self._take(replica, task, answer)
             if report is not None:
                 finished.append(Finished(task.batch, report, task.origin))
         return finished
 
     @abstractmethod
-    def _welcome(self, member: Member) -> None:
+    def _on_started(self, replica: ReplicaHandle) -> None:
         """Called after a replica has started as a copy of the first learner."""
 
     @abstractmethod
-    def _give(self, member: Member, task: _Task) -> None:
+    def _give(self, replica: ReplicaHandle, task: _Task) -> None:
         """Sends a batch to a replica."""
 
     @abstractmethod
-    def _take(self, member: Member, task: _Task, answer: Any) -> LearnerReport | None:
+    def _take(self, replica: ReplicaHandle, task: _Task, answer: Any) -> LearnerReport | None:
         """Turns a replica's response into a learner step; returns None if it is discarded."""
 
     @abstractmethod
@@ -105,15 +105,15 @@ class Loose(Several, ABC):
         """Takes a step on the first learner."""
 
 
-class GossipReplicas(Loose):
+class GossipReplicas(IndependentReplicas):
     """Gossip averaging (GALA): after each step, a replica averages its weights with a peer's.
 
     Each replica has its own weights and optimizer. Peers rotate through a directed graph of the
     live replicas, and the same weights from a peer are never averaged in twice.
     """
 
-    def __init__(self, learner: Learner, members: Members) -> None:
-        super().__init__(learner, members)
+    def __init__(self, learner: Learner, pool: ReplicaPool) -> None:
+        super().__init__(learner, pool)
         self._gossip = Gossip()
         learner.synchronization = self._gossip
         self._weights: dict[int, Vector] = {}  # newest by rank
@@ -122,24 +122,24 @@ class GossipReplicas(Loose):
 
     def report(self) -> dict[str, float]:
         """Adds the spread of the replicas' weights to the metrics."""
-        weights = [self._weights[m.rank] for m in self._members.present if m.rank in self._weights]
+        weights = [self._weights[m.rank] for m in self._pool.present if m.rank in self._weights]
         own = to_vector(self.learner.shared)
         return super().report() | {"learner/replica_spread": spread([own, *weights])}
 
-    def _welcome(self, member: Member) -> None:
+    def _on_started(self, replica: ReplicaHandle) -> None:
         """Discards the outdated weights that the replica's predecessor sent."""
-        self._weights.pop(member.rank, None)
+        self._weights.pop(replica.rank, None)
         for news in self._unseen.values():
-            news.discard(member.rank)
+            news.discard(replica.rank)
 
-    def _give(self, member: Member, task: _Task) -> None:
-        theirs = self._peer_weights(member.rank)
+    def _give(self, replica: ReplicaHandle, task: _Task) -> None:
+        theirs = self._peer_weights(replica.rank)
         last_step = self.learner.last_step
-        self._members.ask(member, "gossip", task.batch, theirs, task.step, last_step)
+        self._pool.ask(replica, "gossip", task.batch, theirs, task.step, last_step)
 
-    def _take(self, member: Member, task: _Task, answer: Any) -> LearnerReport | None:
+    def _take(self, replica: ReplicaHandle, task: _Task, answer: Any) -> LearnerReport | None:
         report, weights = answer
-        self._note(member.rank, weights)
+        self._note(replica.rank, weights)
         self.learner.keep_up(self.learner.num_steps_done + 1)
         return report
 
@@ -151,14 +151,14 @@ class GossipReplicas(Loose):
 
     def _note(self, rank: int, weights: Vector) -> None:
         self._weights[rank] = weights
-        for other in [0, *(member.rank for member in self._members.present)]:
+        for other in [0, *(replica.rank for replica in self._pool.present)]:
             self._unseen.setdefault(other, set()).add(rank)
 
     def _peer_weights(self, rank: int) -> Vector | None:
         """Returns the weights of the replica's current peer; None if it has already seen them."""
         turn = self._turns.get(rank, 0)
         self._turns[rank] = turn + 1
-        peer = in_peer(rank, turn, [0, *(member.rank for member in self._members.present)])
+        peer = in_peer(rank, turn, [0, *(replica.rank for replica in self._pool.present)])
         news = self._unseen.setdefault(rank, set())
         if peer is None or peer not in news:
             return None
@@ -166,15 +166,15 @@ class GossipReplicas(Loose):
         return self._weights[peer]
 
 
-class AsynchronousReplicas(Loose):
+class AsynchronousReplicas(IndependentReplicas):
     """Asynchronous gradients (A3C): the first learner applies each replica's as they arrive.
 
     Replicas compute gradients at the first learner's weights. Those of weights more than
     `learner.max_gradient_lag` steps old are dropped.
     """
 
-    def __init__(self, learner: Learner, members: Members) -> None:
-        super().__init__(learner, members)
+    def __init__(self, learner: Learner, pool: ReplicaPool) -> None:
+        super().__init__(learner, pool)
         self._lags: list[int] = []
         self._num_dropped = 0
 
@@ -186,14 +186,14 @@ class AsynchronousReplicas(Loose):
             "learner/dropped_gradients": float(self._num_dropped),
         }
 
-    def _welcome(self, member: Member) -> None:
+    def _on_started(self, replica: ReplicaHandle) -> None:
         """Does nothing, since replicas receive the weights with every batch."""
 
-    def _give(self, member: Member, task: _Task) -> None:
+    def _give(self, replica: ReplicaHandle, task: _Task) -> None:
         weights, last_step = to_vector(self.learner.shared), self.learner.last_step
-        self._members.ask(member, "differentiate", task.batch, weights, task.step, last_step)
+        self._pool.ask(replica, "differentiate", task.batch, weights, task.step, last_step)
 
-    def _take(self, member: Member, task: _Task, answer: Any) -> LearnerReport | None:
+    def _take(self, replica: ReplicaHandle, task: _Task, answer: Any) -> LearnerReport | None:
         report, gradients, statistics = answer
         lag = self.learner.num_steps_done - task.step
         if lag > self.learner.config.max_gradient_lag:

@@ -11,17 +11,17 @@ from muzero.learner import Learner, LearnerReport
 from muzero.learner.inputs import Inputs
 from muzero.learner.replication import LOOPBACK, AllReduce, Alone, MeetingPlace, join_group
 from muzero.replay.batch import Batch
-from muzero.runtime.replicas.base import Finished, Several
-from muzero.runtime.replicas.pool import Member, Members
+from muzero.runtime.replicas.base import Finished, ReplicaGroup
+from muzero.runtime.replicas.pool import ReplicaHandle, ReplicaPool
 
 logger = logging.getLogger(__name__)
 
 Rows = npt.NDArray[np.int64]
 
-_MOST_TRIES = 3
+_MAX_TRIES = 3
 
 
-class Lockstep(Several):
+class Lockstep(ReplicaGroup):
     """Trains like a single learner on the same batches, up to floating-point summation order.
 
     BatchNorm is the exception: in training, each part of the batch is normalized with its own
@@ -36,27 +36,27 @@ class Lockstep(Several):
         host: This machine's address, for process groups.
     """
 
-    def __init__(self, learner: Learner, members: Members, host: str = LOOPBACK) -> None:
-        super().__init__(learner, members)
+    def __init__(self, learner: Learner, pool: ReplicaPool, host: str = LOOPBACK) -> None:
+        super().__init__(learner, pool)
         self._host = host
         self._meeting_place = MeetingPlace(host)
-        self._group: list[Member] | None = None  # None if a new group must be formed
+        self._group: list[ReplicaHandle] | None = None  # None if a new group must be formed
 
     def learn(
         self, batch: Batch, inputs: Inputs | None = None, origin: Any = None
     ) -> list[Finished]:
         """Splits the batch over the replicas and takes one synchronized step."""
-        self._members.admit()
-        if self._group != self._members.present:
+        self._pool.admit()
+        if self._group != self._pool.present:
             self._form()
-        members, size = list(self._members.present), len(batch.slot)
-        own, *others = np.array_split(np.arange(size), 1 + len(members))
+        replicas, size = list(self._pool.present), len(batch.slot)
+        own, *others = np.array_split(np.arange(size), 1 + len(replicas))
         step, last_step = self.learner.num_steps_done, self.learner.last_step
         asked = [
-            (member, rows)
-            for member, rows in zip(members, others, strict=True)
-            if self._members.ask(
-                member, "share", take_rows(batch, rows), len(rows) / size, step, last_step
+            (replica, rows)
+            for replica, rows in zip(replicas, others, strict=True)
+            if self._pool.ask(
+                replica, "share", take_rows(batch, rows), len(rows) / size, step, last_step
             )
         ]
         group = self.learner.synchronization
@@ -65,17 +65,17 @@ class Lockstep(Several):
         parts = [(own, self.learner.step(take_rows(batch, own)))]
         if isinstance(group, AllReduce) and group.has_failed:
             self._group = None
-        answers = self._members.answers([member for member, _ in asked], of_step=True)
-        for (member, rows), answer in zip(asked, answers, strict=True):
+        answers = self._pool.answers([replica for replica, _ in asked], of_step=True)
+        for (replica, rows), answer in zip(asked, answers, strict=True):
             if answer is None:
                 continue
-            member.is_warm = True
+            replica.is_warm = True
             report, was_reduced = answer
             if was_reduced:
                 parts.append((rows, report))
             else:
                 self._group = None
-        if len(parts) == 1 + len(members):
+        if len(parts) == 1 + len(replicas):
             return [Finished(batch, _joined(parts), origin)]
         rows = np.concatenate([rows for rows, _ in parts])
         return [Finished(take_rows(batch, rows), _joined(parts), origin)]
@@ -84,27 +84,27 @@ class Lockstep(Several):
         """Forms a process group of the live replicas, all as copies of the first learner."""
         self.learner.synchronization = Alone()  # closes the previous group
         num_tries = 0
-        while num_tries < _MOST_TRIES:
-            members = list(self._members.present)
-            if not self._members.begin(members, self.learner):
+        while num_tries < _MAX_TRIES:
+            replicas = list(self._pool.present)
+            if not self._pool.begin(replicas, self.learner):
                 continue  # retry with the remaining replicas
-            if not members or self._join(members):
-                self._group = members
+            if not replicas or self._join(replicas):
+                self._group = replicas
                 return
-            num_tries += self._members.present == members  # a lost replica explains the failure
+            num_tries += self._pool.present == replicas  # a lost replica explains the failure
         raise RuntimeError(
             f"the replicas of the learner do not reach each other at {self._host}, tried "
-            f"{_MOST_TRIES} times; train with learner.replicas=1 or learner.sync=gossip, which "
+            f"{_MAX_TRIES} times; train with learner.replicas=1 or learner.sync=gossip, which "
             "need no connections among them"
         )
 
-    def _join(self, members: list[Member]) -> bool:
-        meeting, size = self._meeting_place.next_meeting(), 1 + len(members)
-        seconds = self._members.timeout_seconds
+    def _join(self, replicas: list[ReplicaHandle]) -> bool:
+        meeting, size = self._meeting_place.next_meeting(), 1 + len(replicas)
+        seconds = self._pool.timeout_seconds
         asked = [
-            member
-            for number, member in enumerate(members, 1)
-            if self._members.ask(member, "join", meeting, number, size, seconds)
+            replica
+            for number, replica in enumerate(replicas, 1)
+            if self._pool.ask(replica, "join", meeting, number, size, seconds)
         ]
         group = None
         try:
@@ -113,7 +113,7 @@ class Lockstep(Several):
             )
         except RuntimeError as error:
             logger.debug("the replicas of the learner found no group: %s", error)
-        came = self._members.answers(asked)
+        came = self._pool.answers(asked)
         if group is None or not all(came):
             return False
         self.learner.synchronization = AllReduce(group)

@@ -14,13 +14,13 @@ from muzero.runtime.replicas import process
 from muzero.runtime.replicas.base import Replicas
 from muzero.runtime.replicas.independent import AsynchronousReplicas, GossipReplicas
 from muzero.runtime.replicas.lockstep import Lockstep
-from muzero.runtime.replicas.pool import Members, Place
+from muzero.runtime.replicas.pool import ReplicaHost, ReplicaPool
 
 
 def make_replicas(
     learner: Learner,
     config: Config,
-    make: Callable[[int, Config], Place] | None = None,
+    make: Callable[[int, Config], ReplicaHost] | None = None,
     *,
     host: str = LOOPBACK,
 ) -> Replicas:
@@ -40,7 +40,7 @@ def make_replicas(
     timeout = replica_timeout(config.runtime)
     devices = [] if make else replica_devices(learner.device, count)
 
-    def place(rank: int) -> Place:
+    def place(rank: int) -> ReplicaHost:
         if make is not None:
             return make(rank, config)
         return Child(
@@ -51,12 +51,12 @@ def make_replicas(
             timeout_seconds=timeout,
         )
 
-    members = Members(place, count - 1, waits=make is None, timeout_seconds=timeout)
+    pool = ReplicaPool(place, count - 1, waits=make is None, timeout_seconds=timeout)
     if config.learner.sync == "allreduce":
-        return Lockstep(learner, members, host)
+        return Lockstep(learner, pool, host)
     if config.learner.sync == "gossip":
-        return GossipReplicas(learner, members)
-    return AsynchronousReplicas(learner, members)
+        return GossipReplicas(learner, pool)
+    return AsynchronousReplicas(learner, pool)
 
 
 def replica_devices(first: torch.device, count: int) -> list[str]:

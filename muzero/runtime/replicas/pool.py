@@ -15,7 +15,7 @@ logger = logging.getLogger(__name__)
 _LONGEST_DELAY = 60.0
 
 
-class Place(Protocol):
+class ReplicaHost(Protocol):
     """The process or actor that hosts a replica; see `Child`."""
 
     def send(self, name: str, *arguments: Any) -> None:
@@ -32,12 +32,12 @@ class Place(Protocol):
 
 
 @dataclass(slots=True, eq=False)
-class Member:
+class ReplicaHandle:
     """A running replica."""
 
     rank: int
     """Starts at 1; the first learner has rank 0."""
-    place: Place
+    place: ReplicaHost
     num_batches: int = 0
     """Number of batches assigned to it."""
     task: Any = None
@@ -48,7 +48,7 @@ class Member:
     """Whether it has finished a learner step; the first one may compile kernels."""
 
 
-class Members:
+class ReplicaPool:
     """Maintains the number of additional replicas, restarting lost ones after a back-off.
 
     Args:
@@ -60,7 +60,7 @@ class Members:
 
     def __init__(
         self,
-        make: Callable[[int], Place],
+        make: Callable[[int], ReplicaHost],
         count: int,
         *,
         waits: bool,
@@ -69,9 +69,9 @@ class Members:
     ) -> None:
         self._make, self._waits, self._clock = make, waits, clock
         self.timeout_seconds = timeout_seconds
-        self.present: list[Member] = []
+        self.present: list[ReplicaHandle] = []
         """The running replicas, sorted by rank."""
-        self._starting: dict[int, Place] = {}
+        self._starting: dict[int, ReplicaHost] = {}
         self._absent: dict[int, float] = {}  # restart time by rank
         self._failures = dict.fromkeys(range(1, count + 1), 0)
         try:
@@ -101,27 +101,27 @@ class Members:
                 START_SECONDS,
             )
         self._waits = False
-        admitted = [member for rank in ready if (member := self._admit(rank))]
-        self.present = sorted([*self.present, *admitted], key=lambda member: member.rank)
+        admitted = [replica for rank in ready if (replica := self._admit(rank))]
+        self.present = sorted([*self.present, *admitted], key=lambda replica: replica.rank)
 
-    def begin(self, members: list[Member], learner: Learner) -> bool:
-        """Copies `learner` to `members` and returns whether all of them are still alive."""
+    def begin(self, replicas: list[ReplicaHandle], learner: Learner) -> bool:
+        """Copies `learner` to `replicas` and returns whether all of them are still alive."""
         tensors, meta = learner.state()
         arrays = to_arrays(tensors)
-        asked = [member for member in members if self.ask(member, "begin", arrays, meta)]
-        return sum(answer is not None for answer in self.answers(asked)) == len(members)
+        asked = [replica for replica in replicas if self.ask(replica, "begin", arrays, meta)]
+        return sum(answer is not None for answer in self.answers(asked)) == len(replicas)
 
-    def ask(self, member: Member, name: str, *arguments: Any) -> bool:
+    def ask(self, replica: ReplicaHandle, name: str, *arguments: Any) -> bool:
         """Sends a request to a replica; returns False if it is lost."""
         try:
-            member.place.send(name, *arguments)
+            replica.place.send(name, *arguments)
         except RuntimeError as error:
-            self.lose(member, str(error))
+            self.lose(replica, str(error))
             return False
-        member.asked_at = self._clock()
+        replica.asked_at = self._clock()
         return True
 
-    def answers(self, members: list[Member], *, of_step: bool = False) -> list[Any | None]:
+    def answers(self, replicas: list[ReplicaHandle], *, of_step: bool = False) -> list[Any | None]:
         """Waits for the responses of several replicas; a lost replica's response is None.
 
         Args:
@@ -130,59 +130,59 @@ class Members:
         start = self._clock()
         return [
             self._answer(m, start + (self._step_timeout(m) if of_step else self.timeout_seconds))
-            for m in members
+            for m in replicas
         ]
 
-    def is_due(self, member: Member, step_seconds: float) -> bool:
+    def is_due(self, replica: ReplicaHandle, step_seconds: float) -> bool:
         """Returns whether `result` would return without waiting."""
-        return member.place.wait(0.0) or self._clock() >= self._deadline(member, step_seconds)
+        return replica.place.wait(0.0) or self._clock() >= self._deadline(replica, step_seconds)
 
-    def result(self, member: Member, step_seconds: float) -> Any | None:
+    def result(self, replica: ReplicaHandle, step_seconds: float) -> Any | None:
         """Waits for a replica's independent learner step; returns None if it is lost.
 
         Args:
             step_seconds: How long such a step takes; the timeout is added to it.
         """
-        return self._answer(member, self._deadline(member, step_seconds))
+        return self._answer(replica, self._deadline(replica, step_seconds))
 
-    def _deadline(self, member: Member, step_seconds: float) -> float:
-        return member.asked_at + step_seconds + self._step_timeout(member)
+    def _deadline(self, replica: ReplicaHandle, step_seconds: float) -> float:
+        return replica.asked_at + step_seconds + self._step_timeout(replica)
 
-    def _step_timeout(self, member: Member) -> float:
-        return self.timeout_seconds * (1 if member.is_warm else 2)
+    def _step_timeout(self, replica: ReplicaHandle) -> float:
+        return self.timeout_seconds * (1 if replica.is_warm else 2)
 
     def _left(self, deadline: float) -> float:
         return max(0.0, deadline - self._clock())
 
-    def _answer(self, member: Member, deadline: float) -> Any | None:
+    def _answer(self, replica: ReplicaHandle, deadline: float) -> Any | None:
         try:
-            if member.place.wait(self._left(deadline)):
-                return member.place.receive()
+            if replica.place.wait(self._left(deadline)):
+                return replica.place.receive()
             reason = (
-                f"no answer after {self._clock() - member.asked_at:.0f} s (if it is only slow, "
+                f"no answer after {self._clock() - replica.asked_at:.0f} s (if it is only slow, "
                 "raise runtime.replica_timeout_seconds, and in a fleet runtime.watchdog_seconds)"
             )
         except RuntimeError as error:
             reason = str(error)
-        self.lose(member, reason)
+        self.lose(replica, reason)
         return None
 
-    def lose(self, member: Member, reason: str) -> None:
+    def lose(self, replica: ReplicaHandle, reason: str) -> None:
         """Removes a replica and schedules its restart."""
-        if member not in self.present:
+        if replica not in self.present:
             return
-        member.place.close(at_once=True)
-        self.present = [other for other in self.present if other is not member]
-        self._schedule_restart(member.rank, reason)
+        replica.place.close(at_once=True)
+        self.present = [other for other in self.present if other is not replica]
+        self._schedule_restart(replica.rank, reason)
 
     def close(self) -> None:
         """Stops all replicas."""
-        places = [*self._starting.values(), *(member.place for member in self.present)]
+        places = [*self._starting.values(), *(replica.place for replica in self.present)]
         self._starting, self.present = {}, []
         for place in places:
             place.close(at_once=True)  # only the first learner's state is kept
 
-    def _admit(self, rank: int) -> Member | None:
+    def _admit(self, rank: int) -> ReplicaHandle | None:
         place = self._starting.pop(rank)
         try:
             place.receive()
@@ -192,7 +192,7 @@ class Members:
             return None
         if self._failures[rank]:
             logger.info("replica %d of the learner is back", rank)
-        return Member(rank, place)
+        return ReplicaHandle(rank, place)
 
     def _schedule_restart(self, rank: int, reason: str) -> None:
         delay = min(_LONGEST_DELAY, 2.0 ** self._failures[rank])

@@ -58,7 +58,7 @@ DEADLINE_SECONDS = 300.0
 Step = Callable[[FleetRuntime], bool]
 
 
-class Hand(threading.Thread):
+class Script(threading.Thread):
     """A thread that executes steps in order while a run trains.
 
     A step inspects the run and returns whether it is done; otherwise it is called again.
@@ -94,10 +94,10 @@ class Hand(threading.Thread):
 
 def train_with(runtime: FleetRuntime, *steps: Step) -> None:
     """Trains while a script executes `steps`, then checks that all positions are accounted for."""
-    hand = Hand(runtime, steps)
-    hand.start()
+    script = Script(runtime, steps)
+    script.start()
     runtime.train()
-    hand.assert_done()
+    script.assert_done()
     assert_accounted(runtime)
 
 
@@ -114,10 +114,10 @@ def kill(role: str, *, at_step: int = 0, index: int = 0) -> Step:
     """Returns a step that sends SIGKILL to a running role after `at_step` learner steps."""
 
     def step(runtime: FleetRuntime) -> bool:
-        member = runtime.members.get(role, index)
-        if member is None or runtime.learner_step < at_step:
+        actor = runtime.actors.get(role, index)
+        if actor is None or runtime.learner_step < at_step:
             return False
-        os.kill(member.process_id, signal.SIGKILL)
+        os.kill(actor.process_id, signal.SIGKILL)
         return True
 
     return step
@@ -127,8 +127,8 @@ def back(role: str, *, incarnation: int = 1, index: int = 0) -> Step:
     """Returns a step that waits until a role has restarted."""
 
     def step(runtime: FleetRuntime) -> bool:
-        member = runtime.members.get(role, index)
-        return member is not None and member.incarnation >= incarnation
+        actor = runtime.actors.get(role, index)
+        return actor is not None and actor.incarnation >= incarnation
 
     return step
 

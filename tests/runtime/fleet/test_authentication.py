@@ -50,7 +50,8 @@ from muzero.runtime.fleet.cluster import Cluster
 cluster = Cluster(RayRuntimeConfig(), "test", 200_000_000)
 try:
     address = ray.get_runtime_context().gcs_address
-    client = f"from ray._raylet import GcsClient; GcsClient(address={address!r}).get_all_node_info(timeout=10)"
+    client = ("from ray._raylet import GcsClient; "
+ f"GcsClient(address={address!r}).get_all_node_info(timeout=10)")
     impatient = {"RAY_py_gcs_connect_timeout_s": "5", "RAY_gcs_server_request_timeout_seconds": "5"}
     for changes in ({}, {"RAY_AUTH_TOKEN": "wrong"}, {"RAY_AUTH_MODE": "disabled"}):
         done = subprocess.run([sys.executable, "-c", client], env=os.environ | impatient | changes)

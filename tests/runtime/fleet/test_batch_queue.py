@@ -147,7 +147,7 @@ def test_restarted_learner_supersedes_the_published_target_network() -> None:
     case.training.restore(to_arrays(tensors), meta, offset=0, newest_version=8)
     case.start()
     until(lambda: bool(case.calls.targets))
-    case.training.publish_anew()  # as when the store restarts
+    case.training.republish()  # as when the store restarts
     until(lambda: len(case.calls.targets) == 2)
     assert [version for version, _ in case.calls.targets] == [9, 9]
     case.close()

@@ -12,21 +12,21 @@ from muzero.config.compose import compose
 from muzero.runtime.build.components import Builder
 from muzero.runtime.fleet import cluster, placement
 from muzero.runtime.fleet.health import FleetStalled
-from muzero.runtime.fleet.ray_directory import RayFolder
+from muzero.runtime.fleet.ray_directory import RayDirectory
 
 
 def test_only_directories_of_killed_fleets_are_removed(tmp_path, monkeypatch):
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
-    running = RayFolder()
+    running = RayDirectory()
     killed, compiled, other = (tmp_path / f"muzero-{name}" for name in ("a", "compiled-0", "b"))
     for folder in (killed, compiled, other):
         folder.mkdir()
     (killed / "owner.lock").touch()  # not locked
     with monkeypatch.context() as another_user:
         another_user.setattr(os, "getuid", lambda: 12345)
-        RayFolder().remove()
+        RayDirectory().remove()
     assert killed.exists()
-    RayFolder().remove()
+    RayDirectory().remove()
     assert not killed.exists() and compiled.exists() and other.exists()
     assert os.listdir(running.path) == ["owner.lock"]
     running.remove()
@@ -67,19 +67,19 @@ def test_fleet_uses_the_requested_gpu(monkeypatch):
 
 
 @pytest.mark.parametrize(
-    ("settings", "told"),
+    ("settings", "message"),
     [
         (["runtime.device=cuda"], "no node of the cluster has a GPU; use auto or cpu"),
         (["runtime.num_workers=4", "runtime.address=auto"], "cluster at auto has 4 cores; lower"),
     ],
 )
-def test_missing_resources_are_a_user_error(monkeypatch, tmp_path, settings, told):
+def test_missing_resources_are_a_user_error(monkeypatch, tmp_path, settings, message):
     """It is a ValueError, which commands print without a traceback."""
     node = SimpleNamespace(get_node_id=lambda: "0" * 56)
     monkeypatch.setattr(ray, "get_runtime_context", lambda: node)
     config = compose(["experiment=tictactoe", "runtime=ray", *settings])
     poor = SimpleNamespace(num_gpus=0, num_cpus=4, is_local=False)
-    with pytest.raises(ValueError, match=told):
+    with pytest.raises(ValueError, match=message):
         placement.Placement(config, None, tmp_path, poor)
 
 

@@ -88,13 +88,13 @@ def place(monkeypatch, tmp_path):
 def test_number_of_workers_follows_the_live_nodes(place) -> None:
     nodes = SimpleNamespace(num_gpus=3, num_cpus=32, is_local=False)
     made = place(config_with(gpus_per_worker=0.5), nodes)
-    assert made.most_workers() == 4
+    assert made.max_workers() == 4
     nodes.num_gpus = 2
-    assert made.most_workers() == 2
+    assert made.max_workers() == 2
     made = place(config_with(num_workers="8"), nodes)
-    assert made.most_workers() == 8
+    assert made.max_workers() == 8
     nodes.num_cpus = 4
-    assert made.most_workers() == 3
+    assert made.max_workers() == 3
 
 
 @pytest.mark.parametrize("num_cpus", [1, 2, 16])

@@ -33,9 +33,9 @@ def test_failure_limit_ends_the_run_with_the_last_error() -> None:
     failures = Failures("search worker 3", 5, Clock())
     for number in range(4):
         failures.note(f"error {number}")
-    with pytest.raises(RoleFailed) as told:
+    with pytest.raises(RoleFailed) as raised:
         failures.note("Traceback ...\nZeroDivisionError: in my_game.py")
-    message = str(told.value)
+    message = str(raised.value)
     assert message.startswith("search worker 3 failed 5 times within 10 minutes")
     assert "runtime.max_failures=5" in message
     assert message.endswith("its last error:\nTraceback ...\nZeroDivisionError: in my_game.py")
@@ -57,9 +57,9 @@ def test_stall_raises_with_a_description() -> None:
     watchdog = Watchdog(10.0)
     watchdog.check(1000.0, lambda: (3, 4), unexpected)  # a late start is not a stall
     watchdog.check(1005.0, lambda: (3, 4), unexpected)
-    with pytest.raises(FleetStalled) as told:
+    with pytest.raises(FleetStalled) as raised:
         watchdog.check(1011.0, lambda: (3, 4), lambda: "learner 0 is running")
-    assert str(told.value) == (
+    assert str(raised.value) == (
         "no progress for 11 s (runtime.watchdog_seconds=10): learner 0 is running"
     )
 

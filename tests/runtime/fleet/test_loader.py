@@ -14,7 +14,7 @@ from muzero.runtime.fleet.loader import (
     ASSEMBLY,
     CAUSES,
     LIMITER,
-    MOST_THREADS,
+    MAX_THREADS,
     TRANSFER,
     Loader,
     WaitAccount,
@@ -133,7 +133,7 @@ def test_queue_never_exceeds_its_depth(made) -> None:
     assert fixture.shards.given == 7 and fixture.loader.sampled == 7 * SIZE
 
 
-@pytest.mark.parametrize("threads", [1, MOST_THREADS])
+@pytest.mark.parametrize("threads", [1, MAX_THREADS])
 def test_the_allowance_is_never_exceeded_and_always_used(made, threads: int) -> None:
     fixture, rng = made(depth=16, threads=threads), np.random.default_rng(0)
     loader, shards = fixture.loader, fixture.shards

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 import ray
-from ray._private.state import actors
+from ray._private.state import actors as ray_actors
 from ray.cluster_utils import Cluster
 
 from muzero.metrics import read_rows
@@ -74,16 +74,16 @@ def test_a_node_with_workers_is_lost_and_another_joins(tmp_path, nodes):
         "runtime.deadline_seconds=30",
         "replay.samples_per_insert=0.1",  # with more, one worker would be enough
     )
-    assert runtime.members.all() == []
+    assert runtime.actors.all() == []
 
     def lose_node(run) -> bool:
-        if run.learner_step < 10 or len(run.members.serving("search worker")) < 2:
+        if run.learner_step < 10 or len(run.actors.serving("search worker")) < 2:
             return False
         nodes.lose()
         return True
 
     def shrunk(run) -> bool:
-        return len(run.members.serving("search worker")) == 1
+        return len(run.actors.serving("search worker")) == 1
 
     train_with(runtime, lose_node, shrunk, joins(nodes), has_two_workers, end_in(50))
 
@@ -125,7 +125,7 @@ def joins(nodes: Nodes):
 
 
 def has_two_workers(run) -> bool:
-    return len(run.members.serving("search worker")) == 2
+    return len(run.actors.serving("search worker")) == 2
 
 
 def test_workers_on_other_nodes_reach_a_server_by_ray_calls(tmp_path, nodes):
@@ -147,7 +147,7 @@ def nodes_of(name: str) -> set[str]:
     """Returns the nodes of a class's live actors."""
     return {
         actor["Address"]["NodeID"]
-        for actor in actors().values()
+        for actor in ray_actors().values()
         if actor["ActorClassName"] == name and actor["State"] == "ALIVE"
     }
 

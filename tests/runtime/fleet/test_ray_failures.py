@@ -30,10 +30,10 @@ pytestmark = FLEET
 
 def have_normal_priority(runtime) -> bool:
     """Roles keep the normal priority, because other jobs would starve them otherwise."""
-    members = [member for member in runtime.members.all() if member.serves]
+    actors = [actor for actor in runtime.actors.all() if actor.serves]
     own = os.getpriority(os.PRIO_PROCESS, 0)
-    assert {os.getpriority(os.PRIO_PROCESS, member.process_id) for member in members} <= {own}
-    return len(members) >= len(ROLES)
+    assert {os.getpriority(os.PRIO_PROCESS, actor.process_id) for actor in actors} <= {own}
+    return len(actors) >= len(ROLES)
 
 
 def test_run_survives_the_kill_of_every_role(tmp_path):
@@ -43,8 +43,8 @@ def test_run_survives_the_kill_of_every_role(tmp_path):
     assert runtime.scheduler.account.lost == 0  # the insert log restored the shard
     rows = read_rows(tmp_path / "run" / "metrics.jsonl")
     assert rows[-1]["fleet/restarts"] == len(ROLES)
-    steps_told = [row["learner_step"] for row in rows]
-    assert steps_told == sorted(steps_told)
+    logged_steps = [row["learner_step"] for row in rows]
+    assert logged_steps == sorted(logged_steps)
 
 
 @pytest.mark.slow
@@ -191,8 +191,8 @@ def test_killed_run_cleans_up_and_resumes_from_its_checkpoint(tmp_path, waits_fo
     process.send_signal(signal.SIGTERM)
     output, errors = process.communicate(timeout=120)
     assert process.returncode == 0, errors
-    told = json.loads(output.splitlines()[-1])
-    assert told["learner_step"] >= saved + 100
+    logged = json.loads(output.splitlines()[-1])
+    assert logged["learner_step"] >= saved + 100
     assert f"resume:    muzero-train resume={run_dir}" in output
     assert leftovers(family) == []
     assert leftovers([each for each in killed if each not in agents]) == []

@@ -94,17 +94,17 @@ def test_resume_restores_the_accepted_weights(tmp_path):
 
 @pytest.mark.parametrize("inference", ["local", "central"])
 def test_workers_play_only_with_accepted_weights(tmp_path, inference):
-    run_dir, told = tmp_path / "run", []
+    run_dir, logged = tmp_path / "run", []
     settings = ("reanalyze=on", "reanalyze.fresh_fraction=0.5", f"runtime.inference={inference}")
     runtime = make(run_dir, *ENDLESS, *ACCEPTS, *settings)
-    runtime.gatekeeping._tell = told.append
+    runtime.gatekeeping._log = logged.append
     train_with(runtime, judged(4), end_in(60))
     checkpoint = open_checkpoint(run_dir)
-    accepted = {int(text.split()[1]) for text in told}
-    assert len(accepted) == len(told) >= 4 and all("accepted" in text for text in told)
+    accepted = {int(text.split()[1]) for text in logged}
+    assert len(accepted) == len(logged) >= 4 and all("accepted" in text for text in logged)
     state = checkpoint.json("gatekeeping")
     assert state["version"] in accepted and state["rejected"] == 0
-    assert 4 <= state["accepted"] <= len(told)
+    assert 4 <= state["accepted"] <= len(logged)
     used = behaviour_versions(checkpoint)
     assert used <= accepted | {0} and max(used) > 0
     targets = set(checkpoint.arrays("replay")["target_version"].tolist()) - {-1}

@@ -14,7 +14,7 @@ from muzero.config.compose import compose
 from muzero.config.schema import Config
 from muzero.runtime.build.components import Builder
 from muzero.runtime.fleet.cluster import Cluster
-from muzero.runtime.fleet.learner_actors import ActorPlace, replicate
+from muzero.runtime.fleet.learner_actors import ActorHost, replicate
 from muzero.runtime.replicas import Replicas
 from tests.learner.conftest import random_batch
 from tests.runtime.fleet.chaos import FLEET
@@ -59,9 +59,9 @@ def test_actors_reduce_and_are_replaced_when_they_die(config):
             assert num_replicas(replicas) == 2.0
             assert len(done.batch.slot) == 15
             assert done.report.metrics["loss"] == pytest.approx(expected.metrics["loss"], rel=1e-4)
-            [member] = replicas._members.present
-            assert isinstance(member.place, ActorPlace)
-            os.kill(member.place.process_id, signal.SIGKILL)
+            [actor] = replicas._pool.present
+            assert isinstance(actor.place, ActorHost)
+            os.kill(actor.place.process_id, signal.SIGKILL)
             until(lambda: bool(replicas.learn(batch)) and num_replicas(replicas) == 1.0, 200.0)
     finally:
         replicas.close()
@@ -74,8 +74,8 @@ def test_hung_actor_is_dropped_before_the_watchdog_fires(config):
     batch = random_batch(learner.network.spec, 15, learner.config.num_unroll_steps)
     try:
         until(lambda: bool(replicas.learn(batch)) and num_replicas(replicas) == 2.0, 200.0)
-        [member] = replicas._members.present
-        process = psutil.Process(member.place.process_id)
+        [actor] = replicas._pool.present
+        process = psutil.Process(actor.place.process_id)
         process.suspend()
         try:
             start = time.monotonic()

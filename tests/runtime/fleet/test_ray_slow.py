@@ -83,11 +83,11 @@ def test_full_disk_is_logged_and_training_continues(tmp_path, monkeypatch, caplo
     """While saves fail, earlier checkpoints remain, and the final one is written afterwards."""
     runtime = make(tmp_path / "run", "learner.num_steps=600", "runtime.checkpoint_interval=100")
     save = runtime.checkpoints._write
-    refused = []
+    throttled = []
 
     def full(step, *rest):
         if 150 < step < 450:
-            refused.append(step)
+            throttled.append(step)
             raise_full(step)
         save(step, *rest)
 
@@ -99,7 +99,7 @@ def test_full_disk_is_logged_and_training_continues(tmp_path, monkeypatch, caplo
     monkeypatch.setattr(runtime.checkpoints, "_write", full)
     with caplog.at_level("INFO"):
         runtime.train()
-    assert refused and runtime.learner_step == 600
+    assert throttled and runtime.learner_step == 600
     assert os.strerror(errno.ENOSPC) in caplog.text
     steps = sorted(int(p.name[5:]) for p in (tmp_path / "run").glob("checkpoints/step_????????"))
     assert steps[-1] == 600

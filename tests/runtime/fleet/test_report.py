@@ -66,8 +66,8 @@ def status(**settings: object) -> LearnerStatus:
 QUIET = {"steps": 0, "means": {}, "busy_seconds": 0.0, "target_age": 0.0, "lasts": {}}
 
 
-def perceive(case: Case):
-    return case.reporter.perceive(workers=3, num_cpus=4.0, memory_fraction=0.25)
+def controller_statistics(case: Case):
+    return case.reporter.controller_statistics(workers=3, num_cpus=4.0, memory_fraction=0.25)
 
 
 def test_shard_counts_are_summed_and_fractions_averaged() -> None:
@@ -177,7 +177,7 @@ def test_the_controller_sees_its_own_interval(case: Case) -> None:
     reporter.note_workers(3.0, workers=4, idle=1, blocked=False)
     scheduler.selfplay_rate, scheduler.reanalyze_rate = 50.0, 70.0
     scheduler.limiter.settle(0, 70)
-    seen = perceive(case)
+    seen = controller_statistics(case)
     assert (seen.seconds, seen.num_workers, seen.num_cpus) == (4.0, 3, 4.0)
     assert seen.learner_samples_per_second == 20 * 16 / 4.0
     assert seen.learner_busy_fraction == 0.75
@@ -199,8 +199,8 @@ def test_the_controller_sees_its_own_interval(case: Case) -> None:
 def test_controller_interval_starts_empty(case: Case) -> None:
     case.reporter.note_status(status())
     case.reporter.note_workers(1.0, workers=4, idle=2, blocked=True)
-    perceive(case)
-    seen = perceive(case)
+    controller_statistics(case)
+    seen = controller_statistics(case)
     assert seen.seconds == seen.learner_samples_per_second == seen.learner_busy_fraction == 0.0
     assert seen.wait_fraction == seen.insert_blocked_fraction == seen.idle_fraction == 0.0
     assert seen.fresh_fraction == seen.target_age_median == 0.0
@@ -210,7 +210,7 @@ def test_status_without_steps_leaves_ages_unchanged(case: Case) -> None:
     """The learner is polled 20 times a second, so the last status may contain no step."""
     case.reporter.note_status(status())
     case.reporter.note_status(status(**QUIET))
-    seen = perceive(case)
+    seen = controller_statistics(case)
     assert seen.target_age_median == 7.0 and seen.fresh_fraction == pytest.approx(0.4)
     assert seen.learner_samples_per_second == 10 * 16 / 4.0
 
@@ -220,7 +220,7 @@ def test_freshness_is_weighted_by_steps(case: Case) -> None:
     case.reporter.note_status(status())
     one = {"reanalyze/fresh_fraction": (1.0, 1.0)}
     case.reporter.note_status(status(steps=1, means=one))
-    assert perceive(case).fresh_fraction == pytest.approx(5.0 / 11.0)
+    assert controller_statistics(case).fresh_fraction == pytest.approx(5.0 / 11.0)
 
 
 def test_a_lease_without_weights_has_no_age(case: Case) -> None:

@@ -9,12 +9,19 @@ import pytest
 from muzero.checkpoint import CheckpointError, CheckpointManager
 from muzero.config.schema import LoggerConfig
 from muzero.metrics import MetricsLogger
-from muzero.runtime.fleet.actor_manager import EVALUATOR, GATEKEEPER, LEARNER, STORE, WORKER, Member
+from muzero.runtime.fleet.actor_manager import (
+    EVALUATOR,
+    GATEKEEPER,
+    LEARNER,
+    STORE,
+    WORKER,
+    ManagedActor,
+)
 from muzero.runtime.fleet.evaluation import EvaluationByActor
 from muzero.runtime.fleet.health import Failures
 from muzero.runtime.fleet.polling import Polling
 from muzero.runtime.fleet.saving import Saver
-from muzero.runtime.fleet.tasks import Answer, MemberLost
+from muzero.runtime.fleet.tasks import ActorLost, Answer
 from muzero.runtime.fleet.training import Snapshot
 from muzero.runtime.launch import make_runtime
 from muzero.runtime.periodic_evaluation.evaluator import PICTURE
@@ -38,44 +45,44 @@ class Method:
         return self
 
 
-class Members:
+class FakeActors:
     """Fake actors whose responses the test supplies."""
 
-    def __init__(self, *members: Member) -> None:
-        self.members, self.waiting = list(members), []
+    def __init__(self, *actors: ManagedActor) -> None:
+        self.actors, self.waiting = list(actors), []
 
     def get(self, role, index=0):
-        return next((member for member in self.members if member.role == role), None)
+        return next((actor for actor in self.actors if actor.role == role), None)
 
     def all(self, role=None):
-        return [member for member in self.members if role in (None, member.role)]
+        return [actor for actor in self.actors if role in (None, actor.role)]
 
     def serving(self, role):
         return self.all(role)
 
-    def ask(self, member, what, reference, *, seconds=None):
-        member.num_calls += 1
-        self.waiting.append((member, what, answer := Answer()))
+    def ask(self, actor, what, reference, *, seconds=None):
+        actor.num_calls += 1
+        self.waiting.append((actor, what, answer := Answer()))
         return answer
 
     def answer(self, value, what=None):
         """Responds to the oldest call, or to the oldest of one kind."""
         place = next(i for i, call in enumerate(self.waiting) if what in (None, call[1]))
-        member, _, answer = self.waiting.pop(place)
-        member.num_calls -= 1
+        actor, _, answer = self.waiting.pop(place)
+        actor.num_calls -= 1
         answer.give(value)
 
-    def lose(self, member):
+    def lose(self, actor):
         """Loses an actor and fails its pending calls."""
-        lost = [call for call in self.waiting if call[0] is member]
-        self.waiting = [call for call in self.waiting if call[0] is not member]
+        lost = [call for call in self.waiting if call[0] is actor]
+        self.waiting = [call for call in self.waiting if call[0] is not actor]
         for _, _, answer in lost:
-            answer.fail(MemberLost())
+            answer.fail(ActorLost())
 
 
-def member(role: str) -> Member:
-    actor = SimpleNamespace(evaluate=Method(), memory_bytes=Method(), snapshot=Method())
-    return Member(role, 0, Failures(role, 3), incarnation=0, actor=actor, serves=True)
+def actor(role: str) -> ManagedActor:
+    handle = SimpleNamespace(evaluate=Method(), memory_bytes=Method(), snapshot=Method())
+    return ManagedActor(role, 0, Failures(role, 3), incarnation=0, handle=handle, serves=True)
 
 
 class Metrics:
@@ -86,42 +93,42 @@ class Metrics:
 
 def make_saver(
     folder: Path,
-    members: Members,
+    actors: FakeActors,
     checkpoints: CheckpointManager,
     metrics=None,
-    tell=lambda _: None,
+    log=lambda _: None,
 ) -> Saver:
     config = small("evaluation.games=4")
-    by_actor = EvaluationByActor(members)
+    by_actor = EvaluationByActor(actors)
     return Saver(
         config,
-        members,
+        actors,
         checkpoints,
         Evaluations(
             config.evaluation,
             folder,
             checkpoints,
             metrics or Metrics(),
-            lambda text, *_: tell(text),
+            lambda text, *_: log(text),
             by_actor,
         ),
         state=dict,
         gatekeeping=dict,
-        tell=tell,
+        log=log,
     )
 
 
-def save(saver: Saver, members: Members, step: int, *, evaluates: bool) -> None:
+def save(saver: Saver, actors: FakeActors, step: int, *, evaluates: bool) -> None:
     """Saves a checkpoint at a learner step."""
     saver.begin(evaluates=evaluates)
-    members.answer(Snapshot(step, WEIGHTS, {}, WEIGHTS, 0), "give its state")
+    actors.answer(Snapshot(step, WEIGHTS, {}, WEIGHTS, 0), "return its state")
     saver._checkpoints.wait()
     saver.poll()
 
 
-def find(saver: Saver, members: Members, wins: int) -> None:
+def find(saver: Saver, actors: FakeActors, wins: int) -> None:
     """Finishes the current evaluation, with this many of four games won and the rest lost."""
-    members.answer(Evaluated([REPORT | {"wins": wins, "draws": 0, "losses": 4 - wins}], None))
+    actors.answer(Evaluated([REPORT | {"wins": wins, "draws": 0, "losses": 4 - wins}], None))
     saver.poll()
 
 
@@ -129,15 +136,15 @@ def find(saver: Saver, members: Members, wins: int) -> None:
 def test_evaluator_plots_only_with_tensorboard(tmp_path, is_on):
     if is_on:
         accumulator = pytest.importorskip("tensorboard.backend.event_processing.event_accumulator")
-    evaluator = member(EVALUATOR)
+    evaluator = actor(EVALUATOR)
     metrics = MetricsLogger(tmp_path, LoggerConfig(tensorboard=is_on, progress="none"))
-    members = Members(member(LEARNER), evaluator)
+    actors = FakeActors(actor(LEARNER), evaluator)
     with CheckpointManager(tmp_path / "checkpoints") as checkpoints:
-        saver = make_saver(tmp_path, members, checkpoints, metrics)
-        save(saver, members, 40, evaluates=True)
-        ((task,),) = evaluator.actor.evaluate.calls
+        saver = make_saver(tmp_path, actors, checkpoints, metrics)
+        save(saver, actors, 40, evaluates=True)
+        ((task,),) = evaluator.handle.evaluate.calls
         assert task == (40, WEIGHTS, tmp_path / "evaluation" / "step_00000040", is_on)
-        members.answer(Evaluated([REPORT], IMAGE if is_on else None))
+        actors.answer(Evaluated([REPORT], IMAGE if is_on else None))
         saver.poll()
     assert saver.evaluations.newest_step == 40
     assert saver.take_evaluation()["evaluation/random/win_rate"] == 0.75
@@ -151,73 +158,73 @@ def test_evaluator_plots_only_with_tensorboard(tmp_path, is_on):
 
 def test_checkpoint_is_kept_until_evaluated_and_the_best_permanently(tmp_path):
     """Only one recent checkpoint is kept, and results arrive after later saves."""
-    members = Members(member(LEARNER), member(EVALUATOR))
+    actors = FakeActors(actor(LEARNER), actor(EVALUATOR))
     with CheckpointManager(tmp_path / "checkpoints", kept=1) as checkpoints:
-        saver = make_saver(tmp_path, members, checkpoints)
+        saver = make_saver(tmp_path, actors, checkpoints)
 
         def go_on(*steps: int) -> list[int]:
             for step in steps:
-                save(saver, members, step, evaluates=False)
+                save(saver, actors, step, evaluates=False)
             return checkpoints.steps()
 
-        save(saver, members, 10, evaluates=True)
+        save(saver, actors, 10, evaluates=True)
         assert go_on(11, 12) == [10, 12]
-        find(saver, members, 3)
+        find(saver, actors, 3)
         assert go_on(13, 14) == [10, 14] and checkpoints.best_step == 10
-        save(saver, members, 20, evaluates=True)
-        find(saver, members, 2)
+        save(saver, actors, 20, evaluates=True)
+        find(saver, actors, 2)
         assert go_on(21) == [10, 21] and checkpoints.best_step == 10
-        save(saver, members, 30, evaluates=True)
-        find(saver, members, 3)
+        save(saver, actors, 30, evaluates=True)
+        find(saver, actors, 3)
         assert go_on(31) == [10, 31] and checkpoints.best_step == 10  # a tie is not an improvement
-        save(saver, members, 40, evaluates=True)
-        find(saver, members, 4)
+        save(saver, actors, 40, evaluates=True)
+        find(saver, actors, 4)
         assert go_on(41) == [40, 41] and checkpoints.best_step == 40
 
 
 @pytest.mark.parametrize("ends", ["killed", "stopped", "saved by an older version"])
 def test_resume_remembers_the_best_evaluation(tmp_path, ends):
     """Results arrive after the checkpoint of their weights, from which the run resumes."""
-    members = Members(member(LEARNER), member(EVALUATOR))
+    actors = FakeActors(actor(LEARNER), actor(EVALUATOR))
     with CheckpointManager(tmp_path / "checkpoints") as checkpoints:
-        saver = make_saver(tmp_path, members, checkpoints)
-        save(saver, members, 10, evaluates=True)
-        find(saver, members, 3)
+        saver = make_saver(tmp_path, actors, checkpoints)
+        save(saver, actors, 10, evaluates=True)
+        find(saver, actors, 3)
         assert checkpoints.best_step == 10
         if ends == "stopped":
-            saver.finish(lambda: answer_states(saver, members, 10), stops=lambda: True)
+            saver.finish(lambda: answer_states(saver, actors, 10), stops=lambda: True)
     checkpoint = CheckpointManager(tmp_path / "checkpoints", owner=False).load(10)
     if ends == "saved by an older version":
         state = checkpoint.json("state")
         del state["saver"]["evaluations_due"]
         checkpoint = SimpleNamespace(step=10, json=lambda _: state, tensors=checkpoint.tensors)
 
-    members = Members(member(LEARNER), member(EVALUATOR))
+    actors = FakeActors(actor(LEARNER), actor(EVALUATOR))
     with CheckpointManager(tmp_path / "checkpoints") as checkpoints:
-        resumed = make_saver(tmp_path, members, checkpoints)
+        resumed = make_saver(tmp_path, actors, checkpoints)
         resumed.restore(checkpoint)
         assert resumed.evaluations.due == ([] if ends == "stopped" else [10])
-        save(resumed, members, 20, evaluates=True)
+        save(resumed, actors, 20, evaluates=True)
         if ends != "stopped":
-            find(resumed, members, 3)  # the earlier result of the same weights
-        find(resumed, members, 2)
+            find(resumed, actors, 3)  # the earlier result of the same weights
+        find(resumed, actors, 2)
         assert resumed.evaluations.newest_step == 20 and checkpoints.best_step == 10
-        save(resumed, members, 30, evaluates=True)
-        find(resumed, members, 4)
+        save(resumed, actors, 30, evaluates=True)
+        find(resumed, actors, 4)
         assert checkpoints.best_step == 30
 
 
-def answer_states(saver: Saver, members: Members, step: int) -> None:
+def answer_states(saver: Saver, actors: FakeActors, step: int) -> None:
     """One supervisor iteration, in which the learner returns its state."""
     saver.poll()
-    if any(what == "give its state" for _, what, _ in members.waiting):
-        members.answer(Snapshot(step, WEIGHTS, {}, WEIGHTS, 0), "give its state")
+    if any(what == "return its state" for _, what, _ in actors.waiting):
+        actors.answer(Snapshot(step, WEIGHTS, {}, WEIGHTS, 0), "return its state")
 
 
 def test_busy_actors_get_no_heartbeat():
     """The response would queue after the work, and a long evaluation is not a failure."""
-    members = [member(role) for role in (WORKER, EVALUATOR, GATEKEEPER, STORE)]
-    fleet = Members(*members)
+    actors = [actor(role) for role in (WORKER, EVALUATOR, GATEKEEPER, STORE)]
+    fleet = FakeActors(*actors)
     polling = Polling(
         small().runtime,
         fleet,
@@ -227,21 +234,21 @@ def test_busy_actors_get_no_heartbeat():
     )
 
     def asked(now: float) -> list[str]:
-        before = [len(m.actor.memory_bytes.calls) for m in members]
+        before = [len(m.handle.memory_bytes.calls) for m in actors]
         polling.ask(now, allowance=0, newest_version=0)
         while fleet.waiting:
             fleet.answer(1000)
         return [
             m.role
-            for m, count in zip(members, before, strict=True)
-            if len(m.actor.memory_bytes.calls) > count
+            for m, count in zip(actors, before, strict=True)
+            if len(m.handle.memory_bytes.calls) > count
         ]
 
     assert asked(0.0) == [WORKER, EVALUATOR, GATEKEEPER, STORE]
-    for busy in members:
+    for busy in actors:
         busy.num_calls = 1
     assert asked(100.0) == [STORE]
-    for idle in members:
+    for idle in actors:
         idle.num_calls = 0
     assert asked(200.0) == [WORKER, EVALUATOR, GATEKEEPER, STORE]
 
@@ -251,24 +258,24 @@ def finish(folder: Path, *, stops: int, evaluations_end: int) -> list[str]:
 
     The arguments give the iterations from which evaluations finish and a stop is requested.
     """
-    members, told, rounds = Members(member(LEARNER), member(EVALUATOR)), [], 0
+    actors, logged, rounds = FakeActors(actor(LEARNER), actor(EVALUATOR)), [], 0
 
     def turn() -> None:
         nonlocal rounds
         rounds += 1
         assert rounds < 100
-        answer_states(saver, members, 40)
-        if rounds >= evaluations_end and members.waiting:
-            members.answer(Evaluated([REPORT], None), "evaluate")
+        answer_states(saver, actors, 40)
+        if rounds >= evaluations_end and actors.waiting:
+            actors.answer(Evaluated([REPORT], None), "evaluate")
 
     with CheckpointManager(folder / "checkpoints", kept=1) as checkpoints:
-        saver = make_saver(folder, members, checkpoints, tell=told.append)
-        save(saver, members, 30, evaluates=True)
+        saver = make_saver(folder, actors, checkpoints, log=logged.append)
+        save(saver, actors, 30, evaluates=True)
         saver.finish(turn, stops=lambda: rounds >= stops)
     outcomes = [saver.take_evaluation() for _ in range(saver.num_outcomes)]
     found = [outcome["evaluation/learner_step"] for outcome in outcomes]
     assert found == ([] if stops == 0 else [30, 40])  # no result overwrites another
-    return told
+    return logged
 
 
 def test_a_stop_request_leaves_evaluations_to_the_resumed_run(tmp_path):
@@ -278,8 +285,8 @@ def test_a_stop_request_leaves_evaluations_to_the_resumed_run(tmp_path):
     ]
     with CheckpointManager(tmp_path / "checkpoints", kept=1) as checkpoints:
         assert checkpoints.steps() == [30, 40]
-        members = Members(member(LEARNER), member(EVALUATOR))
-        resumed = make_saver(tmp_path, members, checkpoints)
+        actors = FakeActors(actor(LEARNER), actor(EVALUATOR))
+        resumed = make_saver(tmp_path, actors, checkpoints)
         resumed.restore(checkpoints.load(40))
         assert resumed.evaluations.due == [30]
 
@@ -296,22 +303,22 @@ def test_final_weights_are_evaluated_last_and_the_result_is_saved(tmp_path):
 
 
 def test_final_checkpoint_waits_for_a_restarting_role(tmp_path):
-    members, rounds = Members(), 0
+    actors, rounds = FakeActors(), 0
 
     def turn() -> None:
         nonlocal rounds
         rounds += 1
         assert rounds < 100
         if rounds == 5:
-            members.members.append(member(LEARNER))
+            actors.actors.append(actor(LEARNER))
         elif rounds == 7:  # it is lost again while its state is requested
-            saver.note_lost(members.members[0])
-            members.lose(members.members[0])
+            saver.note_lost(actors.actors[0])
+            actors.lose(actors.actors[0])
         answers = rounds > 8
-        answer_states(saver, members, 40) if answers else saver.poll()
+        answer_states(saver, actors, 40) if answers else saver.poll()
 
     with CheckpointManager(tmp_path / "checkpoints") as checkpoints:
-        saver = make_saver(tmp_path, members, checkpoints)
+        saver = make_saver(tmp_path, actors, checkpoints)
         saver.finish(turn, stops=lambda: True)
         assert checkpoints.steps() == [40]
 
@@ -331,15 +338,15 @@ def test_failed_final_checkpoint_always_raises(tmp_path, monkeypatch):
         raise CheckpointError("disk full")
 
     monkeypatch.setattr(CheckpointManager, "_write", fail)
-    members = Members(member(LEARNER))
+    actors = FakeActors(actor(LEARNER))
 
     def turn() -> None:
-        answer_states(saver, members, 40)
+        answer_states(saver, actors, 40)
         while checkpoints.is_writing:
             pass
         saver.poll()
 
     with CheckpointManager(tmp_path / "checkpoints") as checkpoints:
-        saver = make_saver(tmp_path, members, checkpoints)
+        saver = make_saver(tmp_path, actors, checkpoints)
         with pytest.raises(CheckpointError, match="disk full"):
             saver.finish(turn, stops=lambda: True)

@@ -61,10 +61,12 @@ def test_a_message_that_arrives_twice_counts_once() -> None:
     assert (old.inserted, old.is_repeated) == (0, True)
     other = block(rng)
     assert shard.insert(Stamp(4, 0, 1), other).inserted == other.num_sampled  # another worker
-    anew = block(rng)
-    assert shard.insert(Stamp(3, 1, 1), anew).inserted == anew.num_sampled  # the restarted worker
+    is_forced = block(rng)
+    assert (
+        shard.insert(Stamp(3, 1, 1), is_forced).inserted == is_forced.num_sampled
+    )  # the restarted worker
     assert shard.insert(Stamp(3, 0, 9), block(rng)).is_repeated  # its dead predecessor
-    held = sum(each.num_sampled for each in (first, second, other, anew))
+    held = sum(each.num_sampled for each in (first, second, other, is_forced))
     statistics = shard.statistics(0)
     assert statistics["replay/size"] == statistics["replay/inserted"] == held
     assert statistics["replay/repeated_inserts"] == 3
@@ -193,12 +195,12 @@ def test_without_positions_in_the_checkpoint_the_rest_is_restored(tmp_path: Path
     before = fill(dies, range(1, 4))
     arrays, meta = dies.state()
     assert arrays == {}
-    behind = fill(dies, range(4, 6))
+    lag = fill(dies, range(4, 6))
     back = make(tmp_path, off, incarnation=1)
     back.restore(arrays or None, meta)
-    assert back.recover(meta["cut"]) == before + behind
+    assert back.recover(meta["cut"]) == before + lag
     statistics = back.statistics(0)
-    assert (statistics["replay/size"], statistics["replay/inserted"]) == (behind, before + behind)
+    assert (statistics["replay/size"], statistics["replay/inserted"]) == (lag, before + lag)
     assert fill(back, range(1, 6)) == 0
     assert len(back.sample(8, 1, 0).batches) == 1
 
@@ -255,9 +257,9 @@ def test_shards_split_the_capacity_and_sample_independently() -> None:
         fill(shard, range(1, 4))
     assert shards[0].state()[1]["replay"]["storage"]["capacity"] == 1000
     drawn = {tuple(shard.sample(16, 1, 0).batches[0].slot) for shard in shards}
-    anew = make(index=0, shards=4, incarnation=1)
-    fill(anew, range(1, 4))
-    assert len(drawn | {tuple(anew.sample(16, 1, 0).batches[0].slot)}) == 5
+    is_forced = make(index=0, shards=4, incarnation=1)
+    fill(is_forced, range(1, 4))
+    assert len(drawn | {tuple(is_forced.sample(16, 1, 0).batches[0].slot)}) == 5
 
 
 def test_priority_updates_affect_sampling() -> None:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from muzero.runtime.fleet.tasks import Answer, MemberLost, begin
+from muzero.runtime.fleet.tasks import ActorLost, Answer, begin
 
 
 async def collect(answers, into):
@@ -25,14 +25,14 @@ def test_task_ends_with_a_lost_actor_unless_it_catches_the_error():
     async def ask_another(answer, other, into):
         try:
             into.append(await answer)
-        except MemberLost:
+        except ActorLost:
             into.append(await other)
 
     lost, other, ended, minded = Answer(), Answer(), [], []
     begin(collect([lost, other], ended))
     begin(ask_another(failed := Answer(), other, minded))
-    lost.fail(MemberLost())
-    failed.fail(MemberLost())
+    lost.fail(ActorLost())
+    failed.fail(ActorLost())
     other.give(7)
     assert (ended, minded) == ([], [7])
     begin(collect([lost], ended))  # it was lost before anybody awaited it

@@ -161,7 +161,7 @@ def test_a_store_that_comes_later_gets_the_weights_while_the_learner_waits(make)
     case.start()
     case.wait_until_it_waits(3)
     assert [version for version, _ in case.calls.published] == [0]
-    case.training.publish_anew()
+    case.training.republish()
     until(lambda: len(case.calls.published) == 2)
     assert case.calls.published[1][0] == 3
 

@@ -177,7 +177,7 @@ def test_blocks_wait_for_their_own_shard(calls, store, worker) -> None:
 
 
 def test_unsent_blocks_are_bounded_and_losses_reported(calls, store, worker, monkeypatch) -> None:
-    monkeypatch.setattr(worker_module, "_MOST_UNSENT", 8)
+    monkeypatch.setattr(worker_module, "_MAX_UNSENT", 8)
     calls.lost = {0}
     reports = [worker.work(lease(SELFPLAY, store, amount=GAME)) for _ in range(12)]
     assert [report.lost > 0 for report in reports] == [False] * 8 + [True] * 4
@@ -229,7 +229,7 @@ def test_episodes_continue_after_a_restore(config, calls, store, worker) -> None
 
 def test_episodes_restart_if_the_grouping_changed(store, worker) -> None:
     arrays, meta = worker.state()
-    assert "groups of games" in worker.restore(arrays, {"groups": meta["groups"] * 2})
+    assert "environment groups" in worker.restore(arrays, {"groups": meta["groups"] * 2})
     assert worker.work(lease(SELFPLAY, store)).totals.opening_steps >= 0
 
 
@@ -250,13 +250,13 @@ def test_an_error_of_the_environment_names_worker_seed_and_host(store, worker, m
         raise ZeroDivisionError("in my_game.py")
 
     monkeypatch.setattr(worker._groups[0].env, "step", fail)
-    with pytest.raises(RuntimeError) as told:
+    with pytest.raises(RuntimeError) as raised:
         worker.work(lease(SELFPLAY, store))
-    message = str(told.value)
+    message = str(raised.value)
     assert "search worker 5 (incarnation 2, seed 0 branch [5, 5, 2]" in message
-    assert socket.gethostname() in message and "failed in a lease of selfplay" in message
+    assert socket.gethostname() in message and "failed in a selfplay lease" in message
     assert "ZeroDivisionError('in my_game.py')" in message
-    assert isinstance(told.value.__cause__, ZeroDivisionError)
+    assert isinstance(raised.value.__cause__, ZeroDivisionError)
 
 
 class TwoGroups(OwnModels):

@@ -11,7 +11,7 @@ from muzero.config.runtime import RayRuntimeConfig, RuntimeConfig, replica_timeo
 from muzero.runtime.child import Child, ChildDied
 from muzero.runtime.replicas import make_replicas
 from muzero.runtime.replicas.independent import GossipReplicas
-from muzero.runtime.replicas.pool import Members
+from muzero.runtime.replicas.pool import ReplicaPool
 from tests.runtime.replicas.test_replicas import batches, learner_of, num_replicas, small
 
 MEGABYTES = bytes(8_000_000)
@@ -44,24 +44,24 @@ class Hung:
         self.is_closed = True
 
 
-def hung_members(count: int, clock: list[float]) -> Members:
-    return Members(
+def hung_pool(count: int, clock: list[float]) -> ReplicaPool:
+    return ReplicaPool(
         lambda _: Hung(clock), count, waits=True, timeout_seconds=15.0, clock=lambda: clock[0]
     )
 
 
 def test_several_hung_replicas_share_one_timeout():
     clock = [0.0]
-    members = hung_members(8, clock)
-    members.admit()
-    hung = list(members.present)
-    assert members.answers(hung) == [None] * 8
-    assert clock[0] == 15.0 and not members.present and all(m.place.is_closed for m in hung)
+    pool = hung_pool(8, clock)
+    pool.admit()
+    hung = list(pool.present)
+    assert pool.answers(hung) == [None] * 8
+    assert clock[0] == 15.0 and not pool.present and all(m.place.is_closed for m in hung)
 
 
 def test_hung_gossip_replica_is_dropped_without_waiting():
     clock = [0.0]
-    replicas = GossipReplicas(learner_of(), hung_members(1, clock))
+    replicas = GossipReplicas(learner_of(), hung_pool(1, clock))
     (batch,) = batches(replicas.learner, 1)
     replicas.learn(batch)
     clock[0] = 29.0
@@ -112,14 +112,14 @@ def test_learner_continues_after_a_replica_hangs(sync):
         for _ in range(2):
             replicas.learn(batch)
             replicas.settle()
-        [member] = replicas._members.present
-        os.kill(member.place.pid, signal.SIGSTOP)
+        [replica] = replicas._pool.present
+        os.kill(replica.place.pid, signal.SIGSTOP)
         start, before = time.monotonic(), replicas.learner.num_steps_done
         for _ in range(3):
             replicas.learn(batch)
         replicas.settle()
         assert time.monotonic() - start < 3 * 4
         assert num_replicas(replicas) == 1.0 and replicas.learner.num_steps_done >= before + 2
-        assert member.place._process.returncode == -signal.SIGKILL
+        assert replica.place._process.returncode == -signal.SIGKILL
     finally:
         replicas.close()

@@ -15,9 +15,13 @@ from muzero.learner import Learner
 from muzero.replay.batch import Batch
 from muzero.runtime.build.components import Builder
 from muzero.runtime.replicas import Replicas, make_replicas
-from muzero.runtime.replicas.independent import AsynchronousReplicas, GossipReplicas, Loose
+from muzero.runtime.replicas.independent import (
+    AsynchronousReplicas,
+    GossipReplicas,
+    IndependentReplicas,
+)
 from muzero.runtime.replicas.lockstep import Lockstep
-from muzero.runtime.replicas.pool import Members
+from muzero.runtime.replicas.pool import ReplicaPool
 from muzero.runtime.replicas.process import Replica
 from tests.learner.conftest import random_batch
 from tests.runtime.runs import until
@@ -47,19 +51,19 @@ def batches(learner: Learner, count: int, size: int = 15) -> list[Batch]:
 
 
 @pytest.fixture(scope="module")
-def members() -> Iterator[Members]:
+def members() -> Iterator[ReplicaPool]:
     """One shared replica process, which each test resets to a copy of its learner."""
     config = small("learner.replicas=2")
     replicas = make_replicas(learner_of(), config)
     assert isinstance(replicas, Lockstep)
-    yield replicas._members
+    yield replicas._pool
     replicas.close()
 
 
-def kill(members: Members) -> None:
-    [member] = members.present
-    os.kill(member.place.pid, signal.SIGKILL)
-    member.place._process.wait()
+def kill(members: ReplicaPool) -> None:
+    [replica] = members.present
+    os.kill(replica.place.pid, signal.SIGKILL)
+    replica.place._process.wait()
 
 
 def weights(learner: Learner) -> np.ndarray:
@@ -109,7 +113,7 @@ def test_gossip_keeps_two_different_learners_close(members):
 
 
 @pytest.mark.parametrize("kind", [GossipReplicas, AsynchronousReplicas])
-def test_every_batch_is_used_once(members, kind: type[Loose]):
+def test_every_batch_is_used_once(members, kind: type[IndependentReplicas]):
     learner = learner_of("learner.num_steps=40", "learner.max_gradient_lag=40")
     replicas, data, done = kind(learner, members), batches(learner, 40), []
     for number, batch in enumerate(data):
@@ -196,7 +200,7 @@ def test_lost_replica_costs_its_part_of_one_step_and_is_replaced(members):
 
 
 @pytest.mark.parametrize("kind", [GossipReplicas, AsynchronousReplicas])
-def test_training_does_not_wait_for_a_lost_replica(members, kind: type[Loose]):
+def test_training_does_not_wait_for_a_lost_replica(members, kind: type[IndependentReplicas]):
     replicas = kind(learner_of(), members)
     data = batches(replicas.learner, 6)
     replicas.learn(data[0])

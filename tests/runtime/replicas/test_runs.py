@@ -48,9 +48,9 @@ def test_run_survives_a_killed_replica(tmp_path):
 
     def killing(batch, inputs=None):
         if runtime.learner_step == 15:
-            [member] = runtime.replicas._members.present
-            os.kill(member.place.pid, signal.SIGKILL)
-            killed.append(member.place.pid)
+            [replica] = runtime.replicas._pool.present
+            os.kill(replica.place.pid, signal.SIGKILL)
+            killed.append(replica.place.pid)
         return step(batch, inputs)
 
     runtime.learner.step = killing
