@@ -59,6 +59,7 @@ def _entry(name: str, key: str, info: Mapping[str, Any], where: str) -> npt.NDAr
             f"keys {list(info)}. Return it from every step, including an episode's last, or remove "
             "it from env.info_keys"
         )
+    value: npt.NDArray[np.float32] | None
     try:
         with np.errstate(over="ignore"):
             value = np.asarray(info[key]).astype(np.float32, casting="same_kind")

@@ -71,7 +71,7 @@ def _functions(
         options["num_chance_codes"] = config.num_chance_codes
     if isinstance(config, MLPConfig) and (config.memory != "none" or _is_packed(spec)):
         assert isinstance(spec, StructuredSpec)
-        encoder = (
+        encoder: PartsEncoder | MemoryEncoder = (
             PartsEncoder(spec.part_shapes, config, config.norm)
             if config.memory == "none"
             else MemoryEncoder(spec, config)
@@ -194,7 +194,7 @@ def _check_mlp(config: MLPConfig, spec: NetworkSpec, reject: Reject) -> None:
             reject(
                 "num_channels",
                 config.num_channels,
-                "convolutions need pictures [channels, height, width], but this environment's "
+                "convolutions need images [channels, height, width], but this environment's "
                 f"observations are {list(spec.observation_shape)}: use 0",
             )
         _check_downsample(config, reject)

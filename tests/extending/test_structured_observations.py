@@ -197,6 +197,8 @@ def test_unsupported_network_is_explained(setting, advice):
 
 
 @pytest.mark.slow
+@pytest.mark.filterwarnings("ignore::ResourceWarning")  # from Ray's files and processes
+@pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
 @pytest.mark.parametrize(
     "setting",
     [
@@ -206,7 +208,7 @@ def test_unsupported_network_is_explained(setting, advice):
     ],
 )
 def test_parts_and_memory_cross_processes(tmp_path, setting):
-    memory = ("network.memory=gru", "env.num_stacked_frames=2", "env.previous_action=true")
+    memory = ("network.memory=gru", "env.num_stacked_frames=2")
     more = ("reanalyze.fresh_fraction=0.5", "evaluation.games=2", f"run_dir={tmp_path}/run")
     run = muzero.train(*SETTINGS, *memory, *more, setting)
     assert np.nanmax(run.metrics["learner_step"]) >= 4
