@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any, NoReturn, TypeVar
 
+from muzero.host.engine_command import EngineError
 from muzero.host.garbage import spare_collections
 from muzero.host.interrupt import (
     INTERRUPTED,
@@ -88,9 +89,10 @@ def fail(message: str, status: int = USER_ERROR) -> NoReturn:
 def shows_traceback(error: ValueError) -> bool:
     """Returns whether to print an error's traceback.
 
-    That is the case for subclasses of ValueError, errors in custom code, and `HYDRA_FULL_ERROR=1`.
+    That is the case for subclasses of ValueError other than EngineError, errors in custom code, and
+    `HYDRA_FULL_ERROR=1`.
     """
-    is_unexpected = type(error) is not ValueError or passed_through_user_code(error)
+    is_unexpected = type(error) not in (ValueError, EngineError) or passed_through_user_code(error)
     return is_unexpected or os.environ.get("HYDRA_FULL_ERROR") == "1"
 
 

@@ -213,8 +213,11 @@ class EvaluationConfig:
     """Simulations per move; null uses `search.num_simulations`, and 0 plays without search."""
     opponents: list[str] = field(default_factory=lambda: ["random"])
     """Opponents of two-player games: `random`, `rollout:<simulations>`, `alphabeta:<depth>`,
-    `perfect` (small games; connect four with the extra `solver`), or a run directory.
+    `perfect` (small games; connect four with the extra `solver`), a GTP engine for Go, Othello or
+    Hex (`gtp:<command>`), or a run directory.
     """
+    engine_timeout_seconds: float = limited(60.0, POSITIVE)
+    """Seconds to wait for each response of a GTP opponent before the evaluation fails."""
     max_opening_moves: int = limited(4, AT_LEAST_0)
     """Maximum number of random moves that start each pair of games, so that games differ."""
     min_distinct_games: int | None = limited(None, AT_LEAST_1)

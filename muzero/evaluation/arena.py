@@ -9,7 +9,8 @@ import json
 import logging
 import re
 from collections.abc import Sequence
-from dataclasses import asdict, dataclass
+from contextlib import ExitStack
+from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any
 
@@ -17,10 +18,11 @@ import numpy as np
 import pyspiel
 
 from muzero.envs.open_spiel_game import sample_chance
-from muzero.evaluation.base import Player
+from muzero.evaluation.base import RESIGN, ExternalPlayer, Player
 from muzero.evaluation.exact import TOLERANCE, ExactValues, position_key
 from muzero.evaluation.statistics import first_of_each, tally
 from muzero.host.durable import replace_file
+from muzero.host.engine_command import PREFIX, engine_label
 
 logger = logging.getLogger(__name__)
 
@@ -51,6 +53,10 @@ class GameRecord:
     """Return of the match's first player minus that of the second; 0 if truncated."""
     cut: bool = False
     """Whether the game was truncated at the move limit."""
+    resigned: bool = False
+    """Whether the loser resigned after the last action."""
+    adjudicated: bool = False
+    """Whether removing dead stones changed the result from that of the final position."""
 
     def to_json(self) -> dict[str, Any]:
         """Convert the record to JSON types, for `from_json`."""
@@ -70,6 +76,8 @@ class GameRecord:
                 actions=tuple(int(action) for action in fields["actions"]),
                 score=float(fields["score"]),
                 cut=bool(fields["cut"]),
+                resigned=bool(fields.get("resigned", False)),
+                adjudicated=bool(fields.get("adjudicated", False)),
             )
         except (KeyError, TypeError) as error:
             raise ValueError(f"invalid game record: {fields!r}") from error
@@ -78,6 +86,11 @@ class GameRecord:
 def slug(name: object) -> str:
     """Convert a name to hyphen-separated words for use in a file name."""
     return re.sub(r"[^A-Za-z0-9]+", "-", str(name)).strip("-")
+
+
+def short_name(opponent: str) -> str:
+    """Return an opponent's name without directories, for metrics and file names."""
+    return engine_label(opponent) if opponent.startswith(PREFIX) else Path(opponent).name
 
 
 def write_records(path: Path, records: Sequence[GameRecord]) -> None:
@@ -237,27 +250,50 @@ def play_games(
 
     Games that reach `max_moves` actions are truncated and count as draws.
     """
+    external = [player for player in (first, second) if isinstance(player, ExternalPlayer)]
     states = [opening_state(game, setup) for setup in setups]
+    with ExitStack() as running:
+        for player in external:
+            running.callback(player.close)
+        resigned = _play_to_end(first, second, states, setups, max_moves)
+        return [
+            _resignation(state, setup) if row in resigned else _record(state, setup, external)
+            for row, (state, setup) in enumerate(zip(states, setups, strict=True))
+        ]
 
-    def is_live(state: pyspiel.State) -> bool:
-        is_cut = max_moves is not None and state.move_number() >= max_moves
-        return not state.is_terminal() and not is_cut
 
-    while any(is_live(state) for state in states):
+def _play_to_end(
+    first: Player,
+    second: Player,
+    states: Sequence[pyspiel.State],
+    setups: Sequence[Setup],
+    max_moves: int | None,
+) -> set[int]:
+    """Advance `states` in place. Return the indices of those whose player to move resigned."""
+    resigned: set[int] = set()
+
+    def is_live(row: int) -> bool:
+        is_cut = max_moves is not None and states[row].move_number() >= max_moves
+        return not states[row].is_terminal() and not is_cut and row not in resigned
+
+    while any(map(is_live, range(len(states)))):
         # Alternate between the players, so that after the first round all games are in phase and
         # the batches are full.
         for player, swap in ((first, 0), (second, 1)):
             rows = [
                 row
                 for row, (state, setup) in enumerate(zip(states, setups, strict=True))
-                if is_live(state) and state.current_player() == setup.first_seat ^ swap
+                if is_live(row) and state.current_player() == setup.first_seat ^ swap
             ]
             actions = player.select(
                 [states[row] for row in rows], [setups[row].seed for row in rows]
             )
             for row, action in zip(rows, actions, strict=True):
-                _apply(states[row], action, setups[row].seed, player)
-    return [_record(state, setup) for state, setup in zip(states, setups, strict=True)]
+                if action == RESIGN and isinstance(player, ExternalPlayer):
+                    resigned.add(row)
+                else:
+                    _apply(states[row], action, setups[row].seed, player)
+    return resigned
 
 
 def _apply(state: pyspiel.State, action: int, seed: int, player: Player) -> None:
@@ -269,11 +305,26 @@ def _apply(state: pyspiel.State, action: int, seed: int, player: Player) -> None
     sample_chance(state, np.random.default_rng([seed, state.move_number(), _CHANCE_STREAM]))
 
 
-def _record(state: pyspiel.State, setup: Setup) -> GameRecord:
+def _resignation(state: pyspiel.State, setup: Setup) -> GameRecord:
+    game = state.get_game()
+    win = game.max_utility() - game.min_utility()
+    score = -win if state.current_player() == setup.first_seat else win
+    return GameRecord(setup=setup, actions=tuple(state.history()), score=score, resigned=True)
+
+
+def _record(state: pyspiel.State, setup: Setup, judges: Sequence[ExternalPlayer]) -> GameRecord:
     cut = not state.is_terminal()
     score = (
         0.0
         if cut
         else state.player_return(setup.first_seat) - state.player_return(1 - setup.first_seat)
     )
-    return GameRecord(setup=setup, actions=tuple(state.history()), score=score, cut=cut)
+    record = GameRecord(setup=setup, actions=tuple(state.history()), score=score, cut=cut)
+    if cut:
+        return record
+    # If two engines disagree, the final position decides.
+    results = {judge.adjudicate(state, setup.seed) for judge in judges} - {None}
+    result = results.pop() if len(results) == 1 else None
+    if result is None or result == state.player_return(0):
+        return record
+    return replace(record, score=2 * result * (-1) ** setup.first_seat, adjudicated=True)

@@ -6,50 +6,62 @@ from typing import Any
 
 import pyspiel
 
+from muzero.config.schema import EvaluationConfig
 from muzero.evaluation.arena import (
     MatchResult,
     draw_setups,
     is_lost,
     opening_state,
     play_games,
+    short_name,
     slug,
     write_records,
 )
-from muzero.evaluation.base import Player
+from muzero.evaluation.base import ExternalPlayer, Player
 from muzero.evaluation.connect_four import ConnectFourSolver, is_connect_four
 from muzero.evaluation.exact import exhaustive as play_exhaustively
 from muzero.evaluation.exact import require_solution
+from muzero.evaluation.gtp.player import GtpPlayer
 from muzero.evaluation.players import (
     AlphaBetaPlayer,
     PerfectPlayer,
     RandomPlayer,
     RolloutPlayer,
 )
+from muzero.host.engine_command import PREFIX
 from muzero.storage.runs import run_folder
 
 _SETTING = "evaluation.opponents"
 _LARGEST = 2**31 - 1  # OpenSpiel takes 32-bit integers
 _NUMBERED = {"rollout": "rollout:<simulations>", "alphabeta": "alphabeta:<depth>"}
+_ENGINE_TIMEOUT = EvaluationConfig().engine_timeout_seconds
 
 
 def make_opponent(
-    name: str, game: pyspiel.Game, load_run: Callable[[Path], Player] | None = None
+    name: str,
+    game: pyspiel.Game,
+    load_run: Callable[[Path], Player] | None = None,
+    *,
+    engine_timeout: float = _ENGINE_TIMEOUT,
 ) -> Player:
     """Create the opponent called `name`.
 
     Args:
-        name: `random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, or a run, as in
-            `EvaluationConfig.opponents`.
+        name: `random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, `gtp:<command>`
+            or a run, as in `EvaluationConfig.opponents`.
         game: The game to play.
         load_run: Creates a player from a run directory.
+        engine_timeout: Seconds to wait for each response of a GTP engine.
 
     Raises:
-        ValueError: If the name is unknown, or `perfect` is unavailable because the game is too
-            large or the Connect Four solver is not installed.
+        ValueError: If the name is unknown, an engine cannot play the game, or `perfect` is
+            unavailable because the game is too large or the Connect Four solver is not installed.
     """
     kind, _, argument = name.partition(":")
     if name == "random":
         return RandomPlayer()
+    if name.startswith(PREFIX):
+        return GtpPlayer(name, game, engine_timeout)
     if name == "perfect":
         if is_connect_four(game):
             return PerfectPlayer(ConnectFourSolver(f"{_SETTING}: perfect"))
@@ -67,7 +79,7 @@ def make_opponent(
         return load_run(folder)
     raise ValueError(
         f"{_SETTING}: {name!r} is none of random, rollout:<simulations>, alphabeta:<depth>, "
-        "perfect, or an existing run directory"
+        "perfect, gtp:<command>, or an existing run directory"
     )
 
 
@@ -119,6 +131,9 @@ def evaluate_opponents(
                 is_lost(solution, opening_state(game, record.setup), record.setup.first_seat)
                 for record in result.distinct()
             )
+        if isinstance(opponent, ExternalPlayer):
+            report["resigned_games"] = sum(record.resigned for record in result.distinct())
+            report["adjudicated_games"] = sum(record.adjudicated for record in result.distinct())
         reports.append(report | exhaustive_report)
     return reports
 
@@ -144,7 +159,7 @@ def evaluate_exhaustively(player: Player, game: pyspiel.Game) -> dict[str, Any]:
 
 def _game_files(opponents: list[str]) -> list[str]:
     """Return a file name for each opponent, numbering runs whose directories share a name."""
-    slugs = [slug(Path(name).name) for name in opponents]
+    slugs = [slug(short_name(name)) for name in opponents]
     return [
         f"games_{slug}.jsonl" if slugs.count(slug) == 1 else f"games_{slug}_{number}.jsonl"
         for number, slug in enumerate(slugs)

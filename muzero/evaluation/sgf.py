@@ -74,7 +74,8 @@ def _result(record: GameRecord) -> str:
         return "Void"
     if record.score == 0.0:
         return "0"
-    return "B+" if (record.score > 0.0) == (record.setup.first_seat == 0) else "W+"
+    winner = "B+" if (record.score > 0.0) == (record.setup.first_seat == 0) else "W+"
+    return f"{winner}R" if record.resigned else winner
 
 
 def _text(text: str) -> str:

@@ -6,7 +6,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from muzero.config.schema import Config
+from muzero.config.schema import Config, OpenSpielConfig
+from muzero.host.engine_command import PREFIX as ENGINE_PREFIX
 from muzero.host.literal import command_line
 
 if TYPE_CHECKING:
@@ -69,6 +70,8 @@ def prepare(config: Config) -> "Runtime":
         if not config.resume:
             raise ValueError(unfit)
         logger.warning(unfit)
+    if config.evaluation.games > 0 and config.runtime.kind == "ray":
+        _check_engines(config)
     checkpoint = _newest(builder, run_dir) if config.resume else None
     check(
         config,
@@ -115,6 +118,17 @@ def prepare(config: Config) -> "Runtime":
         for change in save_changes(config, run_dir, checkpoint.step):
             logger.info("changed from now on: %s", change)
     return runtime
+
+
+def _check_engines(config: Config) -> None:
+    """Starts each GTP opponent once, since a fleet would not before its first evaluation."""
+    engines = [name for name in config.evaluation.opponents if name.startswith(ENGINE_PREFIX)]
+    if engines and isinstance(config.env, OpenSpielConfig):
+        from muzero.envs.open_spiel_game import load_game
+        from muzero.evaluation.gtp.player import GtpPlayer
+
+        for name in engines:
+            GtpPlayer(name, load_game(config.env), config.evaluation.engine_timeout_seconds)
 
 
 def _further_targets(checkpoint: "Checkpoint", builder: "Builder") -> str | None:

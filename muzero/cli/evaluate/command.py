@@ -235,6 +235,10 @@ def describe(report: dict[str, Any]) -> str:
         f"({report['duplicate_games']} duplicates left out); brackets show 95 % confidence "
         "intervals"
     )
+    if report.get("resigned_games"):
+        line += f"; the engine resigned {report['resigned_games']} games"
+    if report.get("adjudicated_games"):
+        line += f"; removing dead stones changed {report['adjudicated_games']} results"
     if "losing_lines" in report:
         line += (
             f"; optimal moves {report['optimal_move_rate']:.4f} of {report['positions']} "

@@ -29,6 +29,7 @@ from muzero.evaluation.ladder import (
     write_png,
 )
 from muzero.evaluation.players import AgentPlayer
+from muzero.host.engine_command import PREFIX, engine_label
 from muzero.metrics.progress import shared_console
 from muzero.runtime.build.components import Builder
 from muzero.runtime.build.devices import configure_torch
@@ -148,7 +149,10 @@ def play_ladder(
             f"a ladder needs a two-player OpenSpiel game, but the run plays {builder.spec.name}"
         )
     game = load_game(config.env)
-    fixed: dict[str, Player] = {name: make_opponent(name, game, load_player) for name in players}
+    timeout = config.evaluation.engine_timeout_seconds
+    fixed: dict[str, Player] = {
+        name: make_opponent(name, game, load_player, engine_timeout=timeout) for name in players
+    }
     checkpoints = _load_checkpoints(run_dir, max_checkpoints, builder)
     entrants = [Entrant(f"step {step}", step) for step in checkpoints]
     entrants += [Entrant(name) for name in players]
@@ -178,7 +182,8 @@ def play_ladder(
         )
         limit = config.evaluation.max_episode_steps
         result = MatchResult(play_games(sides[0], sides[1], game, setups, max_moves=limit))
-        write_records(folder / f"games_{slug(names[0])}_{slug(names[1])}.jsonl", result.records)
+        slugs = [slug(engine_label(name) if name.startswith(PREFIX) else name) for name in names]
+        write_records(folder / f"games_{slugs[0]}_{slugs[1]}.jsonl", result.records)
         ladder.add(first, second, result.distinct())
     if on_progress is not None:
         on_progress(len(schedule), len(schedule), "")

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from muzero.config.schema import Config
+from muzero.host import engine_command
 from muzero.host.builtin_agents import PREFIX, builtin_agents
 
 _COUNTED = {"rollout": "simulations", "alphabeta": "moves"}
@@ -28,14 +29,20 @@ def evaluation_problems(config: Config) -> Iterator[str]:
                     f"evaluation.opponents has {opponent!r}; after {kind}: comes a number of "
                     f"{_COUNTED[kind]}, at least 1"
                 )
+        elif opponent.startswith(engine_command.PREFIX):
+            # Whether it is installed is checked later: playing against a run needs no engine.
+            try:
+                engine_command.split_command(opponent)
+            except ValueError as error:
+                yield f"evaluation.opponents: {error}"
         elif opponent not in (*_FIXED, *builtin) and not (Path(opponent) / "config.yaml").is_file():
             known = [*_FIXED, "rollout:100", "alphabeta:4", *builtin]
             near = difflib.get_close_matches(opponent, known, n=1)
             hint = f"; did you mean {near[0]}?" if near else ""
             yield (
                 f"evaluation.opponents has {opponent!r}, which is neither random, "
-                "rollout:<simulations>, alphabeta:<depth>, perfect nor a run (a directory, or "
-                f"{', '.join(builtin)}){hint}"
+                "rollout:<simulations>, alphabeta:<depth>, perfect, gtp:<command> nor a run (a "
+                f"directory, or {', '.join(builtin)}){hint}"
             )
 
 

@@ -12,6 +12,7 @@ from muzero.config.environments import AtariConfig, EnvConfig, OpenSpielConfig
 from muzero.config.schema import Config, EvaluationConfig
 from muzero.envs.registry import make_env
 from muzero.evaluation.agent import Agent
+from muzero.evaluation.arena import short_name
 from muzero.evaluation.episodes import evaluate_episodes, evaluate_versus_random
 from muzero.evaluation.evaluator import evaluate_opponents, make_opponent
 from muzero.evaluation.pictures import NUM_POSITIONS, PolicyPictures, can_draw
@@ -55,7 +56,12 @@ class RunEvaluator:
             self._game = load_game(env)
             self._player = agent_player(builder, self._agent)
             self._opponents = {
-                name: make_opponent(name, self._game, load_player)
+                name: make_opponent(
+                    name,
+                    self._game,
+                    load_player,
+                    engine_timeout=self._config.engine_timeout_seconds,
+                )
                 for name in self._config.opponents
             }
 
@@ -207,7 +213,7 @@ def as_metrics(reports: Sequence[dict[str, Any]]) -> dict[str, float]:
 
 
 def _metric_name(opponent: object) -> str:
-    return Path(str(opponent)).name.replace(":", "_")
+    return short_name(str(opponent)).replace(":", "_")
 
 
 def objective(metrics: Mapping[str, float]) -> float | None:

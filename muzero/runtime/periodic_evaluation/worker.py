@@ -11,6 +11,7 @@ from typing import Any, NamedTuple
 from muzero.config.schema import Config
 from muzero.evaluation.drawing import Image
 from muzero.evaluation.pictures import PolicyPictures
+from muzero.host.engine_command import EngineError
 from muzero.runtime.build.components import Builder
 from muzero.runtime.child import Child, ChildDied
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, make_pictures
@@ -33,7 +34,7 @@ class Evaluated:
     picture: Image | None
     """`[H, W, 3]` image of the policies; None if not requested or the game has no grid."""
     warning: str | None = None
-    """The no-progress warning, if there is one."""
+    """The no-progress warning, or the engine failure that left `reports` empty."""
 
 
 class Task(NamedTuple):
@@ -62,7 +63,10 @@ class EvaluationWorker:
     def evaluate(self, task: Task) -> Evaluated:
         """Runs the evaluation, renders the policy image if requested, and checks for progress."""
         weights = to_tensors(task.weights)
-        reports = self._evaluator.evaluate(weights, task.step, task.folder)
+        try:
+            reports = self._evaluator.evaluate(weights, task.step, task.folder)
+        except EngineError as error:  # another program's fault must not end a long run
+            return Evaluated([], None, f"learner step {task.step} is not evaluated: {error}")
         pictures = self._pictures if task.draws else None
         picture = None if pictures is None else pictures.draw(weights, task.step)
         return Evaluated(reports, picture, self._progress.warning(task.step, reports))

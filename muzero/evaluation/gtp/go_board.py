@@ -1,0 +1,44 @@
+"""Reads and scores the stones of a Go position."""
+
+from collections.abc import Collection
+
+import numpy as np
+import pyspiel
+
+from muzero.evaluation.gtp.protocol import BLACK, WHITE
+
+Stones = tuple[frozenset[int], frozenset[int]]
+"""The points of the black and of the white stones, numbered like actions."""
+
+
+def stones_of(state: pyspiel.State) -> Stones:
+    """Returns the stones on the board, even if the game is over."""
+    planes = np.reshape(state.observation_tensor(BLACK), (4, -1))
+    black, white = (frozenset(np.flatnonzero(planes[p]).tolist()) for p in (BLACK, WHITE))
+    return black, white
+
+
+def area_difference(stones: Stones, size: int, dead: Collection[int] = ()) -> int:
+    """Returns Black's area minus White's under Tromp-Taylor rules, after removing `dead`.
+
+    A player's area is their stones and the empty regions that touch only their stones.
+    """
+    black, white = (points.difference(dead) for points in stones)
+    difference = len(black) - len(white)
+    empty = set(range(size * size)) - black - white
+    while empty:
+        region, border = [empty.pop()], set()
+        for point in region:  # grows during the loop
+            for neighbour in _neighbours(point, size):
+                border.add(neighbour)
+                if neighbour in empty:
+                    empty.remove(neighbour)
+                    region.append(neighbour)
+        difference += len(region) * (bool(border & black) - bool(border & white))
+    return difference
+
+
+def _neighbours(point: int, size: int) -> list[int]:
+    row, column = divmod(point, size)
+    near = ((row - 1, column), (row + 1, column), (row, column - 1), (row, column + 1))
+    return [r * size + c for r, c in near if 0 <= r < size and 0 <= c < size]
