@@ -1,12 +1,15 @@
 """`muzero-play`: play against a trained agent, or watch it, in the terminal or a browser."""
 
+import sys
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TextIO
 
 from muzero.cli.command import REQUIRED, check_checkpoint, run_command
+from muzero.play.gtp.stdout import reserved_stdout
 from muzero.storage.runs import run_folder
 
 if TYPE_CHECKING:
+    from muzero.play.analyst import Analyst
     from muzero.play.episode import Episode
     from muzero.play.session import Session
 
@@ -25,6 +28,8 @@ class PlayArguments:
 
     Environments other than board games always use the web UI.
     """
+    gtp: bool = False
+    """Act as a GTP engine on standard input and output, for Go, Othello and Hex programs."""
     host: str = "127.0.0.1"
     """Address for the web UI. There is no authentication, so anyone who can reach it can play."""
     port: int = 8600
@@ -54,6 +59,18 @@ def main() -> None:
 
 def play(arguments: PlayArguments, overrides: list[str]) -> None:
     """Load the agent and play until the user quits."""
+    if not arguments.gtp:
+        _play(arguments, overrides, None)
+        return
+    defaults = PlayArguments()
+    for name in ("web", "side", "strength"):
+        if getattr(arguments, name) != getattr(defaults, name):
+            raise ValueError(f"{name}=... is not supported with gtp=true; omit it")
+    with reserved_stdout() as protocol:
+        _play(arguments, overrides, protocol)
+
+
+def _play(arguments: PlayArguments, overrides: list[str], gtp_output: TextIO | None) -> None:
     # Imported here so that `--help` does not spend seconds loading PyTorch.
     from muzero.config.schema import OpenSpielConfig
     from muzero.config.validate import check_for_playing
@@ -82,6 +99,12 @@ def play(arguments: PlayArguments, overrides: list[str]) -> None:
     if simulations is None:
         simulations = config.evaluation.num_simulations or config.search.num_simulations
     analyst = Analyst(builder, RunCheckpoints(run_dir), time_limit=arguments.time_limit)
+    summary = (
+        f"{config.env.name}, learner step {step}, {simulations} simulations per move; run {run_dir}"
+    )
+    if gtp_output is not None:
+        _serve_gtp(analyst, step, simulations, gtp_output, summary)
+        return
     seed = arguments.chance_seed
     session: Session | Episode
     try:
@@ -100,11 +123,7 @@ def play(arguments: PlayArguments, overrides: list[str]) -> None:
     except RequestError as exc:  # report it as an invalid command-line argument
         raise ValueError(str(exc)) from exc
     session.warm_up()
-    print(
-        f"{config.env.name}, learner step {step}, {simulations} simulations per move; run "
-        f"{run_dir}",
-        flush=True,
-    )
+    print(summary, flush=True)
     try:
         if arguments.web or isinstance(session, Episode):
             _serve(session, arguments.host, arguments.port)
@@ -114,6 +133,25 @@ def play(arguments: PlayArguments, overrides: list[str]) -> None:
             Terminal(session).run()
     except KeyboardInterrupt:
         print()
+
+
+def _serve_gtp(
+    analyst: "Analyst", step: int, simulations: int, output: TextIO, summary: str
+) -> None:
+    from muzero.config.schema import OpenSpielConfig
+    from muzero.envs.open_spiel_game import load_game
+    from muzero.play.errors import RequestError
+    from muzero.play.gtp.agent import agent_engine
+
+    env = analyst.builder.config.env
+    if not isinstance(env, OpenSpielConfig):
+        raise ValueError(f"GTP supports go, othello and hex, but the run plays {env.name}")
+    try:
+        engine = agent_engine(analyst, load_game(env), step, simulations)
+    except RequestError as error:
+        raise ValueError(str(error)) from error
+    print(summary, file=sys.stderr, flush=True)
+    engine.serve((line.decode(errors="replace") for line in sys.stdin.buffer), output)
 
 
 def _serve(session: "Session | Episode", host: str, port: int) -> None:

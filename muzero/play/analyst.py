@@ -3,6 +3,7 @@
 `n` is the number of positions or moves, and `A` the number of actions.
 """
 
+import math
 import threading
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -158,6 +159,9 @@ class Analyst:
         step: int,
         num_simulations: int,
         is_cancelled: Callable[[], bool] = lambda: False,
+        *,
+        allowed: Sequence[int] | None = None,
+        seconds: float = math.inf,
     ) -> Analysis:
         """Search a position in which a player is to move.
 
@@ -167,18 +171,23 @@ class Analyst:
             step: Learner step of the checkpoint to use.
             num_simulations: Number of simulations to run.
             is_cancelled: Polled after each simulation.
+            allowed: Restricts the search to these legal actions at the root.
+            seconds: Time limit of this search, if it is lower than `time_limit`.
 
         Raises:
             RequestError: `stale` if the search was cancelled, or `busy` if it timed out waiting for
                 other requests.
         """
-        deadline = self._clock() + self.time_limit
+        deadline = self._clock() + min(self.time_limit, seconds)
         with self._exclusive():
             search, model, slots = self._prepare(step, num_simulations)
             states = None
             if not isinstance(seen, AgentInput):
                 player, states = self._board_player(), [seen]
                 seen = AgentInput(player.observations(states), player.legal(states))
+            if allowed is not None:
+                mask = np.isin(np.arange(seen.legal.shape[1]), allowed)
+                seen = seen._replace(legal=seen.legal & mask)
             root, legal = slots.roots(
                 plant_roots(model, seen.observation, states), seen.legal, None
             )

@@ -1,0 +1,72 @@
+"""GTP through the commands, with a barely trained Go agent and GNU Go."""
+
+import json
+import shlex
+import subprocess
+import sys
+
+import pytest
+
+from muzero.evaluation.gtp.process import EngineProcess
+from tests.evaluation.gtp.engines import GNUGO, needs
+
+pytestmark = [pytest.mark.slow, needs(GNUGO)]
+
+OPPONENT = f"{GNUGO} --level 1"
+
+
+def command(module, *arguments):
+    """Runs a command and returns its last line, which is JSON."""
+    done = subprocess.run(
+        [sys.executable, "-m", module, *arguments], capture_output=True, text=True
+    )
+    assert done.returncode == 0, done.stderr
+    return json.loads(done.stdout.splitlines()[-1])
+
+
+@pytest.fixture(scope="module")
+def trained(tmp_path_factory):
+    return command(
+        "muzero.train",
+        "experiment=go_5x5",
+        "debug=smoke",
+        "evaluation.games=2",
+        f"evaluation.opponents=[{OPPONENT}]",
+        f"run_dir={tmp_path_factory.mktemp('gtp') / 'run'}",
+    )
+
+
+def test_training_evaluates_against_gnugo(trained):
+    assert trained["evaluation/gtp_gnugo-mode-gtp-level-1/loss_rate"] == 1.0
+
+
+def test_evaluate_and_ladder_play_against_gnugo(trained):
+    run = f"run={trained['run_dir']}"
+    assert command("muzero.evaluate", run, f"opponent={GNUGO}")["losses"] == 2
+    players = f"players=[random,{OPPONENT}]"
+    ladder = command("muzero.evaluate", "ladder", run, players, "games=2", "checkpoints=1")
+    assert max(ladder["players"], key=lambda player: player["elo"])["player"] == OPPONENT
+
+
+def test_complete_game_between_the_agent_and_gnugo(trained):
+    play = [sys.executable, "-m", "muzero.play", f"run={trained['run_dir']}", "gtp=true"]
+    # `EngineProcess` fails at any output that is not a response.
+    agent = EngineProcess("gtp:" + shlex.join(play), 300)
+    gnugo = EngineProcess(f"{OPPONENT} --chinese-rules --capture-all-dead --never-resign", 300)
+    try:
+        for line in ("boardsize 5", "clear_board", "komi 7.5", "time_settings 300 0 0"):
+            agent.require(line)
+            gnugo.require(line)
+        moves = []
+        while moves[-2:] != ["pass", "pass"]:
+            assert len(moves) < 300
+            colour = "bw"[len(moves) % 2]
+            mover, other = (agent, gnugo) if colour == "b" else (gnugo, agent)
+            moves.append(mover.require(f"genmove {colour}").lower())
+            other.require(f"play {colour} {moves[-1]}")
+        score = agent.require("final_score")
+        print(" ".join(moves), score, agent.require("showboard"), sep="\n")
+        assert len(moves) > 4 and score == gnugo.require("final_score")
+    finally:
+        agent.close()
+        gnugo.close()
