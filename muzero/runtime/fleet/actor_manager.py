@@ -92,10 +92,10 @@ class ActorManager:
         self.restarts = 0
         """Number of restarts so far."""
 
-    def add(self, role: str, index: int) -> ManagedActor:
-        """Starts a new actor."""
+    def add(self, role: str, index: int, *, incarnation: int = 0) -> ManagedActor:
+        """Starts a new actor, whose incarnations are numbered from `incarnation`."""
         failures = Failures(f"{role} {index}", self._max_failures, self._clock)
-        actor = self._actors[role, index] = ManagedActor(role, index, failures)
+        actor = self._actors[role, index] = ManagedActor(role, index, failures, incarnation - 1)
         self._begin(actor)
         return actor
 

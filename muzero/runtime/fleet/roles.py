@@ -21,7 +21,12 @@ from muzero.runtime.fleet.actor_manager import (
 )
 from muzero.runtime.fleet.messages import ServerAddress, ShardAddress
 from muzero.runtime.fleet.placement import Placement
-from muzero.runtime.fleet.saving import learner_state, shard_state, worker_state
+from muzero.runtime.fleet.saving import (
+    learner_state,
+    shard_state,
+    worker_incarnations,
+    worker_state,
+)
 from muzero.runtime.fleet.scheduler import Scheduler
 from muzero.runtime.fleet.tasks import ActorLost, Answer
 from muzero.selfplay import BEGUN_ANEW
@@ -63,6 +68,10 @@ class Roles:
         self._on_actor_lost = on_actor_lost
         self.num_workers = placement.first_workers
         """Target number of workers."""
+        self.leaving: set[int] = set()
+        """Indices of the workers that get no more leases, because they are about to be stopped."""
+        self._last_incarnations = {} if checkpoint is None else worker_incarnations(checkpoint)
+        self._has_started: set[int] = set()  # worker indices
         # Fractional requests could take a part of every GPU before the learner's replicas ask for
         # whole ones, so servers and workers with GPUs start after the learner.
         self._searchers_follow_learner = placement.gpus.server + placement.gpus.worker > 0.0
@@ -98,7 +107,7 @@ class Roles:
             for index in range(self._runtime.num_inference_servers):
                 self.actors.add(SERVER, index)
         for index in range(self.num_workers):
-            self.actors.add(WORKER, index)
+            self._add_worker(index)
 
     @property
     def can_work(self) -> bool:
@@ -125,15 +134,26 @@ class Roles:
     def set_workers(self, count: int) -> None:
         """Starts or stops workers to reach `count`. A worker stops only when it has no lease."""
         self.num_workers = count
-        workers = {actor.index: actor for actor in self.actors.all(WORKER)}
-        for index in range(count):
-            if index not in workers:
-                self._log(f"search worker {index} joins")
-                self.actors.add(WORKER, index)
-        for index, actor in workers.items():
-            if index >= count and not (actor.serves and actor.num_calls > 0):
-                self._log(f"search worker {index} leaves")
+        # Workers that are not running go first, because their node may be gone.
+        workers = sorted(self.actors.all(WORKER), key=lambda actor: (not actor.serves, actor.index))
+        taken = {actor.index for actor in workers}
+        free = [index for index in range(count) if index not in taken]
+        for index in free[: max(0, count - len(workers))]:
+            self._log(f"search worker {index} joins")
+            self._add_worker(index)
+        self.leaving = set()
+        for actor in workers[count:]:
+            if actor.serves and actor.num_calls > 0:
+                self.leaving.add(actor.index)
+            else:
+                self._log(f"search worker {actor.index} leaves")
+                self._last_incarnations[actor.index] = actor.incarnation
                 self.actors.remove(actor)
+
+    def _add_worker(self, index: int) -> None:
+        # Shards drop an insert as a duplicate unless its stamp is above all that they have seen
+        # from this index, so incarnations continue after a removal and after a resume.
+        self.actors.add(WORKER, index, incarnation=self._last_incarnations.get(index, -1) + 1)
 
     async def _run_actor(self, actor: ManagedActor) -> None:
         """Runs an actor's task, from the end of its constructor until it is lost."""
@@ -213,7 +233,8 @@ class Roles:
 
     async def _resume_games(self, actor: ManagedActor) -> None:
         """Restores a worker's episodes in a resumed run. A restarted worker begins new ones."""
-        checkpoint = self._checkpoint if actor.incarnation == 0 else None
+        checkpoint = None if actor.index in self._has_started else self._checkpoint
+        self._has_started.add(actor.index)
         saved = None if checkpoint is None else worker_state(checkpoint, actor.index)
         if saved is not None:
             restored = actor.handle.restore.remote(*saved)

@@ -54,6 +54,16 @@ def shard_state(checkpoint: Checkpoint, index: int) -> tuple[Arrays | None, dict
     return arrays, checkpoint.json(part_name("replay_state", index))
 
 
+def worker_incarnations(checkpoint: Checkpoint) -> dict[int, int]:
+    """Returns the latest incarnation of each worker from which a saved shard got an insert."""
+    latest: dict[int, int] = {}
+    for name in checkpoint.parts:
+        if name.startswith("replay_state"):
+            for worker, (incarnation, _) in checkpoint.json(name)["newest"].items():
+                latest[int(worker)] = max(incarnation, latest.get(int(worker), 0))
+    return latest
+
+
 def worker_state(checkpoint: Checkpoint, index: int) -> tuple[Arrays, dict[str, Any]] | None:
     """Returns a worker's unfinished episodes in a checkpoint; None if it has no such worker."""
     name = part_name("selfplay", index)

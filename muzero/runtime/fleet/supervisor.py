@@ -225,7 +225,7 @@ class FleetRuntime(Runtime):
         shards, store, servers = roles.shards, roles.store, roles.servers
         for ahead in range(1, LEASES_AHEAD + 1):
             for actor in self.actors.serving(WORKER):
-                if actor.index >= roles.num_workers or actor.num_calls >= ahead:
+                if actor.index in roles.leaving or actor.num_calls >= ahead:
                     continue
                 lease = self.scheduler.next_lease(
                     now,

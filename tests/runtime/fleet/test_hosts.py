@@ -116,4 +116,5 @@ def test_training_survives_a_late_host_a_partition_and_a_lost_host(hosts, tmp_pa
     assert "learner 0 is lost" not in trainer.output and "shard 0 is lost" not in trainer.output
     last = trainer.rows()[-1]
     assert last["fleet/lost_positions"] == 0 and last["fleet/lost_leases"] >= 2
+    assert last["replay/repeated_inserts"] < 10  # only resends, not the work of returning workers
     assert open_checkpoint(trainer.run_dir).step == last["learner_step"]

@@ -204,3 +204,4 @@ def test_killed_run_cleans_up_and_resumes_from_its_checkpoint(tmp_path, waits_fo
     games = [row["selfplay/env_steps"] for row in rows]
     assert games == sorted(games)
     assert rows[-1]["replay/size"] > 200
+    assert rows[-1]["replay/repeated_inserts"] == 0
