@@ -1,6 +1,7 @@
 """Chooses the kind, the length and the shard of each lease, and counts the results."""
 
 import logging
+import math
 from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, fields
 from typing import Any
@@ -15,6 +16,7 @@ logger = logging.getLogger(__name__)
 
 LEASES_AHEAD = 2
 """Leases per worker: one in progress, and one that it can start without waiting."""
+_MAX_HELD_BACK = 0.02  # fraction of a step budget that may end in unfinished segments
 _SMOOTHING = 0.2  # weight of a new measurement
 _DECAY = 0.98  # decay of the recorded work time, per lease
 _NOTHING_STALE_SECONDS = 1.0  # pause after reanalyze found no stale positions
@@ -62,6 +64,13 @@ class Scheduler:
         """Whether the controller divides the workers' time between self-play and reanalyze."""
         self.selfplay_share = 0.5 if self.splits_time else 1.0
         """Fraction of the workers' time for self-play, set by the controller."""
+        self.max_players: float = math.inf
+        """Maximum number of workers that run self-play."""
+        if self._searches_samples and self._max_env_steps is not None:
+            # Spread over many workers, a small budget would only play the beginnings of episodes,
+            # and much of it would never reach the buffer. The others are needed for reanalyze.
+            held_back = self._num_games * config.selfplay.segment_length
+            self.max_players = max(1, int(_MAX_HELD_BACK * self._max_env_steps / held_back))
         self.selfplay_rate = self.reanalyze_rate = 0.0
         """Positions per second of one worker; 0 until it is known."""
         self._seconds = {SELFPLAY: 0.0, REANALYZE: 0.0}  # decaying sum of work time
@@ -105,6 +114,7 @@ class Scheduler:
         shards: Mapping[int, ShardAddress],
         store: Any,
         servers: Sequence[ServerAddress],
+        may_play: bool = True,
     ) -> Lease | None:
         """Returns the next lease, or None if self-play is ahead and there is nothing to reanalyze.
 
@@ -112,13 +122,14 @@ class Scheduler:
             now: The time in seconds.
             shards: The running shards, by index.
             servers: The running inference servers.
+            may_play: Whether the worker is one of the first `max_players`.
         """
         can_reanalyze = self._reanalyzes and not self.is_fresh and now >= self._nothing_stale_until
         if self._searches_samples:
             can_reanalyze = self.limiter.ended or self.limiter.inserts >= self.limiter.min_size
         selfplay, reanalyze = (self._work(kind) for kind in (SELFPLAY, REANALYZE))
         wants_selfplay = selfplay * (1.0 - self.selfplay_share) <= reanalyze * self.selfplay_share
-        moves = self._reserve_moves() if wants_selfplay or not can_reanalyze else 0
+        moves = self._reserve_moves() if may_play and (wants_selfplay or not can_reanalyze) else 0
         if moves > 0:
             kind, amount, reserved = SELFPLAY, moves, moves * self._num_games
             # Balance the inserts over the shards.

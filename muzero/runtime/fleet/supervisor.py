@@ -223,10 +223,12 @@ class FleetRuntime(Runtime):
         if not (roles.can_work and roles.newest_version >= 0 and self.gatekeeping.is_open):
             return
         shards, store, servers = roles.shards, roles.store, roles.servers
+        workers = [each for each in self.actors.serving(WORKER) if each.index not in roles.leaving]
         for ahead in range(1, LEASES_AHEAD + 1):
-            for actor in self.actors.serving(WORKER):
-                if actor.index in roles.leaving or actor.num_calls >= ahead:
+            for rank, actor in enumerate(workers):
+                if actor.num_calls >= ahead:
                     continue
+                may_play = rank < self.scheduler.max_players
                 lease = self.scheduler.next_lease(
                     now,
                     learner_step=self.learner_step,
@@ -234,11 +236,13 @@ class FleetRuntime(Runtime):
                     shards=shards,
                     store=store,
                     servers=servers,
+                    may_play=may_play,
                 )
-                if lease is None:
+                if lease is not None:
+                    begin(self._run_lease(lease, actor))
+                elif may_play:
                     self._is_blocked = True
                     return
-                begin(self._run_lease(lease, actor))
 
     async def _run_lease(self, lease: Lease, actor: ManagedActor) -> None:
         """Sends a lease to a worker and records the outcome."""

@@ -165,9 +165,15 @@ def test_selfplay_comes_first_and_batches_wait_for_min_size() -> None:
     )
     scheduler = Scheduler(small(*SAMPLED), limiter, lease_seconds=0.5, reanalyzes=True)
 
-    def next_kind() -> str | None:
+    def next_kind(may_play: bool = True) -> str | None:
         made = scheduler.next_lease(
-            0.0, learner_step=0, version=0, shards={0: address()}, store=None, servers=[]
+            0.0,
+            learner_step=0,
+            version=0,
+            shards={0: address()},
+            store=None,
+            servers=[],
+            may_play=may_play,
         )
         return made and made.kind
 
@@ -178,4 +184,12 @@ def test_selfplay_comes_first_and_batches_wait_for_min_size() -> None:
     scheduler.note_replay(held=limiter.inserts, fresh_fraction=1.0)
     assert next_kind() == REANALYZE  # even fresh batches have to pass through the queue
     limiter.record_sample(4 * BATCH)
+    assert next_kind(may_play=False) == REANALYZE
     assert next_kind() == SELFPLAY
+
+
+@pytest.mark.parametrize(("budget", "expected"), [(None, np.inf), (2_000, 1), (100_000, 20)])
+def test_step_budget_limits_the_workers_that_play(budget: int | None, expected: float) -> None:
+    config = small(*SAMPLED)
+    config.replay.max_env_steps, config.selfplay.segment_length = budget, 25
+    assert Scheduler(config, None, lease_seconds=0.5, reanalyzes=True).max_players == expected

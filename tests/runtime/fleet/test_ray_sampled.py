@@ -20,6 +20,7 @@ def test_batches_stay_fresh_when_every_role_is_killed(tmp_path) -> None:
         "reanalyze.max_lag=10",
         "reanalyze.max_target_age=20",
         "runtime.num_workers=2",
+        "replay.max_env_steps=10000",  # only one of the workers plays
         "runtime.checkpoint_interval=50",
     )
     steps = [step for role in ROLES for step in (kill(role, at_step=60), back(role))]
