@@ -72,19 +72,29 @@ class Hosts:
             steps += [f"mount -t tmpfs none {shlex.quote(path)}" for path in hidden]
             steps += [f"exec {shlex.join([*ray, f'--address={HEAD_ADDRESS}'])}"]
             ray = ["unshare", "--uts", "--mount", "sh", "-ec", "; ".join(steps)]
+        # Ray gives a node a fixed 30 s to start, which a busy test machine can miss.
+        for _ in range(3):
+            if (error := self._run(host, ray)) is None:
+                return
+            self.kill(host)
+        raise AssertionError(f"Ray did not start on host {host}:\n{error}")
+
+    def _run(self, host: int, arguments: list[str]) -> str | None:
+        """Runs a command on `host`, and returns its output if it fails."""
         # Ray's daemons inherit the output, so a pipe would never be closed.
         with tempfile.TemporaryFile("w+") as log:
-            started = subprocess.run(
-                self.command(host, *ray),
+            finished = subprocess.run(
+                self.command(host, *arguments),
                 env=self.environment,
                 cwd="/",
                 stdout=log,
                 stderr=log,
+                start_new_session=True,
                 timeout=300,
                 check=False,
             )
             log.seek(0)
-            assert started.returncode == 0, log.read()
+            return log.read() if finished.returncode else None
 
     def set_connected(self, host: int, is_connected: bool) -> None:
         """Connects or partitions a host. Its own link stays up, and its packets just vanish."""
