@@ -15,22 +15,28 @@ from pathlib import Path
 from statistics import mean, stdev
 
 RECIPE = """
-    env=gym env.id=small_games:Rain-v0 env.num_stacked_frames=2 env.action_repeat=1 env.reward_scale=1
-    network=efficientzero network.num_channels=16 network.num_blocks=1 network.stem=lean network.downsample=8
+    env=gym env.id=small_games:Rain-v0 env.num_stacked_frames=2 env.action_repeat=1
+    env.reward_scale=1
+    network=efficientzero network.num_channels=16 network.num_blocks=1 network.stem=lean
+    network.downsample=8
     network.head_hidden_size=32 network.value_prefix_size=32 network.projection_size=64
     network.support_transform=false network.value_support_max=4 network.value_support_size=33
     network.reward_support_max=4 network.reward_support_size=33
     search=gumbel search.num_simulations=16 search.min_value_range=0.1 search.root_value=policy
     selfplay.num_games=4 selfplay.weights_interval=25
     reanalyze=sampled reanalyze.batch_size=768
-    replay=prioritized replay.priority_exponent=0.6 replay.importance_exponent=0.4 replay.final_importance_exponent=1
+    replay=prioritized replay.priority_exponent=0.6 replay.importance_exponent=0.4
+    replay.final_importance_exponent=1
     replay.max_env_steps=2000 replay.capacity=4000 replay.min_size=400 replay.samples_per_insert=64
-    targets.discount=0.97 targets.td_steps=5 targets.search_value_start=900 targets.search_value_age=125
-    learner.batch_size=128 learner.learning_rate=3e-3 learner.warmup_steps=100 learner.target_network_interval=50
+    targets.discount=0.97 targets.td_steps=5 targets.search_value_start=900
+    targets.search_value_age=125
+    learner.batch_size=128 learner.learning_rate=3e-3 learner.warmup_steps=100
+    learner.target_network_interval=50
     learner.reward_loss_weight=1 learner.value_loss_weight=0.25 learner.weight_decay=1e-4
     learner.consistency_loss_weight=2 learner.max_shift=2 learner.intensity_noise=0.05
-    runtime.overlap=false evaluation.interval=0 evaluation.games=100 logger.progress=none logger.tensorboard=false
-""".split()  # noqa: SIM905 (as one would type it)
+    runtime.overlap=false evaluation.interval=0 evaluation.games=100 logger.progress=none
+    logger.tensorboard=false
+""".split()  # noqa: SIM905 (reads like a command line)
 PARTS = {
     "all": (),
     "without consistency": ("learner.consistency_loss_weight=0", "network.projection_size=0"),
@@ -54,10 +60,10 @@ PARTS = {
 
 
 def main() -> None:
-    """Print a row for each part."""
+    """Prints the score without each component."""
     trials = importlib.import_module("trials")
     options = trials.options_of(__doc__, steps="1000", seeds="0,1,2")
-    # Processes of a run look for the game here as well.
+    # A run's child processes must be able to import the game too.
     os.environ["PYTHONPATH"] = os.pathsep.join(
         [str(Path(__file__).parent), os.environ.get("PYTHONPATH", "")]
     )
