@@ -51,9 +51,11 @@ class Placement:
         self._spec = spec
         self._run_dir = run_dir.resolve()
         self.gpus = plan_gpus(config, int(cluster.num_gpus))
-        self._supervisor_node = NodeAffinitySchedulingStrategy(
-            ray.get_runtime_context().get_node_id(), soft=True
-        )
+        node = ray.get_runtime_context().get_node_id()
+        # Ray may move an actor with a soft affinity to any node, even if this one has room. Shards
+        # must stay with the run directory, and the roles pinned here need no free cores.
+        self._supervisor_node = NodeAffinitySchedulingStrategy(node, soft=False)
+        self._prefer_supervisor_node = NodeAffinitySchedulingStrategy(node, soft=True)
         self.first_workers = self.max_workers()
         """Number of workers at the start."""
         self._learner_cpus = self._worker_cpus = 1.0
@@ -108,7 +110,7 @@ class Placement:
             gpus = self.gpus.learner
             options = {"num_cpus": self._learner_cpus, "num_gpus": gpus}
             if gpus == 0.0:
-                options["scheduling_strategy"] = self._supervisor_node
+                options["scheduling_strategy"] = self._prefer_supervisor_node
             actor_class = _remote(LearnerActor, **options)
             return actor_class.remote(_with_device(config, gpus), incarnation, seconds)
         if role == SERVER:

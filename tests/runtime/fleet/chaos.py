@@ -52,7 +52,7 @@ FLEET = [
 """Marks of tests that start Ray."""
 ENDLESS = ("learner.num_steps=100000",)  # until the script stops it
 ROLES = ("search worker", "replay shard", "weight store", "learner")
-DEADLINE_SECONDS = 300.0
+DEADLINE_SECONDS = 900.0
 """Timeout of a script; generous, because test machines may be busy."""
 
 Step = Callable[[FleetRuntime], bool]

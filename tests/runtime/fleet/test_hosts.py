@@ -85,6 +85,7 @@ def test_training_survives_a_late_host_a_partition_and_a_lost_host(hosts, tmp_pa
     trainer = Trainer(hosts, tmp_path)
     try:
         trainer.trains_with(1)
+        assert any(trainer.run_dir.glob("replay_log/shard_0/*.log"))  # the shard is on the head
 
         hosts.start(3)
         trainer.trains_with(2)
