@@ -12,7 +12,7 @@ small machine can host many workers:
 
 It therefore measures the pipeline's overhead and stalls, not the speed of any hardware. Each number
 of workers is measured twice. First the learner takes no time, which gives the fresh batches per
-second that the workers can deliver. Then the learner demands `--load` times the ideal rate, which
+second that the workers can deliver. Then the learner demands `--load` times that rate, which
 gives the fraction of time that it waits. The last line of the output is one JSON object.
 """
 
@@ -72,6 +72,7 @@ class SimulatedLearner(LearnerActor):
     def __init__(self, *arguments: Any) -> None:
         super().__init__(*arguments)
         self._step_seconds = self._slept = 0.0
+        self._latest = time.monotonic(), 0, 0.0
         self._learner.step = self._sleep  # type: ignore[method-assign]
 
     def _sleep(self, batch: Batch, inputs: Any = None) -> LearnerReport:
@@ -79,13 +80,14 @@ class SimulatedLearner(LearnerActor):
         time.sleep(self._step_seconds)
         self._learner.num_steps_done += 1
         self._slept += time.monotonic() - start
+        self._latest = time.monotonic(), self._learner.num_steps_done, self._slept
         return LearnerReport({}, np.zeros(len(batch.slot), np.float32), False)
 
     @_control
     def pace(self, step_seconds: float) -> tuple[float, int, float]:
-        """Sets the duration of a step; returns the time, the steps and the time spent in them."""
+        """Sets the step duration; returns the time, count and total duration at the last step."""
         self._step_seconds = step_seconds
-        return time.monotonic(), self._learner.num_steps_done, self._slept
+        return self._latest
 
 
 def simulated_worker(search_seconds: float) -> type[WorkerActor]:
@@ -139,7 +141,7 @@ def measure(
         until(lambda count=count: len(runtime.actors.serving(WORKER)) == count)  # type: ignore[misc]
         ideal = count / options.search_seconds
         rate, _ = run_at(0.0, 3 * options.search_seconds)
-        _, waiting = run_at(1.0 / (options.load * ideal), 8 * options.search_seconds)
+        _, waiting = run_at(1.0 / (options.load * rate), 8 * options.search_seconds)
         results.append(
             {
                 "workers": count,
@@ -160,7 +162,7 @@ def main() -> None:
     parser.add_argument("--workers", type=int, nargs="+", default=[1, 2, 4, 8, 16])
     parser.add_argument("--search-seconds", type=float, default=1.0, help="per batch")
     parser.add_argument("--seconds", type=float, default=30.0, help="per measurement")
-    parser.add_argument("--load", type=float, default=0.85, help="the learner's demand")
+    parser.add_argument("--load", type=float, default=0.9, help="the learner's demand")
     options = parser.parse_args()
     numbers = (*options.workers, options.search_seconds, options.seconds, options.load)
     if not all(0 < number < math.inf for number in numbers):
