@@ -156,7 +156,9 @@ class ProcessCollector:
         self.child.close()
 
 
-LocalGatherer, ProcessGatherer = LocalCollector, ProcessCollector  # former names
+# Former names.
+LocalGatherer = LocalCollector
+ProcessGatherer = ProcessCollector
 
 
 def service(config: Config) -> LocalCollector:

@@ -116,7 +116,7 @@ class LocalRuntime(Runtime):
         self.acting_version = 0
         self._has_new_weights = False  # that the collector has yet to load
         self.saved_step = -1
-        self._components = LocalComponents(
+        self._components: LocalComponents = LocalComponents(
             config=config,
             learner=self.learner,
             replicas=self.replicas,
@@ -129,7 +129,7 @@ class LocalRuntime(Runtime):
             evaluations=self.evaluations,
             metrics=self.metrics,
         )
-        self.reporter = Reporter(self._components, self.timer)
+        self.reporter: Reporter = Reporter(self._components, self.timer)
 
     def _target_weights(self) -> dict[str, np.ndarray]:
         assert self.learner.target is not None
