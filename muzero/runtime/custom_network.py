@@ -25,7 +25,7 @@ def check_custom_network(builder: Builder) -> None:
         return
     network = builder.network()
     _check_info_keys(network, [key for key, _ in builder.spec.info_shapes])
-    if config.check and (problems := check_network(network, _observations(builder))):
+    if config.check and (problems := check_network(network, sample_observations(builder))):
         listed = "".join(f"\n- {problem}" for problem in problems)
         raise ValueError(
             f"network.target={config.target} failed its checks (network.check=false skips them):"
@@ -42,7 +42,7 @@ def _check_info_keys(network: MuZeroNetwork, stored: list[str]) -> None:
             )
 
 
-def _observations(builder: Builder) -> npt.NDArray[Any]:
+def sample_observations(builder: Builder) -> npt.NDArray[Any]:
     """Returns consecutive observations of random play; random numbers might be invalid."""
     rng, stack, observations = np.random.default_rng(0), FrameStack(builder.spec, 1), []
     with closing(make_env(builder.config.env, 1)) as env:

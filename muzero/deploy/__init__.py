@@ -1,0 +1,1 @@
+"""Exports agents to formats that run without the trainer."""
