@@ -221,7 +221,7 @@ def _check_json(value: Any, where: str) -> None:
     elif isinstance(value, list | tuple):
         for index, item in enumerate(value):
             _check_json(item, f"{where}[{index}]")
-    elif type(value) not in (str, int, float, bool, type(None)):
+    elif not isinstance(value, str) and type(value) not in (int, float, bool, type(None)):
         raise ValueError(
             f"checkpoint part {where}: {type(value).__name__} is neither JSON nor in a part that "
             "holds only arrays or only tensors"

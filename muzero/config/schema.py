@@ -290,6 +290,10 @@ class Config:
     """Run directory to resume, with its saved config and this command's other overrides (except
     those of `env` and `network`).
     """
+    init_from: str | None = None
+    """Run or agent whose newest acting weights initialize a new run (warm start). Tensors that do
+    not fit are reported and keep their random initialization.
+    """
 
 
 ENVS: dict[str, type[EnvConfig]] = {

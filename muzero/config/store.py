@@ -28,7 +28,7 @@ FIXED_SECTIONS = ("env", "network")
 NEVER_FIXED = ("env.max_restarts", "env.vectorization")
 """Exceptions to `FIXED_SECTIONS`, which do not affect the episodes."""
 CONFIG_FILE = "config.yaml"
-_NOT_SAVED = ("run_dir", "resume")  # these belong to a command and are not saved
+_NOT_SAVED = ("run_dir", "resume", "init_from")  # these belong to a command and are not saved
 
 
 def config_dir() -> str:
@@ -167,7 +167,7 @@ def history(run_dir: str | Path) -> list[str]:
 
 
 def plain_settings(config: Config) -> dict[str, Any]:
-    """Returns the settings as a dict, without `run_dir` and `resume`."""
+    """Returns the settings as a dict, without `run_dir`, `resume` and `init_from`."""
     return {key: value for key, value in asdict(config).items() if key not in _NOT_SAVED}
 
 
@@ -198,7 +198,7 @@ def load_config(run_dir: str | Path, overrides: Sequence[str] = ()) -> Config:
             saved.env.preprocessing = "dtype"  # the preprocessing that older runs were trained with
         merged = OmegaConf.merge(_typed_settings(*(saved[name].kind for name in VARIANTS)), saved)
         assert isinstance(merged, DictConfig)
-        merged.run_dir, merged.resume = "", None
+        merged.run_dir, merged.resume, merged.init_from = "", None, None
     except Exception as error:
         # Whatever is wrong with the file, the user has to know which file it was.
         raise ValueError(f"{path} cannot be read: {error}") from error
@@ -288,6 +288,11 @@ def _typed_settings(*chosen: str) -> DictConfig:
 
 def _apply(config: DictConfig, text: str, run: Path) -> None:
     """Applies one override to `config`."""
+    if text.startswith("init_from="):
+        raise ValueError(
+            f"init_from= starts a new run, but {run} has weights of its own; omit init_from= or "
+            "resume="
+        )
     override = parse_override(text)
     key = override.key_or_group
     if key == "resume":

@@ -18,7 +18,7 @@ TIERS = {
 """The meaning of each tier."""
 
 CORE = {
-    "": "seed run_dir resume",
+    "": "seed run_dir resume init_from",
     "env": "id game kwargs parameters num_players num_stacked_frames max_episode_steps "
     "action_repeat reward_scale structured_observations",
     "network": "latent_size hidden_sizes num_channels num_blocks memory target kwargs",

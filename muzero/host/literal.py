@@ -3,7 +3,7 @@
 import re
 import shlex
 
-_FOLDERS = ("run_dir", "resume")
+_FOLDERS = ("run_dir", "resume", "init_from")
 _QUOTED = re.compile(r"""(['"]).*\1""", re.DOTALL)
 _ITEM = re.compile(r"""\s*('(?:\\'|[^'])*'|"(?:\\"|[^"])*"|[^,]*)\s*(?:,|$)""")
 

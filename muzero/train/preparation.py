@@ -40,6 +40,11 @@ def complete(config: Config) -> Config:
     config = fitted(*scales.fit_scales(config, probe))
     config = fitted(*scales.fit_normalization(config, probe))
     probe.report(config.env)
+    if config.init_from is not None:
+        # Before the config is saved, so that `init_from=latest` does not find this run.
+        from muzero.train.warm_start import read_initial_weights
+
+        config = read_initial_weights(config)
     return config
 
 

@@ -70,7 +70,7 @@ CHOSEN = [setting for setting in all_settings() if choices_of(setting[3])]
 FREE_TEXT = {
     *("interface", "factory", "target", "info_keys"),
     *("kind", "name", "game", "id", "device", "address", "num_workers"),
-    *("opponents", "wandb_project", "run_dir", "resume", "folder", "player"),
+    *("opponents", "wandb_project", "run_dir", "resume", "init_from", "folder", "player"),
 }
 """Free-form strings. `kind` is checked against the section's class."""
 

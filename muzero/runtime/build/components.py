@@ -29,6 +29,7 @@ from muzero.replay.augment import SymmetryAugmenter
 from muzero.replay.buffer import ReplayBuffer
 from muzero.replay.segments import head_length, tail_length
 from muzero.runtime.build.devices import choose_device
+from muzero.runtime.build.initial_weights import load_initial_weights
 from muzero.runtime.build.league import join_league
 from muzero.runtime.build.networks import network_spec
 from muzero.runtime.build.replays import make_replay
@@ -72,9 +73,11 @@ class Builder:
         return cls(config, spec, network_spec(config, spec), choose_device(device))
 
     def network(self) -> MuZeroNetwork:
-        """Returns the untrained network for this run's seed."""
+        """Returns the initial network: that of this run's seed, or of `init_from`."""
         seed = role_number(self.config, Role.NETWORK)
-        return make_network(self.config.network, self.network_spec, seed)
+        network = make_network(self.config.network, self.network_spec, seed)
+        load_initial_weights(network, self.config.init_from)
+        return network
 
     def learner(self) -> Learner:
         """Returns the learner, with an untrained network."""

@@ -1,0 +1,76 @@
+"""`init_from=RUN`: starts a new run from the weights of another run's agent."""
+
+import logging
+from collections.abc import Mapping
+from dataclasses import replace
+
+from torch import Tensor
+
+from muzero.config.schema import Config
+from muzero.runtime.build.components import Builder
+from muzero.runtime.build.initial_weights import InitialWeights
+from muzero.runtime.players import acting_weights, open_checkpoint
+from muzero.storage.runs import run_folder
+
+logger = logging.getLogger(__name__)
+
+
+def read_initial_weights(config: Config) -> Config:
+    """Returns the config with the weights of `init_from`, and logs which tensors did not fit.
+
+    Raises:
+        ValueError: The source has no usable checkpoint, or none of its weights fit.
+    """
+    name = config.init_from
+    if not name:
+        raise ValueError("init_from= names no run; give its directory, or omit init_from=")
+    try:
+        source = run_folder(name)
+        if not source.is_dir():
+            raise ValueError("there is no such run directory")
+        saved, step = acting_weights(open_checkpoint(source))
+    except ValueError as error:
+        raise ValueError(f"init_from={name}: {error}") from error
+    new = Builder.of(replace(config, init_from=None)).network().state_dict()
+    fitting, skipped = match_tensors(saved, new)
+    # Normalization layers and counters fit almost any network, and are useless on their own.
+    if not any(tensor.dim() > 1 for tensor in fitting.values()):
+        example = next(iter(skipped.items()), ("the network", "has no weight matrix"))
+        raise ValueError(
+            f"init_from={name}: none of its weights fit this run's network ({': '.join(example)}). "
+            f"Use the network settings in {source / 'config.yaml'}, or omit init_from="
+        )
+    logger.info(
+        "init_from: loaded %d of %d tensors from learner step %d of %s",
+        len(fitting),
+        len(new),
+        step,
+        source,
+    )
+    if skipped:
+        lines = "".join(f"\n- {tensor}: {reason}" for tensor, reason in skipped.items())
+        logger.warning("init_from: these tensors were not loaded:%s", lines)
+    return replace(config, init_from=InitialWeights.of(str(source), {**new, **fitting}))
+
+
+def match_tensors(
+    saved: Mapping[str, Tensor], new: Mapping[str, Tensor]
+) -> tuple[dict[str, Tensor], dict[str, str]]:
+    """Returns the saved tensors that fit a state dict, and the reason for each that does not.
+
+    Tensors are matched by name and shape. A layer is loaded completely or not at all, since a
+    trained bias means nothing next to untrained weights.
+    """
+    skipped: dict[str, str] = {}
+    for name, tensor in new.items():
+        if name not in saved:
+            skipped[name] = "not in the source"
+        elif saved[name].shape != tensor.shape:
+            skipped[name] = f"{list(saved[name].shape)} in the source, {list(tensor.shape)} here"
+    # Tensors of the network itself have no prefix, and do not form a layer.
+    layers = {name.rpartition(".")[0] for name in skipped} - {""}
+    for name in new:
+        if name.rpartition(".")[0] in layers:
+            skipped.setdefault(name, "another tensor of its layer does not fit")
+    fitting = {name: saved[name] for name in new if name not in skipped}
+    return fitting, skipped | {name: "not in this network" for name in saved if name not in new}
