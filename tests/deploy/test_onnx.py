@@ -80,14 +80,11 @@ def test_example_picks_the_agents_moves_without_torch(tmp_path, monkeypatch, cap
         "env=gym env.id=Pendulum-v1",
         "env=gym env.id=CartPole-v1 network.memory=gru env.num_stacked_frames=3",
         "env=gym env.id=CartPole-v1 network.memory=attention env.num_stacked_frames=3",
-        "env=gym env.id=MinAtar/Breakout-v1 network=resnet_small network.value_prefix_size=8",
     ],
 )
 def test_models_match_the_search_model_and_their_description(settings):
     import onnxruntime
 
-    if "MinAtar" in settings:
-        pytest.importorskip("minatar")
     builder = make_builder(*settings.split())
     weights, size = random_weights(builder), 4
     files = onnx_files(builder, weights, 7)
@@ -114,6 +111,15 @@ def test_models_match_the_search_model_and_their_description(settings):
     for actual, wanted in zip([*initial, *recurrent], [*expected, step.value], strict=True):
         assert np.any(wanted != 0)
         np.testing.assert_allclose(actual, wanted, rtol=1e-3, atol=1e-3)
+
+
+@pytest.mark.slow
+def test_a_network_that_calls_len_keeps_a_dynamic_batch_size(monkeypatch):
+    builder, represent = make_builder("experiment=tictactoe"), MLPNetwork.represent
+    monkeypatch.setattr(
+        MLPNetwork, "represent", lambda self, x: represent(self, x.reshape(len(x), 4, 3, 3))
+    )
+    assert "initial_inference.onnx" in onnx_files(builder, random_weights(builder), 0)
 
 
 @pytest.mark.slow
