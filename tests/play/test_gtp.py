@@ -10,12 +10,12 @@ import pytest
 
 from muzero.cli.play import PlayArguments, play
 from muzero.envs.open_spiel_game import load_game
+from muzero.evaluation.gtp.boards import handicap_points
 from muzero.evaluation.gtp.notation import Notation
 from muzero.evaluation.gtp.process import EngineProcess
 from muzero.evaluation.gtp.protocol import parse_command, split_response
 from muzero.play.analyst import Analyst
 from muzero.play.gtp.agent import agent_engine
-from muzero.play.gtp.boards import handicap_points
 from muzero.play.gtp.clock import Clock
 from muzero.play.gtp.engine import Engine
 from tests.evaluation.gtp.engines import GNUGO, RHINO, needs

@@ -2,13 +2,12 @@
 
 from collections.abc import Sequence
 
-import pyspiel
-
+from muzero.evaluation.gtp.boards import Game, State
 from muzero.play.analyst import Analyst
 from muzero.play.gtp.engine import Engine
 
 
-def agent_engine(analyst: Analyst, game: pyspiel.Game, step: int, num_simulations: int) -> Engine:
+def agent_engine(analyst: Analyst, game: Game, step: int, num_simulations: int) -> Engine:
     """Returns an engine that plays with the checkpoint of `step`.
 
     Raises:
@@ -16,7 +15,7 @@ def agent_engine(analyst: Analyst, game: pyspiel.Game, step: int, num_simulation
         RequestError: The checkpoint or the number of simulations is invalid.
     """
 
-    def choose(state: pyspiel.State, allowed: Sequence[int], seconds: float) -> int:
+    def choose(state: State, allowed: Sequence[int], seconds: float) -> int:
         analysis = analyst.analyse(state, step, num_simulations, allowed=allowed, seconds=seconds)
         return analysis.best_action
 

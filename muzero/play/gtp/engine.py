@@ -7,8 +7,7 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from typing import TextIO
 
-import pyspiel
-
+from muzero.evaluation.gtp.boards import ILLEGAL, Game, GoBoard, State, empty_board, handicap_points
 from muzero.evaluation.gtp.go_board import stones_of
 from muzero.evaluation.gtp.notation import Notation
 from muzero.evaluation.gtp.protocol import (
@@ -20,12 +19,11 @@ from muzero.evaluation.gtp.protocol import (
     parse_command,
 )
 from muzero.host.version import __version__
-from muzero.play.gtp.boards import ILLEGAL, GoBoard, empty_board, handicap_points
 from muzero.play.gtp.clock import Clock
 
 logger = logging.getLogger(__name__)
 
-Choose = Callable[[pyspiel.State, Sequence[int], float], int]
+Choose = Callable[[State, Sequence[int], float], int]
 """Takes a state, the allowed actions and a time limit in seconds, and returns an action."""
 
 _SYNTAX = "syntax error"
@@ -41,7 +39,7 @@ class Engine:
     """
 
     def __init__(
-        self, game: pyspiel.Game, choose: Choose, now: Callable[[], float] = time.monotonic
+        self, game: Game, choose: Choose, now: Callable[[], float] = time.monotonic
     ) -> None:
         self._game, self._choose, self._now = game, choose, now
         self._notation = Notation(game)

@@ -6,11 +6,15 @@ GTP allows any colour to move at any time, whereas OpenSpiel's players alternate
 from abc import ABC, abstractmethod
 from dataclasses import dataclass, replace
 from itertools import zip_longest
+from typing import TypeAlias
 
 import pyspiel
 
 from muzero.evaluation.gtp.go_board import Stones, area_difference, stones_of
 from muzero.evaluation.gtp.protocol import BLACK, COLOURS, WHITE
+
+Game: TypeAlias = pyspiel.Game
+State: TypeAlias = pyspiel.State
 
 ILLEGAL = "illegal move"
 _NO_MOVE_LIMIT = 1_000_000
