@@ -1,7 +1,7 @@
-"""Classes and functions of the user's that a config names, such as `network.target`.
+"""Registry of the custom classes and functions that a config names, such as `network.target`.
 
-Other processes cannot import what a script or a notebook defines. Such objects are kept here, and
-travel by value with the config section that names them. They are never written to disk.
+Other processes cannot import what a script or a notebook defines. Such objects are stored here and
+pickled by value with the config section that names them. They are never written to disk.
 """
 
 import dataclasses
@@ -24,7 +24,7 @@ def serialize(target: Any) -> bytes:
 
     try:
         serialized: bytes = cloudpickle.dumps(target)
-    except Exception as error:  # whatever it refers to may raise anything
+    except Exception as error:  # pickling the objects it refers to can raise any exception
         raise ValueError(
             f"{target!r} cannot be sent to the run's other processes ({error}); "
             "define it at the top level of a module of its own"
@@ -33,7 +33,7 @@ def serialize(target: Any) -> bytes:
 
 
 def remember(name: str, target: Any) -> None:
-    """Makes `target` known as `name` here and in the processes that receive a config naming it."""
+    """Registers `target` as `name`, in this process and in any that receives a config with it."""
     if _OBJECTS.get(name) is not target:
         _SERIALIZED[name], _OBJECTS[name] = serialize(target), target
 
@@ -44,23 +44,27 @@ def was_received(name: str) -> bool:
 
 
 def recall(name: str) -> Any:
-    """Returns the object that was remembered or received as `name`, or None."""
+    """Returns the object that was registered or received as `name`, or None."""
     if name not in _OBJECTS and name in _SERIALIZED:
         import cloudpickle
 
-        # Not on arrival: a network imports torch, which a replay shard does without.
+        # Unpickled lazily: a network imports torch, which replay shards do not need.
         _OBJECTS[name] = cloudpickle.loads(_SERIALIZED[name])
     return _OBJECTS.get(name)
 
 
 def section_state(section: Any, name: str | None) -> tuple[dict[str, Any], dict[str, bytes]]:
-    """`__getstate__` of a config section: its settings, and the definition of `name` if it is kept here."""
+    """Implements `__getstate__` for a config section.
+
+    Returns:
+        Its settings, and the pickled definition of `name` if that is registered.
+    """
     settings = {field.name: getattr(section, field.name) for field in dataclasses.fields(section)}
     return settings, {name: _SERIALIZED[name]} if name in _SERIALIZED else {}
 
 
 def restore_section(section: Any, state: tuple[dict[str, Any], dict[str, bytes]]) -> None:
-    """`__setstate__` of a config section, for the result of `section_state`."""
+    """Implements `__setstate__` for a config section, given the result of `section_state`."""
     settings, definitions = state
     for setting, value in settings.items():
         setattr(section, setting, value)
@@ -71,12 +75,12 @@ def restore_section(section: Any, state: tuple[dict[str, Any], dict[str, bytes]]
 
 
 def note_module(module: str) -> None:
-    """Marks a module as the user's, for `passed_through_user_code`."""
+    """Marks a module as user code, for `passed_through_user_code`."""
     if module.partition(".")[0] not in ("muzero", "torch"):
         _MODULES.add(module)
 
 
 def passed_through_user_code(error: BaseException) -> bool:
-    """Returns whether the traceback of `error` has a frame in one of the user's modules."""
+    """Returns whether the traceback of `error` has a frame in a module marked as user code."""
     frames = traceback.walk_tb(error.__traceback__)
     return any(frame.f_globals.get("__name__") in _MODULES for frame, _ in frames)

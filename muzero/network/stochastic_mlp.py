@@ -14,7 +14,10 @@ from muzero.network.stochastic import StochasticNetwork, num_encoder_channels
 
 
 class StochasticMLP(MLPFunctions, StochasticNetwork):
-    """Fully connected Stochastic MuZero network. phi, psi and e are built like g and f.
+    """Fully connected Stochastic MuZero network.
+
+    The afterstate dynamics (phi), afterstate prediction (psi) and chance encoder (e) have the same
+    structure as the dynamics and prediction functions.
 
     Args:
         options: Arguments of `MLPFunctions`.

@@ -1,6 +1,6 @@
-"""The card of an exported agent: what it plays, how strong it is and how that was measured, its settings and its licence.
+"""Writes the model card of an exported agent: its environment, evaluation, settings and licence.
 
-In the form that Hugging Face's hub shows: Markdown below some lines of YAML.
+The format is that of the Hugging Face Hub: Markdown with YAML front matter.
 """
 
 import re
@@ -18,15 +18,15 @@ from muzero.report.results import result_tables
 CARD = "README.md"
 _MARKUP = re.compile(
     r"[\\`*<>&|~#$@]"
-    r"|\](?=[(\[:])"  # brackets make a link only with a target; intervals are written in them
-    r"|(?<![^\W_])_|_(?![^\W_])"  # inside a word, an underscore is no emphasis
-    r"|:(?=//)|(?<=www)\."  # bare addresses become links
+    r"|\](?=[(\[:])"  # brackets form a link only with a target; intervals also use them
+    r"|(?<![^\W_])_|_(?![^\W_])"  # inside a word, an underscore does not start emphasis
+    r"|:(?=//)|(?<=www)\."  # bare URLs become links
     r"|^[-+](?= )|(?<=\d)[.)](?= )"  # list markers
 )
 
 
 def make_card(run_dir: Path, learner_step: int, *, licence: str) -> str:
-    """The card of a run's checkpoint; its strength is what training measured of it."""
+    """Returns the model card of a checkpoint, with its evaluation results from training."""
     config = load_config(run_dir)
     name, licence = _one_line(config.env.name), _one_line(licence)
     metadata = {
@@ -36,7 +36,7 @@ def make_card(run_dir: Path, learner_step: int, *, licence: str) -> str:
         "tags": ["reinforcement-learning", "muzero", name],
     }
     row = _evaluation(run_dir, learner_step)
-    strength = list(_strength(row, config)) if row else _UNKNOWN.splitlines()
+    strength = list(_strength(row, config)) if row else _NOT_EVALUATED.splitlines()
     return "\n".join(
         [
             "---",
@@ -44,15 +44,16 @@ def make_card(run_dir: Path, learner_step: int, *, licence: str) -> str:
             "---",
             f"# {_escaped(name)}",
             "",
-            f"An agent of muzero-trainer: {learner_step:,} learner steps of a network of the kind {_escaped(config.network.kind)}; it plays with "
+            f"This agent was trained with muzero-trainer for {learner_step:,} learner steps. "
+            f"Its network type is {_escaped(config.network.kind)}, and it plays with "
             f"{_simulations(config)} simulations per move.",
             "",
             "```",
-            "muzero-play run=FOLDER web=true        # or run=hf://OWNER/NAME",
+            "muzero-play run=DIRECTORY web=true     # or run=hf://OWNER/NAME",
             "```",
             "",
             "```python",
-            'agent = muzero.load_agent("FOLDER")',
+            'agent = muzero.load_agent("DIRECTORY")',
             "agent.choose(observation, info)",
             "```",
             "",
@@ -72,12 +73,13 @@ def make_card(run_dir: Path, learner_step: int, *, licence: str) -> str:
     )
 
 
-_UNKNOWN = """\
-No evaluation of these weights is kept here; `muzero-evaluate run=FOLDER` makes one."""
+_NOT_EVALUATED = """\
+No evaluation of these weights was recorded. To evaluate them, run \
+`muzero-evaluate run=DIRECTORY`."""
 
 
 def _evaluation(run_dir: Path, learner_step: int) -> Row | None:
-    """The newest row with an outcome for a learner step."""
+    """Returns the newest log record that evaluates the weights of `learner_step`, or None."""
     found = None
     if (run_dir / "metrics.jsonl").is_file():
         for row in iterate_rows(run_dir / "metrics.jsonl"):
@@ -87,7 +89,7 @@ def _evaluation(run_dir: Path, learner_step: int) -> Row | None:
 
 
 def _strength(row: Row, config: Config) -> Iterator[str]:
-    """What was measured, with 95 % intervals, and how."""
+    """Yields the lines of the result tables, followed by the evaluation conditions."""
     tables = result_tables(row)
     for header, rows in tables:
         for cells in (header, ["---"] * len(header), *rows):
@@ -96,22 +98,23 @@ def _strength(row: Row, config: Config) -> Iterator[str]:
     simulations = row.get("evaluation/simulations_per_move") or 0.0
     is_match = any("against" in header for header, _ in tables)
     noise = config.evaluation.noise_for(2 if is_match else 1)
-    how = [
-        "Measured in training",
+    conditions = [
+        "Evaluated during training",
         f"with noise of {noise:g}" if noise else "without noise",
         f"with {simulations:.0f} simulations per move",
     ]
     if is_match:
         openings = config.evaluation.max_opening_moves
-        how.append(
-            f"after openings of up to {openings} random moves, seats in turn; in brackets 95 % intervals"
+        conditions.append(
+            f"after openings of up to {openings} random moves, alternating which player starts. "
+            "Brackets show 95% confidence intervals"
         )
     elif tables:
-        how.append(f"over {config.evaluation.games} episodes")
-    yield f"{', '.join(how)}."
+        conditions.append(f"over {config.evaluation.games} episodes")
+    yield f"{', '.join(conditions)}."
     if "evaluation/optimal_move_rate" in row:
         optimal = row["evaluation/optimal_move_rate"] or 0.0
-        yield f"Of all positions of the game it plays {optimal:.2%} optimally."
+        yield f"The agent plays an optimal move in {optimal:.2%} of all positions of the game."
 
 
 def _settings(run_dir: Path) -> Iterator[str]:
@@ -120,7 +123,7 @@ def _settings(run_dir: Path) -> Iterator[str]:
         longest = max(map(len, re.findall("`+", " ".join(lines))), default=0)
         fence = "`" * max(3, longest + 1)  # only a fence at least as long ends the block
         yield from (fence, *lines, fence, "")
-    yield "`config.yaml` has them all."
+    yield "`config.yaml` lists all settings."
 
 
 def _printable(text: str) -> str:
@@ -137,5 +140,5 @@ def _escaped(text: str) -> str:
 
 
 def _simulations(config: Config) -> int:
-    own = config.evaluation.num_simulations
-    return config.search.num_simulations if own is None else own
+    configured = config.evaluation.num_simulations
+    return config.search.num_simulations if configured is None else configured

@@ -21,7 +21,7 @@ _MAX_TIME_FRACTION = 0.02
 _STEPPER = (
     "<div id=stepper><p id=which class=faint></p><div class=row><select id=games "
     "aria-label='Game'></select><button id=back>Back</button><button id=on>Next</button><button "
-    "id=play>Play</button><span id=told aria-live=polite></span></div><div id=shown></div></div>"
+    "id=play>Play</button><span id=status aria-live=polite></span></div><div id=shown></div></div>"
 )
 
 

@@ -28,7 +28,7 @@ def load_config_for_inference(run_dir: str | Path, overrides: Sequence[str] = ()
     device named in `overrides` is kept.
 
     Raises:
-        ValueError: As `load_config` does.
+        ValueError: `load_config` rejects the saved config or the overrides.
     """
     config = load_config(run_dir, overrides)
     device = config.runtime.device

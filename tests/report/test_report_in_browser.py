@@ -23,10 +23,10 @@ def test_report_controls_work_on_a_phone_screen(tmp_path: Path) -> None:
         browser.page.click("[data-axis='time/elapsed_seconds']")
         assert browser.texts(".charts:not([hidden]) text")[-1]
         assert "minutes" in browser.texts(".charts:not([hidden]) text")
-        assert browser.text("#told").startswith("after 0 moves")
+        assert browser.text("#status").startswith("after 0 moves")
         browser.page.click("#on")
         browser.press("ArrowRight", "ArrowRight", "ArrowLeft")
-        assert browser.text("#told").startswith("after 2 moves")
+        assert browser.text("#status").startswith("after 2 moves")
         assert len(browser.texts("#shown .token")) == 2
         assert browser.complaints == [] and len(browser.requests) == 1  # only the page itself
     finally:

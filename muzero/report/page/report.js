@@ -38,7 +38,7 @@ function show() {
   else if (typeof board === "string") place.append(Object.assign(document.createElement("pre"), {textContent: board}));
   else drawBoard(board, at && typeof all[at - 1].board !== "string" ? all[at - 1].board : null);
   const next = move ? `${who ? who + " plays " : "then "}${move}` : "the end";
-  $("told").textContent = `${note || `after ${at} moves`}: ${next}`;
+  $("status").textContent = `${note || `after ${at} moves`}: ${next}`;
   $("back").disabled = at === 0;
   $("on").disabled = at === all.length - 1;
 }
