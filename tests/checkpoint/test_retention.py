@@ -125,12 +125,12 @@ def test_reader_finds_a_checkpoint_saved_while_it_reads(tmp_path, monkeypatch, c
     writer.save(1, make_parts())
     verify = checkpoint.Checkpoint.verify
 
-    def verify_while_training_goes_on(found):
+    def verify_during_training(found):
         if found.step == 1:
             writer.save(2, make_parts())
         verify(found)
 
-    monkeypatch.setattr(checkpoint.Checkpoint, "verify", verify_while_training_goes_on)
+    monkeypatch.setattr(checkpoint.Checkpoint, "verify", verify_during_training)
     assert CheckpointManager(tmp_path, owner=False).newest_valid().step == 2
     assert caplog.text == ""
 
@@ -191,12 +191,12 @@ def test_a_failed_removal_is_a_warning(tmp_path, monkeypatch, caplog):
     manager.save(1, make_parts())
     real = os.rename
 
-    def refuse(source, target):
+    def failing_rename(source, target):
         if ".removed" in str(target):
             raise OSError(errno.EACCES, "no")
         real(source, target)
 
-    monkeypatch.setattr(os, "rename", refuse)
+    monkeypatch.setattr(os, "rename", failing_rename)
     with caplog.at_level(logging.WARNING):
         manager.save(2, make_parts())
     assert manager.steps() == [1, 2] and "cannot be removed" in caplog.text

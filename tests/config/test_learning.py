@@ -11,7 +11,7 @@ from tests.config.test_validate import make_config
 
 
 @pytest.mark.parametrize(
-    ("change", "said"),
+    ("change", "message"),
     [
         (
             {"replay": {"max_env_steps": 1_000, "min_size": 2_000}},
@@ -57,9 +57,9 @@ from tests.config.test_validate import make_config
     ],
     ids=str,
 )
-def test_incompatible_settings_are_rejected(change: dict[str, Any], said: str) -> None:
+def test_incompatible_settings_are_rejected(change: dict[str, Any], message: str) -> None:
     found = problems(make_config(**change))
-    assert len(found) == 1 and said in found[0]
+    assert len(found) == 1 and message in found[0]
 
 
 def test_longest_segment_must_fit_in_every_shard() -> None:
@@ -90,8 +90,8 @@ def test_unreachable_fresh_fraction_warns_with_the_achievable_one() -> None:
         selfplay={"num_games": 4},
         learner={"num_steps": 98_000},
     )
-    told = [line for line in warnings(config) if "out of reach" in line]
-    assert len(told) == 1 and "about 5% of 100000 positions" in told[0]
+    matching = [line for line in warnings(config) if "out of reach" in line]
+    assert len(matching) == 1 and "about 5% of 100000 positions" in matching[0]
     config.reanalyze.fresh_fraction = 0.05
     assert not any("out of reach" in line for line in warnings(config))
     config.reanalyze.fresh_fraction, config.reanalyze.positions = 1.0, "sampled"

@@ -70,10 +70,12 @@ def test_optuna_maximizes_the_objective():
             chosen = ["hydra/sweeper=optuna"]
             read = hydra.compose("config", overrides=chosen, return_hydra_config=True).hydra.sweeper
             chosen.append("hydra.sweeper.direction=minimize")
-            told = hydra.compose("config", overrides=chosen, return_hydra_config=True).hydra.sweeper
+            explicit = hydra.compose(
+                "config", overrides=chosen, return_hydra_config=True
+            ).hydra.sweeper
     finally:
         del ConfigStore.instance().repo["hydra"]["sweeper"]["optuna.yaml"]
-    assert (read.direction, read.n_trials, told.direction) == ("maximize", 20, "minimize")
+    assert (read.direction, read.n_trials, explicit.direction) == ("maximize", 20, "minimize")
 
 
 def test_modified_file_is_not_read_from_the_cache(tmp_path):

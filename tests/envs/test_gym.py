@@ -143,8 +143,8 @@ def test_non_finite_observations_are_rejected():
     ("kwargs", "message"),
     [
         (
-            {"space": spaces.Dict(x=spaces.Discrete(2), told=spaces.Text(9))},
-            r"observations with \['told'\] of Text\(.*FilterObservation",
+            {"space": spaces.Dict(x=spaces.Discrete(2), text=spaces.Text(9))},
+            r"observations with \['text'\] of Text\(.*FilterObservation",
         ),
         ({"space": spaces.Discrete(10**9)}, "1000000000 features, more than 100000"),
         ({"space": spaces.Box(0, 1, (2, 2, 2, 2))}, "flat or"),

@@ -43,8 +43,8 @@ def test_scaling_depends_on_the_space_not_the_dtype(dtype, low, high, observatio
     space = spaces.Box(low, high, (3,), dtype)
     np.testing.assert_allclose(seen(space, np.array(observation, dtype)), expected, atol=1e-6)
     # The player's plane has the same scale as the other planes.
-    beside = seen(space, np.array(observation, dtype), 1, num_players=2)
-    np.testing.assert_allclose(beside, [*expected, 1], atol=1e-6)
+    with_player = seen(space, np.array(observation, dtype), 1, num_players=2)
+    np.testing.assert_allclose(with_player, [*expected, 1], atol=1e-6)
 
 
 def test_each_element_is_scaled_by_its_own_bounds():
@@ -95,10 +95,10 @@ def test_channel_layout_is_detected_or_configured(dtype, shape, channels, frame_
     space = spaces.Box(0, 1, shape, dtype)
     made = frames(space, channels=channels)
     observation = space.sample()
-    turned = observation.transpose(2, 0, 1) if frame_shape != shape else observation
+    transposed = observation.transpose(2, 0, 1) if frame_shape != shape else observation
     assert made.frame_shape == frame_shape
     if shape != (3, 3, 3):
-        np.testing.assert_array_equal(made.frame(observation), turned)
+        np.testing.assert_array_equal(made.frame(observation), transposed)
     (note,) = made.notes if channels in ("auto", "detect") else ["set env.channels="]
     assert "set env.channels=" in note
 
@@ -111,9 +111,9 @@ def test_older_runs_keep_their_preprocessing():
     assert seen(spaces.Box(0, 1000, (3,)), prices, **before).tolist() == [500] * 3
     assert frames(spaces.Box(0, 1, (2, 3, 4), np.uint8), **before).frame_shape == (4, 2, 3)
     assert frames(spaces.Box(0, 1, (6, 7, 2)), **before).frame_shape == (6, 7, 2)
-    picture = spaces.Box(0, 255, (9, 9, 3), np.uint8)
-    shown = picture.sample()
-    np.testing.assert_array_equal(seen(picture, shown), seen(picture, shown, **before))
+    image_space = spaces.Box(0, 255, (9, 9, 3), np.uint8)
+    shown = image_space.sample()
+    np.testing.assert_array_equal(seen(image_space, shown), seen(image_space, shown, **before))
 
 
 @pytest.mark.parametrize(

@@ -66,9 +66,9 @@ def test_mask_given_only_at_reset_is_reported(caplog: pytest.LogCaptureFixture) 
 
     env = GymEnv(made(Forgetful), 2)
     assert play(env, env.reset(0), 9, 0)[0].legal.all()
-    (told,) = (record.getMessage() for record in caplog.records)
-    assert "none at step 1 of an episode. Without one, all actions count as legal" in told
-    assert check_env(made(Forgetful)) == [told]
+    (message,) = (record.getMessage() for record in caplog.records)
+    assert "none at step 1 of an episode. Without one, all actions count as legal" in message
+    assert check_env(made(Forgetful)) == [message]
 
 
 def test_invalid_mask_from_a_method_is_reported() -> None:
@@ -101,29 +101,31 @@ def test_old_gym_api_is_reported_in_one_sentence(kind: Any, limit: int | None) -
     assert problem.startswith(f"{own.id} uses the old Gym API: reset(seed=None")
 
 
-class Cut(Scripted):
-    """A two-player game that is truncated after four moves; reports `to_play` then if `tells`."""
+class Truncating(Scripted):
+    """A two-player game, truncated after four moves. Its last `to_play` is optional."""
 
-    def __init__(self, tells: bool = True) -> None:
+    def __init__(self, reports_player: bool = True) -> None:
         super().__init__(length=3, truncates=True)
-        self.tells = tells
+        self.reports_player = reports_player
 
     def reset(self, **kwargs: Any) -> Any:
         return super().reset(**kwargs)[0], {"to_play": 0}
 
     def step(self, action: int) -> Any:
         observation, reward, terminated, truncated, _ = super().step(action)
-        info = {"to_play": self.count % 2} if self.tells or not truncated else {}
+        info = {"to_play": self.count % 2} if self.reports_player or not truncated else {}
         return observation, reward, terminated, truncated, info
 
 
 def test_to_play_is_required_at_truncation() -> None:
-    own = made(Cut, num_players=2)
+    own = made(Truncating, num_players=2)
     env = GymEnv(own, 1)
-    cut = play(env, env.reset(0), 3, 0)[-1]
-    assert cut.final_to_play is not None and cut.final_frame is not None
-    assert cut.truncated.all() and cut.final_to_play.tolist() == [1] == [cut.final_frame[0, -1]]
-    own.kwargs["tells"] = False
+    final = play(env, env.reset(0), 3, 0)[-1]
+    assert final.final_to_play is not None and final.final_frame is not None
+    assert final.truncated.all() and final.final_to_play.tolist() == [1] == [
+        final.final_frame[0, -1]
+    ]
+    own.kwargs["reports_player"] = False
     (problem,) = check_env(own)
     assert 'needs info["to_play"] (0 or 1) at every reset and step, including a truncation' in (
         problem
@@ -167,9 +169,9 @@ def test_crashed_simulator_can_restart(caplog: pytest.LogCaptureFixture) -> None
     with caplog.at_level(logging.WARNING):
         steps = play(env, env.reset(0), 10, 0)
     assert [int(step.truncated[0]) for step in steps] == [0, 0, 1, 0, 0, 1, 0, 0, 0, 0]
-    cut = steps[2]
-    assert cut.reward.tolist() == [0] and cut.final_frame is not None
-    np.testing.assert_array_equal(cut.final_frame, steps[1].frame)
+    final = steps[2]
+    assert final.reward.tolist() == [0] and final.final_frame is not None
+    np.testing.assert_array_equal(final.final_frame, steps[1].frame)
     assert "a new episode begins (2 of env.max_restarts=2)" in caplog.text
     again = env.restore(env.state())
     np.testing.assert_array_equal(again.frame, steps[-1].frame)
@@ -199,7 +201,7 @@ def test_missing_spaces_are_reported(missing: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("name", "told"),
+    ("name", "message"),
     [
         (
             "Mislaid-v0",
@@ -208,6 +210,6 @@ def test_missing_spaces_are_reported(missing: str) -> None:
         ("tests.envs.scripted_envs:Mislaid-v0", r"scripted_envs must register it: gymnasium.reg"),
     ],
 )
-def test_unregistered_id_error_explains_registration(name: str, told: str) -> None:
-    with pytest.raises(ValueError, match=told):
+def test_unregistered_id_error_explains_registration(name: str, message: str) -> None:
+    with pytest.raises(ValueError, match=message):
         make_spec(GymConfig(id=name, name="x"))

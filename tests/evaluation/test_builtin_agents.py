@@ -1,4 +1,4 @@
-"""The agents that come with the package: they load, and they play as docs/results.md says they do."""
+"""The pretrained agents in the package load and play as well as docs/results.md states."""
 
 import numpy as np
 import pyspiel
@@ -23,7 +23,7 @@ def player() -> AgentPlayer:
     return agent_player(Builder.of(load_config(run_folder("builtin:connect_four"))), agent)
 
 
-def test_they_are_small_and_sound() -> None:
+def test_builtin_agents_are_small_and_load() -> None:
     assert builtin_agents() == ["connect_four", "pong"]
     for name in builtin_agents():
         folder = run_folder(f"builtin:{name}")
@@ -40,22 +40,24 @@ def test_they_are_small_and_sound() -> None:
         ([3, 3, 4, 4], {2, 5}),  # three in a row, open at both ends
     ],
 )
-def test_it_finds_what_decides(player: AgentPlayer, moves: list[int], best: set[int]) -> None:
+def test_connect_four_agent_finds_decisive_moves(
+    player: AgentPlayer, moves: list[int], best: set[int]
+) -> None:
     state = state_of("connect_four", *moves)
     assert player.select([state], [0])[0] in best
     assert player.agent.act([state])[0] in best
 
 
-def test_it_beats_rollouts(player: AgentPlayer) -> None:
+def test_connect_four_agent_beats_rollouts(player: AgentPlayer) -> None:
     game = pyspiel.load_game("connect_four")
-    rivals = {"rollout:50": make_opponent("rollout:50", game)}
-    (report,) = evaluate_opponents(player, rivals, game, games=12, max_opening_moves=0, seed=1)
+    opponents = {"rollout:50": make_opponent("rollout:50", game)}
+    (report,) = evaluate_opponents(player, opponents, game, games=12, max_opening_moves=0, seed=1)
     assert report["losses"] == 0
     assert report["wins"] >= 11
 
 
 @pytest.mark.atari
-def test_it_wins_points_in_pong() -> None:
+def test_pong_agent_wins_points() -> None:
     config = load_config(run_folder("builtin:pong"))
     env, agent = make_env(config.env, 4), load_agent("builtin:pong", batch_size=4)
     stack, score = FrameStack(env.spec, 4), 0.0
@@ -66,10 +68,10 @@ def test_it_wins_points_in_pong() -> None:
         stack.push(step.frame)
         score += step.score.sum()
     env.close()
-    assert score >= 6  # random moves lose some 60 points
+    assert score >= 6  # random moves lose about 60 points
 
 
-def test_an_agent_of_atari_takes_any_sequence_of_stacks_and_nothing_else() -> None:
+def test_atari_agent_accepts_only_sequences_of_frame_stacks() -> None:
     spec = EnvSpec(
         name="pong",
         frame_shape=(1, 8, 8),

@@ -1,4 +1,4 @@
-"""What agents in Python say to positions that their environment never has."""
+"""The Gymnasium adapter of a loaded agent rejects invalid positions."""
 
 from typing import Any
 
@@ -12,8 +12,8 @@ from muzero.config.environments import GymConfig
 from muzero.evaluation.gym_translator import GymTranslator
 
 
-class Pictures(gymnasium.Env[Any, Any]):
-    """Never played."""
+class ImageEnv(gymnasium.Env[Any, Any]):
+    """Only declares its spaces; it is never stepped."""
 
     observation_space = spaces.Box(0, 255, (12, 12, 3), np.uint8)
     action_space = spaces.Discrete(2)
@@ -21,30 +21,30 @@ class Pictures(gymnasium.Env[Any, Any]):
 
 @pytest.fixture
 def duel(monkeypatch: pytest.MonkeyPatch) -> GymTranslator:
-    monkeypatch.setitem(gymnasium.registry, "Duel-v0", EnvSpec("Duel-v0", Pictures))
+    monkeypatch.setitem(gymnasium.registry, "Duel-v0", EnvSpec("Duel-v0", ImageEnv))
     return GymTranslator(GymConfig(id="Duel-v0", name="duel", num_players=2, turn_order="repeated"))
 
 
-PICTURES = np.zeros((3, 12, 12, 3), np.uint8)
+IMAGES = np.zeros((3, 12, 12, 3), np.uint8)
 
 
-def test_players_of_a_batch_are_read(duel: GymTranslator) -> None:
-    observation = duel.positions(PICTURES, to_play=[0, 1, 0]).observation
+def test_to_play_of_a_batch_sets_the_player_plane(duel: GymTranslator) -> None:
+    observation = duel.positions(IMAGES, to_play=[0, 1, 0]).observation
     assert observation[:, -1].max(axis=(1, 2)).tolist() == [0, 255, 0]
 
 
 @pytest.mark.parametrize("to_play", [[0], [0, 2, 0], [0, -1, 0], [0, 1, 0, 1]])
-def test_players_that_there_are_not_are_refused(duel: GymTranslator, to_play: list[int]) -> None:
+def test_invalid_to_play_of_a_batch_is_rejected(duel: GymTranslator, to_play: list[int]) -> None:
     with pytest.raises(ValueError, match=r"must have the player to move, 0 or 1, for each pos"):
-        duel.positions(PICTURES, to_play)
+        duel.positions(IMAGES, to_play)
 
 
-def test_the_player_of_one_position_is_held_against_the_game(duel: GymTranslator) -> None:
-    assert duel.position(PICTURES[0], {"to_play": 1}).observation.shape == (1, 4, 12, 12)
+def test_to_play_of_a_single_position_is_validated(duel: GymTranslator) -> None:
+    assert duel.position(IMAGES[0], {"to_play": 1}).observation.shape == (1, 4, 12, 12)
     with pytest.raises(ValueError, match=r'Duel-v0: info\["to_play"\]=2 must be 0 or 1'):
-        duel.position(PICTURES[0], {"to_play": 2})
+        duel.position(IMAGES[0], {"to_play": 2})
 
 
-def test_one_position_is_no_batch(duel: GymTranslator) -> None:
+def test_single_position_is_rejected_as_a_batch(duel: GymTranslator) -> None:
     with pytest.raises(ValueError, match=r"; one position goes into a list, or to choose$"):
-        duel.positions(PICTURES[0], to_play=[0])
+        duel.positions(IMAGES[0], to_play=[0])

@@ -37,7 +37,7 @@ def searcher(solution, frames, num_simulations=64, batch_size=32, **settings):
 
 
 class TableAgent:
-    """Remembers what it was asked, and plays the lowest legal action."""
+    """Records its inputs and plays the lowest legal action."""
 
     def __init__(self):
         self.observations = []
@@ -53,7 +53,7 @@ def test_perfect_varies_its_choice_among_the_best_moves(game, solution):
     assert (counts > 10).all()  # all nine openings draw
 
 
-def test_random_takes_all_legal_moves_alike(game):
+def test_random_player_is_uniform_over_legal_moves(game):
     state = state_of("tic_tac_toe", 4)
     counts = np.bincount(RandomPlayer().select([state] * 4_000, list(range(4_000))), minlength=9)
     assert counts[4] == 0
@@ -69,19 +69,19 @@ def test_rollouts_beat_random_and_more_rollouts_find_a_win(game):
     assert RolloutPlayer(200).select([state] * 5, range(5)) == [2] * 5
 
 
-def test_rollouts_refuse_no_simulations():
+def test_rollout_player_rejects_zero_simulations():
     with pytest.raises(ValueError, match="at least 1"):
         RolloutPlayer(0)
 
 
-def test_alpha_beta_to_the_end_is_perfect(game, solution):
+def test_full_depth_alpha_beta_is_perfect(game, solution):
     report = exhaustive(AlphaBetaPlayer(game, 9), LateSolution(solution, 5))
     assert report.optimal_move_rate == 1.0
     assert report.positions > 1_000
 
 
 class LateSolution:
-    """A solution without the positions of fewer than `least` stones, which take long to search naively."""
+    """A solution that omits positions with fewer than `least` stones, which are slow to search."""
 
     def __init__(self, solution, least):
         self.game, self.values, self._solution = solution.game, solution.values, solution
@@ -90,10 +90,10 @@ class LateSolution:
         self.optimal_actions, self.value = solution.optimal_actions, solution.value
 
 
-def test_alpha_beta_sees_as_far_as_it_is_told():
+def test_alpha_beta_searches_to_the_given_depth():
     game = pyspiel.load_game("connect_four")
     seeds = list(range(40))
-    # Three in a row lie open on one side: win with a move, block with a reply, and one move ahead sees no block.
+    # Three in a row, open on one side. Depth 1 finds the win, but finding the block takes depth 2.
     wins, blocks = (
         state_of("connect_four", 0, 6, 1, 6, 2, 5),
         state_of("connect_four", 0, 6, 1, 6, 2),
@@ -102,26 +102,26 @@ def test_alpha_beta_sees_as_far_as_it_is_told():
     assert set(AlphaBetaPlayer(game, 2).select([blocks] * 40, seeds)) == {3}
     blind = AlphaBetaPlayer(game, 1).select([blocks] * 40, seeds)
     assert set(blind) == set(range(7))
-    # Two in the middle of an empty row: a third makes two threats at once, which takes three moves to see.
+    # Two stones in the middle of a row. A third makes a double threat, which depth 3 finds.
     forks = state_of("connect_four", 2, 0, 3, 0)
     assert set(AlphaBetaPlayer(game, 3).select([forks] * 40, seeds)) <= {1, 4}
     assert set(AlphaBetaPlayer(game, 2).select([forks] * 40, seeds)) == set(range(7))
 
 
-def test_alpha_beta_takes_the_sooner_win_and_the_later_loss():
+def test_alpha_beta_prefers_earlier_wins_and_later_losses():
     game = pyspiel.load_game("tic_tac_toe")
-    # Crosses on 0 and 1 win at once on 2, though other moves win later.
+    # X holds cells 0 and 1 and wins immediately on 2, although other moves win later.
     assert (
         AlphaBetaPlayer(game, 5).select([state_of("tic_tac_toe", 0, 3, 1, 6)] * 5, range(5))
         == [2] * 5
     )
-    # Noughts lose everywhere, but at 8 they stop crosses' diagonal and are only beaten by the fork that follows.
+    # Every move loses for O, but cell 8 blocks X's diagonal and loses only to the later fork.
     assert set(
         AlphaBetaPlayer(game, 4).select([state_of("tic_tac_toe", 0, 1, 4)] * 20, range(20))
     ) == {8}
 
 
-def test_alpha_beta_refuses_what_it_is_not_for():
+def test_alpha_beta_rejects_unsupported_arguments():
     with pytest.raises(ValueError, match=r"alphabeta needs .*no chance"):
         AlphaBetaPlayer(pyspiel.load_game("pig"), 2)
     with pytest.raises(ValueError, match="alphabeta:0 must see at least 1"):
@@ -139,7 +139,7 @@ def test_more_simulations_with_the_true_rules_play_better(solution, frames, kind
     assert many.losing_lines < few.losing_lines / 2
 
 
-def test_an_agent_cuts_large_batches_and_leaves_out_forced_moves(solution, frames):
+def test_agent_splits_large_batches_and_skips_forced_moves(solution, frames):
     states = list(solution.positions)[::4]
     forced = sum(len(state.legal_actions()) == 1 for state in states)
     small = searcher(solution, frames, 8, batch_size=7)
@@ -162,7 +162,7 @@ def test_an_agent_without_a_search_takes_the_likeliest_legal_action(frames, solu
 
 
 @pytest.mark.parametrize("simulations", [0, 12])
-def test_an_agent_judges_as_it_acts(solution, frames, simulations):
+def test_judge_and_act_choose_the_same_actions(solution, frames, simulations):
     model = SimulatorModel(solution.positions, frames)
     settings = SearchSettings(num_simulations=simulations) if simulations else None
     agent = Agent(model, settings, num_actions=9, batch_size=32)
@@ -191,7 +191,7 @@ def test_masks_may_be_lists_of_numbers_as_environments_give_them(solution, frame
     assert agent.judge(seen, legal.astype(int).tolist())[0].tolist() == expected
 
 
-def test_an_agent_refuses_a_position_without_legal_actions(frames, solution, game):
+def test_agent_rejects_a_position_without_legal_actions(frames, solution, game):
     agent = searcher(solution, frames).agent
     with pytest.raises(ValueError, match="without a legal action"):
         agent.act(frames.frames([game.new_initial_state()]), np.zeros((1, 9), bool))
@@ -199,7 +199,7 @@ def test_an_agent_refuses_a_position_without_legal_actions(frames, solution, gam
 
 @pytest.mark.parametrize("num_stacked_frames", [1, 2, 4])
 @pytest.mark.parametrize("name", ["tic_tac_toe", "pig"])
-def test_stacked_observations_are_those_of_self_play(name, num_stacked_frames):
+def test_stacked_observations_match_self_play(name, num_stacked_frames):
     config = OpenSpielConfig(name=name, game=name, num_stacked_frames=num_stacked_frames)
     env = OpenSpielEnv(config, 1)
     game = pyspiel.load_game(name)
@@ -218,7 +218,7 @@ def test_stacked_observations_are_those_of_self_play(name, num_stacked_frames):
 
 
 @pytest.mark.parametrize("maker", ["random", "perfect", "rollout", "alphabeta", "search"])
-def test_a_game_by_itself_equals_the_game_among_others(game, solution, frames, maker):
+def test_game_is_independent_of_the_rest_of_its_batch(game, solution, frames, maker):
     player = {
         "random": RandomPlayer,
         "perfect": lambda: PerfectPlayer(solution),

@@ -160,11 +160,11 @@ def test_no_module_uses_numba_cache_directly():
 def test_cache_falls_back_to_private_temp_directory_or_is_disabled(
     tmp_path, monkeypatch, can_write
 ):
-    def refuse(*_):
+    def fail(*_):
         raise PermissionError("read-only")
 
-    monkeypatch.setattr(caching.InTreeCacheLocator, "ensure_cache_path", refuse)
-    monkeypatch.setattr(caching.UserWideCacheLocator, "ensure_cache_path", refuse)
+    monkeypatch.setattr(caching.InTreeCacheLocator, "ensure_cache_path", fail)
+    monkeypatch.setattr(caching.UserWideCacheLocator, "ensure_cache_path", fail)
     monkeypatch.setattr(jit.config, "CACHE_DIR", "")
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path / ("" if can_write else "none")))
     jit._private_folder.cache_clear()

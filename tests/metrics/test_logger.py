@@ -30,7 +30,7 @@ JSON_ONLY = LoggerConfig(tensorboard=False)
 
 @pytest.fixture(autouse=True)
 def fast_disk(monkeypatch):
-    """Syncing is tested by its calls; doing it would make these tests as slow as the disk."""
+    """Disables fsync, which would make these tests as slow as the disk."""
     monkeypatch.setattr(os, "fsync", lambda descriptor: None)
 
 
@@ -77,7 +77,7 @@ def test_every_reduction(tmp_path):
     assert lines_of(tmp_path) == [first, second] == read_rows(tmp_path / "metrics.jsonl")
 
 
-def test_many_at_once(tmp_path):
+def test_many_values_can_be_added_at_once(tmp_path):
     metrics = MetricsLogger(tmp_path, JSON_ONLY)
     metrics.means({"learner/loss": 1.0, "learner/value_loss": 2.0})
     metrics.means({"learner/loss": 3.0}, weight=3)
@@ -110,7 +110,7 @@ def test_nonfinite_values_are_null_and_counted(tmp_path, value):
     assert second["learner/loss"] == 2.0
 
 
-def test_no_interval_no_rate(tmp_path):
+def test_no_rate_is_logged_without_an_interval(tmp_path):
     with MetricsLogger(tmp_path, JSON_ONLY, clock=Clock(100.0)) as metrics:
         metrics.rate("learner/steps_per_second", 5)
         assert "learner/steps_per_second" not in metrics.write(1, 1)
@@ -151,7 +151,7 @@ def test_a_resumed_file_equals_the_uninterrupted_one(tmp_path, saved_at, killed_
     assert not list(broken.glob("*.tmp"))
 
 
-def test_a_row_of_the_checkpoints_own_step_is_not_written_twice(tmp_path):
+def test_record_at_the_checkpoint_step_is_not_written_twice(tmp_path):
     with MetricsLogger(tmp_path, JSON_ONLY) as metrics:
         metrics.write(10, 1)
         state = metrics.state()
@@ -166,7 +166,7 @@ def test_a_row_of_the_checkpoints_own_step_is_not_written_twice(tmp_path):
     ]
 
 
-def test_a_run_that_starts_over_drops_all_rows(tmp_path):
+def test_restarted_run_drops_all_records(tmp_path):
     with MetricsLogger(tmp_path, JSON_ONLY) as metrics:
         metrics.write(0, 0)
         metrics.write(1, 0)
@@ -177,7 +177,7 @@ def test_a_run_that_starts_over_drops_all_rows(tmp_path):
     assert [row["env_steps"] for row in lines_of(tmp_path)] == [5]
 
 
-def test_a_kill_at_any_byte_costs_at_most_one_row(tmp_path):
+def test_kill_at_any_byte_loses_at_most_one_record(tmp_path):
     with MetricsLogger(tmp_path, JSON_ONLY) as metrics:
         for step in (1, 2):
             metrics.write(step, step)
@@ -203,14 +203,14 @@ def test_garbage_after_a_power_cut_is_dropped(tmp_path, caplog):
     assert "dropped 3 torn line(s)" in caplog.text
 
 
-def test_rows_are_on_the_disk_at_once(tmp_path):
+def test_records_are_flushed_immediately(tmp_path):
     metrics = MetricsLogger(tmp_path, JSON_ONLY)
     metrics.write(1, 1)
     assert len(lines_of(tmp_path)) == 1
     metrics.close()
 
 
-def test_a_full_disk_costs_rows_but_not_the_run(tmp_path, caplog):
+def test_full_disk_loses_records_but_does_not_stop_the_run(tmp_path, caplog):
     class FullDisk:
         def __init__(self, file):
             self.file = file
@@ -253,7 +253,7 @@ def read_events(folder: Path) -> list:
     return events
 
 
-def test_tensorboard_shows_the_rows_and_forgets_what_a_kill_left(tmp_path):
+def test_tensorboard_shows_the_records_and_purges_stale_ones_on_resume(tmp_path):
     pytest.importorskip("tensorboard")
     with MetricsLogger(tmp_path, LoggerConfig()) as metrics:
         metrics.last("learner/loss", 0.5)
@@ -287,7 +287,7 @@ def test_tensorboard_shows_the_rows_and_forgets_what_a_kill_left(tmp_path):
     ]
 
 
-def test_tensorboard_asked_for_but_missing_is_a_config_error(tmp_path, monkeypatch):
+def test_missing_tensorboard_package_is_a_config_error(tmp_path, monkeypatch):
     monkeypatch.setattr(writers.importlib.util, "find_spec", lambda name: None)
     with pytest.raises(
         ValueError, match=r"logger\.tensorboard=true.*pip install.*logger\.tensorboard=false"
@@ -320,7 +320,7 @@ def test_a_failing_writer_is_switched_off_with_one_warning(tmp_path, monkeypatch
 
 def test_a_writer_that_cannot_open_or_close_is_a_warning(tmp_path, monkeypatch, caplog):
     pytest.importorskip("tensorboard")
-    (tmp_path / "tensorboard").write_text("a file where the folder should be")
+    (tmp_path / "tensorboard").write_text("a file where the directory should be")
     with MetricsLogger(tmp_path, LoggerConfig(tensorboard=True)) as metrics:
         metrics.write(1, 1)
         metrics.write(2, 1)
@@ -341,7 +341,7 @@ def wandb(monkeypatch):
 
 
 def log_to_wandb(wandb, run_dir, resumed_at=None) -> str:
-    """Writes one row and returns the W&B id that was used."""
+    """Writes one record and returns the W&B id that was used."""
     with MetricsLogger(run_dir, LoggerConfig(tensorboard=False, wandb=True)) as metrics:
         if resumed_at is not None:
             metrics.rewind(resumed_at)
@@ -380,19 +380,19 @@ def test_wandb_mode_is_checked(tmp_path):
 def test_metrics_import_neither_torch_nor_tensorboard(monkeypatch):
     real_import = builtins.__import__
 
-    def refuse(name, *args, **kwargs):
+    def guarded_import(name, *args, **kwargs):
         assert name.split(".")[0] not in ("torch", "tensorboard", "wandb", "tensorflow"), name
         return real_import(name, *args, **kwargs)
 
-    monkeypatch.setattr(builtins, "__import__", refuse)
+    monkeypatch.setattr(builtins, "__import__", guarded_import)
     for name in ("logger", "file", "stopwatch", "writers"):
         spec = importlib.util.find_spec(f"muzero.metrics.{name}")
         spec.loader.exec_module(importlib.util.module_from_spec(spec))
     assert metrics_file.finite_or_none(True) is True
 
 
-def test_a_long_runs_rows_are_never_in_memory_together(tmp_path):
-    """`resume=` and `muzero-inspect` go through them as a stream."""
+def test_records_of_a_long_run_are_streamed(tmp_path):
+    """`resume=` and `muzero-inspect` never hold all records in memory."""
     path = tmp_path / "metrics.jsonl"
     row = {f"learner/loss_{number}": number / 7 for number in range(100)}
     with path.open("w") as file:

@@ -1,4 +1,4 @@
-"""Every metric is documented, and those of time can be told from the others."""
+"""Every metric is documented, and timing metrics can be distinguished from the others."""
 
 from muzero.metrics import (
     is_timing,
@@ -7,7 +7,7 @@ from muzero.metrics import (
 from tests import metric_docs
 
 
-def test_timing_can_be_told_apart():
+def test_timing_metrics_are_recognized_and_stripped():
     timing = [
         "selfplay/env_steps_per_second",
         "evaluation/seconds",
@@ -28,9 +28,9 @@ def test_timing_can_be_told_apart():
     assert strip_timing(dict.fromkeys(timing + exact, 1)) == dict.fromkeys(exact, 1)
 
 
-def test_documented_units_of_time_are_timing():
+def test_metrics_with_time_units_count_as_timing():
     for name, (unit, *_) in metric_docs.documented_rows().items():
-        # A fleet's schedule is the clock's.
+        # A fleet's scheduling depends on wall time.
         if name.startswith(("fleet/", "inference/", "learner/ready_")):
             assert is_timing(name), name
             continue
@@ -45,7 +45,7 @@ def test_every_name_in_the_code_is_documented():
     assert metric_docs.undocumented(names) == []
 
 
-def test_the_document_says_everything_about_each_metric():
+def test_each_metric_is_fully_documented():
     names = metric_docs.documented_names()
     assert len(names) == len(set(names)) > 70
     for name, cells in metric_docs.documented_rows().items():

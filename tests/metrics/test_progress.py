@@ -50,7 +50,7 @@ def plain(text: str) -> str:
     return re.sub(r"\x1b\[[0-9;?]*[A-Za-z]", "", text)
 
 
-def test_a_plain_line_tells_what_is_new():
+def test_plain_line_shows_new_values():
     shown, output, clock = make()
     assert shown.mode == "plain"
     with shown:
@@ -67,13 +67,13 @@ def test_a_plain_line_tells_what_is_new():
     assert output.getvalue().splitlines() == [
         "tictactoe [cpu]",
         "step 1,000/10,000 (10%)",
-        "step 1,200/10,000 (12%), 0:44:00 left | 4,321 env steps/s, 12.3 learner steps/s | loss 1.234"
-        " | evaluation: random: win 97% draw 2% loss 1%, rollout:100: win 60%",
+        "step 1,200/10,000 (12%), 0:44:00 left | 4,321 env steps/s, 12.3 learner steps/s"
+        " | loss 1.234 | evaluation: random: win 97% draw 2% loss 1%, rollout:100: win 60%",
         "step 1,600/10,000 (16%), 0:18:40 left | 4,321 env steps/s, 12.3 learner steps/s | loss 1",
     ]
 
 
-def test_before_the_first_row_it_tells_how_far_the_run_is():
+def test_progress_is_shown_before_the_first_record():
     shown, output, clock = make()
     with shown:
         for env_steps in range(0, 12_000, 1_000):
@@ -91,7 +91,7 @@ def test_before_the_first_row_it_tells_how_far_the_run_is():
     ]
 
 
-def test_force_and_end_show_what_is_new_and_nothing_twice():
+def test_forced_and_final_updates_print_no_duplicates():
     shown, output, _ = make(interval=1e9)
     with shown:
         shown.update({"learner_step": 1})
@@ -106,7 +106,7 @@ def test_force_and_end_show_what_is_new_and_nothing_twice():
     ]
 
 
-def test_nothing_at_all():
+def test_disabled_progress_prints_nothing():
     shown, output, _ = make("none", terminal=True)
     with shown:
         shown.update(ROW, force=True)
@@ -136,7 +136,7 @@ def test_live_panel_on_a_terminal():
         assert expected in text
 
 
-def test_live_draws_a_few_times_per_second_only():
+def test_live_panel_limits_its_refresh_rate():
     shown, output, clock = make(terminal=True)
     with shown:
         shown.update({"learner_step": 0})
@@ -150,7 +150,7 @@ def test_live_draws_a_few_times_per_second_only():
         assert len(output.getvalue()) > size
 
 
-def test_messages_and_log_records_stand_above_the_panel(monkeypatch):
+def test_messages_and_log_records_appear_above_the_panel(monkeypatch):
     shown, output, _ = make(terminal=True)
     monkeypatch.setattr(progress, "shared_console", lambda: shown._console)
     log = logging.getLogger("test_progress")
@@ -170,14 +170,14 @@ def test_messages_and_log_records_stand_above_the_panel(monkeypatch):
     assert any("step 1,200" in line for line in lines[saved:])
 
 
-def test_a_modes_choice_is_obeyed_on_any_output():
+def test_explicit_mode_is_used_on_any_output():
     assert make("plain", terminal=True)[0].mode == "plain"
     assert make("live", terminal=False)[0].mode == "live"
 
 
 @pytest.mark.parametrize("name", ROW)
 @pytest.mark.parametrize("terminal", [False, True])
-def test_any_key_may_be_missing_or_alone(name, terminal):
+def test_any_metric_may_be_missing_or_the_only_one(name, terminal):
     shown, output, clock = make(terminal=terminal, interval=0)
     with shown:
         shown.update({})
@@ -198,7 +198,7 @@ def test_null_clears_a_value():
     assert "loss" not in output.getvalue().splitlines()[2]
 
 
-def test_time_left_counts_from_where_this_process_began():
+def test_remaining_time_is_estimated_from_steps_since_the_resume():
     shown, output, clock = make(interval=0, total_steps=1000)
     with shown:
         shown.update({"learner_step": 900})  # resumed
@@ -222,7 +222,7 @@ def test_skipped_steps_appear_when_there_are_some():
 
 
 @pytest.mark.parametrize(("size", "text"), [(999, "999 B"), (12_000, "12 kB"), (2.5e9, "2.5 GB")])
-def test_sizes(size, text):
+def test_sizes_are_formatted(size, text):
     shown, output, _ = make(terminal=True)
     with shown:
         shown.update({"replay/bytes": size})

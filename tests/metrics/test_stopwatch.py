@@ -1,4 +1,4 @@
-"""Wall time, split by what it went to."""
+"""The stopwatch splits wall time by activity."""
 
 import pytest
 
@@ -40,7 +40,7 @@ def test_stopwatch_survives_exceptions():
     assert stopwatch.fractions() == {"a": 0.0, "b": 0.5}
 
 
-def test_fractions_get_their_names():
+def test_fractions_are_reported_under_metric_names():
     assert time_metrics({"selfplay": 0.5}) == {"time/selfplay_fraction": 0.5}
     assert wait_metrics({"selfplay": 0.25, "sampling": 0.125}) == {
         "learner/wait_fraction": 0.375,

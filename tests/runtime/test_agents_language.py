@@ -1,4 +1,4 @@
-"""An agent that is loaded in Python takes its environment's observations and names its actions."""
+"""An agent from `load_agent` uses its environment's own observation and action spaces."""
 
 from pathlib import Path
 from types import SimpleNamespace
@@ -22,7 +22,7 @@ from tests.envs.scripted_envs import Scripted
 
 @pytest.fixture
 def loaded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
-    """Makes the untrained agent of an environment with these spaces, as `load_agent` gives it."""
+    """Returns a function that loads an untrained agent for the given spaces with `load_agent`."""
 
     def load(observations: Any, actions: Any, *settings: str, num_simulations: int = 0) -> Agent:
         gymnasium.registry.pop("Own-v0", None)
@@ -32,7 +32,8 @@ def loaded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
         weights = Builder.of(config).network().state_dict()
         generator = torch.Generator().manual_seed(0)
         for name, tensor in weights.items():
-            if name.endswith("weight") and not tensor.any():  # a head, which would tell all alike
+            # A zero-initialized head would give the same output for every observation.
+            if name.endswith("weight") and not tensor.any():
                 tensor.normal_(0, 0.3, generator=generator)
         monkeypatch.setattr(players, "open_checkpoint", lambda *_: SimpleNamespace())
         monkeypatch.setattr(players, "acting_weights", lambda *_: (weights, 0))
@@ -41,7 +42,7 @@ def loaded(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Any:
     return load
 
 
-def test_actions_have_the_environments_numbers(loaded: Any) -> None:
+def test_discrete_actions_include_the_start_offset(loaded: Any) -> None:
     agent = loaded(spaces.Box(-1, 1, (2,)), spaces.Discrete(3, start=-1))
     observation = np.array([[0.5, 0.1], [0, 1], [1, 1]], np.float32)
     legal = np.eye(3, dtype=np.bool_)
@@ -59,54 +60,54 @@ def test_an_agent_finds_its_action_among_fifty_thousand(loaded: Any) -> None:
 
 
 @pytest.mark.parametrize("actions", [spaces.Discrete(2**31), spaces.Box(0, 10**9, (1,), np.int64)])
-def test_more_actions_than_a_policy_can_have_are_refused(loaded: Any, actions: Any) -> None:
+def test_oversized_action_space_is_rejected(loaded: Any, actions: Any) -> None:
     with pytest.raises(ValueError, match="the most is 1,048,576: make an action of several"):
         loaded(spaces.Box(-1, 1, (2,)), actions)
 
 
-def test_more_simulations_than_a_tree_can_have_are_refused_before_it_is_made(loaded: Any) -> None:
+def test_too_many_simulations_are_rejected_before_allocation(loaded: Any) -> None:
     with pytest.raises(
         ValueError, match="100,000,000 simulations a move are asked for: give 65,535"
     ):
         loaded(spaces.Box(-1, 1, (2,)), spaces.Discrete(2), num_simulations=10**8)
 
 
-def seen(agent: Agent, given: Any, to_play: Any = None) -> np.ndarray:
-    """What the network is given for these observations, with which the agent can act."""
+def network_input(agent: Agent, given: Any, to_play: Any = None) -> np.ndarray:
+    """Checks that the agent accepts these observations, and returns the network's input."""
     assert len(agent.act(given, to_play=to_play)) == len(given)
     assert agent.translator is not None
     return agent.translator.positions(given, to_play).observation
 
 
-def test_pictures_are_taken_as_the_environment_gives_them(loaded: Any) -> None:
+def test_images_are_accepted_in_the_environments_layout(loaded: Any) -> None:
     agent = loaded(spaces.Box(0, 255, (9, 8, 3), np.uint8), spaces.Discrete(2))
-    pictures = np.random.default_rng(0).integers(0, 256, (4, 9, 8, 3), np.uint8)
-    as_the_network = pictures.transpose(0, 3, 1, 2)
-    np.testing.assert_array_equal(seen(agent, pictures), as_the_network)
-    np.testing.assert_array_equal(seen(agent, as_the_network), as_the_network)
+    images = np.random.default_rng(0).integers(0, 256, (4, 9, 8, 3), np.uint8)
+    channels_first = images.transpose(0, 3, 1, 2)
+    np.testing.assert_array_equal(network_input(agent, images), channels_first)
+    np.testing.assert_array_equal(network_input(agent, channels_first), channels_first)
     with pytest.raises(ValueError, match=r"shape \[4, 9, 8\]; give \[positions, 9, 8, 3\] as"):
-        agent.act(pictures[..., 0])
+        agent.act(images[..., 0])
 
 
-def test_numbers_and_parts_are_taken_in_any_sequence(loaded: Any) -> None:
+def test_dict_observations_are_accepted_in_any_batch_layout(loaded: Any) -> None:
     parts = spaces.Dict(place=spaces.Discrete(4), speed=spaces.Box(0, 100, (1,), np.float32))
     agent = loaded(parts, spaces.Discrete(2))
     one_by_one = [{"place": 2, "speed": [50.0]}, {"place": 0, "speed": [0.0]}]
     together = {"place": np.array([2, 0]), "speed": np.array([[50.0], [0.0]])}
     features = np.array([[0, 0, 1, 0, 0.5], [1, 0, 0, 0, 0]], np.float32)
-    np.testing.assert_array_equal(seen(agent, one_by_one), features)
-    np.testing.assert_array_equal(seen(agent, together), features)
-    np.testing.assert_array_equal(seen(agent, features), features)
+    np.testing.assert_array_equal(network_input(agent, one_by_one), features)
+    np.testing.assert_array_equal(network_input(agent, together), features)
+    np.testing.assert_array_equal(network_input(agent, features), features)
     with pytest.raises(ValueError, match="no batch of observations: put one into a list"):
         agent.act(one_by_one[0])
 
 
-def test_single_numbers_are_taken(loaded: Any) -> None:
+def test_discrete_observations_are_accepted(loaded: Any) -> None:
     agent = loaded(spaces.Discrete(4), spaces.Discrete(2))
-    np.testing.assert_array_equal(seen(agent, [3, 1]), np.eye(4)[[3, 1]])
+    np.testing.assert_array_equal(network_input(agent, [3, 1]), np.eye(4)[[3, 1]])
 
 
-def test_a_game_of_two_needs_who_is_to_move(loaded: Any, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_two_player_game_requires_to_play(loaded: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
         Scripted, "reset", lambda self, **_: (np.zeros(3, np.uint8), {"to_play": 0})
     )
@@ -115,29 +116,29 @@ def test_a_game_of_two_needs_who_is_to_move(loaded: Any, monkeypatch: pytest.Mon
     board = spaces.Box(0, 200, (3,), np.uint8)
     agent = loaded(board, spaces.Discrete(2), "env.num_players=2")
     boards = np.array([[1, 0, 200], [1, 0, 200]], np.uint8)
-    beside = np.array([[1, 0, 200, 0], [1, 0, 200, 200]], np.uint8)
-    np.testing.assert_array_equal(seen(agent, boards, [0, 1]), beside)
+    with_player = np.array([[1, 0, 200, 0], [1, 0, 200, 200]], np.uint8)
+    np.testing.assert_array_equal(network_input(agent, boards, [0, 1]), with_player)
     with pytest.raises(ValueError, match="give to_play"):
         agent.act(boards)
 
 
-def test_stacked_frames_are_taken_as_gymnasium_stacks_them(loaded: Any) -> None:
+def test_gymnasium_frame_stacks_are_accepted(loaded: Any) -> None:
     agent = loaded(None, spaces.Discrete(3), "env.num_stacked_frames=2")
     env = FrameStackObservation(gymnasium.make("Own-v0"), 2)
     env.reset(seed=0)
     stacked = env.step(0)[0][None]
     assert stacked.shape == (1, 2, 3)
-    np.testing.assert_array_equal(seen(agent, stacked), stacked.reshape(1, 6))
+    np.testing.assert_array_equal(network_input(agent, stacked), stacked.reshape(1, 6))
 
 
-def test_parts_are_stacked_as_gymnasium_stacks_them(loaded: Any) -> None:
+def test_gymnasium_frame_stacks_of_dicts_are_accepted(loaded: Any) -> None:
     parts = spaces.Dict(place=spaces.Discrete(3), speed=spaces.Box(0, 100, (1,), np.float32))
     agent = loaded(parts, spaces.Discrete(2), "env.num_stacked_frames=2")
     stacked = {"place": np.array([2, 0]), "speed": np.array([[50.0], [0.0]])}
-    np.testing.assert_array_equal(seen(agent, [stacked]), [[0, 0, 1, 0.5, 1, 0, 0, 0]])
+    np.testing.assert_array_equal(network_input(agent, [stacked]), [[0, 0, 1, 0.5, 1, 0, 0, 0]])
 
 
-def test_a_batch_of_observations_tells_what_is_legal(loaded: Any) -> None:
+def test_action_masks_are_read_from_a_batch_of_observations(loaded: Any) -> None:
     space = spaces.Dict(place=spaces.Discrete(4), action_mask=spaces.MultiBinary(3))
     agent = loaded(space, spaces.Discrete(3, start=5))
     masks = np.eye(3, dtype=np.int8)
@@ -145,12 +146,12 @@ def test_a_batch_of_observations_tells_what_is_legal(loaded: Any) -> None:
     together = {"place": np.full(3, 2), "action_mask": masks}
     for given in (one_by_one, together):
         assert agent.act(given).tolist() == agent.judge(given)[0].tolist() == [5, 6, 7]
-    # What was given beside them counts more, and where a row is over any action will do.
+    # An explicit mask takes precedence. In a finished episode, any action is acceptable.
     assert agent.act(one_by_one, masks[::-1].astype(np.bool_)).tolist() == [7, 6, 5]
     assert agent.act([{"place": 2, "action_mask": 0 * masks[0]}])[0] in (5, 6, 7)
 
 
-def test_one_observation_is_chosen_for_in_the_environments_words(loaded: Any) -> None:
+def test_choose_uses_the_environments_observations_and_actions(loaded: Any) -> None:
     space = spaces.Dict(place=spaces.Discrete(4), action_mask=spaces.MultiBinary(3))
     agent = loaded(space, spaces.Discrete(3, start=5), "env.reward_scale=0.5")
     observation = {"place": 2, "action_mask": np.array([1, 0, 1], np.int8)}
@@ -162,18 +163,18 @@ def test_one_observation_is_chosen_for_in_the_environments_words(loaded: Any) ->
     features = np.array([[0, 0, 1, 0]], np.float32)
     assert move.value == pytest.approx(2 * agent.judge(features)[1][0])
     assert agent.choose(observation, {"action_mask": [False, True, False]}).action == 6
-    for wrong, told in (
+    for wrong, message in (
         ({"place": 4}, r"observation is 4, which is not in Discrete\(4\)"),
         ({"speed": 4}, r"has no \['place'\]"),
         ({"place": 1, "action_mask": [1, 0]}, r"action_mask has the shape \(2,\), there are 3"),
         ({"place": 1, "action_mask": [0, 0, 0]}, "the episode is over"),
     ):
-        with pytest.raises(ValueError, match=told):
+        with pytest.raises(ValueError, match=message):
             agent.choose(wrong)
 
 
 @pytest.mark.parametrize(
-    ("actions", "written"),
+    ("actions", "label"),
     [
         (spaces.Box(-50, 70, (1,)), lambda key: f"[{key[0]:.3f}]"),
         (spaces.Box(0, 1, ()), lambda key: f"{key:.3f}"),
@@ -185,39 +186,37 @@ def test_one_observation_is_chosen_for_in_the_environments_words(loaded: Any) ->
         ),
     ],
 )
-def test_a_printed_tree_names_actions_as_the_choice_does(loaded: Any, actions, written) -> None:
+def test_printed_tree_labels_actions_like_choose(loaded: Any, actions, label) -> None:
     move = loaded(spaces.Box(-1, 1, (2,)), actions, num_simulations=12).choose([0.5, 0.5])
     assert actions.contains(move.action)
     outline = move.tree.outline(depth=1, width=20)
     for key, visits in move.visits.items():
-        assert visits == 0 or f"\n  {written(key)}  visits {visits}" in outline
+        assert visits == 0 or f"\n  {label(key)}  visits {visits}" in outline
 
 
-def test_a_batch_is_no_position(loaded: Any) -> None:
+def test_choose_rejects_a_batch(loaded: Any) -> None:
     agent = loaded(spaces.Box(-1, 1, (2,)), spaces.Discrete(2))
     agent.choose([0.5, 0.5])
     with pytest.raises(ValueError, match=r"has the shape \(1, 2\), its space says \(2,\)"):
         agent.choose(np.zeros((1, 2), np.float32))
 
 
-def test_the_agent_keeps_the_frames_that_it_stacks(loaded: Any) -> None:
+def test_agent_copies_the_frames_that_it_stacks(loaded: Any) -> None:
     agent = loaded(spaces.Box(-1, 1, (2,)), spaces.Discrete(2), "env.num_stacked_frames=2")
     first, second = np.array([[0.1, 0.2], [0.3, -0.4]], np.float32)
 
-    def judged(*frames: np.ndarray) -> float:
+    def value_of(*frames: np.ndarray) -> float:
         return pytest.approx(float(agent.judge(np.concatenate(frames)[None])[1][0]))
 
-    buffer = first.copy()  # which the environment writes to, as many do
-    assert agent.choose(buffer).value == judged(first, first)
+    buffer = first.copy()  # many environments overwrite their observation in place
+    assert agent.choose(buffer).value == value_of(first, first)
     buffer[:] = second
-    assert agent.choose(buffer).value == judged(first, second)
+    assert agent.choose(buffer).value == value_of(first, second)
     agent.reset()
-    assert agent.choose(second).value == judged(second, second)
+    assert agent.choose(second).value == value_of(second, second)
 
 
-def test_a_game_of_two_is_chosen_for_with_its_info(
-    loaded: Any, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_choose_reads_to_play_from_info(loaded: Any, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
         Scripted, "reset", lambda self, **_: (np.zeros(3, np.uint8), {"to_play": 0})
     )

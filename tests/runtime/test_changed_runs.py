@@ -90,9 +90,9 @@ def test_changed_environment_is_reported_with_both_shapes(run, monkeypatch, use)
     monkeypatch.setattr(Changing, "size", 5)
     with pytest.raises(ValueError, match="the environment has changed") as caught:
         use(run)
-    told = str(caught.value)
-    assert "observations of the shape [5] and 2 actions" in told
-    assert "observations of the shape [3] and 2 actions" in told
+    message = str(caught.value)
+    assert "observations of the shape [5] and 2 actions" in message
+    assert "observations of the shape [3] and 2 actions" in message
 
 
 def test_changed_settings_persist(run):

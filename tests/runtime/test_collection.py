@@ -55,17 +55,17 @@ def test_both_collectors_play_the_same_games_and_exchange_state(config):
         name: np.asarray(array + 0.1)
         for name, array in to_arrays(builder.network().state_dict()).items()
     }
-    here, there = LocalCollector(builder), ProcessCollector(config)
+    local, remote = LocalCollector(builder), ProcessCollector(config)
     try:
-        assert_same(collect(here, 12, weights), collect(there, 12, weights))
-        assert strip_timing(here.report()) == strip_timing(there.report())
-        arrays, meta = there.state()
+        assert_same(collect(local, 12, weights), collect(remote, 12, weights))
+        assert strip_timing(local.report()) == strip_timing(remote.report())
+        arrays, meta = remote.state()
         fresh = LocalCollector(builder)
         fresh.restore(arrays, meta, Work(12, 7, weights, None))
-        assert_same(collect(fresh, 9), collect(there, 9))
+        assert_same(collect(fresh, 9), collect(remote, 9))
     finally:
-        child = there.child.pid
-        there.close()
+        child = remote.child.pid
+        remote.close()
     assert not psutil.pid_exists(child)
 
 
@@ -91,9 +91,9 @@ def test_command_explains_how_to_resume_after_a_killed_process(
     with pytest.raises(SystemExit) as ended:
         command.train(config)
     assert ended.value.code == 1
-    told = capsys.readouterr().err.splitlines()
-    assert told[0] == "self-play's process died (exit code -9)"
-    assert told[1].endswith("there is none yet, so start the run again")
+    lines = capsys.readouterr().err.splitlines()
+    assert lines[0] == "self-play's process died (exit code -9)"
+    assert lines[1].endswith("there is none yet, so start the run again")
 
 
 def test_invalid_environment_is_a_user_error(config):

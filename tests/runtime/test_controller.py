@@ -1,4 +1,4 @@
-"""The controller against a toy plant in closed loop, and its bounds for any input."""
+"""Closed-loop tests of the controller on a simulated fleet, and its bounds for any input."""
 
 import itertools
 import json
@@ -83,7 +83,7 @@ class Plant:
         ratio, share = self.samples_per_insert, decision.selfplay_share
         buffer = 2.0 * self.demand * dt + 2.0 * self.num_workers * self.selfplay_rate * ratio * dt
         self.error = min(max(self.error, -buffer), buffer)
-        taken = refused = 0.0
+        taken = throttled = 0.0
         steps = round(TICK / dt)
         for _ in range(steps):
             offered = share * self.num_workers * self.selfplay_rate * dt * ratio
@@ -92,8 +92,8 @@ class Plant:
             sampled = min(self.demand * dt, self.error + buffer)
             self.error -= sampled
             taken += sampled
-            refused += share * (1.0 - inserted / offered) / steps
-        reanalyzed = (1.0 - share + refused) * self.num_workers * self.reanalyze_rate
+            throttled += share * (1.0 - inserted / offered) / steps
+        reanalyzed = (1.0 - share + throttled) * self.num_workers * self.reanalyze_rate
         wanted = min(1.0, reanalyzed / (6.0 * self.demand))
         self.fresh += 0.3 * (wanted - self.fresh)
         busy = taken / (self.demand * TICK)
@@ -109,7 +109,7 @@ class Plant:
             samples_per_insert=ratio,
             limiter_error=self.error,
             error_buffer=buffer,
-            insert_blocked_fraction=refused,
+            insert_blocked_fraction=throttled,
             fresh_fraction=self.fresh,
         )
         return perceived, taken / TICK, reanalyzed
@@ -119,13 +119,13 @@ def close_loop(
     plant: Plant, controller: Controller, decision: Decision, ticks: int
 ) -> tuple[Decision, list[float], float, float]:
     """Returns the last decision, all splits, and the final learner and reanalyze rates."""
-    shares = []
+    splits = []
     samples = reanalyzed = 0.0
     for _ in range(ticks):
         perceived, samples, reanalyzed = plant.run(decision)
         decision = controller.decide(perceived)
-        shares.append(decision.selfplay_share)
-    return decision, shares, samples, reanalyzed
+        splits.append(decision.selfplay_share)
+    return decision, splits, samples, reanalyzed
 
 
 def started(share: float, num_workers: int) -> tuple[Controller, Decision]:
@@ -171,10 +171,10 @@ def test_reaches_the_optimum_within_two_minutes_and_stays_without_oscillating(
     decision, _, samples, reanalyzed = close_loop(plant, controller, decision, 12)
     assert_near_optimum(plant, samples, reanalyzed)
     decision, *_ = close_loop(plant, controller, decision, 18)
-    decision, shares, samples, reanalyzed = close_loop(plant, controller, decision, 60)
+    decision, splits, samples, reanalyzed = close_loop(plant, controller, decision, 60)
     assert_near_optimum(plant, samples, reanalyzed)
-    assert max(shares) / min(shares) <= 1.21
-    turns = np.sign(np.diff(shares))
+    assert max(splits) / min(splits) <= 1.21
+    turns = np.sign(np.diff(splits))
     turns = turns[turns != 0]
     assert np.count_nonzero(np.diff(turns)) <= 2
 
@@ -206,7 +206,7 @@ def test_moving_bottleneck_costs_less_than_five_percent() -> None:
     """Ten minutes each of a larger network, a slower environment, and half of the workers."""
     plant = with_need(Plant(16, 0.0, 50.0, 80.0), 0.4)
     controller, decision = started(0.5, 16)
-    shares_of_best, even = [], []
+    fractions_of_best, even = [], []
     for change in (
         {},
         {"demand": 0.35, "selfplay_rate": 0.5, "reanalyze_rate": 0.5},
@@ -222,10 +222,10 @@ def test_moving_bottleneck_costs_less_than_five_percent() -> None:
             perceived, samples, _ = plant.run(decision)
             taken.append(samples)
             decision = controller.decide(perceived)
-        shares_of_best.append(np.mean(taken) / plant.best_samples)
+        fractions_of_best.append(np.mean(taken) / plant.best_samples)
         _, samples, _ = replace(plant).run(replace(decision, selfplay_share=0.5))
         even.append(samples / plant.best_samples)
-    assert min(shares_of_best) > 0.95
+    assert min(fractions_of_best) > 0.95
     assert min(even) < 0.6  # the result of a fixed split that was right at first
 
 
@@ -233,14 +233,14 @@ def test_a_noisy_plant_is_left_alone_within_the_hysteresis() -> None:
     generator = np.random.default_rng(3)
     plant = with_need(Plant(32, 0.0, 50.0, 80.0), 0.4)
     controller, decision = started(0.42, 32)
-    shares, samples = [], []
+    splits, samples = [], []
     for _ in range(200):
         perceived, taken, _ = plant.run(decision)
         samples.append(taken)
         rate = 50.0 * float(np.exp(0.05 * generator.normal()))
         decision = controller.decide(replace(perceived, selfplay_positions_per_second=rate))
-        shares.append(decision.selfplay_share)
-    settled = shares[5:]  # the first rate is taken as it is
+        splits.append(decision.selfplay_share)
+    settled = splits[5:]  # the first measurement is not smoothed
     assert min(settled) > 0.9 * 0.4 and max(settled) < 1.25 * 0.4
     assert np.mean(samples[5:]) > 0.99 * plant.best_samples
     assert np.count_nonzero(np.diff(settled)) <= 10
@@ -255,8 +255,8 @@ def test_selfplay_gets_the_workers_while_the_buffer_fills() -> None:
         wait_fractions={"limiter": 1.0},
         fresh_fraction=0.0,
     )
-    shares = [controller.decide(filling).selfplay_share for _ in range(5)]
-    assert shares == pytest.approx([0.625, 0.75, 0.875, 1.0, 1.0])
+    splits = [controller.decide(filling).selfplay_share for _ in range(5)]
+    assert splits == pytest.approx([0.625, 0.75, 0.875, 1.0, 1.0])
 
 
 def test_unknown_rates_start_at_an_even_split() -> None:
@@ -271,13 +271,13 @@ def test_unknown_rates_start_at_an_even_split() -> None:
     assert Controller(max_workers=8, reanalyzes=False).decide(unknown).selfplay_share == 1.0
 
 
-def test_feed_forward_is_demand_over_what_a_worker_serves() -> None:
+def test_feed_forward_is_demand_divided_by_worker_throughput() -> None:
     # 1,000 samples/s at 4 per insert are 250 positions/s: 2.5 of 8 workers, and 5 % of headroom
     controller = Controller(max_workers=8, reanalyzes=True)
     assert controller.decide(QUIET).selfplay_share == 0.5  # no throttling and no waiting
-    refused = replace(QUIET, insert_blocked_fraction=0.15)
-    assert controller.decide(refused).selfplay_share == pytest.approx(0.375)  # one worker fewer
-    assert controller.decide(refused).selfplay_share == pytest.approx(1.05 * 2.5 / 8)
+    throttled = replace(QUIET, insert_blocked_fraction=0.15)
+    assert controller.decide(throttled).selfplay_share == pytest.approx(0.375)  # one worker fewer
+    assert controller.decide(throttled).selfplay_share == pytest.approx(1.05 * 2.5 / 8)
     assert controller.decide(QUIET).selfplay_share == pytest.approx(1.05 * 2.5 / 8)
 
 
@@ -348,14 +348,14 @@ def test_more_workers_are_requested_only_if_they_fit() -> None:
 
 def test_idle_workers_are_released_down_to_what_is_needed() -> None:
     controller = Controller(max_workers=10, reanalyzes=False)
-    wished = [10]
+    requested = [10]
     for _ in range(30):
-        alive = wished[-1]
+        alive = requested[-1]
         idle = 1.0 - min(1.0, 2.5 / alive)
         seen = replace(QUIET, num_workers=alive, idle_fraction=idle, fresh_fraction=0.89)
-        wished.append(controller.decide(seen).num_workers)
-    assert all(old - new <= 1 for old, new in itertools.pairwise(wished))
-    assert wished[-1] == 3
+        requested.append(controller.decide(seen).num_workers)
+    assert all(old - new <= 1 for old, new in itertools.pairwise(requested))
+    assert requested[-1] == 3
     stale = replace(QUIET, num_workers=10, idle_fraction=0.5, fresh_fraction=0.8)
     assert Controller(max_workers=10, reanalyzes=True).decide(stale).num_workers == 10
     lazy = replace(QUIET, num_workers=1, idle_fraction=1.0, fresh_fraction_target=0.0)
@@ -378,7 +378,7 @@ def test_idle_workers_do_not_change_the_split() -> None:
     assert controller.decide(replace(idle, idle_fraction=0.0)).selfplay_share < 0.5
 
 
-def test_an_emptying_band_is_refilled_before_the_learner_waits() -> None:
+def test_draining_limiter_is_refilled_before_the_learner_waits() -> None:
     controller, _ = started(0.25, 8)  # 0.33 are needed
     draining = replace(QUIET, limiter_error=-100.0)
     assert controller.decide(replace(QUIET, limiter_error=100.0)).selfplay_share == 0.25
@@ -386,23 +386,23 @@ def test_an_emptying_band_is_refilled_before_the_learner_waits() -> None:
 
 
 @pytest.mark.parametrize("bias", [0.4, 2.5])
-def test_the_limiter_corrects_a_rate_that_is_measured_wrong(bias: float) -> None:
+def test_limiter_error_corrects_a_biased_rate(bias: float) -> None:
     plant = with_need(Plant(20, 0.0, 50.0, 80.0, bias=bias), 0.4)
     decision, _, samples, reanalyzed = close_loop(plant, *started(0.9, 20), ticks=12)
     assert_near_optimum(plant, samples, reanalyzed)
     assert decision.selfplay_share > 0.38
 
 
-def test_a_small_shortage_within_the_hysteresis_is_made_up_by_the_integral() -> None:
+def test_integral_term_corrects_a_shortage_within_the_hysteresis() -> None:
     plant = with_need(Plant(20, 0.0, 50.0, 80.0, bias=1.3), 0.4)
-    controller, decision = started(0.38, 20)  # 5 % short for ever, if only feed-forward counted
-    _, shares, samples, _ = close_loop(plant, controller, decision, ticks=8)
-    assert shares[0] == 0.38
+    controller, decision = started(0.38, 20)  # feed-forward alone would stay 5 % short
+    _, splits, samples, _ = close_loop(plant, controller, decision, ticks=8)
+    assert splits[0] == 0.38
     assert samples > 0.98 * plant.best_samples
 
 
 anything = st.floats(allow_nan=True, allow_infinity=True)
-perceptions = st.builds(
+statistics = st.builds(
     Perceived,
     seconds=anything,
     num_workers=st.integers(0, 5000),
@@ -429,7 +429,7 @@ perceptions = st.builds(
 
 @settings(max_examples=150, deadline=None)
 @given(
-    st.lists(perceptions, min_size=1, max_size=6),
+    st.lists(statistics, min_size=1, max_size=6),
     st.booleans(),
     st.booleans(),
     st.integers(1, 3000),
@@ -468,7 +468,7 @@ def test_recorded_decisions_are_reproduced(tmp_path: Path) -> None:
     controller, decision = started(0.2, 12)
     rows = [start_record(controller)]
     for tick in range(15):
-        if tick == 9:  # resumed from a checkpoint: the log goes on with a new start line
+        if tick == 9:  # resumed from a checkpoint: the log continues with a new start line
             resumed = Controller(**controller.settings)
             resumed.restore(json.loads(json.dumps(controller.state())))
             controller = resumed

@@ -90,7 +90,7 @@ def test_a_few_bad_steps_are_skipped_and_counted(tmp_path, monkeypatch):
     assert all(torch.isfinite(v).all() for v in runtime.learner.acting_weights().values())
 
 
-def test_no_evaluation_at_all_if_it_is_off(tmp_path):
+def test_disabled_evaluation_never_runs(tmp_path):
     runtime = make_run(tmp_path / "run", "evaluation.games=0")
     assert runtime.train() == {}
     assert not (tmp_path / "run" / "evaluation").exists()

@@ -21,7 +21,12 @@ GYM = (
     "selfplay.segment_length=12",
     "runtime.overlap=false",
 )
-CUT = (*GYM, "env.max_episode_steps=9", "replay.prioritized=true", "learner.average_decay=0.9")
+TRUNCATED = (
+    *GYM,
+    "env.max_episode_steps=9",
+    "replay.prioritized=true",
+    "learner.average_decay=0.9",
+)
 RULES = (*BOARD, "search.dynamics=rules")
 STACKED = (*BOARD, "env.num_stacked_frames=3", "search.kind=puct", "search.normalization=tree")
 CAPPED = (*REANALYZED, "selfplay.full_search_fraction=0.4", "selfplay.fast_simulations=2")
@@ -67,7 +72,7 @@ def assert_same_bytes(left: Checkpoint, right: Checkpoint) -> None:
     for name in left.parts:
         ours, theirs = left.part(name), right.part(name)
         if name in ("state", "replay_state", "config"):
-            ours, theirs = without_clock(ours), without_clock(theirs)
+            ours, theirs = without_timings(ours), without_timings(theirs)
             assert ours == theirs, name
             continue
         assert ours.keys() == theirs.keys(), name
@@ -80,7 +85,7 @@ def assert_same_bytes(left: Checkpoint, right: Checkpoint) -> None:
                 assert value == theirs[key], (name, key)
 
 
-def without_clock(tree):
+def without_timings(tree):
     """Returns the JSON without timings and paths."""
     if not isinstance(tree, dict):
         return tree
@@ -92,7 +97,7 @@ def without_clock(tree):
         "run_dir",
         "num_rows",
     )
-    kept = {key: without_clock(value) for key, value in tree.items() if key not in dropped}
+    kept = {key: without_timings(value) for key, value in tree.items() if key not in dropped}
     if "reductions" in kept:
         kept["reductions"] = {
             key: value for key, value in kept["reductions"].items() if value["kind"] == "mean"
@@ -124,7 +129,7 @@ def test_different_seeds_give_different_runs(tmp_path):
         BOARD,
         REANALYZED,
         GYM,
-        CUT,
+        TRUNCATED,
         STACKED,
         RULES,
         CAPPED,
@@ -141,17 +146,17 @@ def test_different_seeds_give_different_runs(tmp_path):
         "board",
         "reanalyzed",
         "gym",
-        "cut and prioritised",
+        "truncated and prioritized",
         "stacked puct",
         "rules",
         "playout caps",
         "reused subtrees",
         "caps, forced playouts, reuse",
-        "reused subtrees by the rules",
+        "reused subtrees with rules dynamics",
         "progressive simulations",
-        "progressive simulations in kept trees",
+        "progressive simulations in reused trees",
         "positions used up",
-        "behind the end of its data",
+        "after the end of its data",
         "before the end of its data",
     ],
 )
@@ -198,7 +203,7 @@ def test_resumed_metrics_continue_the_file(tmp_path):
     assert steps[-1] == 20
 
 
-def test_without_the_replay_a_resumed_run_fills_it_again_before_it_learns(tmp_path):
+def test_resume_without_saved_replay_refills_the_buffer_before_learning(tmp_path):
     overrides = (*BOARD, "replay.save_with_checkpoint=false")
     train(overrides, tmp_path / "half", 10)
     checkpoint = open_checkpoint(tmp_path / "half")

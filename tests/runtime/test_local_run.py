@@ -88,7 +88,7 @@ def test_an_overlapped_learner_keeps_pace_with_games_that_end_together(tmp_path)
     assert len(steady) > 25 and set(pairwise(steady)) == {(4, 5), (5, 4)}, steps
 
 
-def test_the_learners_errors_become_the_priorities_of_its_samples(tmp_path, monkeypatch):
+def test_learner_errors_become_sample_priorities(tmp_path, monkeypatch):
     """No priority is dropped, and no other position changes."""
     runtime = make(
         tmp_path / "run",
@@ -184,10 +184,10 @@ def test_schedules_continue_after_a_resume(tmp_path):
     names = ("learner_step", "env_steps", "selfplay/games", "learner/learning_rate", "learner/loss")
     for name in names:
         assert [row.get(name) for row in whole] == [row.get(name) for row in resumed], name
-    assert len({row["learner/learning_rate"] for row in whole}) > 20  # a schedule that moves
+    assert len({row["learner/learning_rate"] for row in whole}) > 20  # the schedule is not constant
 
 
-def test_parts_of_a_checkpoint(tmp_path):
+def test_checkpoint_has_all_expected_parts(tmp_path):
     """Lists all parts of a checkpoint. New run state has to be added here."""
     runtime = make(
         tmp_path / "run",
@@ -246,7 +246,7 @@ gymnasium.register("Breaking-v0", Breaking)
 
 
 @pytest.mark.parametrize("overlap", [False, True], ids=["in turn", "overlapped"])
-def test_an_error_of_the_environment_ends_the_run_with_its_reason(tmp_path, monkeypatch, overlap):
+def test_environment_error_ends_the_run_with_its_message(tmp_path, monkeypatch, overlap):
     """The error reaches the caller, and nothing hangs, wherever self-play runs."""
     (tmp_path / "breaking_environment.py").write_text(BREAKING)
     monkeypatch.syspath_prepend(str(tmp_path))
@@ -277,15 +277,17 @@ def test_records_have_both_step_counts_and_time_fractions(tmp_path):
     assert [row["learner_step"] for row in rows] == [60, 120]
     assert rows[1]["env_steps"] > rows[0]["env_steps"] > 0
     for row in rows:
-        shares = {
+        time_fractions = {
             name: value
             for name, value in row.items()
             if name.startswith("time/") and name.endswith("_fraction")
         }
         # The first record's window includes the run's setup.
-        assert (0.95 if row is rows[1] else 0.5) < sum(shares.values()) <= 1.0 + 1e-6, shares
+        assert (0.95 if row is rows[1] else 0.5) < sum(time_fractions.values()) <= 1.0 + 1e-6, (
+            time_fractions
+        )
         assert {"time/selfplay_fraction", "time/learner_fraction", "time/sampling_fraction"} <= set(
-            shares
+            time_fractions
         )
         assert row["selfplay/simulations_per_second"] == pytest.approx(
             4 * row["selfplay/env_steps_per_second"]

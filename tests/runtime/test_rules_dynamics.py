@@ -1,4 +1,4 @@
-"""`search.dynamics=rules`: self-play, evaluation and agents that search with the game's own rules."""
+"""`search.dynamics=rules`: self-play, evaluation and agents search with the game's simulator."""
 
 import json
 from pathlib import Path
@@ -31,7 +31,7 @@ def builder_of(*overrides):
 
 @pytest.mark.parametrize("overrides", [(), ("env.num_stacked_frames=2",)], ids=["one", "stacked"])
 @pytest.mark.parametrize("kind", ["puct", "gumbel"])
-def test_selfplay_searches_the_games_that_it_plays(kind, overrides):
+def test_selfplay_searches_from_the_current_game_states(kind, overrides):
     selfplay = builder_of(
         RULES,
         f"search.kind={kind}",
@@ -97,7 +97,7 @@ def test_the_rules_bring_an_untrained_network_near_perfect_play():
     assert reports["rules"]["losing_lines"] < reports["learned"]["losing_lines"] / 5
 
 
-def test_without_simulations_the_rules_are_not_asked_for():
+def test_rules_are_not_needed_without_simulations():
     agents = [
         builder_of(f"search.dynamics={dynamics}").agent(4, 0) for dynamics in ("rules", "learned")
     ]
@@ -107,8 +107,8 @@ def test_without_simulations_the_rules_are_not_asked_for():
     assert np.array_equal(*(agent.act(observation, legal) for agent in agents))
 
 
-def test_one_player_is_evaluated_through_the_environments_states():
-    """Walks along the cliff: one more step than needed costs 1, the cliff costs 100."""
+def test_single_player_evaluation_searches_simulator_states():
+    """In cliff walking, each extra step costs 1 and falling off the cliff costs 100."""
     config = compose(
         [
             "env=open_spiel",
@@ -150,15 +150,15 @@ def report_of(capsys, run_dir, *overrides):
     return json.loads(capsys.readouterr().out.strip().splitlines()[-1])
 
 
-def test_a_network_of_the_learned_way_is_evaluated_with_the_rules(trained, capsys):
+def test_network_with_learned_dynamics_can_be_evaluated_with_rules(trained, capsys):
     learned = report_of(capsys, trained)
     rules = report_of(capsys, trained, RULES)
-    assert min(rules["games"], learned["games"]) >= 18  # games that differ, of 20
+    assert min(rules["games"], learned["games"]) >= 18  # distinct games out of 20
     assert rules["losses"] < learned["losses"]
     assert rules == report_of(capsys, trained, RULES)
 
 
-def test_a_run_that_plays_the_rules_trains_and_is_looked_into(tmp_path, capsys):
+def test_run_with_rules_dynamics_trains_and_can_be_inspected(tmp_path, capsys):
     run_dir = tmp_path / "run"
     run_dir.mkdir()
     config = compose([*BOARD, RULES, "logger.progress=none"], run_dir=str(run_dir))
@@ -183,7 +183,7 @@ def test_a_run_that_plays_the_rules_trains_and_is_looked_into(tmp_path, capsys):
     assert capsys.readouterr().out.splitlines()[-1].startswith("principal variation: x(0,0)")
 
 
-def test_what_does_not_go_with_the_rules_is_refused():
+def test_settings_incompatible_with_rules_are_rejected():
     with pytest.raises(ValueError, match=r"reanalyze.fresh_fraction is 0.5.*dynamics to learned"):
         compose([*BOARD, RULES, "reanalyze.fresh_fraction=0.5"])
     with pytest.raises(ValueError, match=r"env.kind is 'gym'.*set search.dynamics to learned"):
@@ -191,12 +191,12 @@ def test_what_does_not_go_with_the_rules_is_refused():
     with pytest.raises(ValueError, match=r"pig: it has chance events.*dynamics=learned"):
         builder_of("env=open_spiel", "env.game=pig", "env.frame_shape=[303]", RULES)
     builder = builder_of(RULES)
-    builder.config.reanalyze.fresh_fraction = 0.5  # behind the back of the checks
+    builder.config.reanalyze.fresh_fraction = 0.5  # bypasses config validation
     with pytest.raises(ValueError, match=r"search.dynamics=rules: replay holds observations"):
         builder.refresher()
 
 
-def test_states_take_no_latents():
+def test_rules_dynamics_allocate_no_latents():
     learned, rules = (memory_need(builder_of(*part)) for part in ((), (RULES,)))
     assert learned.replay == rules.replay
     assert rules.latents * 5 == learned.latents  # 4 simulations and the root

@@ -31,7 +31,7 @@ def test_random_play_measures_rewards_and_discounted_returns():
     assert played.largest_return == pytest.approx(3.0 * (1 + 0.5 + 0.25 + 0.125))
 
 
-def test_a_return_changes_its_sign_with_the_mover():
+def test_return_changes_sign_with_the_player_to_move():
     # The last move, three moves after the start, earns 1 for the starting player's opponent.
     played = play_randomly(config("TwoPlayers-v0", settings={"num_players": 2}, length=2), 1.0)
     assert played.largest_return == 1.0

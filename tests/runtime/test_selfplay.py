@@ -59,9 +59,9 @@ def test_random_openings_are_played_without_search_and_not_trained_on():
 
 def test_truncated_episode_bootstraps_from_its_final_state():
     _, selfplay, segments = play(("experiment=cartpole", "env.max_episode_steps=5"), 24)
-    cut = [segment for segment in segments if not segment.has_action[-1]]
-    assert cut
-    for segment in cut:
+    truncated = [segment for segment in segments if not segment.has_action[-1]]
+    assert truncated
+    for segment in truncated:
         assert len(segment) == 6 and segment.count == 5
         assert segment.turn[:5].tolist() == [1] * 5
         value = selfplay.model.values(segment.frame[5:6])

@@ -18,25 +18,25 @@ SMALL = ("experiment=tictactoe", "debug=smoke", "selfplay.num_games=5", "search.
 def test_noise_is_sampled_once_per_move_over_legal_actions(kind, monkeypatch):
     selfplay = Builder.of(compose([*SMALL, f"search={kind}"])).selfplay()
     draw, begin = searching.draw_noise, selfplay.search.begin
-    drawn, begun = [], []
+    sampled, begun = [], []
 
-    def drawing(settings, legal, rng):
-        drawn.append((legal.copy(), draw(settings, legal, rng)))
-        return drawn[-1][1]
+    def recording_sample(settings, legal, rng):
+        sampled.append((legal.copy(), draw(settings, legal, rng)))
+        return sampled[-1][1]
 
     def beginning(root, legal, noise=None, **options):
         begun.append(noise)
         return begin(root, legal, noise, **options)
 
-    monkeypatch.setattr(searching, "draw_noise", drawing)
+    monkeypatch.setattr(searching, "draw_noise", recording_sample)
     monkeypatch.setattr(selfplay.search, "begin", beginning)
     for move in range(4):
         searched = ~selfplay.openings.running
         legal = selfplay.legal[searched]
         selfplay.play(0)
-        assert len(drawn) == len(begun) == move + 1
-        assert np.array_equal(drawn[-1][0], legal)
-        assert begun[-1] is drawn[-1][1] and begun[-1].any()
+        assert len(sampled) == len(begun) == move + 1
+        assert np.array_equal(sampled[-1][0], legal)
+        assert begun[-1] is sampled[-1][1] and begun[-1].any()
     for before, after in pairwise(begun):
         assert not np.array_equal(before, after)
 

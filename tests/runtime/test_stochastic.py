@@ -1,4 +1,4 @@
-"""Games of chance with learned codes in the local runtime: they train, resume bit for bit, and are evaluated."""
+"""Local runs with learned chance codes train, resume bit for bit, and are evaluated."""
 
 import numpy as np
 import pytest
@@ -42,7 +42,7 @@ RESNET = (
 @pytest.mark.parametrize(
     ("overrides", "chance"), [(BACKGAMMON, range(196, 208)), (RESNET, range(12, 14))]
 )
-def test_the_encoder_of_the_codes_sees_the_newest_frames_chance(overrides, chance, tmp_path):
+def test_chance_encoder_reads_the_chance_channels_of_the_newest_frame(overrides, chance, tmp_path):
     config = make_config((*overrides, "env.num_stacked_frames=2"), tmp_path / "run", 1)
     builder = Builder.of(config)
     num_channels = builder.network_spec.observation_shape[0] // 2
@@ -96,7 +96,9 @@ def test_backgammon_is_evaluated_against_random_in_both_seats(tmp_path) -> None:
     metrics = LocalRuntime(make_config(overrides, run_dir, 4), run_dir).train()
     assert metrics["evaluation/random/distinct_games"] == 4
     rates = [metrics[f"evaluation/random/{name}_rate"] for name in ("win", "draw", "loss")]
-    assert sum(rates) == pytest.approx(1.0) and rates[1] == 0  # whole games, which nobody draws
+    assert (
+        sum(rates) == pytest.approx(1.0) and rates[1] == 0
+    )  # complete games, which cannot end in a draw
 
 
 def test_2048_is_evaluated_by_its_mean_score(tmp_path) -> None:

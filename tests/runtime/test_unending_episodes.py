@@ -68,12 +68,12 @@ def test_self_truncating_environment_gives_no_warning(tmp_path, caplog):
 
 
 def test_a_due_checkpoint_is_saved_before_an_evaluation_that_may_take_long(tmp_path, monkeypatch):
-    saved, examine = [], worker.EvaluationWorker.evaluate
+    saved, original = [], worker.EvaluationWorker.evaluate
 
     def evaluated(self, task):
         runtime.checkpoints.wait()  # a thread writes it meanwhile
         saved.append((task.step, open_checkpoint(tmp_path).step))
-        return examine(self, task)
+        return original(self, task)
 
     monkeypatch.setattr(worker.EvaluationWorker, "evaluate", evaluated)
     runtime = make(tmp_path)

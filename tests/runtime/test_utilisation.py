@@ -88,12 +88,16 @@ def test_every_record_reports_utilization(tmp_path, overlap):
     make_run(tmp_path, *settings, "evaluation.games=4", f"runtime.overlap={overlap}").train()
     rows = read_rows(tmp_path / "metrics.jsonl")
     assert len(rows) >= 5
-    shares = ("time/learner_fraction", "selfplay/busy_time_fraction", "time/selfplay_fraction")
+    fraction_names = (
+        "time/learner_fraction",
+        "selfplay/busy_time_fraction",
+        "time/selfplay_fraction",
+    )
     for row in rows:
         if overlap and "evaluation/learner_step" in row:  # it may come a moment after another
             continue
-        for share in shares:
-            assert 0.0 < row[share] <= 1.0, share
+        for fraction_name in fraction_names:
+            assert 0.0 < row[fraction_name] <= 1.0, fraction_name
         assert row["selfplay/rows_per_network_call"] > 1
         parts = [
             value for name, value in row.items() if name.startswith("time/") and "fraction" in name

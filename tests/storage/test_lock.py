@@ -76,11 +76,11 @@ def test_rejected_start_keeps_the_holders_files(tmp_path: Path) -> None:
     run = tmp_path / "run"
     run.mkdir()
     with RunLock(run):
-        refused = FirstStart(run, is_named=True)
+        rejected = FirstStart(run, is_named=True)
         (run / "config.yaml").touch()
-        refused.roll_back()
+        rejected.roll_back()
         assert (run / "config.yaml").exists()
-    refused.roll_back()
+    rejected.roll_back()
     assert not run.exists()
 
 
