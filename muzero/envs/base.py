@@ -80,9 +80,9 @@ class EnvSpec:
         """Raises ValueError for too many actions, or inconsistent action or chance fields."""
         if self.num_actions > MOST_ACTIONS:
             raise ValueError(
-                f"{self.name}: the policy would need {self.num_actions:,} outputs, and the most "
-                f"is {MOST_ACTIONS:,}: make an action of several smaller choices (MultiDiscrete), "
-                "or use floats if it is a quantity (Box)"
+                f"{self.name}: the policy would need {self.num_actions:,} outputs, but the limit "
+                f"is {MOST_ACTIONS:,}; split the action into smaller choices (MultiDiscrete), "
+                "or use a continuous action if it is a quantity (Box)"
             )
         if self.actions.is_row and self.actions.num_parameters != self.num_actions:
             raise ValueError(

@@ -59,7 +59,8 @@ class GymTranslator:
                 given = list(iterate(batch_space(self._space, 1), given))
             except (TypeError, ValueError) as error:  # its parts differ in length
                 raise ValueError(
-                    "got no batch of observations: put one into a list, or pass it to choose"
+                    "expected a batch of observations; wrap a single observation in a list, or "
+                    "pass it to agent.choose"
                 ) from error
         if not any(isinstance(item, dict | tuple) for item in given):
             given = np.asarray(given)
@@ -73,7 +74,7 @@ class GymTranslator:
                 return Positions(given)
             if self._own_shape is not None and shape != self._own_shape:
                 hint = (
-                    "; one position goes into a list, or to choose"
+                    "; wrap a single observation in a list, or pass it to agent.choose"
                     if given.shape == self._own_shape
                     else ""
                 )

@@ -1,4 +1,4 @@
-"""Folders and files as people name them: taken literally from the command line, and printed so that a shell takes them back."""
+"""Quotes paths for Hydra and for the shell, so that special characters are taken literally."""
 
 import re
 import shlex
@@ -9,17 +9,17 @@ _ITEM = re.compile(r"""\s*('(?:\\'|[^'])*'|"(?:\\"|[^"])*"|[^,]*)\s*(?:,|$)""")
 
 
 def command_line(program: str, **settings: object) -> str:
-    """A command that can be pasted into a shell, whatever characters the values have."""
+    """Returns a command line with its values quoted, so that it can be pasted into a shell."""
     return shlex.join([program, *(f"{name}={value}" for name, value in settings.items())])
 
 
 def is_quoted(value: str) -> bool:
-    """Whether a value is written in quotes of its own, which the shell has left."""
+    """Returns whether a value is still enclosed in quotes after the shell has parsed it."""
     return len(value) > 1 and _QUOTED.fullmatch(value) is not None
 
 
 def quote_folder(argument: str) -> str:
-    """`run_dir=` and `resume=` with a value that hydra takes literally; other arguments as they are."""
+    """Quotes a directory argument such as `run_dir=` for Hydra; others are returned unchanged."""
     name, _, value = argument.partition("=")
     if name not in _FOLDERS or value in ("", "null") or is_quoted(value):
         return argument
@@ -27,11 +27,11 @@ def quote_folder(argument: str) -> str:
 
 
 def quote(text: str) -> str:
-    """Text as hydra's grammar quotes it: a backslash counts before a quote only."""
+    """Quotes text for Hydra's override grammar, where backslashes escape only before a quote."""
     escaped = re.sub(r"(\\*)('|$)", lambda m: m[1] * 2 + m[2].replace("'", "\\'"), text)
     return f"'{escaped}'"
 
 
 def split_list(value: str) -> list[str]:
-    """The items of `[a.txt,b (2).txt]`, each still in its quotes."""
-    return [item.strip() for item in _ITEM.findall(value[1:-1])[:-1]]  # an empty one ends them
+    """Splits a list such as `[a.txt,b (2).txt]` into its items, keeping their quotes."""
+    return [item.strip() for item in _ITEM.findall(value[1:-1])[:-1]]  # the last match is empty

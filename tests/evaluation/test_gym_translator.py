@@ -46,5 +46,7 @@ def test_to_play_of_a_single_position_is_validated(duel: GymTranslator) -> None:
 
 
 def test_single_position_is_rejected_as_a_batch(duel: GymTranslator) -> None:
-    with pytest.raises(ValueError, match=r"; one position goes into a list, or to choose$"):
+    with pytest.raises(
+        ValueError, match=r"; wrap a single observation in a list, or pass it to agent.choose$"
+    ):
         duel.positions(IMAGES[0], to_play=[0])

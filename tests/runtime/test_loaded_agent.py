@@ -61,13 +61,13 @@ def test_an_agent_finds_its_action_among_fifty_thousand(loaded: Any) -> None:
 
 @pytest.mark.parametrize("actions", [spaces.Discrete(2**31), spaces.Box(0, 10**9, (1,), np.int64)])
 def test_oversized_action_space_is_rejected(loaded: Any, actions: Any) -> None:
-    with pytest.raises(ValueError, match="the most is 1,048,576: make an action of several"):
+    with pytest.raises(ValueError, match="the limit is 1,048,576; split the action into smaller"):
         loaded(spaces.Box(-1, 1, (2,)), actions)
 
 
 def test_too_many_simulations_are_rejected_before_allocation(loaded: Any) -> None:
     with pytest.raises(
-        ValueError, match="100,000,000 simulations a move are asked for: give 65,535"
+        ValueError, match="100,000,000 simulations per move were requested; use at most 65,535"
     ):
         loaded(spaces.Box(-1, 1, (2,)), spaces.Discrete(2), num_simulations=10**8)
 
@@ -98,7 +98,7 @@ def test_dict_observations_are_accepted_in_any_batch_layout(loaded: Any) -> None
     np.testing.assert_array_equal(network_input(agent, one_by_one), features)
     np.testing.assert_array_equal(network_input(agent, together), features)
     np.testing.assert_array_equal(network_input(agent, features), features)
-    with pytest.raises(ValueError, match="no batch of observations: put one into a list"):
+    with pytest.raises(ValueError, match="expected a batch of observations; wrap a single"):
         agent.act(one_by_one[0])
 
 

@@ -33,8 +33,8 @@ def search_settings(
         num_simulations = search.num_simulations
     if num_simulations > MOST_SIMULATIONS:
         raise ValueError(
-            f"{num_simulations:,} simulations a move are asked for: give {MOST_SIMULATIONS:,} or "
-            "fewer"
+            f"{num_simulations:,} simulations per move were requested; use at most "
+            f"{MOST_SIMULATIONS:,}"
         )
     names = [field.name for field in fields(SearchSettings)]
     shared = {name: getattr(search, name) for name in names if hasattr(search, name)}
