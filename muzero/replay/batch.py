@@ -23,6 +23,9 @@ class Batch:
     and the policy mask is 0. After a truncation, all masks are 0. The policy mask is also 0 at
     positions that had only a fast search (playout caps). Actions after the end of an episode are
     random.
+
+    Observations are arrays, unless the buffer's `storage.frame_format` was changed, as the runtimes
+    do. They are then `FrameStacks`, which `np.asarray` converts.
     """
 
     observation: npt.NDArray[Any]

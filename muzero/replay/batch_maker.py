@@ -11,6 +11,7 @@ import numpy.typing as npt
 from muzero.config.replay import TargetsConfig
 from muzero.envs.actions import ActionArray
 from muzero.replay.batch import Batch
+from muzero.replay.frames import FrameStacks, distinct_frames
 from muzero.replay.storage import IndexArray, Storage
 from muzero.replay.targets import Moves, UnrolledTargets, rows_from, unroll_targets, value_targets
 
@@ -144,10 +145,7 @@ class BatchMaker:
             info, is_known = storage.info(unrolled.row[:, :-1])
             info_mask = (is_known & unrolled.real_action).astype(np.float32)
         return Batch(
-            observation=storage.observations(slot),
-            next_observation=(
-                self._observations(unrolled.row[:, 1:]) if self._with_next_observation else None
-            ),
+            **self._observations(slot, unrolled),
             action=np.where(is_real, stored_action, random_action),
             reward=unrolled.reward,
             reward_mask=unrolled.reward_mask,
@@ -158,9 +156,6 @@ class BatchMaker:
             turn=unrolled.turn,
             turn_mask=unrolled.turn_mask,
             observation_mask=unrolled.observation_mask,
-            bootstrap_observation=(
-                None if self._stored_bootstrap else self._observations(unrolled.bootstrap_row)
-            ),
             bootstrap_discount=None if self._stored_bootstrap else unrolled.bootstrap_discount,
             weight=weight,
             slot=slot,
@@ -182,7 +177,23 @@ class BatchMaker:
         unrolled.value[is_real] = self._storage.targets.root_value[unrolled.row[is_real]]
         unrolled.bootstrap_discount[is_real] = 0.0
 
-    def _observations(self, rows: IndexArray) -> npt.NDArray[Any]:
-        """Return the observations `[B, k, *O]` at buffer indices `[B, k]`."""
-        flat = self._storage.observations(rows.reshape(-1))
-        return flat.reshape(*rows.shape, *flat.shape[1:])
+    def _observations(self, slot: IndexArray, unrolled: UnrolledTargets) -> dict[str, Any]:
+        """Return the observation fields of a batch, in the storage's `frame_format`."""
+        storage, rows = self._storage, {"observation": slot}
+        if self._with_next_observation:
+            rows["next_observation"] = unrolled.row[:, 1:]
+        if not self._stored_bootstrap:
+            bootstrap = unrolled.bootstrap_row
+            if storage.frame_format == "distinct":  # unused entries must not add frames
+                bootstrap = np.where(unrolled.bootstrap_discount != 0, bootstrap, slot[:, None])
+            rows["bootstrap_observation"] = bootstrap
+        stacks = {name: storage.stacks(each) for name, each in rows.items()}
+        absent = {"next_observation": None, "bootstrap_observation": None}
+        if storage.frame_format == "indexed":
+            return absent | stacks
+        # Unstacked frames are small, or rarely repeated, so finding the distinct ones does not pay.
+        if storage.frame_format == "stacked" or storage.num_stacked_frames == 1:
+            return absent | {name: np.asarray(each) for name, each in stacks.items()}
+        used, indices = distinct_frames(stacks)
+        frames, shape = storage.columns["frame"][used], stacks["observation"].observation_shape
+        return absent | {name: FrameStacks(frames, index, shape) for name, index in indices.items()}

@@ -17,6 +17,7 @@ import numpy.typing as npt
 from mcts.jit import compiled
 from muzero.envs.base import EnvSpec
 from muzero.replay.episode import AS_POLICY, UNKNOWN, Segment, with_newer_columns
+from muzero.replay.frames import FrameFormat, FrameStacks
 from muzero.replay.targets import Moves, Positions
 
 IndexArray = npt.NDArray[np.int64]
@@ -167,6 +168,10 @@ class Storage:
         self.segments: deque[StoredSegment] = deque()
         self.num_used = 0
         """Number of rows occupied by segments, including context."""
+        self.frame_format: FrameFormat = "stacked"
+        """How the batches from this storage hold their observations."""
+        self.num_written = 0
+        """Counter for `written_since`."""
         self._next_row = 0
         self._next_generation = 0
         self._high_water = 0
@@ -217,6 +222,7 @@ class Storage:
             self.columns["sampleable"][ring] = True
         self.segments.append(StoredSegment(start, length, segment.first, segment.count))
         self.num_used += length
+        self.num_written += length
         self._next_row = stop % self.capacity
         self._next_generation += 1
         self._high_water = max(self._high_water, min(stop, self.capacity))
@@ -246,6 +252,11 @@ class Storage:
             spans.append((slice(0, length - before), slice(before, length)))
         return spans
 
+    def written_since(self, num_written: int) -> list[slice]:
+        """Return the rows whose frames have changed since `num_written` had the given value."""
+        count = min(self.num_written - num_written, self._high_water)
+        return [ring for ring, _ in self._spans(self._next_row - count, count)] if count else []
+
     def ages(self, rows: IndexArray) -> IndexArray:
         """Return the number of rows written since each of `rows` `[n]`."""
         return (self._next_row - 1 - rows) % self.capacity
@@ -257,6 +268,14 @@ class Storage:
             return frames[rows]
         stacked = stack_rows(rows, self.num_stacked_frames, self.columns["starts_episode"])
         return frames[stacked].reshape(len(rows), *self._observation_shape)
+
+    def stacks(self, rows: IndexArray) -> FrameStacks:
+        """Return the observations `[..., *O]` of `rows` `[...]` as indices into the frames."""
+        index = rows.reshape(-1)
+        if self.num_stacked_frames > 1:
+            index = stack_rows(index, self.num_stacked_frames, self.columns["starts_episode"])
+        index = index.reshape(*rows.shape, self.num_stacked_frames)
+        return FrameStacks(self.columns["frame"], index, self._observation_shape)
 
     def info(self, rows: IndexArray) -> tuple[npt.NDArray[np.void], npt.NDArray[np.bool_]]:
         """Return the `info` entries of `rows` as a structured array, and where they are known.
@@ -355,6 +374,7 @@ class Storage:
             column[high_water:] = NO_GENERATION if name == "generation" else 0
         self.segments = deque(segments)
         self.num_used = sum(segment.length for segment in segments)
+        self.num_written += self.capacity
         self._high_water = high_water
         self._next_row = int(meta["next_row"])
         self._next_generation = int(meta["next_generation"])
