@@ -1,2 +1,2 @@
-# Uses the schema's defaults.
-{}
+# Other settings use the schema's defaults.
+cuda_graph: null

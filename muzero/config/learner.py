@@ -39,6 +39,10 @@ class LearnerConfig:
     """Weight of the reward loss."""
     policy_loss_weight: float = limited(1.0, AT_LEAST_0)
     """Weight of the policy loss."""
+    root_loss_weight: float = limited(1.0, POSITIVE)
+    """Weight of the root step in all losses; each of the K unrolled steps has 1/K. MuZero uses 1,
+    EfficientZero 1/K.
+    """
     consistency_loss_weight: float = limited(0.0, AT_LEAST_0)
     """Weight of the SimSiam consistency loss; needs `network.projection_size`."""
     latent_loss_weight: float = limited(0.0, AT_LEAST_0)
@@ -94,6 +98,15 @@ class LearnerConfig:
     """
     compile: bool = False
     """Compile the learner's networks with torch.compile."""
+    cuda_graph: bool | None = False
+    """On a GPU, launch steps without waiting for them, read their metrics and priorities one step
+    late, and replay them as a CUDA graph. null, the default of new runs, captures only built-in
+    networks and losses; true also captures custom ones; false waits for every step.
+    """
+    frames_on_device: bool | None = None
+    """Keep a copy of the replay buffer's frames on the GPU, so that batches carry only indices
+    (local runs with one learner). null does so if they need at most a third of its free memory.
+    """
     replicas: int = limited(1, AT_LEAST_1)
     """Number of data-parallel learners, each on its own GPU or on the CPU. They are processes on
     this machine, or Ray actors on a cluster with `runtime.address`.

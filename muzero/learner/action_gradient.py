@@ -16,7 +16,7 @@ from muzero.network.row_actions import entropy
 
 
 def action_gradient_loss(
-    policy: Tensor, target: MuZeroNetwork, inputs: Inputs, *, discount: float, step: int
+    policy: Tensor, target: MuZeroNetwork, inputs: Inputs, *, discount: float, noise: Tensor
 ) -> Tensor:
     """Returns a loss whose gradient moves sampled actions toward higher Q-values.
 
@@ -26,11 +26,10 @@ def action_gradient_loss(
     Args:
         policy: `[B, 2 * D]` means and log standard deviations at the roots, with gradients.
         target: The target network, which supplies Q and is not trained.
-        step: The learner step. It seeds the action noise, which keeps resumed runs identical.
+        noise: `[B, D]` standard normal noise for the actions.
     """
     mean, log_std = policy.chunk(2, -1)
-    noise = torch.randn(mean.shape, generator=torch.Generator().manual_seed(step))
-    action = torch.tanh(mean + log_std.exp() * noise.to(mean.device))
+    action = torch.tanh(mean + log_std.exp() * noise)
     probe = action.detach().requires_grad_()
     qvalue = target.action_value(target.represent(inputs.observation), probe, discount)
     (slope,) = torch.autograd.grad(qvalue.sum(), probe)

@@ -3,6 +3,8 @@
 Shapes: `B` batch size, `K` unroll steps, `C, H, W` shape of a frame stack.
 """
 
+from collections.abc import Mapping
+
 import torch
 from torch import Tensor
 
@@ -27,30 +29,48 @@ class Augmentation:
     def __init__(self, *, max_shift: int, intensity: float) -> None:
         self._max_shift, self._intensity = max_shift, intensity
 
-    def __call__(self, inputs: Inputs, step: int) -> Inputs:
-        """Returns `inputs` with the augmented images for learner step `step`."""
-        rng = torch.Generator().manual_seed(step)
-        observation = self._transform(inputs.observation, 1, rng)
+    def draw(self, inputs: Inputs, step: int) -> dict[str, Tensor]:
+        """Samples the random numbers of learner step `step` for `apply`, on the host."""
+        rng, batch_size = torch.Generator().manual_seed(step), len(inputs.observation)
+        draws = self._draw("root", batch_size, rng)
+        if inputs.next_observation is not None:
+            draws |= self._draw("next", batch_size, rng)
+        return draws
+
+    def apply(self, inputs: Inputs, draws: Mapping[str, Tensor]) -> Inputs:
+        """Returns `inputs` with augmented images, given the result of `draw` on their device."""
+        observation = self._transform(inputs.observation, 1, draws, "root")
         following = inputs.next_observation
         if following is not None:
-            following = self._transform(following, len(inputs.action), rng)
+            following = self._transform(following, len(inputs.action), draws, "next")
         return inputs._replace(observation=observation, next_observation=following)
 
     def second_view(self, images: Tensor, step: int) -> Tensor:
         """Returns an independent augmentation of the original images `[B, C, H, W]`."""
-        return self._transform(images, 1, torch.Generator().manual_seed(~step))
+        draws = self._draw("root", len(images), torch.Generator().manual_seed(~step))
+        draws = {name: draw.to(images.device) for name, draw in draws.items()}
+        return self._transform(images, 1, draws, "root")
 
-    def _transform(self, images: Tensor, num_steps: int, rng: torch.Generator) -> Tensor:
-        """Augments `[num_steps * B, C, H, W]`, steps first, with one transform per sample."""
-        images = images.unflatten(0, (num_steps, -1))
-        batch_size = images.shape[1]
-        if self._max_shift > 0:
-            limit = self._max_shift
-            images = shift(images, torch.randint(-limit, limit + 1, (2, batch_size), generator=rng))
+    def _draw(self, name: str, batch_size: int, rng: torch.Generator) -> dict[str, Tensor]:
+        draws, limit = {}, self._max_shift
+        if limit > 0:
+            draws[f"{name}_shift"] = torch.randint(
+                -limit, limit + 1, (2, batch_size), generator=rng
+            )
         if self._intensity > 0.0:
             noise = torch.randn(batch_size, generator=rng).clamp(-2.0, 2.0)
-            factors = (1.0 + self._intensity * noise).to(images.device)
-            images = images * factors[:, None, None, None]
+            draws[f"{name}_intensity"] = 1.0 + self._intensity * noise
+        return draws
+
+    def _transform(
+        self, images: Tensor, num_steps: int, draws: Mapping[str, Tensor], name: str
+    ) -> Tensor:
+        """Augments `[num_steps * B, C, H, W]`, steps first, with one transform per sample."""
+        images = images.unflatten(0, (num_steps, -1))
+        if self._max_shift > 0:
+            images = shift(images, draws[f"{name}_shift"])
+        if self._intensity > 0.0:
+            images = images * draws[f"{name}_intensity"][:, None, None, None]
         return images.flatten(0, 1)
 
 
@@ -83,9 +103,9 @@ def shift(images: Tensor, offsets: Tensor) -> Tensor:
     """
     height, width = images.shape[-2:]
     rows, columns = (
-        (torch.arange(side) + offset[:, None]).clamp(0, side - 1)
+        (torch.arange(side, device=images.device) + offset[:, None]).clamp(0, side - 1)
         for side, offset in zip((height, width), offsets, strict=True)
     )
-    indices = (rows[:, :, None] * width + columns[:, None]).flatten(1).to(images.device)
+    indices = (rows[:, :, None] * width + columns[:, None]).flatten(1)
     pixels = images.flatten(3)
     return pixels.gather(3, indices[None, :, None].expand_as(pixels)).view_as(images)

@@ -1,7 +1,8 @@
 """Metrics of a learner step, and diagnostics for diverged runs. Shapes: `B` batch size."""
 
 import logging
-from collections.abc import Mapping
+import math
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 import numpy as np
@@ -131,15 +132,20 @@ def _mean(values: Tensor, mask: Tensor) -> Tensor:
 
 
 @torch.no_grad()
-def read_results(
+def pack_results(
     network: MuZeroNetwork, inputs: Inputs, loss: Loss, scalars: Mapping[str, Tensor]
-) -> tuple[dict[str, float], npt.NDArray[np.float32]]:
-    """Returns the scalars and the new priorities `[B]`, moved to the host in one transfer."""
+) -> Tensor:
+    """Returns the scalars followed by the new priorities `[B]`, for one transfer to the host."""
     value = network.value_support.decode(loss.unrolled.value_logits[0])
     priorities = (value - inputs.value[0]).abs()
-    numbers = torch.cat([torch.stack(list(scalars.values())), priorities]).cpu().numpy()
-    count = len(scalars)
-    return dict(zip(scalars, numbers[:count].tolist(), strict=True)), numbers[count:]
+    return torch.cat([torch.stack(list(scalars.values())), priorities])
+
+
+def read_results(names: Sequence[str], numbers: npt.NDArray[np.float32]) -> LearnerReport:
+    """Unpacks the result of `pack_results`, whose scalars are called `names`."""
+    metrics = dict(zip(names, numbers[: len(names)].tolist(), strict=True))
+    is_finite = math.isfinite(metrics["loss"]) and math.isfinite(metrics["gradient_norm"])
+    return LearnerReport(metrics, numbers[len(names) :], skipped=not is_finite)
 
 
 class ClampWarning:
@@ -167,9 +173,9 @@ class ClampWarning:
                 )
 
 
-def divergence_report(network: MuZeroNetwork, inputs: Inputs, loss: Loss, norm: float) -> str:
+def divergence_report(network: MuZeroNetwork, inputs: Inputs, metrics: Mapping[str, float]) -> str:
     """Lists the non-finite gradients and weights, and the range of each input."""
-    lines = [f"  loss {loss.total.item():g}, gradient norm {norm:g}"]
+    lines = [f"  loss {metrics['loss']:g}, gradient norm {metrics['gradient_norm']:g}"]
     for name, parameter in network.named_parameters():
         if parameter.grad is not None and not bool(parameter.grad.isfinite().all()):
             lines.append(f"  gradient of {name} is not finite")

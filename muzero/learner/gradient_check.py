@@ -14,7 +14,7 @@ from muzero.network.value_prefix import ValuePrefixResNet
 
 logger = logging.getLogger(__name__)
 
-_BUILTIN_NETWORKS = (MLPNetwork, ResNetNetwork, StochasticMLP, StochasticResNet, ValuePrefixResNet)
+BUILTIN_NETWORKS = (MLPNetwork, ResNetNetwork, StochasticMLP, StochasticResNet, ValuePrefixResNet)
 """Exact types that contain no user code. Subclasses such as `EncoderNetwork` may."""
 
 
@@ -38,7 +38,7 @@ def check_gradients(network: MuZeroNetwork, config: LearnerConfig) -> None:
     if not missing:
         return
     message = f"the loss gives no gradient to {', '.join(missing)}, so they would never be trained"
-    is_custom = type(network) not in _BUILTIN_NETWORKS
+    is_custom = type(network) not in BUILTIN_NETWORKS
     if is_custom or all(name.startswith("auxiliary_losses.") for name in missing):
         logger.warning("%s; call requires_grad_(False) on them if that is intended", message)
         return

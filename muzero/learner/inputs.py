@@ -7,13 +7,18 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Any, NamedTuple
 
-import numpy as np
-import numpy.typing as npt
 import torch
 from torch import Tensor
 
+from muzero.learner.target import TargetNetwork, bootstrap_arrays
+from muzero.learner.transfer import FrameMirror, to_device
 from muzero.network.support import require_finite
 from muzero.replay.batch import Batch
+
+_STEP_FIELDS = (
+    *("action", "reward", "reward_mask", "value", "value_mask", "policy", "policy_mask"),
+    *("turn", "turn_mask", "observation_mask"),
+)
 
 
 class Inputs(NamedTuple):
@@ -61,18 +66,23 @@ def check_targets(batch: Batch) -> None:
 
 
 def to_inputs(
-    batch: Batch, value: Tensor | None, device: torch.device, *, with_next_observation: bool
+    batch: Batch,
+    target: TargetNetwork | None,
+    device: torch.device,
+    *,
+    with_next_observation: bool,
+    mirror: FrameMirror | None = None,
 ) -> Inputs:
-    """Copies a batch to the device.
+    """Copies a batch to the device, and adds the bootstrap values to its value targets.
 
     Args:
-        value: `[K+1, B]` value targets that were bootstrapped on the device; None uses the batch's.
+        target: Evaluates the batch's `bootstrap_observation`, if it has one.
+        mirror: The replay buffer's frames on the device, if they are kept there.
+
+    Raises:
+        ValueError: If the batch lacks next observations, or needs a target network and has none.
     """
-
-    def steps_first(array: npt.NDArray[Any]) -> Tensor:
-        return to_tensor(array.swapaxes(0, 1), device)
-
-    following = None
+    arrays: dict[str, Any] = {name: getattr(batch, name) for name in _STEP_FIELDS}
     if with_next_observation:
         if batch.next_observation is None:
             raise ValueError(
@@ -80,33 +90,31 @@ def to_inputs(
                 "has chance codes, but the batch has no next observations: "
                 "build the replay buffer with with_next_observation=True"
             )
-        following = steps_first(batch.next_observation).flatten(0, 1)
-    info = {}
+        arrays["next_observation"] = batch.next_observation
+    info_keys: tuple[str, ...] = ()
     if batch.info is not None:
-        info = {key: steps_first(batch.info[key]) for key in batch.info.dtype.names or ()}
+        info_keys = batch.info.dtype.names or ()
+        arrays |= {f"info/{key}": batch.info[key] for key in info_keys}
+    if batch.info_mask is not None:
+        arrays["info_mask"] = batch.info_mask
+    arrays = {name: array.swapaxes(0, 1) for name, array in arrays.items()}
+    arrays |= {"observation": batch.observation, "weight": batch.weight}
+    if batch.bootstrap_observation is not None:
+        if target is None:
+            raise ValueError(
+                "the batch needs bootstrap values, but the learner has no target network: "
+                "use the same targets.bootstrap for the replay buffer and the learner"
+            )
+        arrays |= bootstrap_arrays(batch, target.chunk_size)
+    tensors = to_device(arrays, device, mirror)
+    if target is not None:
+        target.add_bootstrap_values(tensors)
+    following = tensors.get("next_observation")
     return Inputs(
-        observation=to_tensor(batch.observation, device),
-        next_observation=following,
-        action=steps_first(batch.action),
-        reward=steps_first(batch.reward),
-        reward_mask=steps_first(batch.reward_mask),
-        value=steps_first(batch.value) if value is None else value,
-        value_mask=steps_first(batch.value_mask),
-        policy=steps_first(batch.policy),
-        policy_mask=steps_first(batch.policy_mask),
-        turn=steps_first(batch.turn),
-        turn_mask=steps_first(batch.turn_mask),
-        observation_mask=steps_first(batch.observation_mask),
-        weight=to_tensor(batch.weight, device),
-        info=info,
-        info_mask=None if batch.info_mask is None else steps_first(batch.info_mask),
+        observation=tensors["observation"],
+        next_observation=None if following is None else following.flatten(0, 1),
+        weight=tensors["weight"],
+        info={key: tensors[f"info/{key}"] for key in info_keys},
+        info_mask=tensors.get("info_mask"),
+        **{name: tensors[name] for name in _STEP_FIELDS},
     )
-
-
-def to_tensor(array: npt.NDArray[Any], device: torch.device) -> Tensor:
-    """Returns a contiguous copy on the device, in memory allocated by torch."""
-    # Always copy: the rounding of a matrix multiplication depends on the alignment of its inputs,
-    # and NumPy's alignment varies between runs.
-    tensor = torch.empty(array.shape, dtype=torch.from_numpy(np.empty(0, array.dtype)).dtype)
-    np.copyto(tensor.numpy(), array)
-    return tensor.to(device)

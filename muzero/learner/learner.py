@@ -3,23 +3,27 @@
 `Learner.step` is the one path for the whole update, and its parts follow it in order:
 
 1. `_inputs` validates the batch, bootstraps its value targets and moves it to the device.
-2. `_compute_gradients` runs `_forward` (augmentation, then the unroll and losses of `loss.py`), the
-backward pass and any all-reduce. `_report` reads the metrics and priorities.
+2. `_compute_gradients` runs `_backward` (augmentation, the unroll and losses of `loss.py`, the
+backward pass and any all-reduce), and reads the metrics and priorities.
 3. `_update` clips the gradients, steps the optimizer, and updates the weight average and the target
 network.
 
 The fused CPU kernels (`muzero.accel`) and `torch.compile` only replace how the forward and backward
-passes are computed.
+passes are computed. `Learner.submit` is the same step for a GPU: `_step_on_device` makes the
+decisions of `_update` with tensors, so that the host never waits and a CUDA graph can replay it.
 """
 
-import math
+import logging
 from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager, nullcontext
+from functools import cache
 from typing import Any
 
 import torch
 from torch import Tensor
 
+from muzero.accel.graphed import Graphed
+from muzero.accel.out_of_memory import LEARNER_ADVICE, explain_out_of_memory
 from muzero.accel.training.apply import TrainingKernels
 from muzero.config.checks.single import field_problems
 from muzero.config.learner import LearnerConfig
@@ -35,9 +39,10 @@ from muzero.learner.diagnostics import (
     TrainingDiverged,
     divergence_report,
     loss_metrics,
+    pack_results,
     read_results,
 )
-from muzero.learner.gradient_check import check_gradients
+from muzero.learner.gradient_check import BUILTIN_NETWORKS, check_gradients
 from muzero.learner.importance import ImportanceSchedule
 from muzero.learner.inputs import Inputs, check_targets, to_inputs
 from muzero.learner.loss import Loss, compute_loss, loss_weights
@@ -47,20 +52,24 @@ from muzero.learner.optimizer import (
     make_optimizer,
     optimizer_tensors,
     restore_optimizer,
+    step_on_device,
 )
 from muzero.learner.pace import Pace
 from muzero.learner.replication import Alone, Synchronization
 from muzero.learner.schedule import learning_rate
 from muzero.learner.target import TargetNetwork
+from muzero.learner.transfer import Download, FrameMirror, make_mirror, to_device, to_host
 from muzero.network.base import MuZeroNetwork
 from muzero.network.step_norm import shared_statistics
 from muzero.network.stochastic import StochasticNetwork
 from muzero.replay.batch import Batch
-from muzero.weights import copy_state
+from muzero.replay.storage import Storage
+
+logger = logging.getLogger(__name__)
 
 
 class Learner:
-    """Trains a network. The same weights and batches give bit-identical results.
+    """Trains a network. On a CPU, the same weights and batches give bit-identical results.
 
     A step with a NaN or infinite loss or gradient is skipped and counted, leaving the weights,
     BatchNorm statistics and optimizer unchanged. `max_nonfinite_steps` such steps in a row raise
@@ -85,6 +94,7 @@ class Learner:
         ValueError: If settings are out of range or do not fit the network.
     """
 
+    @explain_out_of_memory(LEARNER_ADVICE)
     def __init__(
         self,
         network: MuZeroNetwork,
@@ -110,8 +120,7 @@ class Learner:
         # The runtime resolves None from the hardware before it builds the learner.
         self._bfloat16 = bool(config.bfloat16)
         self.device = torch.device(device)
-        if self.device.type == "cpu":
-            keep_freed_memory()
+        keep_freed_memory()
         self.network = network.to(self.device).train()
         if len(network.latent_shape) == 3:
             # Channels-last convolutions are a sixth faster on a CPU, and bfloat16 on CUDA needs
@@ -144,7 +153,9 @@ class Learner:
         """The target network, or None if there is none."""
         if uses_target_network or follows_gradient:
             average = self._average if averages_target else None
-            self.target = TargetNetwork(self.network, config.target_network_interval, average)
+            self.target = TargetNetwork(
+                self.network, config.target_network_interval, average, bfloat16=self._bfloat16
+            )
         contrast = make_contrast(self.network, config, self._average, self._augment)
         # Not registered in the network, whose state dict must not hold the momentum encoder.
         self._extra_losses = {} if contrast is None else {"contrastive": contrast}
@@ -156,12 +167,32 @@ class Learner:
             self._kernels = TrainingKernels(self.network, *targets).applied
         self.synchronization: Synchronization = Alone()
         """How this learner exchanges gradients or weights with its replicas."""
+        self._mirror: FrameMirror | None = None
+        self._device_step: Callable[..., Tensor] | None = None
+        self._metric_names: list[str] = []  # of the results of `_step_on_device`
+        self._pending: Callable[[], LearnerReport] | None = None
+
+    @property
+    def is_asynchronous(self) -> bool:
+        """Whether steps should go through `submit` instead of `step`."""
+        return self.config.cuda_graph is not False and self.device.type == "cuda"
+
+    @explain_out_of_memory(LEARNER_ADVICE)
+    def read_frames_from(self, storage: Storage) -> None:
+        """Makes the batches of `storage` carry frame indices, which this learner then stacks.
+
+        Each batch must be used before the next insertion. On a GPU, the frames are kept there
+        according to `learner.frames_on_device`.
+        """
+        storage.frame_format = "indexed"
+        self._mirror = make_mirror(storage, self.device, self.config.frames_on_device)
 
     @property
     def last_step(self) -> int:
         """The current estimate of the learner step at which training ends."""
         return self._pace.last_step(self.num_steps_done)
 
+    @explain_out_of_memory(LEARNER_ADVICE)
     def prepare(self, batch: Batch) -> Inputs | None:
         """Moves a batch to the device ahead of `step`. Can be called from any thread.
 
@@ -173,6 +204,7 @@ class Learner:
         """
         return self._inputs(batch) if self.target is None else None
 
+    @explain_out_of_memory(LEARNER_ADVICE)
     def step(self, batch: Batch, inputs: Inputs | None = None) -> LearnerReport:
         """Trains on one batch.
 
@@ -183,6 +215,7 @@ class Learner:
             ValueError: If a target is NaN or infinite, or the batch lacks data that the loss needs.
             TrainingDiverged: If `max_nonfinite_steps` consecutive steps had to be skipped.
         """
+        self._finish_pending()
         rate = learning_rate(self.config, self.num_steps_done, self.last_step)
         report, explain = self._compute_gradients(batch, inputs)
         return self._update(rate, report, explain)
@@ -190,18 +223,37 @@ class Learner:
     def _inputs(self, batch: Batch) -> Inputs:
         """Validates a batch, bootstraps its value targets if needed, and moves it to the device."""
         check_targets(batch)
-        value = None
-        if batch.bootstrap_observation is not None:
-            if self.target is None:
-                raise ValueError(
-                    "the batch needs bootstrap values, but the learner has no target network: "
-                    "use the same targets.bootstrap for the replay buffer and the learner"
-                )
-            value = self.target.complete(batch, self.device, bfloat16=self._bfloat16)
-        with_next_observation = self.config.uses_next_observation or isinstance(
-            self.network, StochasticNetwork
+        with_next = self.config.uses_next_observation or isinstance(self.network, StochasticNetwork)
+        return to_inputs(
+            batch, self.target, self.device, with_next_observation=with_next, mirror=self._mirror
         )
-        return to_inputs(batch, value, self.device, with_next_observation=with_next_observation)
+
+    def _begin_step(
+        self, batch: Batch, inputs: Inputs | None
+    ) -> tuple[Inputs, dict[str, Tensor], dict[str, float]]:
+        """Does the work that depends on the step number.
+
+        Returns:
+            The inputs with annealed importance weights, the step's random numbers on the device,
+                and the metrics that the host already knows.
+        """
+        if inputs is None:
+            inputs = self._inputs(batch)
+        step, metrics = self.num_steps_done, {}
+        if self._importance is not None:
+            exponent = self._importance.exponent(step, self.last_step)
+            inputs = inputs._replace(weight=self._importance.reweigh(inputs.weight, exponent))
+            metrics["importance_exponent"] = exponent
+        # The step is the seed, which keeps resumed runs identical.
+        draws = {} if self._augment is None else self._augment.draw(inputs, step)
+        if self.config.action_gradient_weight > 0.0:
+            shape = len(inputs.weight), self.network.spec.actions.num_coordinates
+            draws["action"] = torch.randn(shape, generator=torch.Generator().manual_seed(step))
+        for batch_loss in self._batch_losses:
+            with torch.no_grad(), self._kernels(), self._autocast():
+                batch_loss.begin_step(batch, inputs, step)
+        arrays = {name: draw.numpy() for name, draw in draws.items()}
+        return inputs, to_device(arrays, self.device), metrics
 
     def _compute_gradients(
         self, batch: Batch, inputs: Inputs | None
@@ -211,80 +263,75 @@ class Learner:
         Returns:
             The report, and a function that describes what was not finite if the step is skipped.
         """
-        if inputs is None:
-            inputs = self._inputs(batch)
-        scalars: dict[str, Tensor] = {}
-        if self._importance is not None:
-            exponent = self._importance.exponent(self.num_steps_done, self.last_step)
-            inputs = inputs._replace(weight=self._importance.reweigh(inputs.weight, exponent))
-            scalars["importance_exponent"] = inputs.weight.new_tensor(exponent)
+        inputs, draws, known = self._begin_step(batch, inputs)
         # The forward pass updates the BatchNorm statistics, which a skipped step has to undo.
         saved_buffers = [buffer.clone() for buffer in self._buffers]
+        wants_all = self.num_steps_done % self._metrics_interval == 0
+        scalars, results = self._backward(inputs, draws, all_metrics=wants_all)
+        report = read_results(list(scalars), results.cpu().numpy())
+        report.metrics.update(known)
+        if wants_all:
+            self._clamp_warning.check(report.metrics)
+        if report.skipped:
+            for buffer, saved in zip(self._buffers, saved_buffers, strict=True):
+                buffer.copy_(saved)
+        return report, lambda: divergence_report(self.network, inputs, report.metrics)
+
+    def _backward(
+        self, inputs: Inputs, draws: Mapping[str, Tensor], *, all_metrics: bool
+    ) -> tuple[dict[str, Tensor], Tensor]:
+        """Computes the gradients. Returns the metrics, and `pack_results` of them."""
         if self._average is not None:
             self._average.begin_step()
-
         with self._kernels():
-            inputs, loss = self._forward(batch, inputs)
+            inputs, loss = self._forward(inputs, draws)
         loss.total.backward()
         if not self._has_checked_gradients:
             check_gradients(self.network, self.config)
             self._has_checked_gradients = True
         self.synchronization.reduce([loss.total.detach(), *self._gradients(), *self.statistics])
+        norm = torch.nn.utils.get_total_norm(self._gradients())
+        scalars = {"loss": loss.total.detach(), "gradient_norm": norm}
+        if all_metrics:
+            scalars |= loss_metrics(self.network, inputs, loss)
+        return scalars, pack_results(self.network, inputs, loss, scalars)
 
-        report = self._report(inputs, loss, scalars)
-        if report.skipped:
-            for buffer, saved in zip(self._buffers, saved_buffers, strict=True):
-                buffer.copy_(saved)
-        norm = report.metrics["gradient_norm"]
-        return report, lambda: divergence_report(self.network, inputs, loss, norm)
-
-    def _forward(self, batch: Batch, original: Inputs) -> tuple[Inputs, Loss]:
+    def _forward(self, inputs: Inputs, draws: Mapping[str, Tensor]) -> tuple[Inputs, Loss]:
         """Augments the inputs and computes their loss. Returns both."""
-        network, step = self.network, self.num_steps_done
-        inputs = original if self._augment is None else self._augment(original, step)
+        network = self.network
+        if self._augment is not None:
+            inputs = self._augment.apply(inputs, draws)
         inputs = inputs._replace(reward=network.reward_targets(inputs.reward))
-        with (
-            # Up to torch 2.9, the cache keeps the cast of a weight that was first used under
-            # no_grad, and later uses of that weight then get no gradient (pytorch#65766).
-            torch.autocast(
-                self.device.type, torch.bfloat16, enabled=self._bfloat16, cache_enabled=False
-            ),
-            shared_statistics(network, len(inputs.observation)),
-        ):
-            for batch_loss in self._batch_losses:
-                with torch.no_grad():
-                    batch_loss.begin_step(batch, original, step)
-            loss = self._compute_loss(network, inputs, self._weights, self._extra_losses)
+        with self._autocast(), shared_statistics(network, len(inputs.observation)):
+            loss = self._compute_loss(
+                network, inputs, self._weights, self._extra_losses, self.config.root_loss_weight
+            )
         if self.config.action_gradient_weight > 0.0:
             assert loss.policy is not None and self.target is not None
             term = action_gradient_loss(
-                loss.policy, self.target.network, inputs, discount=self._discount, step=step
+                loss.policy,
+                self.target.network,
+                inputs,
+                discount=self._discount,
+                noise=draws["action"],
             )
             loss = loss._replace(total=loss.total + self.config.action_gradient_weight * term)
         return inputs, loss
 
-    def _report(self, inputs: Inputs, loss: Loss, scalars: dict[str, Tensor]) -> LearnerReport:
-        """Computes the metrics and the new priorities, and decides whether to skip the step."""
-        norm = torch.nn.utils.get_total_norm(self._gradients())
-        scalars = scalars | {"loss": loss.total, "gradient_norm": norm}
-        wants_all = self.num_steps_done % self._metrics_interval == 0
-        if wants_all:
-            scalars |= loss_metrics(self.network, inputs, loss)
-        metrics, priorities = read_results(self.network, inputs, loss, scalars)
-        if wants_all:
-            self._clamp_warning.check(metrics)
-        is_finite = math.isfinite(metrics["loss"]) and math.isfinite(metrics["gradient_norm"])
-        return LearnerReport(metrics, priorities, skipped=not is_finite)
+    def _autocast(self) -> torch.autocast:
+        # Up to torch 2.9, the cache keeps the cast of a weight that was first used under no_grad,
+        # and later uses of that weight then get no gradient (pytorch#65766).
+        return torch.autocast(
+            self.device.type, torch.bfloat16, enabled=self._bfloat16, cache_enabled=False
+        )
 
     def _update(
         self, rate: float, report: LearnerReport, explain: Callable[[], str]
     ) -> LearnerReport:
         """Clips and applies the gradients, then updates the weight average and target network."""
         self.num_steps_done += 1
-        if report.skipped:
-            self._count_skipped(explain)
-        else:
-            self._num_skipped_in_a_row = 0
+        report = self._count(self.num_steps_done, rate, report, explain)
+        if not report.skipped:
             norm, limit = report.metrics["gradient_norm"], self.config.max_gradient_norm
             if 0.0 < limit < norm:
                 torch._foreach_mul_(self._gradients(), limit / norm)
@@ -297,23 +344,113 @@ class Learner:
         self._optimizer.zero_grad(set_to_none=True)
         if self.target is not None:
             self.target.follow(self.num_steps_done)
-        progress = {"learning_rate": rate, "skipped_steps": float(self.num_steps_skipped)}
-        return LearnerReport(report.metrics | progress, report.priorities, report.skipped)
+        return report
 
     def _gradients(self) -> list[Tensor]:
         return [p.grad for p in self._parameters if p.grad is not None]
 
-    def _count_skipped(self, explain: Callable[[], str]) -> None:
-        self.num_steps_skipped += 1
-        self._num_skipped_in_a_row += 1
+    def _count(
+        self, step: int, rate: float, report: LearnerReport, explain: Callable[[], str]
+    ) -> LearnerReport:
+        """Counts learner step `step` if it was skipped, and returns its completed report."""
+        self.num_steps_skipped += report.skipped
+        self._num_skipped_in_a_row = self._num_skipped_in_a_row + 1 if report.skipped else 0
         if self._num_skipped_in_a_row >= self.config.max_nonfinite_steps:
             raise TrainingDiverged(
-                f"learner step {self.num_steps_done}: {self._num_skipped_in_a_row} steps in a row "
+                f"learner step {step}: {self._num_skipped_in_a_row} steps in a row "
                 "had a NaN or infinite loss or gradient and were skipped, so the weights are "
                 "unchanged by them. Lower learner.learning_rate or learner.max_gradient_norm.\n"
                 f"{explain()}"
             )
+        progress = {"learning_rate": rate, "skipped_steps": float(self.num_steps_skipped)}
+        return LearnerReport(report.metrics | progress, report.priorities, report.skipped)
 
+    @explain_out_of_memory(LEARNER_ADVICE)
+    def submit(self, batch: Batch, inputs: Inputs | None = None) -> Callable[[], LearnerReport]:
+        """Launches `step` on a GPU, then waits only for the previous step. Not for replicas.
+
+        Returns:
+            A function that waits for this step and returns its report.
+
+        Raises:
+            ValueError: As `step` does.
+            TrainingDiverged: As `step` does, but for the previous step.
+        """
+        step = self.num_steps_done
+        if self._device_step is None:
+            self._device_step = self._make_device_step()
+        rate = learning_rate(self.config, step, self.last_step)
+        inputs, draws, known = self._begin_step(batch, inputs)
+        average_rate = 0.0 if self._average is None else self._average.rate(step + 1)
+        rates = (torch.full((), each, device=self.device) for each in (rate, average_rate))
+        download = Download(self._device_step(inputs, draws, *rates))
+        self.num_steps_done += 1
+        if self.target is not None:
+            self.target.follow(self.num_steps_done)
+
+        @cache
+        def finish() -> LearnerReport:
+            report = read_results(self._metric_names, download.result())
+            metrics = report.metrics
+            if step % self._metrics_interval == 0:
+                self._clamp_warning.check(metrics)
+            else:
+                metrics = {name: metrics[name] for name in ("loss", "gradient_norm")}
+            report = LearnerReport(metrics | known, report.priorities, report.skipped)
+            return self._count(
+                step + 1, rate, report, lambda: divergence_report(self.network, inputs, metrics)
+            )
+
+        self._finish_pending()
+        self._pending = finish
+        return finish
+
+    def _finish_pending(self) -> None:
+        pending, self._pending = self._pending, None
+        if pending is not None:
+            pending()
+
+    def _make_device_step(self) -> Callable[..., Tensor]:
+        """Returns `_step_on_device`, as a CUDA graph unless that could change what it computes."""
+        is_custom = type(self.network) not in BUILTIN_NETWORKS or self.network.auxiliary_losses
+        if self._batch_losses:
+            reason = "one of its losses prepares each batch on the host"
+        elif self.config.compile:
+            reason = "learner.compile=true"
+        elif is_custom and not self.config.cuda_graph:
+            reason = (
+                "a graph would not rerun the Python code of a custom network or loss; set "
+                "learner.cuda_graph=true if that code does the same in every step"
+            )
+        else:
+            if self.target is not None:
+                self.target.use_graph(self.config.batch_size)
+            return Graphed(self._step_on_device, self.device, "the learner step")
+        logger.info("the learner step runs without a CUDA graph: %s", reason)
+        return self._step_on_device
+
+    def _step_on_device(
+        self, inputs: Inputs, draws: Mapping[str, Tensor], rate: Tensor, average_rate: Tensor
+    ) -> Tensor:
+        """Does the work of `_compute_gradients` and `_update` without reading any result."""
+        saved_buffers = [buffer.clone() for buffer in self._buffers]
+        try:
+            scalars, results = self._backward(inputs, draws, all_metrics=True)
+            self._metric_names = list(scalars)
+            norm, limit = scalars["gradient_norm"], self.config.max_gradient_norm
+            is_finite = scalars["loss"].isfinite() & norm.isfinite()
+            for buffer, saved in zip(self._buffers, saved_buffers, strict=True):
+                buffer.copy_(torch.where(is_finite, buffer, saved))
+            if limit > 0.0:
+                torch._foreach_mul_(self._gradients(), (limit / norm).clamp(max=1.0))
+            step_on_device(self._optimizer, rate, is_finite)
+        finally:  # a failed capture leaves gradients that were never computed
+            self._optimizer.zero_grad(set_to_none=True)
+        if self._average is not None:
+            self._average.move(average_rate * is_finite)
+        return results
+
+    @explain_out_of_memory(LEARNER_ADVICE)
     def gradients(self, batch: Batch) -> tuple[dict[str, Tensor], LearnerReport]:
         """Computes the gradients for a batch without taking an optimizer step.
 
@@ -359,12 +496,11 @@ class Learner:
 
     def acting_weights(self) -> dict[str, Tensor]:
         """Returns a CPU copy of the actors' state dict: the average if any, else the latest."""
-        return copy_state(
-            self.network.state_dict() if self._average is None else self._average.state
-        )
+        return to_host(self.network.state_dict() if self._average is None else self._average.state)
 
     def state(self) -> tuple[dict[str, Tensor], dict[str, Any]]:
         """Returns the tensors (CPU copies) and JSON metadata that an exact resume needs."""
+        self._finish_pending()
         parts: dict[str, Mapping[str, Tensor]] = {
             "network": self.network.state_dict(),
             "optimizer": optimizer_tensors(self._optimizer, self.network),
@@ -386,7 +522,7 @@ class Learner:
         }
         if self._has_time_limit:
             meta["seconds"] = self._pace.seconds
-        return copy_state(tensors), meta
+        return to_host(tensors), meta
 
     def restore(self, tensors: Mapping[str, Tensor], meta: Mapping[str, Any]) -> None:
         """Restores the result of `state`.
@@ -403,6 +539,8 @@ class Learner:
         for key, value in tensors.items():
             part, name = key.split("/", 1)
             parts.setdefault(part, {})[name] = value
+        # A graph would keep updating the optimizer's previous tensors.
+        self._device_step = self._pending = None
         self.network.load_state_dict(parts["network"])
         restore_optimizer(self._optimizer, self.network, parts.get("optimizer", {}))
         # A resumed run may turn these on. They then start from the saved weights.

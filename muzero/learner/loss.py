@@ -58,10 +58,10 @@ class Loss(NamedTuple):
     """`[B, A]` policy outputs at the root, with gradients."""
 
 
-def step_weights(num_unroll_steps: int, device: torch.device) -> Tensor:
-    """Returns the `[K+1, 1]` weights of the steps: 1 at the root and 1/K after it."""
+def step_weights(num_unroll_steps: int, device: torch.device, root_weight: float = 1.0) -> Tensor:
+    """Returns the `[K+1, 1]` weights of the steps: `root_weight` at the root and 1/K after it."""
     weights = torch.full((num_unroll_steps + 1, 1), 1.0 / num_unroll_steps, device=device)
-    weights[0] = 1.0
+    weights[0].fill_(root_weight)
     return weights
 
 
@@ -70,6 +70,7 @@ def compute_loss(
     inputs: Inputs,
     weights: Mapping[str, float],
     extra_losses: Mapping[str, AuxiliaryLoss] | None = None,
+    root_weight: float = 1.0,
 ) -> Loss:
     """Unrolls the network and computes the loss of a batch.
 
@@ -79,10 +80,11 @@ def compute_loss(
     Args:
         weights: The weights of the built-in terms, from `loss_weights`.
         extra_losses: Auxiliary losses to add to those that the network has registered.
+        root_weight: Weight of the root step; each unrolled step has 1/K.
     """
     unrolled = _map_tensors(_unroll(network, inputs), lambda part: part.float())
     num_steps, batch_size = inputs.reward.shape
-    per_step = step_weights(num_steps, inputs.weight.device)
+    per_step = step_weights(num_steps, inputs.weight.device, root_weight)
     scale = per_step * (inputs.weight / batch_size)
     edge_scale = scale[1:]
     policy = policy_loss(network, unrolled.policy_logits, inputs.policy, scale * inputs.policy_mask)

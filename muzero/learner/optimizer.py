@@ -27,6 +27,30 @@ def make_optimizer(network: nn.Module, config: LearnerConfig) -> torch.optim.Opt
     return kind(groups, lr=config.learning_rate, fused=True)
 
 
+def step_on_device(optimizer: torch.optim.Optimizer, rate: Tensor, is_finite: Tensor) -> None:
+    """Takes an optimizer step if `is_finite`, without reading it or the learning rate `rate`."""
+    for group in optimizer.param_groups:
+        group["lr"] = rate
+        if isinstance(optimizer, torch.optim.SGD):
+            # A skipped first step would leave PyTorch's own momentum buffers uninitialized.
+            for parameter in group["params"]:
+                if parameter.grad is not None and not optimizer.state[parameter]:
+                    optimizer.state[parameter]["momentum_buffer"] = torch.zeros_like(parameter)
+        else:
+            # Fused Adam can always be captured, but PyTorch objects unless this flag matches.
+            group["capturable"] = torch.cuda.is_current_stream_capturing()
+    # Fused optimizers skip a step by this attribute, which `torch.amp.GradScaler` sets too.
+    vars(optimizer)["found_inf"] = (~is_finite).float()
+    try:
+        optimizer.step()
+    finally:
+        del vars(optimizer)["found_inf"]
+        for group in optimizer.param_groups:
+            group["lr"] = optimizer.defaults["lr"]
+            if "capturable" in group:
+                group["capturable"] = False
+
+
 def optimizer_tensors(optimizer: torch.optim.Optimizer, network: nn.Module) -> dict[str, Tensor]:
     """Returns the state by `<parameter>/<quantity>`. It is empty before the first update."""
     return {

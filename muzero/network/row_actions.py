@@ -24,6 +24,8 @@ LOWEST_LOG_STD, HIGHEST_LOG_STD = -3.0, 0.5
 SATURATION = 1e-6
 """Minimum distance of sampled actions from the bounds, as in `mcts.sampled_box`."""
 _NODES, _WEIGHTS = np.polynomial.hermite_e.hermegauss(16)
+_NODES_AND_WEIGHTS = _NODES.tolist(), (_WEIGHTS / _WEIGHTS.sum()).tolist()
+_QUADRATURES: dict[tuple[torch.dtype, torch.device], Tensor] = {}
 _LOG_2PI = math.log(2.0 * math.pi)
 
 
@@ -106,6 +108,15 @@ def log_density(actions: ActionSpec, policy: Tensor, rows: Tensor) -> Tensor:
     return (normal - torch.log1p(-squashed.square())).sum(-1)
 
 
+def _quadrature(dtype: torch.dtype, device: torch.device) -> Tensor:
+    """Returns the Gauss-Hermite nodes and weights, cached because a CUDA graph cannot upload."""
+    if (dtype, device) not in _QUADRATURES:
+        with torch.inference_mode(False):
+            both = torch.tensor(_NODES_AND_WEIGHTS, dtype=dtype, device=device)
+        _QUADRATURES[dtype, device] = both
+    return _QUADRATURES[dtype, device]
+
+
 def entropy(actions: ActionSpec, policy: Tensor) -> Tensor:
     """Returns the entropy `[...]` of policies `[..., P]`.
 
@@ -117,10 +128,7 @@ def entropy(actions: ActionSpec, policy: Tensor) -> Tensor:
         logs = [F.log_softmax(logits, -1) for logits in parts]
         return torch.stack([-(log.exp() * log).sum(-1) for log in logs]).sum(0)
     mean, log_std = policy.chunk(2, -1)
-    node, weight = (
-        torch.tensor(part, dtype=policy.dtype, device=policy.device)
-        for part in (_NODES, _WEIGHTS / _WEIGHTS.sum())
-    )
+    node, weight = _quadrature(policy.dtype, policy.device)
     pre_tanh = mean.unsqueeze(-1) + torch.exp(log_std).unsqueeze(-1) * node
     # ln(1 - tanh(u)^2), in a form that does not underflow.
     log_slope = 2.0 * (math.log(2.0) - pre_tanh - F.softplus(-2.0 * pre_tanh))

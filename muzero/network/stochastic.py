@@ -75,10 +75,12 @@ class StochasticNetwork(MuZeroNetwork):
             before: `[B, *O]` floating-point observations.
             after: `[B, *O]` the next observations, or zeros where the game ended.
         """
-        chance = list(self.spec.chance_channels)
-        embedding = self.embed(
-            after[:, chance] if chance else torch.cat((after - before, after), 1)
-        )
+        if self.spec.chance_channels:
+            # Indexing with a list would upload it, which a CUDA graph cannot do.
+            seen = torch.stack([after[:, channel] for channel in self.spec.chance_channels], 1)
+        else:
+            seen = torch.cat((after - before, after), 1)
+        embedding = self.embed(seen)
         return embedding - embedding.mean(0)
 
     def step(self, latent: Tensor, action: Tensor) -> tuple[Tensor, Tensor, Tensor | None]:

@@ -105,6 +105,8 @@ class LocalRuntime(Runtime):
         )
         self.reanalyze = self.refreshing.worker
         self.augmenter = builder.augmenter()
+        if self.augmenter is None and config.learner.replicas == 1:
+            self.learner.read_frames_from(self.replay.storage)
         self.candidates: Candidates | None = None
         """With gatekeeping: the weights in use and the candidates to replace them."""
         self._gatekeeper: Gatekeeper | None = None
@@ -133,7 +135,7 @@ class LocalRuntime(Runtime):
 
     def _target_weights(self) -> dict[str, np.ndarray]:
         assert self.learner.target is not None
-        return to_arrays(copy_state(self.learner.target.network.state_dict()))
+        return to_arrays(self.learner.target.weights())
 
     @property
     def _overlaps(self) -> bool:

@@ -28,6 +28,11 @@ def inputs(make_batch) -> Inputs:
     return to_inputs(batch, None, torch.device("cpu"), with_next_observation=True)
 
 
+def augment(inputs: Inputs, step: int, **settings) -> Inputs:
+    augmentation = Augmentation(**settings)
+    return augmentation.apply(inputs, augmentation.draw(inputs, step))
+
+
 def test_shift_matches_pixel_by_pixel_reference(inputs):
     offsets = torch.tensor([[-4, 4, 0, -1, 3, -3], [4, -4, 0, 2, -2, -3]])
     (shifted,) = shift(inputs.observation[None], offsets)
@@ -43,7 +48,7 @@ def test_shift_matches_pixel_by_pixel_reference(inputs):
 
 
 def test_root_and_next_observations_get_one_transform_each(inputs):
-    changed = Augmentation(max_shift=3, intensity=0.1)(inputs, step=5)
+    changed = augment(inputs, 5, max_shift=3, intensity=0.1)
     roots, (first, *others) = (
         changed.observation,
         changed.next_observation.unflatten(0, (STEPS, BATCH)),
@@ -55,16 +60,15 @@ def test_root_and_next_observations_get_one_transform_each(inputs):
 
 
 def test_randomness_depends_only_on_the_step(inputs):
-    change = Augmentation(max_shift=4, intensity=0.05)
-    again, other = change(inputs, 7), change(inputs, 8)
-    assert torch.equal(change(inputs, 7).observation, again.observation)
+    first, again, other = (augment(inputs, n, max_shift=4, intensity=0.05) for n in (7, 7, 8))
+    assert torch.equal(first.observation, again.observation)
     assert not torch.equal(again.observation, other.observation)
 
 
 def test_intensity_scales_whole_images_within_two_std(inputs):
     inputs = inputs._replace(observation=torch.full((500, 2, 9, 7), 100, dtype=torch.uint8))
     inputs = inputs._replace(next_observation=None)
-    bright = Augmentation(max_shift=0, intensity=0.05)(inputs, 0).observation
+    bright = augment(inputs, 0, max_shift=0, intensity=0.05).observation
     factors = bright[:, 0, 0, 0] / 100
     assert torch.equal(bright, bright[:, :1, :1, :1].expand_as(bright))
     assert factors.min() >= 0.8999 and factors.max() <= 1.1001

@@ -58,7 +58,8 @@ def test_loss_matches_infonce_without_duplicates_or_importance_weights() -> None
     inputs = learner.prepare(batch)
     with torch.no_grad():
         online, momentum = deepcopy(learner.network), deepcopy(learner.network).eval()
-        latent = online.represent(learner._augment(inputs, 0).observation)
+        augmented = learner._augment.apply(inputs, learner._augment.draw(inputs, 0))
+        latent = online.represent(augmented.observation)
         query = online.project(latent, with_predictor=True)
         other = learner._augment.second_view(inputs.observation, 0)
         key = momentum.project(momentum.represent(other), with_predictor=False)

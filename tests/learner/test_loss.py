@@ -141,6 +141,20 @@ def naive_loss(network, unrolled: Unrolled, batch, weights: dict[str, float]) ->
     return total / batch_size
 
 
+def test_root_weight_scales_only_the_gradients_of_the_root(make_batch):
+    inputs = inputs_of(make_batch(SPEC, 7, 5, with_next_observation=True))
+    fake = FakeNetwork(7, 5)
+    full, fifth = (
+        torch.autograd.grad(compute_loss(fake, inputs, WEIGHTS, None, w).total, fake.policy_logits)[
+            0
+        ]
+        for w in (1.0, 0.2)
+    )
+    assert full[0].any()
+    torch.testing.assert_close(fifth[0], 0.2 * full[0])
+    torch.testing.assert_close(fifth[1:], full[1:])
+
+
 @pytest.mark.parametrize("num_steps", [1, 5])
 def test_loss_and_gradients_equal_those_of_the_transcription(make_batch, num_steps):
     batch = make_batch(SPEC, 7, num_steps, seed=4, with_next_observation=True)

@@ -47,10 +47,15 @@ def test_action_gradient_finds_the_best_action_at_any_reward_scale(reward_scale)
     inputs = SimpleNamespace(observation=None, weight=torch.ones(64))
     policy = torch.zeros(4, requires_grad=True)
     optimizer = torch.optim.SGD([policy], lr=0.1)
-    for step in range(150):
+    rng = torch.Generator().manual_seed(0)
+    for _ in range(150):
         optimizer.zero_grad()
         action_gradient_loss(
-            policy.expand(64, 4), target, inputs, discount=1.0, step=step
+            policy.expand(64, 4),
+            target,
+            inputs,
+            discount=1.0,
+            noise=torch.randn(64, 2, generator=rng),
         ).backward()
         optimizer.step()
     assert policy[:2].tanh().tolist() == pytest.approx(best.tolist(), abs=0.05)

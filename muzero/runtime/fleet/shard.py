@@ -58,6 +58,7 @@ class ReplayShard:
         )
         seed = role_seed(config, Role.SHARD, index, incarnation)
         self._replay = make_replay(config, spec, insert_quantum=capacity, seed=seed)
+        self._replay.storage.frame_format = "distinct"
         self._config, self.index, self.incarnation = config, index, incarnation
         self._reanalyze = ReanalyzeWorker()
         self._queue = BatchQueue(self._replay, self._reanalyze, config)

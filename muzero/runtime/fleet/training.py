@@ -22,7 +22,7 @@ from muzero.runtime.fleet.loader import Loader, SampleCalls, WaitAccount
 from muzero.runtime.fleet.messages import LearnerStatus, PriorityUpdate, ShardAddress
 from muzero.runtime.replicas import Finished, Replicas, make_replicas
 from muzero.runtime.report import step_metrics
-from muzero.weights import Arrays, copy_state, to_arrays, to_tensors
+from muzero.weights import Arrays, to_arrays, to_tensors
 from reanalyze.batch_queue import max_weights_age
 
 _PRIORITY_STEPS = 8  # priorities are sent for this many steps at once
@@ -295,7 +295,7 @@ class Training:
             self._sending_target.result()  # raises its error
         self._target_version = version
         # Only the newest copy is kept, so a slow store cannot fill the memory.
-        self._unsent_target.append((version, to_arrays(copy_state(target.network.state_dict()))))
+        self._unsent_target.append((version, to_arrays(target.weights())))
         self._sending_target = self._publisher.submit(self._send_target)
 
     def _send_target(self) -> None:

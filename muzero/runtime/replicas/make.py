@@ -14,6 +14,7 @@ from muzero.runtime.replicas import process
 from muzero.runtime.replicas.base import Replicas
 from muzero.runtime.replicas.independent import AsynchronousReplicas, GossipReplicas
 from muzero.runtime.replicas.lockstep import Lockstep
+from muzero.runtime.replicas.pipelined import Pipelined
 from muzero.runtime.replicas.pool import ReplicaHost, ReplicaPool
 
 
@@ -36,7 +37,7 @@ def make_replicas(
     """
     count = config.learner.replicas
     if count == 1:
-        return Replicas(learner)
+        return Pipelined(learner) if learner.is_asynchronous else Replicas(learner)
     timeout = replica_timeout(config.runtime)
     devices = [] if make else replica_devices(learner.device, count)
 
