@@ -1,4 +1,5 @@
 # Gumbel MuZero: works with few simulations, and explores through its Gumbel noise.
 kind: gumbel
+device: auto
 # Derived from the number of simulations.
 max_num_considered_actions: null

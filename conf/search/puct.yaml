@@ -1,3 +1,4 @@
 # MuZero: PUCT with Dirichlet noise at the root; moves are sampled from the visit counts.
 kind: puct
+device: auto
 num_simulations: 50

@@ -8,7 +8,6 @@ Shapes: `n` batch size of a call, `b` batch size of a captured step, `B` batch s
 """
 
 import logging
-import threading
 from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager, nullcontext
 from typing import Protocol
@@ -17,17 +16,17 @@ import numpy as np
 import torch
 from torch import Tensor
 
-from muzero.accel.interface import Answer, Evaluator, FloatArray, Rows
+from muzero.accel.graphed import WARM_UPS, capturing
+from muzero.accel.interface import Answer, Evaluator, FloatArray, Rows, RowsOfActions
+from muzero.accel.out_of_memory import SEARCH_ADVICE, explain_out_of_memory
 
 _logger = logging.getLogger(__name__)
 
 SMALLEST = 8
 """Batch size at or below which no smaller step is captured."""
 
-_WARM_UPS = 3
-"""Warm-up runs before a capture, in which libraries pick algorithms and allocate workspaces."""
-
-_capturing = threading.Lock()
+Step = Callable[[Tensor, Tensor, Tensor, Tensor], Tensor]
+"""A function like `Capturable.step`."""
 
 Capture = Callable[[Callable[[], None]], Callable[[], None]]
 """Takes a function to record, and returns a function that replays it."""
@@ -41,6 +40,18 @@ class Capturable(Evaluator, Protocol):
 
     def read(self, outputs: FloatArray, num_rows: int, num_wanted: int) -> Answer:
         """Unpack the first `num_wanted` of the `num_rows` results of `step` on the host."""
+
+
+class CapturableWithChance(Capturable, Protocol):
+    """A `Capturable` for a network with `C` chance codes, such as `StochasticEvaluator`."""
+
+    def afterstate_step(
+        self, slab: Tensor, source: Tensor, target: Tensor, action: Tensor
+    ) -> Tensor:
+        """Like `step`, to afterstates. Returns `[n, C + 1]` chance logits, then the value."""
+
+    def outcome_step(self, slab: Tensor, source: Tensor, target: Tensor, code: Tensor) -> Tensor:
+        """Like `step`, from afterstates by chance codes."""
 
 
 def row_counts(batch_size: int) -> list[int]:
@@ -59,11 +70,12 @@ class StaticStep:
 
     Args:
         slab: Latent cache. Its last row is a spare that padding elements read and write.
+        example: The rows of any call, which show the format of the actions.
         capture: Records the step and returns a function that replays it.
     """
 
     def __init__(
-        self, evaluator: Capturable, num_rows: int, slab: Tensor, capture: Capture
+        self, function: Step, num_rows: int, slab: Tensor, example: Rows, capture: Capture
     ) -> None:
         spare = len(slab) - 1
         self._padding = np.array([[spare], [spare], [0]])
@@ -71,10 +83,14 @@ class StaticStep:
         self._rows.table[:] = self._padding
         self._inputs = self._rows.on_host.to(slab.device, copy=True)
         self._output: Tensor
+        source, target, action = self._inputs
+        if isinstance(example, RowsOfActions):
+            action = example.numbers.new_zeros(num_rows, example.numbers.shape[1]).to(slab.device)
+        self._action = action
 
         def step() -> None:
             # A graph writes to the memory allocated during capture. This reference keeps it alive.
-            self._output = evaluator.step(slab, *self._inputs)
+            self._output = function(slab, source, target, action)
 
         self._replay = capture(step)
         self._on_host = torch.empty(self._output.shape)
@@ -90,6 +106,8 @@ class StaticStep:
         self._rows.table[:, :count] = rows.table
         self._rows.table[:, count:] = self._padding
         self._inputs.copy_(self._rows.on_host, non_blocking=True)
+        if isinstance(rows, RowsOfActions):  # padding elements keep earlier actions
+            self._action[:count].copy_(rows.numbers, non_blocking=True)
         self._replay()
         self._on_host.copy_(self._output, non_blocking=True)
         output: FloatArray = self._on_host.numpy()
@@ -122,7 +140,7 @@ class GraphEvaluator:
         self.memory_shape, self.memory_dtype = modules.memory_shape, modules.memory_dtype
         self._sizes = row_counts(batch_size)
         self._capture = capture or self._capture_graph
-        self._steps: dict[int, StaticStep] = {}
+        self._steps: dict[tuple[Step, int], StaticStep] = {}
         self._stream = torch.cuda.Stream(device) if device.type == "cuda" else None
         self._pool = torch.cuda.graph_pool_handle() if device.type == "cuda" else None
 
@@ -140,17 +158,25 @@ class GraphEvaluator:
 
     @torch.inference_mode()
     def recurrent(self, slab: Tensor, rows: Rows) -> Answer:
-        """Replay the smallest step that fits the batch, capturing it on first use."""
-        num_rows = len(rows.action)
-        size = next(size for size in self._sizes if size >= num_rows)
+        """Run dynamics and prediction from `rows.source` to `rows.target`."""
+        return self._modules.read(*self._replay(self._modules.step, slab, rows), len(rows.action))
+
+    def _replay(self, function: Step, slab: Tensor, rows: Rows) -> tuple[FloatArray, int]:
+        """Replay the smallest graph of `function` that fits, capturing it on first use.
+
+        Returns:
+            The output on the host, and the graph's batch size.
+        """
+        size = next(size for size in self._sizes if size >= len(rows.action))
         with self._on_stream():
-            step = self._steps.get(size)
+            step = self._steps.get((function, size))
             if step is None:
-                step = self._steps[size] = StaticStep(self._modules, size, slab, self._capture)
+                step = StaticStep(function, size, slab, rows, self._capture)
+                self._steps[function, size] = step
             output = step.run(rows)
             if self._stream is not None:
                 self._stream.synchronize()
-        return self._modules.read(output, size, num_rows)
+        return output, size
 
     def _on_stream(self) -> AbstractContextManager[object]:
         if self._stream is None:
@@ -163,9 +189,9 @@ class GraphEvaluator:
         graph = torch.cuda.CUDAGraph()
         assert self._stream is not None
         # Capture one graph at a time. Other threads can keep using the device and are not recorded.
-        with _capturing:
+        with capturing, explain_out_of_memory(SEARCH_ADVICE):
             try:
-                for _ in range(_WARM_UPS):
+                for _ in range(WARM_UPS):
                     step()
                 self._stream.synchronize()
                 with torch.cuda.graph(
@@ -175,6 +201,8 @@ class GraphEvaluator:
                     capture_error_mode="thread_local",
                 ):
                     step()
+            except torch.OutOfMemoryError:
+                raise
             except RuntimeError as error:
                 raise RuntimeError(
                     f"search.cuda_graph=true: a step of this network cannot be captured as a "
@@ -182,3 +210,21 @@ class GraphEvaluator:
                 ) from error
         _logger.info("A step of the network is replayed as a CUDA graph (%s)", self._device)
         return graph.replay
+
+
+class ChanceGraphEvaluator(GraphEvaluator):
+    """`GraphEvaluator` for networks with chance codes, with graphs for both kinds of edge."""
+
+    _modules: CapturableWithChance
+
+    @torch.inference_mode()
+    def afterstates(self, slab: Tensor, rows: Rows) -> tuple[FloatArray, FloatArray]:
+        """Step from states to afterstates; return their chance logits and values."""
+        outputs, _ = self._replay(self._modules.afterstate_step, slab, rows)
+        return outputs[: len(rows.action), :-1], outputs[: len(rows.action), -1]
+
+    @torch.inference_mode()
+    def states(self, slab: Tensor, rows: Rows) -> Answer:
+        """Step from afterstates to states by the codes in `rows.action`."""
+        outputs, size = self._replay(self._modules.outcome_step, slab, rows)
+        return self._modules.read(outputs, size, len(rows.action))

@@ -91,9 +91,11 @@ class RowsOfActions(Rows):
     def __init__(self, num_rows: int, device: torch.device, actions: ActionSpec):
         super().__init__(num_rows, device)
         self._order = np.arange(num_rows, dtype=np.int32)
-        self._array = actions.zeros(num_rows)
-        self.numbers = torch.from_numpy(self._array)
+        self.numbers = torch.from_numpy(actions.zeros(num_rows))
         """`[n, D]` the actions, on the host."""
+        if device.type == "cuda":
+            self.numbers = self.numbers.pin_memory()
+        self._array = self.numbers.numpy()
 
     def fill(self, selection: Selection, num_nodes: int) -> None:
         """Set the indices and the actions `[n, D]` from a selection."""
@@ -103,7 +105,7 @@ class RowsOfActions(Rows):
     def on_device(self) -> tuple[Tensor, Tensor, Tensor]:
         """Return `source` `[n]`, `target` `[n]` and the actions `[n, D]` as tensors."""
         source, target, _ = super().on_device()
-        return source, target, self.numbers.to(self._device)
+        return source, target, self.numbers.to(self._device, non_blocking=True)
 
 
 class Evaluator(Protocol):

@@ -116,6 +116,10 @@ class SearchConfig:
     """`auto` uses compiled kernels for the built-in networks on a CPU, and CUDA graphs on a GPU;
     `torch` calls the network's PyTorch modules, to check a suspicious result.
     """
+    device: str = one_of("auto", "cpu", "learner", default="learner")
+    """Where searches run the network: on the `cpu`, or on the `learner`'s kind of device. `auto`,
+    the default of new runs, keeps small MLPs on the CPU, where they run compiled.
+    """
     cuda_graph: bool = True
     """On CUDA, capture the network's step inside the tree as a CUDA graph and replay it."""
 

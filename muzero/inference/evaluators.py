@@ -68,8 +68,7 @@ class ModuleEvaluator:
         slab.index_copy_(0, target, self._to_memory(output.latent))
         value = network.value_support.decode(output.value_logits)
         reward = network.reward(latent, output.reward_logits)
-        outputs = (output.policy_logits, value, reward, output.turn_logit)
-        return torch.cat([part.float().flatten() for part in outputs if part is not None])
+        return _pack(output.policy_logits, value, reward, output.turn_logit)
 
     def read(self, outputs: FloatArray, num_rows: int, num_wanted: int) -> Answer:
         """Unpack the first `num_wanted` of the `num_rows` results of `step` on the host."""
@@ -99,29 +98,40 @@ class StochasticEvaluator(ModuleEvaluator):
     @torch.inference_mode()
     def afterstates(self, slab: Tensor, rows: Rows) -> tuple[FloatArray, FloatArray]:
         """Step from states to afterstates; return their chance logits and values."""
-        network = self._network
-        source, target, action = rows.on_device()
-        afterstate = network.afterstate(self._from_memory(slab, source), action)
-        slab.index_copy_(0, target, self._to_memory(afterstate))
-        chance_logits, value_logits = network.predict_afterstate(afterstate)
-        return _to_array(chance_logits), _to_array(network.value_support.decode(value_logits))
+        outputs = _to_array(self.afterstate_step(slab, *rows.on_device()))
+        return outputs[:, :-1], outputs[:, -1]
 
     @torch.inference_mode()
     def states(self, slab: Tensor, rows: Rows) -> Answer:
         """Step from afterstates to states by the codes in `rows.action`."""
+        num_rows = len(rows.action)
+        return self.read(_to_array(self.outcome_step(slab, *rows.on_device())), num_rows, num_rows)
+
+    def afterstate_step(
+        self, slab: Tensor, source: Tensor, target: Tensor, action: Tensor
+    ) -> Tensor:
+        """Like `step`, to afterstates. Returns `[n, C + 1]` chance logits, then the value."""
         network = self._network
-        source, target, code = rows.on_device()
+        afterstate = network.afterstate(self._from_memory(slab, source), action)
+        slab.index_copy_(0, target, self._to_memory(afterstate))
+        chance_logits, value_logits = network.predict_afterstate(afterstate)
+        value = network.value_support.decode(value_logits)
+        return torch.cat([chance_logits.float(), value[:, None]], 1)
+
+    def outcome_step(self, slab: Tensor, source: Tensor, target: Tensor, code: Tensor) -> Tensor:
+        """Like `step`, from afterstates by chance codes."""
+        network = self._network
         latent, reward_logits, turn_logit = network.outcome(
             self._from_memory(slab, source), self._codes[code]
         )
         slab.index_copy_(0, target, self._to_memory(latent))
         policy_logits, value_logits = network.predict(latent)
-        return Answer(
-            _to_array(policy_logits),
-            _to_array(network.value_support.decode(value_logits)),
-            _to_array(network.reward_support.decode(reward_logits)),
-            None if turn_logit is None else _to_array(turn_logit),
-        )
+        value = network.value_support.decode(value_logits)
+        return _pack(policy_logits, value, network.reward_support.decode(reward_logits), turn_logit)
+
+
+def _pack(*outputs: Tensor | None) -> Tensor:
+    return torch.cat([part.float().flatten() for part in outputs if part is not None])
 
 
 def _to_array(tensor: Tensor) -> FloatArray:

@@ -13,10 +13,12 @@ import torch
 from torch import Tensor
 
 from mcts.base import ROOT_INDEX, FloatArray, ModelOutput, RootOutput, Selection
-from muzero.accel.cuda_graph import GraphEvaluator
+from muzero.accel.cuda_graph import ChanceGraphEvaluator, GraphEvaluator
 from muzero.accel.inference.mlp import FusedMLP, FusedStochasticMLP
 from muzero.accel.inference.resnet import FusedResNet, is_fusable
 from muzero.accel.interface import Answer, Evaluator, Rows, RowsOfActions
+from muzero.accel.out_of_memory import SEARCH_ADVICE, explain_out_of_memory
+from muzero.accel.standard_layers import has_builtin_layers
 from muzero.inference.base import NetworkModel, NodeArray, check_sizes
 from muzero.inference.evaluators import ModuleEvaluator, StochasticEvaluator
 from muzero.inference.precision import bfloat16_unit
@@ -27,6 +29,9 @@ from muzero.network.stochastic import StochasticNetwork
 from muzero.network.stochastic_mlp import StochasticMLP
 
 _logger = logging.getLogger(__name__)
+
+MAX_CPU_PARAMETERS = 1_000_000
+"""Size of the largest MLP that `search.device=auto` keeps on the CPU."""
 
 
 class LocalModel(NetworkModel):
@@ -50,6 +55,7 @@ class LocalModel(NetworkModel):
         version: Version of the network's current weights.
     """
 
+    @explain_out_of_memory(SEARCH_ADVICE)
     def __init__(
         self,
         network: MuZeroNetwork,
@@ -98,6 +104,7 @@ class LocalModel(NetworkModel):
         self.evaluator.load(state)
         self.version = version
 
+    @explain_out_of_memory(SEARCH_ADVICE)
     def roots(self, observation: npt.NDArray[Any], rows: NodeArray | None = None) -> RootOutput:
         """Encode observations `[B, *O]` of any dtype as roots; return their logits and values.
 
@@ -206,18 +213,35 @@ def make_evaluator(
             compiled = _compiled(network, batch_size, bfloat16, num_threads)
         if bfloat16:
             _logger.info("search.bfloat16: %s", _describe_bfloat16(unit, compiled is not None))
-    if isinstance(network, StochasticNetwork):
+    uses_graphs = device.type == "cuda" and cuda_graph
+    if isinstance(network, StochasticNetwork) and not uses_graphs:
         way = "as PyTorch modules" if compiled is None else "compiled"
         _logger.info("network.num_chance_codes: search networks run %s", way)
     if compiled is not None:
         return compiled
     if isinstance(network, StochasticNetwork):
-        return StochasticEvaluator(network, device, dtype)
+        chance = StochasticEvaluator(network, device, dtype)
+        return (
+            ChanceGraphEvaluator(chance, device, batch_size=batch_size) if uses_graphs else chance
+        )
     modules = ModuleEvaluator(network, device, dtype)
-    # Captured graphs support only discrete actions.
-    if device.type == "cuda" and cuda_graph and not network.spec.actions.is_row:
-        return GraphEvaluator(modules, device, batch_size=batch_size)
-    return modules
+    return GraphEvaluator(modules, device, batch_size=batch_size) if uses_graphs else modules
+
+
+def choose_search_device(
+    setting: str, learner_device: torch.device, network: MuZeroNetwork, backend: str
+) -> torch.device:
+    """Resolve `search.device`.
+
+    Every simulation on a GPU costs a round trip, in which the compiled CPU kernels would have
+    finished a small MLP.
+    """
+    is_mlp = type(network) in (MLPNetwork, StochasticMLP)
+    is_compiled = backend == "auto" and is_mlp and has_builtin_layers(network)
+    prefers_cpu = is_compiled and network.num_parameters() <= MAX_CPU_PARAMETERS
+    if setting == "cpu" or (setting == "auto" and prefers_cpu):
+        return torch.device("cpu")
+    return learner_device
 
 
 def _compiled(
@@ -229,6 +253,8 @@ def _compiled(
         "bfloat16": bfloat16,
         "num_threads": num_threads,
     }
+    if not has_builtin_layers(network):
+        return None
     # Exact types: the kernels read the layers directly and would bypass the methods of a subclass.
     if type(network) is MLPNetwork:
         return FusedMLP(network, **options)

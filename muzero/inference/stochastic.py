@@ -18,8 +18,7 @@ class StochasticLocalModel(LocalModel):
     It behaves like `mcts.chance.AlternatingModel`. An edge from a state leads to an afterstate,
     with reward 0, discount 1 and the chance distribution sigma as prior. An edge from an afterstate
     leads to a state. The model tracks the kind of each node itself, so it can replace a
-    `LocalModel` anywhere. MLPs run compiled on a CPU. Other networks run as PyTorch modules, and
-    CUDA graphs are not used.
+    `LocalModel` anywhere. MLPs run compiled on a CPU, and all networks as CUDA graphs on a GPU.
 
     Args:
         network: Network to copy. Its current weights are used until `load` is called.

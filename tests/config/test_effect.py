@@ -47,10 +47,6 @@ def test_the_defaults_warn_of_nothing() -> None:
         ({"learner": {"afterstate_value_loss_weight": 1.0}}, "network.num_chance_codes is 0"),
         ({"learner": {"chance_loss_weight": 2.0}}, "network.num_chance_codes is 0"),
         ({"learner": {"commitment_loss_weight": 1.0}}, "network.num_chance_codes is 0"),
-        (
-            {"search": {"cuda_graph": False}, "network": {"num_chance_codes": 8}},
-            "networks with chance codes do not use CUDA graphs",
-        ),
         ({"reanalyze": {"prefetch": 2}}, "sampled batches are not reanalyzed"),
         ({"reanalyze": {"max_lag": 7}}, "sampled batches are not reanalyzed"),
         ({"reanalyze": {"max_target_age": 7}}, "reanalyze.fresh_fraction is 0"),

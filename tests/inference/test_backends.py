@@ -69,3 +69,20 @@ def test_torch_search_backend_uses_modules() -> None:
 def test_unknown_search_backend_is_rejected() -> None:
     with pytest.raises(ValueError, match="auto or torch"):
         LocalModel(trained(MLP, SPEC), batch_size=1, num_nodes=1, discount=1.0, backend="numba")
+
+
+@pytest.mark.parametrize("config", [MLP, RESNET, STOCHASTIC], ids=["mlp", "resnet", "stochastic"])
+def test_search_runs_a_layer_that_was_replaced_by_hand(config: Any) -> None:
+    class Doubled(torch.nn.Linear):
+        def forward(self, x: torch.Tensor) -> torch.Tensor:
+            return 2.0 * super().forward(x)
+
+    network, observation = moved(config, SPEC).eval(), observations(SPEC, 3)
+    for name, layer in network.named_modules():
+        if type(layer) is torch.nn.Linear and name.endswith("output"):
+            layer.__class__ = Doubled
+    assert any(type(layer) is Doubled for layer in network.modules())
+    root = LocalModel(network, batch_size=3, num_nodes=2, discount=0.9).roots(observation)
+    with torch.no_grad():
+        expected = network.initial_inference(torch.from_numpy(observation)).policy_logits
+    np.testing.assert_allclose(root.prior_logits, expected, rtol=1e-4, atol=1e-5)

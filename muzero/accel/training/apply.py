@@ -5,6 +5,7 @@ from contextlib import contextmanager
 
 from torch import nn
 
+from muzero.accel.standard_layers import is_unmodified, replaced_layers
 from muzero.accel.training.fusing import enable_kernels
 from muzero.accel.training.modules import (
     KernelConvNorm,
@@ -32,8 +33,6 @@ _KNOWN_LAYERS = {
     *(RowInput, StepNorm1d, StepNorm2d),
 }
 """Types of the layers whose parameters a kernel may read instead of calling the layer."""
-_CALLED_BY_MLP = ("stem", "simsiam", "auxiliary_losses")
-"""Submodules of an MLP that the fused unroll does not replace. They may be of any type."""
 
 
 class TrainingKernels:
@@ -57,7 +56,7 @@ class TrainingKernels:
             (module, type(module), _SUBSTITUTES[type(module)])
             for network in networks
             for module in network.modules()
-            if type(module) in _SUBSTITUTES and all(map(_is_standard, _replaced_layers(module)))
+            if type(module) in _SUBSTITUTES and all(map(_is_standard, replaced_layers(module)))
         ]
 
     @contextmanager
@@ -74,23 +73,6 @@ class TrainingKernels:
                 object.__setattr__(module, "__class__", plain)
 
 
-def _replaced_layers(module: nn.Module) -> Iterator[nn.Module]:
-    """Yield the layers that the kernel for `module` may compute without calling them."""
-    for name, child in module.named_children():
-        if not (type(module) is MLPNetwork and name in _CALLED_BY_MLP):
-            yield from child.modules()
-
-
 def _is_standard(layer: nn.Module) -> bool:
     """Return whether calling `layer` computes what the kernels assume."""
-    hooks = (
-        layer._forward_hooks,
-        layer._forward_pre_hooks,
-        layer._backward_hooks,
-        layer._backward_pre_hooks,
-    )
-    if type(layer) not in _KNOWN_LAYERS or any(hooks) or "forward" in vars(layer):
-        return False
-    if isinstance(layer, nn.Conv2d):
-        return (layer.padding_mode, layer.dilation, layer.groups) == ("zeros", (1, 1), 1)
-    return True
+    return type(layer) in _KNOWN_LAYERS and is_unmodified(layer)

@@ -134,8 +134,6 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
         )
     if config.network.num_chance_codes == 0:
         yield _CODES_ONLY, "network.num_chance_codes is 0"
-    elif config.runtime.device != "cpu":
-        yield ("search.cuda_graph",), "networks with chance codes do not use CUDA graphs"
     if config.reanalyze.fresh_fraction == 0:
         yield _REANALYZE_ONLY, "reanalyze.fresh_fraction is 0"
         if config.selfplay.epsilon == 0 and config.selfplay.exploration == 0:

@@ -14,7 +14,7 @@ from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.envs.registry import make_env, make_rules, make_spec
 from muzero.evaluation.agent import Agent
-from muzero.inference.local import LocalModel
+from muzero.inference.local import LocalModel, choose_search_device
 from muzero.inference.pair import ModelPair
 from muzero.inference.precision import choose_bfloat16
 from muzero.inference.rules import NetworkRulesModel, RulesModel, SearchModel
@@ -255,15 +255,21 @@ class Builder:
         rules = make_rules(self.config.env)
         return NetworkRulesModel(rules, network, num_nodes=num_simulations + 1)
 
+    def search_device(self, network: MuZeroNetwork) -> torch.device:
+        """Returns the device on which searches run `network`."""
+        search = self.config.search
+        return choose_search_device(search.device, self.device, network, search.backend)
+
     def network_model(self, batch_size: int, num_nodes: int) -> LocalModel:
         """Returns a model that uses the learned dynamics."""
         search, network = self.config.search, self.network()
+        device = self.search_device(network)
         options: dict[str, Any] = {
             "batch_size": batch_size,
             "num_nodes": num_nodes,
             "discount": self.config.targets.gamma,
-            "device": self.device,
-            "bfloat16": choose_bfloat16(search.bfloat16, self.device),
+            "device": device,
+            "bfloat16": choose_bfloat16(search.bfloat16, device),
             "backend": search.backend,
             "cuda_graph": search.cuda_graph,
             "num_threads": search.num_threads,

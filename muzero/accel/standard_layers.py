@@ -1,0 +1,48 @@
+"""Detects layers that were replaced or hooked, which a kernel would silently bypass."""
+
+from collections.abc import Iterator
+
+from torch import nn
+
+from muzero.network.mlp import MLPFunctions
+
+_CALLED_BY_MLP = ("stem", "simsiam", "auxiliary_losses")
+"""Submodules of an MLP that no kernel replaces. They may be of any type."""
+_TRAINING_ONLY = ("simsiam", "auxiliary_losses")
+_TORCH_LAYERS = {
+    *(nn.AvgPool2d, nn.Conv2d, nn.Embedding, nn.GroupNorm, nn.Identity, nn.Linear),
+    *(nn.ModuleList, nn.ReLU, nn.Sequential),
+}
+"""The PyTorch layers that the built-in networks consist of."""
+
+
+def replaced_layers(module: nn.Module) -> Iterator[nn.Module]:
+    """Yield the layers that a kernel for `module` may compute without calling them."""
+    called = _CALLED_BY_MLP if isinstance(module, MLPFunctions) else _TRAINING_ONLY
+    for name, child in module.named_children():
+        if name not in called:
+            yield from child.modules()
+
+
+def is_unmodified(layer: nn.Module) -> bool:
+    """Return whether `layer` has no hooks, and no options that the kernels ignore."""
+    hooks = (
+        layer._forward_hooks,
+        layer._forward_pre_hooks,
+        layer._backward_hooks,
+        layer._backward_pre_hooks,
+    )
+    if any(hooks) or "forward" in vars(layer):
+        return False
+    if isinstance(layer, nn.Conv2d):
+        return (layer.padding_mode, layer.dilation, layer.groups) == ("zeros", (1, 1), 1)
+    return True
+
+
+def has_builtin_layers(network: nn.Module) -> bool:
+    """Return whether compiled inference would compute what calling the network's layers does."""
+    return all(
+        (type(layer) in _TORCH_LAYERS or type(layer).__module__.startswith("muzero.network."))
+        and is_unmodified(layer)
+        for layer in replaced_layers(network)
+    )
