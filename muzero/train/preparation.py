@@ -59,6 +59,7 @@ def prepare(config: Config) -> "Runtime":
     from muzero.config.validate import check
     from muzero.runtime.build.components import Builder
     from muzero.runtime.custom_network import check_custom_network
+    from muzero.runtime.device_check import check_device
     from muzero.runtime.launch import make_runtime
     from muzero.runtime.memory import GIGABYTE, check_memory
     from muzero.runtime.periodic_evaluation.evaluator import step_limit, unfit_settings
@@ -97,6 +98,7 @@ def prepare(config: Config) -> "Runtime":
         builder.device,
         run_dir,
     )
+    check_device(builder)
     for note in spec.notes:
         logger.info("%s: %s", spec.name, note)
     if config.evaluation.games > 0 and (limit := step_limit(builder)) is not None:
