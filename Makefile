@@ -22,7 +22,7 @@ export NO_MKDOCS_2_WARNING := 1
 # Many tests mostly wait and some take a minute, so use one worker more than cores, with work stealing.
 TEST_WORKERS ?= 3
 
-.PHONY: help setup train test test-slow test-bounds check format docs site docs-serve config-docs bench clean
+.PHONY: help setup train test test-slow test-gpu test-bounds check format docs site docs-serve config-docs bench clean
 
 help:  ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -46,6 +46,11 @@ test: setup  ## run the quick tests
 test-slow: setup  ## run the slow tests (learning, packaging, the manual) and property tests with fresh examples
 	$(TEST_ENV) $(BIN)/python -m pytest -q -m slow
 	$(TEST_ENV) HYPOTHESIS_PROFILE=fresh $(BIN)/python -m pytest -q -n $(TEST_WORKERS) -m "hypothesis and not slow"
+
+test-gpu: setup  ## on an NVIDIA GPU: run the device tests, then time 200 steps of two recipes
+	@$(BIN)/python -c 'import sys, torch; torch.cuda.is_available() or sys.exit("PyTorch finds no GPU; see docs/gpu.md")'
+	$(TEST_ENV) $(BIN)/python -m pytest -q -m gpu
+	$(BIN)/python scripts/check_gpu.py
 
 test-bounds:  ## run the core tests with the lowest and the newest allowed dependencies
 	$(TEST_ENV) "$(PYTHON)" scripts/check_bounds.py

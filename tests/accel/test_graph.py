@@ -12,6 +12,7 @@ from muzero.inference import LocalModel
 from muzero.inference.evaluators import ModuleEvaluator
 from muzero.inference.pair import ModelPair
 from tests.accel.recorded import Recordings
+from tests.device.gpu import GPU
 from tests.inference.test_local import BOARD, CASES, assert_alike, observations, selections, trained
 
 CPU = torch.device("cpu")
@@ -111,7 +112,7 @@ def test_cuda_graphs_match_modules(config, spec, bfloat16):
             batch_size=BATCH_SIZE,
             num_nodes=5,
             discount=0.9,
-            device="cuda",
+            device=GPU,
             bfloat16=bfloat16,
             cuda_graph=cuda_graph,
         )
@@ -135,7 +136,7 @@ def test_cuda_pipelined_halves_match_separate_searches():
     assert spec is BOARD
     network = trained(config, spec)
     halves = tuple(
-        LocalModel(network, batch_size=8, num_nodes=17, discount=0.9, device="cuda")
+        LocalModel(network, batch_size=8, num_nodes=17, discount=0.9, device=GPU)
         for _ in range(2)
     )
     settings = SearchSettings(kind="puct", num_simulations=16)

@@ -1,0 +1,75 @@
+"""Smoke runs of each kind of recipe on a GPU."""
+
+import importlib.util
+import math
+import runpy
+from pathlib import Path
+
+import pytest
+
+import muzero
+
+pytestmark = [pytest.mark.gpu, pytest.mark.slow]
+
+SMOKE = "debug=smoke runtime.overlap=false evaluation.games=0 learner.num_steps=6"
+ON_GPU = "search.device=learner"
+ATARI = "network.num_channels=8 learner.batch_size=4 selfplay.segment_length=20"
+needs_atari = pytest.mark.skipif(not importlib.util.find_spec("ale_py"), reason="needs ale_py")
+CAPTURED = {
+    "tictactoe": "experiment=tictactoe reanalyze=sampled",
+    "cartpole": f"experiment=cartpole {ON_GPU} learner.bfloat16=true search.bfloat16=true",
+    "connect_four": "experiment=connect_four network.num_channels=8 network.num_blocks=1",
+    "2048": f"experiment=2048 {ON_GPU}",
+    "pendulum": f"experiment=pendulum {ON_GPU} learner.action_gradient_weight=1",
+    "memory": f"experiment=cartpole network=memory {ON_GPU} learner.cuda_graph=true",
+    "pong": f"experiment=pong {ATARI} learner.frames_on_device=false",
+    "atari_100k": f"experiment=atari_100k {ATARI} network.projection_size=16 "
+    "network.value_prefix_size=8 learner.target_network_interval=2 env.screen_size=32",
+}
+
+
+class Losses(muzero.Callback):
+    def __init__(self) -> None:
+        self.logged = []
+
+    def on_log(self, step, metrics) -> None:
+        self.logged.append(metrics["learner/loss"])
+
+
+def train(settings: str, run_dir: Path) -> None:
+    losses = Losses()
+    muzero.train(*SMOKE.split(), *settings.split(), f"run_dir={run_dir}", callbacks=[losses])
+    assert losses.logged and all(map(math.isfinite, losses.logged))
+
+
+@pytest.mark.parametrize(
+    "name",
+    [pytest.param(name, marks=[needs_atari] * (ATARI in CAPTURED[name])) for name in CAPTURED],
+)
+def test_recipe_trains_with_a_captured_step(name, tmp_path):
+    train(CAPTURED[name], tmp_path / "run")
+    log = "".join(path.read_text() for path in (tmp_path / "run").glob("*.log"))
+    assert "the learner step runs as a CUDA graph" in log
+    assert "cannot be captured" not in log
+
+
+@needs_atari
+def test_curl_trains_without_a_graph(tmp_path):
+    curl = "learner.max_shift=4 network.projection_size=16 learner.contrastive_loss_weight=1"
+    train(f"experiment=pong {ATARI} {curl}", tmp_path / "run")
+
+
+def test_a_run_resumes_on_the_gpu_and_on_the_cpu(tmp_path):
+    run_dir = tmp_path / "run"
+    train("experiment=cartpole learner.num_unroll_steps=1", run_dir)
+    for num_steps, device in ((11, "auto"), (12, "cpu")):
+        muzero.train(
+            f"resume={run_dir}", f"learner.num_steps={num_steps}", f"runtime.device={device}"
+        )
+        assert any(run_dir.glob(f"checkpoints/step_*{num_steps}"))
+
+
+def test_check_gpu_measures_a_run():
+    script = runpy.run_path(str(Path(__file__).parents[2] / "scripts/check_gpu.py"))
+    overrides = ["debug=smoke", "runtime.overlap=false", "learner.num_unroll_steps=1"]
+    assert script["measure"]("tictactoe", 4, overrides)["ms_per_step"] > 0
