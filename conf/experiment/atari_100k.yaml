@@ -1,6 +1,11 @@
 # @package _global_
-# Atari 100k (100,000 steps, 400,000 frames) for one GPU. Uses the settings that EfficientZero V1
-# and V2 share, and V2's search and value target where they differ.
+# Atari 100k (100,000 steps, 400,000 frames) for one GPU. It has never been trained to the end.
+# Uses the settings that EfficientZero V1 and V2 share. Where they differ, it uses V2's search,
+# value target and constant learning rate, and V1's priorities and loss weights.
+# Known differences, whose effects have not been measured:
+# - The consistency loss has a projection of two layers instead of three, and no BatchNorm in its
+#   predictor. All recipes share that head, and changing it would break their saved runs.
+# - V2 keeps importance weights at 0.1 or more, and reanalyzes with Gumbel noise. V1 does neither.
 # experiment=atari_100k env.game=breakout
 defaults:
   - override /env: atari
@@ -16,8 +21,13 @@ env:
   screen_size: 96
   grayscale: false
   episodic_life: true
+  # Keeps a stuck game from filling the buffer. Counted per life here, per game in EfficientZero.
+  max_episode_steps: 3_000
 
 network:
+  num_blocks: 1
+  head_channels: 16
+  head_hidden_size: 32
   projection_size: 1024
 
 search:
@@ -54,7 +64,11 @@ replay:
 learner:
   num_steps: 120_000
   batch_size: 256
-  learning_rate: 1e-3
+  optimizer: sgd
+  learning_rate: 0.2
+  schedule: constant
+  # The root counts as much as each of the 5 unrolled steps, which this learning rate assumes.
+  root_loss_weight: 0.2
   warmup_steps: 1_000
   average_decay: 0.99
   target_network_interval: 200
@@ -67,6 +81,14 @@ reanalyze:
   # One search covers a batch and its unroll steps.
   batch_size: 1_536
 
+runtime:
+  # Self-play, reanalyze and evaluation run in other processes, so that the learner does not wait.
+  overlap: true
+  # A checkpoint copies the replay buffer, up to 3.3 GB.
+  checkpoint_interval: 10_000
+
 evaluation:
   interval: 10_000
   games: 32
+  # Whole games of 108,000 frames.
+  max_episode_steps: 27_000
