@@ -76,11 +76,13 @@ def measure(overrides: list[str], positions: int, num_steps: int, counts: Any) -
         learner, replay = runtime.learner, runtime.replay
         for _ in range(positions // EPISODE_LENGTH):
             replay.add(episode)
-        # The first steps capture the graphs. After them, all stored targets become stale, as they
-        # do whenever the target network changes.
+        # The first steps capture the graphs and load the kernels, including those of reanalyze.
+        # After them all stored targets become stale, as at every update of the target network.
+        interval = config.learner.target_network_interval
+        learner.keep_up(interval)
         for _ in range(WARM_UP_STEPS):
             runtime._learn()
-        learner.keep_up(config.learner.target_network_interval)
+        learner.keep_up((learner.num_steps_done // interval + 1) * interval)
         positions_per_step = config.learner.batch_size / config.replay.samples_per_insert
         counts.clear()
         start, num_added = time.thread_time_ns(), 0
