@@ -81,6 +81,7 @@ nav:
       - Evaluation: evaluation.md
       - Playing against an agent: play.md
       - Export and sharing: export.md
+      - Training on a GPU: gpu.md
       - Distributed training: systems.md
       - The Ray runtime: fleet.md
       - Clusters and scaling: scaling.md
