@@ -136,8 +136,7 @@ def test_cuda_pipelined_halves_match_separate_searches():
     assert spec is BOARD
     network = trained(config, spec)
     halves = tuple(
-        LocalModel(network, batch_size=8, num_nodes=17, discount=0.9, device=GPU)
-        for _ in range(2)
+        LocalModel(network, batch_size=8, num_nodes=17, discount=0.9, device=GPU) for _ in range(2)
     )
     settings = SearchSettings(kind="puct", num_simulations=16)
     pair = SearchPair(settings, batch_size=16, num_actions=spec.num_actions)
