@@ -61,7 +61,7 @@ class Graphed:
             if isinstance(static, Tensor):
                 by_dtype[static.dtype].append((static, given))
         for pairs in by_dtype.values():
-            torch._foreach_copy_(*map(list, zip(*pairs, strict=True)))
+            torch._foreach_copy_([static for static, _ in pairs], [given for _, given in pairs])
         self._graph.replay()
         return self._output
 
