@@ -189,7 +189,7 @@ def test_command_runs(line: str, workspace: Path, runs: Runs, one_request: list[
     program, *arguments = shlex.split(line)
     for argument in arguments:
         name, _, value = argument.partition("=")
-        if name in ("run", "runs", "resume"):
+        if name in ("run", "runs", "resume", "init_from"):
             for run in value.strip("[]").split(","):
                 provide_run(run, runs)
     printed = type_command(program, *arguments, folder=workspace)
