@@ -21,7 +21,8 @@ CAPTURED = {
     "connect_four": "experiment=connect_four network.num_channels=8 network.num_blocks=1",
     "2048": f"experiment=2048 {ON_GPU}",
     "pendulum": f"experiment=pendulum {ON_GPU} learner.action_gradient_weight=1",
-    "memory": f"experiment=cartpole network=memory {ON_GPU} learner.cuda_graph=true",
+    "memory": f"experiment=cartpole network.memory=attention {ON_GPU} "
+    "env.num_stacked_frames=3 learner.cuda_graph=true",
     "pong": f"experiment=pong {ATARI} learner.frames_on_device=false",
     "atari_100k": f"experiment=atari_100k {ATARI} network.projection_size=16 "
     "network.value_prefix_size=8 learner.target_network_interval=2 env.screen_size=32",
