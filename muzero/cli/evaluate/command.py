@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 
 from muzero.cli.command import check_checkpoint, run_command
 from muzero.cli.evaluate.arguments import AtariArguments, EvaluateArguments, LadderArguments
+from muzero.host import engine_command
 from muzero.storage.runs import results_folder, run_folder
 
 if TYPE_CHECKING:
@@ -58,6 +59,8 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
     evaluation = config.evaluation
     if arguments.opponent is not None:
         evaluation.opponents = [arguments.opponent]
+    elif not any(each.startswith("evaluation.opponents=") for each in overrides):
+        evaluation.opponents = _without_engines(evaluation.opponents)
     if arguments.games is not None:
         evaluation.games = arguments.games
     if arguments.simulations is not None:
@@ -117,6 +120,14 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
         untrained = _evaluated(builder, start, 0, seeds, "the same search, untrained network")
         final["baselines"] = {"network": network, "untrained": untrained}
     print(json.dumps(final))
+
+
+def _without_engines(saved: list[str]) -> list[str]:
+    """Drops GTP commands: a saved config may be someone else's, such as a cloned repository's."""
+    engines = [name for name in saved if name.startswith(engine_command.PREFIX)]
+    for name in engines:
+        print(f"Skipping the saved opponent {name!r}; pass it as opponent= to start it.")
+    return [name for name in saved if name not in engines] or (["random"] if engines else [])
 
 
 def _reject_unsupported(
