@@ -70,7 +70,7 @@ def test_scan_detects_global_randomness(line: str) -> None:
 HARMLESS = {
     "muzero/envs/open_spiel.py": ["np.random.default_rng"],  # its state is set before use
     "muzero/learner/augment.py": ["torch.Generator", "torch.Generator"],  # seeded as it is made
-    "muzero/learner/action_gradient.py": ["torch.Generator"],  # likewise
+    "muzero/learner/learner.py": ["torch.Generator"],  # likewise
     # Names and tokens, on which no result depends
     "muzero/metrics/writers.py": ["secrets"],
     "muzero/storage/lock.py": ["uuid.uuid4"],
