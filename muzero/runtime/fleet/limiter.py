@@ -77,9 +77,16 @@ class FleetLimiter(RateLimiter):
             return self.samples
         return max(self.samples, math.floor(self.due + self.error_buffer))
 
-    def resize(self, num_leases: int) -> None:
-        """Adapts the lease length and the band to a new number of concurrent leases."""
-        share = int(self._capacity * _SHARE_IN_FLIGHT) // max(1, num_leases)
+    def resize(self, num_leases: int, max_in_flight: int | None = None) -> None:
+        """Adapts the lease length and the band to a new number of concurrent leases.
+
+        Args:
+            max_in_flight: An additional limit on the positions of all leases together.
+        """
+        in_flight = int(self._capacity * _SHARE_IN_FLIGHT)
+        if max_in_flight is not None:
+            in_flight = min(in_flight, max_in_flight)
+        share = in_flight // max(1, num_leases)
         longest = max(1, share // self._num_games) * self._num_games
         if self._own_width:
             ahead = longest * max(1, num_leases) * self.samples_per_insert

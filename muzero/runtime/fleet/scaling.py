@@ -14,7 +14,7 @@ from muzero.runtime.fleet.cluster import Cluster
 from muzero.runtime.fleet.placement import Placement
 from muzero.runtime.fleet.report import FleetReporter
 from muzero.runtime.fleet.roles import Roles
-from muzero.runtime.fleet.scheduler import LEASES_AHEAD, Scheduler
+from muzero.runtime.fleet.scheduler import Scheduler
 
 _UNLIMITED = 1_000_000  # of workers; the available cores are the real limit
 
@@ -77,7 +77,7 @@ class Scaling:
         count = self._wanted_workers(decision.num_workers)
         if count != self._roles.num_workers or self._roles.leaving:
             self._roles.set_workers(count)
-            self._scheduler.limiter.resize(LEASES_AHEAD * count)
+            self._scheduler.resize(count)
 
     def state(self) -> dict[str, Any]:
         """Returns the JSON-serializable state for `restore`."""

@@ -17,6 +17,7 @@ logger = logging.getLogger(__name__)
 LEASES_AHEAD = 2
 """Leases per worker: one in progress, and one that it can start without waiting."""
 _MAX_HELD_BACK = 0.02  # fraction of a step budget that may end in unfinished segments
+_MAX_LEAD = 0.01  # fraction of a step budget by which self-play may lead the learner
 _SMOOTHING = 0.2  # weight of a new measurement
 _DECAY = 0.98  # decay of the recorded work time, per lease
 _NOTHING_STALE_SECONDS = 1.0  # pause after reanalyze found no stale positions
@@ -87,6 +88,15 @@ class Scheduler:
         """Positions that each shard has confirmed, in all its incarnations."""
         self.saved_confirmed: dict[int, int] = {}
         """The value of `confirmed` in the checkpoint that the run resumed from."""
+
+    def resize(self, num_workers: int) -> None:
+        """Adapts the rate limiter's band and the length of self-play leases to `num_workers`."""
+        max_in_flight = None
+        if self._searches_samples and self._max_env_steps is not None:
+            # Self-play comes first, so it stays at the top of the band. A wide band would spend
+            # the budget with older weights than a local run does.
+            max_in_flight = int(_MAX_LEAD * self._max_env_steps)
+        self.limiter.resize(LEASES_AHEAD * int(min(num_workers, self.max_players)), max_in_flight)
 
     def state(self) -> dict[str, Any]:
         """Returns the JSON-serializable state for `restore`."""

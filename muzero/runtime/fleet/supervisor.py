@@ -111,7 +111,7 @@ class FleetRuntime(Runtime):
             on_actor_lost=self._note_lost,
         )
         self.actors = self._roles.actors
-        self.limiter.resize(LEASES_AHEAD * self._roles.num_workers)
+        self.scheduler.resize(self._roles.num_workers)
         self._reporter = FleetReporter(config, self.metrics, self.scheduler)
         self.gatekeeping = FleetGatekeeping(config, self.actors, self.metrics, log=self._log)
         evaluates = config.evaluation.games > 0

@@ -193,3 +193,22 @@ def test_step_budget_limits_the_workers_that_play(budget: int | None, expected: 
     config = small(*SAMPLED)
     config.replay.max_env_steps, config.selfplay.segment_length = budget, 25
     assert Scheduler(config, None, lease_seconds=0.5, reanalyzes=True).max_players == expected
+
+
+@pytest.mark.parametrize("num_workers", [1, 64])
+def test_selfplay_leads_the_learner_by_one_percent_of_a_step_budget(num_workers: int) -> None:
+    config = small(*SAMPLED)
+    config.replay.max_env_steps, config.selfplay.segment_length = 10_000, 25
+    limiter = FleetLimiter(
+        samples_per_insert=64.0,
+        min_size=1_000,
+        batch_size=128,
+        capacity=16_000,
+        num_games=4,
+        num_leases=1,
+        num_batches=4,
+    )
+    Scheduler(config, limiter, lease_seconds=0.5, reanalyzes=True).resize(num_workers)
+    while limiter.reserve(limiter.longest_lease):
+        limiter.settle(limiter.longest_lease, limiter.longest_lease)
+    assert 50 <= limiter.inserts - 1_000 <= 110
