@@ -130,7 +130,7 @@ def measure(
             sleep(seconds)
             marks.append(np.array(ray.get(learner.handle.pace.remote(step_seconds))))
         elapsed, steps, slept = marks[2] - marks[1]
-        return steps / elapsed, max(0.0, 1.0 - slept / elapsed)
+        return float(steps / elapsed), max(0.0, float(1.0 - slept / elapsed))
 
     # Batches need no search until the target network has been updated once.
     until(lambda: runtime.learner_step > 2 * runtime.config.learner.target_network_interval)

@@ -133,6 +133,7 @@ class Loader:
         self._allowance = self._requested = self.sampled = 0
         self._in_flight = 0
         self._version = 0
+        self._is_queue_empty = False  # the shards have no searched batches to spare
         self._stopped = False
         self._error: BaseException | None = None
         self._threads: list[threading.Thread] = []
@@ -235,7 +236,9 @@ class Loader:
                 count = min(room, allowed, half)
                 # Request half a queue per message, to save round trips.
                 is_due = room >= half or not self._ready
-                if number < self._active_threads and count > 0 and is_due and self._shards:
+                # One thread is enough to poll an empty batch queue; more would only slow the shard.
+                threads = 1 if self._is_queue_empty else self._active_threads
+                if number < threads and count > 0 and is_due and self._shards:
                     self._in_flight += count
                     self._requested += count * self._batch_size
                     return self._choose(), count
@@ -284,6 +287,7 @@ class Loader:
         with self._lock:
             if samples is not None and shard in self._shards:
                 self._mass[shard.index] = samples.mass
+            self._is_queue_empty = versions is not None and missing > 0
             self._in_flight -= missing
             self._requested -= missing * self._batch_size
             self._room.notify_all()

@@ -75,7 +75,7 @@ class Scaling:
         if self._autoscales:
             self._cluster.request_cores(decision.num_workers + self._replicas)
         count = self._wanted_workers(decision.num_workers)
-        if count != self._roles.num_workers or self._roles.leaving:
+        if count != self._roles.num_workers:
             self._roles.set_workers(count)
             self._scheduler.resize(count)
 

@@ -189,6 +189,8 @@ class FleetRuntime(Runtime):
         self._cluster.check()
         self.actors.poll(_POLL_SECONDS)
         if grants:
+            if self._roles.leaving:  # checked often, because a pending heartbeat also delays it
+                self._roles.set_workers(self._roles.num_workers)
             self._grant_leases()
         now = time.monotonic()
         self._polling.ask(
