@@ -61,7 +61,7 @@ def _recipe() -> Config:
 
 def check_command(line: str, folder: Path) -> None:
     """Parses a command as its program does, with runs in `folder`. Raises ValueError if invalid."""
-    program, *arguments = shlex.split(line)
+    program, *arguments = (word for word in shlex.split(line) if word != "...")  # more settings
     if arguments[0] in ("ladder", "atari"):
         program, arguments = f"{program} {arguments[0]}", arguments[1:]
     own = [argument for argument in arguments if not argument.startswith("-")]
