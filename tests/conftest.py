@@ -1,6 +1,7 @@
 """Shared test setup: one thread per process, and markers that skip if a dependency is missing."""
 
 import importlib.util
+import logging
 import os
 import sys
 import tarfile
@@ -40,6 +41,15 @@ def keep_denormals() -> Iterator[None]:
     yield
     if "torch" in sys.modules:
         sys.modules["torch"].set_flush_denormal(False)
+
+
+@pytest.fixture(autouse=True)
+def drop_closed_log_handlers() -> None:
+    """Removes root handlers that a library attached to an earlier test's captured stream."""
+    root = logging.getLogger()
+    for handler in list(root.handlers):
+        if getattr(getattr(handler, "stream", None), "closed", False):
+            root.removeHandler(handler)
 
 
 @pytest.fixture

@@ -13,6 +13,9 @@ _MARKS = {
     "pong": [pytest.mark.atari],
     "dm_control": _DM_CONTROL,
     "dm_control_100k": _DM_CONTROL,
+    "repeat_previous": [
+        pytest.mark.skipif(find_spec("popgym") is None, reason="needs the extra `popgym`")
+    ],
     "minatar": [
         pytest.mark.skipif(find_spec("minatar") is None, reason="needs the extra `minatar`")
     ],

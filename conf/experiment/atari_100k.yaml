@@ -9,7 +9,7 @@
 # experiment=atari_100k env.game=breakout
 defaults:
   - override /env: atari
-  - override /network: efficientzero
+  - override /network: efficientzero_100k
   - override /search: gumbel
   - override /replay: prioritized
   - override /targets: td
@@ -25,9 +25,6 @@ env:
   max_episode_steps: 3_000
 
 network:
-  num_blocks: 1
-  head_channels: 16
-  head_hidden_size: 32
   projection_size: 1024
 
 search:

@@ -1,9 +1,9 @@
 # @package _global_
 # POPGym's RepeatPreviousEasy, a test of memory: name the suit of an earlier card.
-# Needs `pip install popgym`.
+# Needs the extra `popgym`.
 defaults:
   - override /env: gym
-  - override /network: mlp
+  - override /network: mlp_memory
 
 env:
   id: popgym:popgym-RepeatPreviousEasy-v0
@@ -15,7 +15,6 @@ env:
   reward_scale: 48.0
 
 network:
-  memory: attention
   value_support_max: 2.0
   value_support_size: 21
   reward_support_max: 2.0

@@ -156,11 +156,6 @@ class ProcessCollector:
         self.child.close()
 
 
-# Former names.
-LocalGatherer = LocalCollector
-ProcessGatherer = ProcessCollector
-
-
 def service(config: Config) -> LocalCollector:
     """Creates the object that serves requests in the child process; see `Child`."""
     return LocalCollector(Builder.of(config))

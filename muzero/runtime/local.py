@@ -15,7 +15,7 @@ from muzero.runtime import snapshot
 from muzero.runtime.base import Runtime
 from muzero.runtime.build.components import Builder
 from muzero.runtime.build.devices import configure_torch
-from muzero.runtime.collection import LocalCollector, ProcessGatherer, Work
+from muzero.runtime.collection import LocalCollector, ProcessCollector, Work
 from muzero.runtime.local_components import LocalComponents
 from muzero.runtime.periodic_evaluation.gatekeeping import (
     Candidate,
@@ -90,8 +90,8 @@ class LocalRuntime(Runtime):
         self.learner, self.replay = builder.learner(), builder.replay()
         self.replicas = make_replicas(self.learner, config)
         held.callback(self.replicas.close)
-        self.collector: LocalCollector | ProcessGatherer = (
-            ProcessGatherer(config) if self._overlaps else LocalCollector(builder)
+        self.collector: LocalCollector | ProcessCollector = (
+            ProcessCollector(config) if self._overlaps else LocalCollector(builder)
         )
         held.callback(self.collector.close)
         self.timer = Stopwatch()

@@ -109,7 +109,7 @@ def test_exported_agent_plays_like_its_run_and_cannot_be_resumed(trained, tmp_pa
     )
     assert theirs.pop("run") != ours.pop("run")
     assert theirs == ours
-    assert "sound" in inspect(agent).out
+    assert "intact" in inspect(agent).out
     assert evaluate(agent, f"opponent={agent}", "games=4").result["games"] == 4
     error = type_command("muzero-train", f"resume={agent}", folder=tmp_path, status=2)
     assert "resume the original run" in error.err

@@ -125,7 +125,7 @@ def in_process(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(reanalyze_process, "Child", InProcessChild)
     monkeypatch.setattr(InProcessChild, "num_requests", 0)
     monkeypatch.setattr(
-        "muzero.runtime.local.ProcessGatherer", lambda config: LocalCollector(Builder.of(config))
+        "muzero.runtime.local.ProcessCollector", lambda config: LocalCollector(Builder.of(config))
     )
 
 

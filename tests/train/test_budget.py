@@ -79,8 +79,17 @@ def test_other_commands_keep_their_settings(overrides):
     assert fitted(*overrides) == compose_unchecked(overrides)
 
 
+def test_fleet_gets_the_preset():
+    assert fitted(*CARTPOLE, "runtime=ray", "replay.max_env_steps=20000").reanalyze.searches_samples
+
+
 def test_conflicting_command_keeps_its_settings_and_says_so(caplog):
-    overrides = (*CARTPOLE, "runtime=ray", "replay.max_env_steps=20000")
+    overrides = (
+        *CARTPOLE,
+        "search.forced_playouts=0",
+        "targets.correction=vtrace",
+        "replay.max_env_steps=20000",
+    )
     assert fitted(*overrides) == compose_unchecked(overrides)
     assert "Not using the data-efficient settings" in caplog.text
 

@@ -14,7 +14,7 @@ from muzero.config.compose import compose
 from muzero.metrics import read_rows
 from muzero.runtime.build.components import Builder
 from muzero.runtime.child import ChildDied
-from muzero.runtime.collection import LocalGatherer
+from muzero.runtime.collection import LocalCollector
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, as_metrics, objective
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
 from muzero.runtime.periodic_evaluation.worker import (
@@ -275,10 +275,10 @@ def test_received_result_survives_the_death_of_the_process(tmp_path):
 
 
 def test_unsupported_opponent_is_rejected_before_training(tmp_path, monkeypatch):
-    def gather_here(config) -> LocalGatherer:  # self-play's process would only be waited for
-        return LocalGatherer(Builder.of(config))
+    def collect_here(config) -> LocalCollector:  # self-play's process would only be waited for
+        return LocalCollector(Builder.of(config))
 
-    monkeypatch.setattr("muzero.runtime.local.ProcessGatherer", gather_here)
+    monkeypatch.setattr("muzero.runtime.local.ProcessCollector", collect_here)
     settings = ("env=othello", "evaluation.opponents=[perfect]", "network=mlp")
     with pytest.raises(ValueError, match="perfect"):
         make_run(tmp_path, *SMALL, "runtime.overlap=true", *settings)

@@ -14,7 +14,7 @@ from muzero.runtime.local import LocalRuntime
 from muzero.runtime.periodic_evaluation.gatekeeping import Candidate, Gatekeeper, Match
 from muzero.runtime.players import open_checkpoint
 from muzero.weights import StateDict, WeightStore
-from tests.runtime.test_local_resume import assert_same_bytes, without_clock
+from tests.runtime.test_local_resume import assert_same_bytes, without_timings
 
 # With the exact rules, the search finds immediate wins with any network.
 BOARD = (
@@ -199,7 +199,7 @@ def test_accepting_every_candidate_equals_no_gatekeeping(tmp_path):
             for row in (left, right)
         )
         assert left == right and len(left) > 20
-    assert without_clock(plain.json("state"))["gatekeeper"] is None
+    assert without_timings(plain.json("state"))["gatekeeper"] is None
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,8 @@
+# EfficientZero's layer sizes for the Atari 100k benchmark.
+defaults:
+  - efficientzero
+  - _self_
+
+num_blocks: 1
+head_channels: 16
+head_hidden_size: 32
