@@ -13,7 +13,7 @@ from muzero.runtime.build.components import Builder
 from muzero.runtime.local import LocalRuntime
 from muzero.runtime.periodic_evaluation.gatekeeping import Candidate, Gatekeeper, Match
 from muzero.runtime.players import open_checkpoint
-from muzero.weights import StateDict, WeightStore
+from muzero.weights import StateDict
 from tests.runtime.test_local_resume import assert_same_bytes, without_timings
 
 # With the exact rules, the search finds immediate wins with any network.
@@ -151,7 +151,7 @@ def test_a_better_candidate_becomes_what_selfplay_plays_with(tmp_path, overlap):
     run_dir = tmp_path / "run"
     runtime = make(run_dir, *GATE, *STILL, "learner.num_steps=12", f"runtime.overlap={overlap}")
     builder = Builder.of(runtime.config)
-    runtime.weights = WeightStore()
+    runtime.weights.__init__()  # emptied in place, because checkpointing holds a reference
     runtime.weights.publish(0, misled(builder))
     runtime.candidates.in_use = Candidate(0, misled(builder))
     runtime._has_new_weights = True  # self-play begins with them
