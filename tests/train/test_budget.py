@@ -84,12 +84,8 @@ def test_fleet_gets_the_preset():
 
 
 def test_conflicting_command_keeps_its_settings_and_says_so(caplog):
-    overrides = (
-        *CARTPOLE,
-        "search.forced_playouts=0",
-        "targets.correction=vtrace",
-        "replay.max_env_steps=20000",
-    )
+    narrow = ("selfplay.num_games=64", "replay.error_buffer=1000")  # too small for the preset
+    overrides = (*CARTPOLE, *narrow, "replay.max_env_steps=20000")
     assert fitted(*overrides) == compose_unchecked(overrides)
     assert "Not using the data-efficient settings" in caplog.text
 
