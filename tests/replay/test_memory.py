@@ -42,6 +42,7 @@ def test_image_transition_takes_about_one_frame_of_memory() -> None:
     assert 84 * 84 <= buffer.bytes / 64 < 84 * 84 * 1.03
 
 
+@pytest.mark.slow
 def test_memory_stays_flat_once_the_buffer_is_full() -> None:
     """Passing 2,400 games through a full buffer, with all runtime operations, leaks no memory."""
     buffer = make_buffer(capacity=200, prioritized=True)

@@ -57,6 +57,7 @@ def test_replay_ratio_is_met_also_after_a_resume(tmp_path, overlap):
     assert rows[-1]["replay/samples_per_insert"] == pytest.approx(3.0, rel=0.05)
 
 
+@pytest.mark.slow
 def test_an_overlapped_learner_keeps_pace_with_games_that_end_together(tmp_path):
     """Data arrive in bursts of 16 steps. Consuming them at once would make both sides wait."""
     runtime = make(

@@ -82,6 +82,7 @@ def test_an_untrained_network_takes_every_win(kind):
         assert action in wins_now(state)
 
 
+@pytest.mark.slow
 def test_the_rules_bring_an_untrained_network_near_perfect_play():
     reports = {}
     for dynamics in ("rules", "learned"):

@@ -125,6 +125,7 @@ def test_min_value_range_follows_the_reward_size(reward, length, smallest):
     assert run.search.min_value_range == 0.05
 
 
+@pytest.mark.slow
 def test_actions_are_repeated_if_single_actions_find_nothing():
     """Acrobot needs sustained pushes and MountainCar longer ones; CartPole ends without them."""
     for name, expected in (("Acrobot-v1", 4), ("MountainCar-v0", 32), ("CartPole-v1", 1)):

@@ -21,6 +21,7 @@ def test_builtin_positions_are_up_to_date() -> None:
     subprocess.run([sys.executable, str(SCRIPT), "--check"], check=True, cwd=ROOT)
 
 
+@pytest.mark.slow
 def test_custom_set_has_the_requested_stones_and_moves_left(tmp_path: Path) -> None:
     """The moves left are counted by playing the solver's best moves to the end."""
     pytest.importorskip("bitbully", reason="needs the extra `solver`")

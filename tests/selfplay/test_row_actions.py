@@ -168,6 +168,7 @@ def test_the_learner_finds_one_of_32768_actions() -> None:
     assert (action == np.arange(5)).mean() >= 0.8
 
 
+@pytest.mark.slow
 def test_resnet_learns_to_point_at_the_lit_square() -> None:
     builder, selfplay, replay = make(
         "env=gym",
