@@ -48,7 +48,7 @@ _COUNTERS = (
 
 @dataclass(frozen=True, slots=True)
 class Draw:
-    """The random choices behind a batch, from which `ReplayBuffer.assemble` builds it."""
+    """The random choices from which `ReplayBuffer.assemble` builds a batch."""
 
     slot: IndexArray
     """`[B]` buffer indices of the samples."""

@@ -11,10 +11,10 @@ Arrays = dict[str, npt.NDArray[Any]]
 
 
 def resized(arrays: Arrays, meta: dict[str, Any], capacity: int) -> tuple[Arrays, dict[str, Any]]:
-    """Convert a `Storage.state` to `capacity` rows, keeping the newest segments from row 0 on.
+    """Converts a `Storage.state` to `capacity` positions, keeping the newest segments.
 
     Args:
-        arrays: The saved storage arrays, and any others with one entry per row.
+        arrays: The saved storage arrays, and any others with one entry per position.
     """
     saved, segments = meta["capacity"], arrays["segments"]
     if saved == capacity:
@@ -23,7 +23,7 @@ def resized(arrays: Arrays, meta: dict[str, Any], capacity: int) -> tuple[Arrays
     segments = segments[len(segments) - np.searchsorted(newest_first, capacity, side="right") :]
     ends = np.cumsum(segments[:, _LENGTH])
     starts, total = ends - segments[:, _LENGTH], int(ends[-1]) if len(ends) else 0
-    # Offset of each row within its segment.
+    # Offset of each position within its segment.
     offset = np.arange(total) - np.repeat(starts, segments[:, _LENGTH])
     rows = (np.repeat(segments[:, _ROW], segments[:, _LENGTH]) + offset) % saved
     moved = {name: array[rows] for name, array in arrays.items() if name != "segments"}

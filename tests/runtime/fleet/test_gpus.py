@@ -1,4 +1,4 @@
-"""Division of GPUs among roles. No test needs a card: Ray schedules the GPUs it is told about."""
+"""Division of GPUs among roles. The tests declare GPUs to Ray and need no real one."""
 
 from types import SimpleNamespace
 
