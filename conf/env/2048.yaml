@@ -1,7 +1,6 @@
 # @package _global_
-# 2048. The game ends when max_tile is reached. The return is the sum of all merged tiles, up to ten
-# times max_tile: h(20480) = 162.6. The value support adapts to that automatically, and coarser
-# atoms are enough.
+# 2048. OpenSpiel ends the game at max_tile, which a game reaches at about 210,000 points. The value
+# support adapts to that bound, h(212992) = 674, and coarser atoms are enough.
 defaults:
   - open_spiel
   - _self_
@@ -11,11 +10,11 @@ defaults:
 env:
   game: "2048"
   encoding: features
-  parameters: { max_tile: 2048 }
+  parameters: { max_tile: 16384 }
 
 network:
   num_chance_codes: 32
-  value_support_size: 129
-  # One move earns up to h(3865) = 65: the largest tile and many other merges.
-  reward_support_max: 65.0
-  reward_support_size: 131
+  value_support_size: 257
+  # One move earns up to h(24576) = 180: the largest tile and other merges.
+  reward_support_max: 181.0
+  reward_support_size: 181

@@ -6,7 +6,7 @@ defaults:
 
 env:
   game: backgammon
-  encoding: features
+  encoding: mover_view
 
 network:
   num_chance_codes: 32

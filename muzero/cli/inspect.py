@@ -241,6 +241,7 @@ def _tree(run_dir: Path, arguments: InspectArguments) -> None:
 
     from mcts import export, run
     from muzero.envs.open_spiel_game import sample_chance
+    from muzero.evaluation.saved_tree import SavedTree
     from muzero.inference.rules import plant_roots
     from muzero.runtime.build.components import Builder
     from muzero.runtime.players import (
@@ -276,10 +277,16 @@ def _tree(run_dir: Path, arguments: InspectArguments) -> None:
     tree, depth = search.tree, arguments.depth
 
     def name(action: int) -> str:
+        action = int(player.numbering.actions(action, state.current_player()))
         return names.get(action, str(action))
 
     if arguments.format == "json":
-        print(json.dumps(export.to_dict(tree)))
+        actions = SavedTree.of(tree).renumbered(player.numbering, state.current_player()).action
+        below = [top := export.to_dict(tree)]
+        while below := [child for node in below for child in node["children"]]:
+            for node in below:
+                node["action"] = int(actions[node["node"]])
+        print(json.dumps(top))
     elif arguments.format == "dot":
         print(export.to_dot(tree, max_depth=depth, action_names=name))
     elif arguments.format == "text":

@@ -53,10 +53,11 @@ class OpenSpielConfig(EnvConfig):
     """Reshape the observation tensor to `[channels, height, width]` or `[features]`; null keeps
     OpenSpiel's shape.
     """
-    encoding: str = one_of("tensor", "features", default="tensor")
-    """What the network sees: `tensor` (OpenSpiel's observation tensor) or `features` (2048: one
+    encoding: str = one_of("tensor", "features", "mover_view", default="tensor")
+    """What the network sees: `tensor` (OpenSpiel's observation tensor), `features` (2048: one
     plane per power of two; backgammon: checkers in units of TD-Gammon, dice one-hot, and whether
-    half of a double has been played).
+    half of a double has been played) or `mover_view` (backgammon: `features` with the board and
+    the actions mirrored for the second player, so that both players learn the same game).
     """
 
 

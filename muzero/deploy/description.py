@@ -3,6 +3,7 @@
 from dataclasses import asdict
 from typing import Any
 
+from muzero.config.environments import OpenSpielConfig
 from muzero.runtime.build.components import Builder
 from muzero.runtime.build.searches import search_settings
 
@@ -29,13 +30,18 @@ _FRAMES = {
     "env.normalize_observations is true.",
     "atari": "The screen after the standard Atari preprocessing, with the settings in env.",
 }
+_MOVER_VIEW = (
+    "Backgammon features from the view of the player to move: the observation of muzero.make_env "
+    "without its last feature, which is that player. When player 1 moves, the network's action i "
+    "is OpenSpiel's action player_1_actions[i], and vice versa."
+)
 
 
 def describe(builder: Builder, step: int) -> dict[str, Any]:
     """Returns the description of an agent's observations, actions and search, as JSON types."""
     config, spec = builder.config, builder.spec
     parts = [] if spec.layout is None else spec.layout.slices()
-    return {
+    description: dict[str, Any] = {
         "format_version": 1,
         "learner_step": step,
         "env": asdict(config.env),
@@ -53,3 +59,10 @@ def describe(builder: Builder, step: int) -> dict[str, Any]:
         "dynamics": config.search.dynamics,
         "search": asdict(search_settings(config.search, config.evaluation.num_simulations or None)),
     }
+    if isinstance(config.env, OpenSpielConfig):
+        from muzero.envs.open_spiel_features import numbering_of  # other games need no OpenSpiel
+
+        if (mirror := numbering_of(config.env).mirror) is not None:
+            description["frame"]["description"] = _MOVER_VIEW
+            description["player_1_actions"] = mirror.tolist()
+    return description

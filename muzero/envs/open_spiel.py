@@ -41,6 +41,7 @@ class OpenSpielEnv:
         self._states: list[pyspiel.State] = [None] * batch_size
         self._rngs: list[np.random.Generator] = []
         self._num_steps = np.zeros(batch_size, np.int64)
+        self._outcomes = np.full(batch_size, -1, np.int32)  # each game's last chance action
         # Cumulative reward of each game, by player. Rewards are computed as differences, because
         # `State.rewards` repeats itself at the chance nodes of some games and may not be called at
         # those of others.
@@ -58,7 +59,7 @@ class OpenSpielEnv:
         return TimeStep.standing(*self._observe(self._frames.to_play(self._states)))
 
     def step(self, actions: npt.NDArray[np.integer]) -> TimeStep:
-        """Plays `actions[B]` and restarts the games that ended.
+        """Plays `actions[B]`, in the network's numbering, and restarts the games that ended.
 
         Raises:
             ValueError: An action is illegal, or a player moves twice in a row although
@@ -66,6 +67,7 @@ class OpenSpielEnv:
         """
         actions = np.asarray(actions)
         check_actions(self.spec, self._legal, actions)
+        actions = self._frames.numbering.actions(actions, self._to_play)
         reward = np.zeros(self.batch_size, np.float32)
         terminated = np.zeros(self.batch_size, np.bool_)
         states = self._states
@@ -74,7 +76,7 @@ class OpenSpielEnv:
         ):
             state.apply_action(action)
             if state.is_chance_node():
-                sample_chance(state, self._rngs[row])
+                self._outcomes[row] = sample_chance(state, self._rngs[row])
             ended = state.is_terminal()
             if ended or not self._rewards_at_end:
                 returns = state.returns()
@@ -127,8 +129,11 @@ class OpenSpielEnv:
         """Restores `state` by replaying its actions. Raises ValueError for another batch size."""
         check_batch_size(self.spec, len(state["actions"]), self.batch_size)
         self._states = [self._game.new_initial_state() for _ in range(self.batch_size)]
-        for game_state, actions in zip(self._states, state["actions"], strict=True):
-            for action in actions:
+        self._outcomes[:] = -1
+        for row, game_state in enumerate(self._states):
+            for action in state["actions"][row]:
+                if game_state.is_chance_node():
+                    self._outcomes[row] = action
                 game_state.apply_action(action)
         self._returns = [game_state.returns() for game_state in self._states]
         self._rngs = [np.random.default_rng() for _ in range(self.batch_size)]
@@ -143,12 +148,12 @@ class OpenSpielEnv:
     def _start(self, row: int) -> None:
         """Starts a new game at index `row`."""
         state = self._game.new_initial_state()
-        sample_chance(state, self._rngs[row])
+        self._outcomes[row] = sample_chance(state, self._rngs[row])
         self._states[row] = state
         self._returns[row] = state.returns()
 
     def _observe(self, to_play: IntArray) -> tuple[npt.NDArray[Any], BoolArray, IntArray]:
         """Returns the frames, legal actions and `to_play` of the current positions."""
-        self._legal, self._to_play = self._frames.legal(self._states), to_play
-        frames = self._frames.frames(self._states, to_play)
+        self._legal, self._to_play = self._frames.legal(self._states, to_play), to_play
+        frames = self._frames.frames(self._states, to_play, self._outcomes)
         return frames, self._legal.copy(), to_play.copy()

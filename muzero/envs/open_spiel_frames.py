@@ -9,11 +9,10 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 import pyspiel
-from open_spiel.python.observation import make_observation
 
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.base import BoolArray, EnvSpec, IntArray
-from muzero.envs.open_spiel_features import features_of
+from muzero.envs.open_spiel_features import Tensors, Tiles, features_of, numbering_of
 from muzero.envs.open_spiel_game import probe
 from muzero.envs.open_spiel_symmetries import board_shape, symmetries
 from muzero.envs.rules import resolve_turn_order
@@ -28,18 +27,24 @@ ACTION_FACTORS = {
 
 
 class OpenSpielFrames:
-    """Converts states of `game` to arrays. Chance nodes and terminal states are not allowed.
+    """Converts states of `game` to arrays. Terminal states are not allowed.
 
     A frame is the observation tensor of the player to move, or custom features (`env.encoding`). In
     two-player games a constant channel (boards) or feature (flat tensors) with the player to move
-    is appended, because many tensors omit it.
+    is appended, because many tensors omit it. `env.encoding=mover_view` omits it on purpose.
+
+    Masks use the network's action numbers. Convert an action with `numbering` before applying it
+    to a state.
     """
 
     def __init__(self, game: pyspiel.Game, config: OpenSpielConfig):
         """Raises ValueError if `config` does not fit the game."""
-        self._observer = make_observation(game)
+        self._tensors = Tensors(game)
         self._num_actions = game.num_distinct_actions()
         self._features = features = features_of(game, config)
+        self.numbering = numbering_of(config)
+        """Converts between OpenSpiel's action numbers and the network's."""
+        self._shows_player = game.num_players() == 2 and self.numbering.mirror is None
         found = probe(game)
         if features is None:
             self._tensor_shape = _tensor_shape(game, config)
@@ -52,7 +57,7 @@ class OpenSpielFrames:
         channels, *board = self._tensor_shape
         self.spec = EnvSpec(
             name=config.name,
-            frame_shape=(channels + (game.num_players() == 2), *board),
+            frame_shape=(channels + self._shows_player, *board),
             frame_dtype=np.dtype(np.bool_ if self._is_binary else np.float32),
             num_stacked_frames=config.num_stacked_frames,
             num_actions=self._num_actions,
@@ -74,39 +79,49 @@ class OpenSpielFrames:
         return self.frames([state])[0]
 
     def frames(
-        self, states: Sequence[pyspiel.State], to_play: IntArray | None = None
+        self,
+        states: Sequence[pyspiel.State],
+        to_play: IntArray | None = None,
+        outcomes: IntArray | None = None,
     ) -> npt.NDArray[Any]:
-        """Returns the `[B, *F]` frames. Passing `to_play` `[B]` avoids querying the states."""
-        frames = np.empty((len(states), *self.spec.frame_shape), np.float32)
-        movers = self.to_play(states) if to_play is None else to_play
+        """Returns the `[B, *F]` frames.
+
+        Args:
+            to_play: `[B]` players who observe the states; None means the players to move. It is
+                required for chance nodes (afterstates), whose `chance_channels` are 0.
+            outcomes: `[B]` last chance action before each state, or -1 at a chance node. Without
+                it, 2048 reads each state's history, which takes time proportional to its length.
+
+        Raises:
+            ValueError: A state has no player to move, and `to_play` is None.
+        """
+        players = to_play
+        if players is None:
+            players = self.to_play(states)
+            if (players < 0).any():
+                raise ValueError("a state has no player to move; pass the observers as to_play")
+        seen: npt.NDArray[Any]
         if self._features is None:
-            self._fill(frames.reshape(len(states), -1), states, movers)
+            seen = self._tensors.read(states, players).reshape(-1, *self._tensor_shape)
+        elif isinstance(self._features, Tiles):
+            seen = self._features.encode(states, players, outcomes)
         else:
-            frames[:, : self._tensor_shape[0]] = self._features.encode(states)
-        if self.spec.num_players == 2:
-            frames[:, -1] = movers.reshape(-1, *[1] * (frames.ndim - 2))
-        if not self._is_binary:
-            return frames
-        binary = frames.astype(np.bool_)
-        if not np.array_equal(binary, frames):
+            seen = self._features.encode(states, players)
+        frames = seen.astype(self.spec.frame_dtype, copy=False)
+        if frames is not seen and not np.array_equal(frames, seen):
             raise AssertionError(
                 f"{self.spec.name}: a tensor that was assumed to be binary holds a value other "
                 "than 0 or 1"
             )
-        return binary
+        if not self._shows_player:
+            return frames
+        with_player = np.empty((len(states), *self.spec.frame_shape), self.spec.frame_dtype)
+        with_player[:, :-1] = frames
+        with_player[:, -1] = players.reshape(-1, *[1] * (frames.ndim - 2))
+        return with_player
 
-    def _fill(
-        self, flat: npt.NDArray[np.float32], states: Sequence[pyspiel.State], movers: IntArray
-    ) -> None:
-        """Writes the tensors observed by `movers` `[B]` to the start of `flat` `[B, size]`."""
-        tensor, set_from = self._observer.tensor, self._observer.set_from
-        parts = flat[:, : tensor.size]
-        for part, state, mover in zip(parts, states, movers.tolist(), strict=True):
-            set_from(state, mover)
-            part[:] = tensor
-
-    def legal(self, states: Sequence[pyspiel.State]) -> BoolArray:
-        """Returns the `[B, A]` legal action masks."""
+    def legal(self, states: Sequence[pyspiel.State], to_play: IntArray | None = None) -> BoolArray:
+        """Returns the `[B, A]` legal action masks. `to_play` `[B]` avoids querying the states."""
         # One assignment for the whole batch: legal_actions_mask() is slow for many actions, and
         # indexing one mask with a list costs 3 us.
         actions: list[int] = []
@@ -116,7 +131,11 @@ class OpenSpielFrames:
             actions += row
             counts.append(len(row))
         legal = np.zeros((len(states), self._num_actions), np.bool_)
-        legal[np.repeat(np.arange(len(states)), counts), actions] = True
+        rows, columns = np.repeat(np.arange(len(states)), counts), np.array(actions, np.int64)
+        if self.numbering.mirror is not None:
+            players = self.to_play(states) if to_play is None else to_play
+            columns = self.numbering.actions(columns, players[rows])
+        legal[rows, columns] = True
         return legal
 
     def to_play(self, states: Sequence[pyspiel.State]) -> IntArray:

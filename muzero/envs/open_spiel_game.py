@@ -56,8 +56,12 @@ def load_game(config: OpenSpielConfig) -> pyspiel.Game:
     return game
 
 
-def sample_chance(state: pyspiel.State, rng: np.random.Generator) -> None:
-    """Samples chance outcomes in `state` until a player is to move or the game is over."""
+def sample_chance(state: pyspiel.State, rng: np.random.Generator) -> int:
+    """Samples chance outcomes in `state` until a player is to move or the game is over.
+
+    Returns the last outcome, or -1 if `state` was not a chance node.
+    """
+    chosen = -1
     while state.is_chance_node():
         outcomes = state.chance_outcomes()
         draw = rng.random()
@@ -68,6 +72,7 @@ def sample_chance(state: pyspiel.State, rng: np.random.Generator) -> None:
                 chosen = action
                 break
         state.apply_action(chosen)
+    return chosen
 
 
 def probe(game: pyspiel.Game) -> Probe:

@@ -47,8 +47,10 @@ class OpenSpielRules:
         reward = np.zeros(len(states), np.float32)
         turn = np.zeros(len(states), np.int8)
         children: list[pyspiel.State | None] = []
-        for row, (state, action) in enumerate(zip(states, actions, strict=True)):
-            mover = state.current_player()
+        movers = [state.current_player() for state in states]
+        if self._frames.numbering.mirror is not None:
+            actions = self._frames.numbering.actions(actions, movers).tolist()
+        for row, (state, action, mover) in enumerate(zip(states, actions, movers, strict=True)):
             child = state.child(action)
             following = child.current_player()  # negative in a terminal state
             if following < 0 or not self._rewards_at_end:

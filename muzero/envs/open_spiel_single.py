@@ -24,6 +24,9 @@ class GameEnv(gymnasium.Env[Frame, Any]):
     Observations are the trainer's frames `[*F]`. After the last move they are zeros, since no
     player is to move. The reward is for the player who moved. `info` has `action_mask` `[A]`,
     `to_play` and `state`, a copy of the `pyspiel.State` that prints as the board.
+
+    Actions always have OpenSpiel's numbers. With `env.encoding=mover_view` their meaning depends
+    on the player to move, which the frame omits, so the observation has it as a last feature.
     """
 
     metadata = {"render_modes": ["ansi"]}  # noqa: RUF012  (Gymnasium's own form)
@@ -35,11 +38,12 @@ class GameEnv(gymnasium.Env[Frame, Any]):
         self._frames = OpenSpielFrames(self._game, config)
         self._max_steps = config.max_episode_steps
         spec = self._frames.spec
+        self._adds_player = self._frames.numbering.mirror is not None
         is_binary = spec.frame_dtype == np.bool_
         self.observation_space = spaces.Box(
             0 if is_binary else -np.inf,
             1 if is_binary else np.inf,
-            spec.frame_shape,
+            (spec.frame_shape[0] + self._adds_player, *spec.frame_shape[1:]),
             np.uint8 if is_binary else np.float32,
         )
         self.action_space = spaces.Discrete(spec.num_actions)
@@ -82,7 +86,10 @@ class GameEnv(gymnasium.Env[Frame, Any]):
         assert state is not None and space.shape is not None
         if state.is_terminal():
             return np.zeros(space.shape, space.dtype)
-        return self._frames.frame(state).astype(space.dtype)
+        frame = self._frames.frame(state)
+        if self._adds_player:
+            frame = np.append(frame, state.current_player())
+        return frame.astype(space.dtype)
 
     def _info(self) -> dict[str, Any]:
         state = self._state

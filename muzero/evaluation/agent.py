@@ -12,9 +12,10 @@ import numpy as np
 import numpy.typing as npt
 
 from mcts import Model, Search, SearchSettings, run
-from mcts.base import BoolArray, FloatArray, RootOutput, SearchOutput
+from mcts.base import BoolArray, FloatArray, IntArray, RootOutput, SearchOutput
 from muzero.config.environments import EnvConfig
 from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
+from muzero.envs.numbering import UNCHANGED, Numbering
 from muzero.envs.states import State
 from muzero.evaluation.choice import Choice, Frames
 from muzero.evaluation.noise import ChoiceNoise
@@ -54,6 +55,10 @@ class Positions(NamedTuple):
     """`[B, A]` legal action masks; None if the positions do not include them."""
     states: Sequence[State] | None = None
     """`[B]` simulator states, if the game has copyable states."""
+    numbering: Numbering = UNCHANGED
+    """Converts between the caller's action numbers and the network's, which `legal` uses."""
+    to_play: IntArray | int = 0
+    """`[B]` players to move, for `numbering`."""
 
 
 class Translator(Protocol):
@@ -233,6 +238,8 @@ class Agent:
             )
         # Without a search, candidate indices are the actions themselves.
         actions = slots if tree is None else self._slots.first_row(slots)
+        (player,) = np.broadcast_to(seen.to_play, 1).tolist()
+        actions, best = (seen.numbering.actions(each, player) for each in (actions, best))
         names = [_key(action) for action in self.translator.named(actions)] if len(slots) else []
         action = _single(self.translator.named(best))
         self._previous_action = deepcopy(action)  # the caller may modify an array
@@ -241,7 +248,7 @@ class Agent:
             value=float(value) * self.translator.unit,
             visits={} if tree is None else dict(zip(names, visits[0, slots].tolist(), strict=True)),
             policy=dict(zip(names, policy[0, slots].tolist(), strict=True)),
-            tree=tree,
+            tree=None if tree is None else tree.renumbered(seen.numbering, player),
         )
 
     def reset(self) -> None:
@@ -267,7 +274,8 @@ class Agent:
             states: Simulator states such as `pyspiel.State`, for `search.dynamics=rules`.
             to_play: `[B]` players to move, for raw observations of a two-player game.
         """
-        observation, legal, states = self._read(observation, legal, states, to_play)
+        seen, legal = self._read(observation, legal, states, to_play)
+        observation, states = seen.observation, seen.states
         actions = self._actions.first_legal(legal)
         # A forced move needs no search.
         (open_rows,) = np.nonzero(self._actions.is_row | (legal.sum(axis=1) != 1))
@@ -275,7 +283,7 @@ class Agent:
             rows = open_rows[start : start + self.batch_size]
             searched = None if states is None else [states[row] for row in rows.tolist()]
             actions[rows], _ = self._judge(observation[rows], legal[rows], searched)
-        return self._named(actions)
+        return self._named(actions, seen)
 
     def judge(
         self,
@@ -290,13 +298,14 @@ class Agent:
         Values come from the search, or from the network if there is no search. Forced moves are
         searched too.
         """
-        observation, legal, states = self._read(observation, legal, states, to_play)
+        seen, legal = self._read(observation, legal, states, to_play)
+        observation, states = seen.observation, seen.states
         actions, values = self._actions.zeros(len(legal)), np.zeros(len(legal), np.float32)
         for start in range(0, len(legal), self.batch_size):
             rows = slice(start, start + self.batch_size)
             searched = None if states is None else states[rows]
             actions[rows], values[rows] = self._judge(observation[rows], legal[rows], searched)
-        return self._named(actions), values
+        return self._named(actions, seen), values
 
     def policies(
         self, observation: npt.NDArray[Any], legal: BoolArray, states: Sequence[State] | None = None
@@ -311,10 +320,11 @@ class Agent:
         """
         if self._search is None:
             raise ValueError("an agent that plays without a search has no search policy")
-        observation, legal, states = self._read(observation, legal, states, None)
-        root = plant_roots(self.model, observation, states)
-        network = _softmax(root.prior_logits, legal)
-        return network, run(self._search, self.model, root, legal).policy
+        seen, legal = self._read(observation, legal, states, None)
+        root = plant_roots(self.model, seen.observation, seen.states)
+        network = seen.numbering.columns(_softmax(root.prior_logits, legal), seen.to_play)
+        searched = run(self._search, self.model, root, legal).policy
+        return network, seen.numbering.columns(searched, seen.to_play)
 
     def _read(
         self,
@@ -322,8 +332,8 @@ class Agent:
         legal: BoolArray | None,
         states: Sequence[State] | None,
         to_play: Any,
-    ) -> tuple[npt.NDArray[Any], BoolArray, Sequence[State] | None]:
-        """Returns the observations, masks and states in the form that the search takes."""
+    ) -> tuple[Positions, BoolArray]:
+        """Returns the positions and their masks in the form that the search takes."""
         parsed = Positions(given)
         if self.translator is not None:
             parsed = self.translator.positions(given, to_play)
@@ -331,13 +341,16 @@ class Agent:
             legal = parsed.legal
         elif self.read_masks is not None:
             legal = self.read_masks(legal)
+        else:
+            legal = parsed.numbering.columns(np.asarray(legal), parsed.to_play)
         if legal is None:
             legal = np.ones((len(parsed.observation), self.num_actions), np.bool_)
         # Environments return numeric masks, and a batch of them may be a list.
         legal = np.asarray(legal, np.bool_)
-        return parsed.observation, legal, parsed.states if states is None else states
+        return parsed if states is None else parsed._replace(states=states), legal
 
-    def _named(self, actions: ActionArray) -> Any:
+    def _named(self, actions: ActionArray, seen: Positions) -> Any:
+        actions = seen.numbering.actions(actions, seen.to_play)
         return actions if self.translator is None else self.translator.named(actions)
 
     def _judge(

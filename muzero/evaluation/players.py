@@ -15,9 +15,10 @@ import numpy.typing as npt
 import pyspiel
 from open_spiel.python.algorithms.minimax import alpha_beta_search
 
-from mcts.base import BoolArray
+from mcts.base import BoolArray, IntArray
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.actions import ActionArray
+from muzero.envs.open_spiel_features import Checkers, numbering_of
 from muzero.envs.open_spiel_frames import OpenSpielFrames
 from muzero.envs.open_spiel_game import load_game
 from muzero.evaluation.agent import BatchedAgent, Positions
@@ -131,16 +132,23 @@ class AgentPlayer:
     def __init__(self, agent: BatchedAgent, frames: OpenSpielFrames) -> None:
         self.agent = agent
         self.num_frames = frames.spec.num_stacked_frames
+        self.numbering = frames.numbering
         self._frames = frames
 
     def select(self, states: Sequence[pyspiel.State], seeds: Sequence[int]) -> list[int]:
         """Returns the agent's action for each state. The seeds are not used."""
         if not states:
             return []
-        return self.agent.act(self.observations(states), self.legal(states), states).tolist()
+        actions = self.agent.act(self.observations(states), self.legal(states), states)
+        chosen: list[int] = self.numbering.actions(actions, self.to_play(states)).tolist()
+        return chosen
+
+    def to_play(self, states: Sequence[pyspiel.State]) -> IntArray:
+        """Returns the `[B]` players to move."""
+        return self._frames.to_play(states)
 
     def legal(self, states: Sequence[pyspiel.State]) -> BoolArray:
-        """Returns the `[B, A]` legal action masks."""
+        """Returns the `[B, A]` legal action masks, in the network's numbering."""
         return self._frames.legal(states)
 
     def observations(self, states: Sequence[pyspiel.State]) -> npt.NDArray[Any]:
@@ -161,6 +169,7 @@ class StatesTranslator:
 
     def __init__(self, agent: BatchedAgent, config: OpenSpielConfig) -> None:
         self._agent, self._config = agent, config
+        self._numbering = numbering_of(config)
 
     @functools.cached_property
     def _game(self) -> pyspiel.Game:
@@ -172,7 +181,7 @@ class StatesTranslator:
         return AgentPlayer(self._agent, OpenSpielFrames(self._game, self._config))
 
     def positions(self, given: Any, to_play: Any = None) -> Positions:
-        """Converts states, or passes observations `[B, *O]` on. Both include the player to move.
+        """Converts states, or passes observations `[B, *O]` on. `to_play` is not needed.
 
         Raises:
             ValueError: A state belongs to another game or has no player to move.
@@ -180,9 +189,28 @@ class StatesTranslator:
         if isinstance(given, np.ndarray) or not all(
             isinstance(state, pyspiel.State) for state in given
         ):
-            return Positions(np.asarray(given))
+            return self._observed(np.asarray(given))
         self._check(given)
-        return Positions(self._player.observations(given), self._player.legal(given), given)
+        player = self._player
+        return Positions(
+            player.observations(given),
+            player.legal(given),
+            given,
+            self._numbering,
+            player.to_play(given),
+        )
+
+    def _observed(self, observation: npt.NDArray[Any]) -> Positions:
+        """Removes the player that `GameEnv` appends to each frame if actions are renumbered."""
+        num_frames, (size,) = self._config.num_stacked_frames, Checkers.shape
+        if self._numbering.mirror is None or observation.shape[1:] != (num_frames * (size + 1),):
+            return Positions(observation)
+        frames = observation.reshape(-1, num_frames, size + 1)[..., :size]
+        return Positions(
+            frames.reshape(-1, num_frames * size),
+            numbering=self._numbering,
+            to_play=observation[:, -1].astype(np.int32),
+        )
 
     def position(self, observation: Any, info: Mapping[str, Any]) -> Positions:
         """Converts one position, given as a state in `observation` or in `info["state"]`."""
@@ -206,7 +234,7 @@ class StatesTranslator:
             raise ValueError("it is chance's move; play it first, as muzero.make_env's games do")
 
     def named(self, actions: ActionArray) -> ActionArray:
-        """Returns `actions` unchanged, since OpenSpiel uses the same indices."""
+        """Returns `actions` unchanged; `Positions.numbering` covers OpenSpiel's numbers."""
         return actions
 
 

@@ -4,7 +4,7 @@
 """
 
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 import numpy as np
@@ -12,6 +12,7 @@ import numpy as np
 from mcts.base import ROOT_INDEX, BoolArray, FloatArray, IntArray
 from mcts.tree import Tree
 from muzero.envs.actions import ActionArray
+from muzero.envs.numbering import Numbering
 from muzero.metrics.formatting import format_score
 
 
@@ -99,6 +100,22 @@ class SavedTree:
             rows=rows,
             names=names,
         )
+
+    def renumbered(self, numbering: Numbering, player: int) -> "SavedTree":
+        """Return the tree with the game's action numbers, given the player to move at the root.
+
+        Below the root, the player to move changes at each edge with a negative discount.
+        """
+        if numbering.mirror is None:
+            return self
+        (moves,) = np.nonzero((self.parent >= 0) & ~self.is_outcome)
+        players, above = np.full(len(moves), player), self.parent[moves]
+        while (below_root := above != ROOT_INDEX).any():
+            players ^= below_root & (self.discount[above] < 0)
+            above = np.where(below_root, self.parent[above], ROOT_INDEX)
+        action = self.action.copy()
+        action[moves] = numbering.actions(action[moves], players)
+        return replace(self, action=action, names={node: int(action[node]) for node in self.names})
 
     def move(self, node: int) -> Any:
         """Return the action that leads to a node, as an integer or a vector."""

@@ -3,13 +3,14 @@
 `A` is the number of actions.
 """
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 import numpy as np
 
 from mcts.base import BoolArray, FloatArray, IntArray
 from muzero.envs.actions import ActionArray
+from muzero.envs.numbering import Numbering
 from muzero.evaluation.saved_tree import SavedTree
 
 
@@ -47,6 +48,19 @@ class Analysis:
     def move(self) -> Any:
         """The best action as `Stage.step` takes it: a number or a list of numbers."""
         return self.actions[self.best_action].tolist()
+
+    def renumbered(self, numbering: Numbering, player: int) -> "Analysis":
+        """Return the analysis with the game's action numbers, given the player to move."""
+        return replace(
+            self,
+            legal=numbering.columns(self.legal, player),
+            prior=numbering.columns(self.prior, player),
+            visits=numbering.columns(self.visits, player),
+            qvalues=numbering.columns(self.qvalues, player),
+            policy=numbering.columns(self.policy, player),
+            best_action=int(numbering.actions(self.best_action, player)),
+            tree=self.tree.renumbered(numbering, player),
+        )
 
     def summary(self) -> dict[str, Any]:
         """Return the summary statistics of the search as JSON types."""

@@ -20,6 +20,7 @@ from mcts import Search
 from mcts.base import ROOT_INDEX, BoolArray, Selection
 from muzero.checkpoint import CheckpointError, CheckpointManager
 from muzero.config.environments import OpenSpielConfig
+from muzero.envs.numbering import UNCHANGED
 from muzero.envs.states import State
 from muzero.evaluation.noise import ChoiceNoise
 from muzero.evaluation.players import AgentPlayer
@@ -29,6 +30,7 @@ from muzero.inference.slots import Slots
 from muzero.inference.stochastic import StochasticLocalModel
 from muzero.play.analysis import Analysis
 from muzero.play.errors import RequestError
+from muzero.play.position import MadeMove
 from muzero.runtime.build.components import Builder
 from muzero.runtime.build.searches import search_settings
 from muzero.runtime.players import acting_weights, agent_player, open_checkpoint
@@ -163,7 +165,7 @@ class Analyst:
         allowed: Sequence[int] | None = None,
         seconds: float = math.inf,
     ) -> Analysis:
-        """Search a position in which a player is to move.
+        """Search a position in which a player is to move. Actions have the game's numbers.
 
         Args:
             seen: An OpenSpiel state, which is searched without noise, or the input from another
@@ -181,13 +183,14 @@ class Analyst:
         deadline = self._clock() + min(self.time_limit, seconds)
         with self._exclusive():
             search, model, slots = self._prepare(step, num_simulations)
-            states = None
+            states, numbering, mover = None, UNCHANGED, 0
             if not isinstance(seen, AgentInput):
                 player, states = self._board_player(), [seen]
+                numbering, mover = player.numbering, int(player.to_play(states)[0])
                 seen = AgentInput(player.observations(states), player.legal(states))
             if allowed is not None:
                 mask = np.isin(np.arange(seen.legal.shape[1]), allowed)
-                seen = seen._replace(legal=seen.legal & mask)
+                seen = seen._replace(legal=seen.legal & numbering.columns(mask, mover))
             root, legal = slots.roots(
                 plant_roots(model, seen.observation, states), seen.legal, None
             )
@@ -219,7 +222,7 @@ class Analyst:
                 depth=float(output.depth[0]),
                 tree=tree,
                 actions=slots.first_row(np.arange(legal.shape[1])).copy(),
-            )
+            ).renumbered(numbering, mover)
 
     def values(self, states: Sequence[State], step: int) -> list[float]:
         """Return the network values `[n]` of positions, each for its player to move."""
@@ -232,8 +235,8 @@ class Analyst:
             ).tolist()
             return values
 
-    def unroll(self, state: State, actions: Sequence[int], step: int) -> list[Prediction]:
-        """Unroll the model open-loop from `state` along the first `MAX_UNROLL` of `actions`.
+    def unroll(self, state: State, moves: Sequence[MadeMove], step: int) -> list[Prediction]:
+        """Unroll the model open-loop from `state` along the first `MAX_UNROLL` of `moves`.
 
         A learned model never sees the resulting observations, and follows the most likely chance
         code if it has any. With `search.dynamics=rules`, the moves are actually played.
@@ -243,7 +246,8 @@ class Analyst:
             model, predictions = self._unroller, []
             plant_roots(model, self._board_player().observations([state]), [state])
             node = ROOT_INDEX
-            for action in actions[:MAX_UNROLL]:
+            for move in moves[:MAX_UNROLL]:
+                action = int(self._board_player().numbering.actions(move.action, move.player))
                 output = model.recurrent(_edge(node, action))
                 node += 1
                 if isinstance(model, StochasticLocalModel):

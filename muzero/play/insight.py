@@ -185,7 +185,7 @@ def compare_lines(session: Session, version: int, ply: int) -> dict[str, Any]:
     for entry in imagined:
         entry["real_value"] = entry["real_reward"] = entry["drift"] = None
     _compare(session, position, imagined, states, step)
-    predictions = session.analyst.unroll(position.state, [move.action for move in moves], step)
+    predictions = session.analyst.unroll(position.state, moves, step)
     played, sign = [], 1.0
     for move, prediction in zip(moves, predictions, strict=True):
         reward = sign * prediction.reward

@@ -6,7 +6,9 @@ import numpy as np
 import pyspiel
 import pytest
 
+from muzero.config.compose import compose
 from muzero.config.environments import OpenSpielConfig
+from muzero.config.supports import fit_supports
 from muzero.envs.open_spiel import OpenSpielFrames, load_game
 
 
@@ -247,3 +249,13 @@ def test_openspiel_tensor_is_the_default() -> None:
     config = OpenSpielConfig(game="2048", name="x")
     frames = OpenSpielFrames(load_game(config), config)
     assert frames.spec.frame_shape == (16,) and frames.spec.symmetries is None
+
+
+def test_2048_preset_covers_tiles_and_rewards_beyond_2048() -> None:
+    config = compose(["env=2048", "network=mlp"])
+    game = load_game(config.env)
+    spec, largest = OpenSpielFrames(game, config.env).spec, game.get_parameters()["max_tile"]
+    assert largest == 16384 and spec.chance_channels[0] == largest.bit_length()
+    assert spec.max_episode_steps > largest  # a move adds at least 2 to the sum of the tiles
+    value, reward = fit_supports(config.network, spec.return_bounds)
+    assert value.reach >= 13 * largest and reward.reach >= 1.5 * largest

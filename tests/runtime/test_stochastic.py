@@ -40,7 +40,7 @@ RESNET = (
 
 
 @pytest.mark.parametrize(
-    ("overrides", "chance"), [(BACKGAMMON, range(196, 208)), (RESNET, range(12, 14))]
+    ("overrides", "chance"), [(BACKGAMMON, range(196, 208)), (RESNET, range(15, 17))]
 )
 def test_chance_encoder_reads_the_chance_channels_of_the_newest_frame(overrides, chance, tmp_path):
     config = make_config((*overrides, "env.num_stacked_frames=2"), tmp_path / "run", 1)
