@@ -218,10 +218,10 @@ class EvaluationConfig:
     opponents: list[str] = field(default_factory=lambda: ["random"])
     """Opponents of two-player games: `random`, `rollout:<simulations>`, `alphabeta:<depth>`,
     `perfect` (small games; connect four with the extra `solver`), a GTP engine for Go, Othello or
-    Hex (`gtp:<command>`), or a run directory.
+    Hex (`gtp:<command>`), GNU Backgammon (`gnubg` or `gnubg:<plies>`), or a run directory.
     """
     engine_timeout_seconds: float = limited(60.0, POSITIVE)
-    """Seconds to wait for each response of a GTP opponent before the evaluation fails."""
+    """Seconds to wait for each response of an external engine before the evaluation fails."""
     max_opening_moves: int = limited(4, AT_LEAST_0)
     """Maximum number of random moves that start each pair of games, so that games differ."""
     min_distinct_games: int | None = limited(None, AT_LEAST_1)

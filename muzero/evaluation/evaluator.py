@@ -21,6 +21,7 @@ from muzero.evaluation.base import ExternalPlayer, Player
 from muzero.evaluation.connect_four import ConnectFourSolver, is_connect_four
 from muzero.evaluation.exact import exhaustive as play_exhaustively
 from muzero.evaluation.exact import require_solution
+from muzero.evaluation.gnubg import GnubgPlayer
 from muzero.evaluation.gtp.player import GtpPlayer
 from muzero.evaluation.players import (
     AlphaBetaPlayer,
@@ -28,7 +29,7 @@ from muzero.evaluation.players import (
     RandomPlayer,
     RolloutPlayer,
 )
-from muzero.host.engine_command import PREFIX
+from muzero.host.engine_command import PREFIX, is_gnubg
 from muzero.storage.runs import run_folder
 
 _SETTING = "evaluation.opponents"
@@ -47,11 +48,11 @@ def make_opponent(
     """Create the opponent called `name`.
 
     Args:
-        name: `random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, `gtp:<command>`
-            or a run, as in `EvaluationConfig.opponents`.
+        name: `random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, `gtp:<command>`,
+            `gnubg[:<plies>]` or a run, as in `EvaluationConfig.opponents`.
         game: The game to play.
         load_run: Creates a player from a run directory.
-        engine_timeout: Seconds to wait for each response of a GTP engine.
+        engine_timeout: Seconds to wait for each response of an external engine.
 
     Raises:
         ValueError: If the name is unknown, an engine cannot play the game, or `perfect` is
@@ -62,6 +63,8 @@ def make_opponent(
         return RandomPlayer()
     if name.startswith(PREFIX):
         return GtpPlayer(name, game, engine_timeout)
+    if is_gnubg(name):
+        return GnubgPlayer(name, game, engine_timeout)
     if name == "perfect":
         if is_connect_four(game):
             return PerfectPlayer(ConnectFourSolver(f"{_SETTING}: perfect"))
@@ -79,7 +82,7 @@ def make_opponent(
         return load_run(folder)
     raise ValueError(
         f"{_SETTING}: {name!r} is none of random, rollout:<simulations>, alphabeta:<depth>, "
-        "perfect, gtp:<command>, or an existing run directory"
+        "perfect, gnubg, gtp:<command>, or an existing run directory"
     )
 
 

@@ -1,4 +1,4 @@
-"""Parses the name of a GTP opponent, `gtp:<command line>`, without a shell."""
+"""Parses the names of external opponents: `gtp:<command line>` (without a shell) and `gnubg`."""
 
 import os
 import re
@@ -8,6 +8,8 @@ import zlib
 from pathlib import Path
 
 PREFIX = "gtp:"
+GNUBG = "gnubg"
+_GNUBG_PLIES = ("0", "1", "2", "3", "4")
 _GAMES_DIRECTORY = "/usr/games"  # Debian installs engines here, and omits it from root's PATH
 _MAX_LABEL = 60
 
@@ -34,6 +36,11 @@ def split_command(name: str) -> list[str]:
     return words
 
 
+def find_program(program: str) -> str | None:
+    """Returns the path of an installed program; None if there is none."""
+    return shutil.which(os.path.expanduser(program)) or shutil.which(program, path=_GAMES_DIRECTORY)
+
+
 def find_command(name: str) -> list[str]:
     """Returns the path of the program, followed by its arguments.
 
@@ -41,7 +48,7 @@ def find_command(name: str) -> list[str]:
         ValueError: The command is invalid, or the program is not installed.
     """
     program, *arguments = split_command(name)
-    path = shutil.which(os.path.expanduser(program)) or shutil.which(program, path=_GAMES_DIRECTORY)
+    path = find_program(program)
     if path is None:
         raise ValueError(
             f"the opponent {name!r} needs the program {program!r}, which was not found or is not "
@@ -49,6 +56,22 @@ def find_command(name: str) -> list[str]:
             "provides gnugo, and grhino provides gtp-rhino)"
         )
     return [path, *arguments]
+
+
+def is_gnubg(name: str) -> bool:
+    """Returns whether an opponent's name selects GNU Backgammon."""
+    return name.partition(":")[0] == GNUBG
+
+
+def gnubg_plies(name: str) -> int:
+    """Returns the search depth of `gnubg` or `gnubg:<plies>`. Raises ValueError if invalid."""
+    plies = "0" if name == GNUBG else name.partition(":")[2]
+    if plies not in _GNUBG_PLIES:
+        raise ValueError(
+            f"the opponent {name!r} must be gnubg, or gnubg:<plies> with 0 to {_GNUBG_PLIES[-1]} "
+            "plies, such as gnubg:2"
+        )
+    return int(plies)
 
 
 def engine_label(name: str) -> str:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from muzero.config.schema import Config, OpenSpielConfig
 from muzero.host.engine_command import PREFIX as ENGINE_PREFIX
+from muzero.host.engine_command import is_gnubg
 from muzero.host.literal import command_line
 
 if TYPE_CHECKING:
@@ -128,14 +129,15 @@ def prepare(config: Config) -> "Runtime":
 
 
 def _check_engines(config: Config) -> None:
-    """Starts each GTP opponent once, since a fleet would not before its first evaluation."""
-    engines = [name for name in config.evaluation.opponents if name.startswith(ENGINE_PREFIX)]
+    """Starts each external opponent once, since a fleet would not before its first evaluation."""
+    names, timeout = config.evaluation.opponents, config.evaluation.engine_timeout_seconds
+    engines = [name for name in names if name.startswith(ENGINE_PREFIX) or is_gnubg(name)]
     if engines and isinstance(config.env, OpenSpielConfig):
         from muzero.envs.open_spiel_game import load_game
-        from muzero.evaluation.gtp.player import GtpPlayer
+        from muzero.evaluation.evaluator import make_opponent
 
         for name in engines:
-            GtpPlayer(name, load_game(config.env), config.evaluation.engine_timeout_seconds)
+            make_opponent(name, load_game(config.env), engine_timeout=timeout)
 
 
 def _further_targets(checkpoint: "Checkpoint", builder: "Builder") -> str | None:

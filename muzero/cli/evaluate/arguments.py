@@ -23,9 +23,9 @@ class EvaluateArguments:
     mean, min and max. null uses training's seed (with `checkpoint=best`: [1]).
     """
     opponent: str | None = None
-    """`random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, a GTP engine
-    (`"gtp:gnugo --mode gtp"`), or another run (a directory, or `builtin:connect_four`); null uses
-    the run's opponents.
+    """`random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, `gnubg[:<plies>]`, a GTP
+    engine (`"gtp:gnugo --mode gtp"`), or another run (a directory, or `builtin:connect_four`); null
+    uses the run's opponents.
     """
     games: int | None = None
     """Games per opponent, or episodes; null uses the run's `evaluation.games`."""
@@ -65,7 +65,7 @@ class LadderArguments:
     """
     players: list[str] = field(default_factory=lambda: ["random", "rollout:100"])
     """Fixed players: `random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`,
-    `gtp:<command>`, or other runs (directories, or `builtin:connect_four`).
+    `gnubg[:<plies>]`, `gtp:<command>`, or other runs (directories, or `builtin:connect_four`).
     """
     anchor: str = "random"
     """The player rated 0: one of `players`, or a checkpoint such as `"step 2000"`."""

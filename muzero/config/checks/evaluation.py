@@ -35,14 +35,19 @@ def evaluation_problems(config: Config) -> Iterator[str]:
                 engine_command.split_command(opponent)
             except ValueError as error:
                 yield f"evaluation.opponents: {error}"
+        elif engine_command.is_gnubg(opponent):
+            try:
+                engine_command.gnubg_plies(opponent)
+            except ValueError as error:
+                yield f"evaluation.opponents: {error}"
         elif opponent not in (*_FIXED, *builtin) and not (Path(opponent) / "config.yaml").is_file():
-            known = [*_FIXED, "rollout:100", "alphabeta:4", *builtin]
+            known = [*_FIXED, "rollout:100", "alphabeta:4", engine_command.GNUBG, *builtin]
             near = difflib.get_close_matches(opponent, known, n=1)
             hint = f"; did you mean {near[0]}?" if near else ""
             yield (
                 f"evaluation.opponents has {opponent!r}, which is neither random, "
-                "rollout:<simulations>, alphabeta:<depth>, perfect, gtp:<command> nor a run (a "
-                f"directory, or {', '.join(builtin)}){hint}"
+                "rollout:<simulations>, alphabeta:<depth>, perfect, gnubg, gtp:<command> nor a "
+                f"run (a directory, or {', '.join(builtin)}){hint}"
             )
 
 
