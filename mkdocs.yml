@@ -75,6 +75,7 @@ nav:
       - Action spaces: actions.md
       - Tuning and troubleshooting: tuning.md
       - Sample efficiency: sample_efficiency.md
+      - Recorded data: recorded_data.md
       - Atari: atari.md
       - Custom networks, losses and callbacks: extending.md
       - Using Python: python.md

@@ -10,8 +10,7 @@ from muzero.config.schema import Config
 from muzero.host.interrupt import INTERRUPTED
 from muzero.host.literal import command_line
 from muzero.host.log_file import write_traceback
-from muzero.train.budget import fit_to_budget
-from muzero.train.preparation import complete, prepare, resume_hint
+from muzero.train.preparation import adapt, complete, prepare, resume_hint
 
 if TYPE_CHECKING:
     from muzero.runtime.launch import Runtime
@@ -19,7 +18,7 @@ if TYPE_CHECKING:
 
 def main() -> None:
     """Entry point of the command."""
-    hydra_main(train, complete=complete, adapt=fit_to_budget)
+    hydra_main(train, complete=complete, adapt=adapt)
 
 
 def train(config: Config) -> float | None:

@@ -77,6 +77,9 @@ class TargetsConfig:
     current. null disables it."""
     search_value_start: int = limited(0, AT_LEAST_0)
     """Positions inserted before `search_value_age` takes effect (EfficientZero V2: 30,000)."""
+    imitation_weight: float = limited(0.0, FRACTION)
+    """Weight of the action that was played in each policy target; the search's policy has the rest.
+    It keeps reanalyze close to [recorded data](recorded_data.md#offline-learning)."""
 
     def shared_by(self, num_parts: int) -> "TargetsConfig":
         """Returns the settings for one of `num_parts` shards, each of which fills more slowly."""

@@ -9,6 +9,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from muzero.config.data import DataConfig
 from muzero.config.environments import AtariConfig, EnvConfig, GymConfig, OpenSpielConfig
 from muzero.config.league import LeagueConfig
 from muzero.config.learner import LearnerConfig
@@ -283,6 +284,7 @@ class Config:
     targets: TargetsConfig = field(default_factory=TargetsConfig)
     learner: LearnerConfig = field(default_factory=LearnerConfig)
     reanalyze: ReanalyzeConfig = field(default_factory=ReanalyzeConfig)
+    data: DataConfig = field(default_factory=DataConfig)
     runtime: RuntimeConfig = field(default_factory=RuntimeConfig)
     gatekeeping: GatekeepingConfig = field(default_factory=GatekeepingConfig)
     league: LeagueConfig = field(default_factory=LeagueConfig)

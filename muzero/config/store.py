@@ -304,6 +304,11 @@ def _apply(config: DictConfig, text: str, run: Path) -> None:
     if key not in config_groups() and (unknown := explain_unknown([text])):
         raise ValueError(unknown)
     section = key.partition(".")[0]
+    if section == "data":
+        raise ValueError(
+            f"{key} cannot change for the run in {run}, whose replay buffer is already filled. To "
+            f"continue its agent with other data, start a new run with init_from={run}"
+        )
     if "." in key and key not in _settings(config) and (section == "runtime" or key in NEVER_FIXED):
         raise ValueError(
             f"{key} does not apply to the run in {run}, which has "

@@ -28,6 +28,7 @@ CORE = {
     "targets": "discount td_steps",
     "learner": "num_steps batch_size num_unroll_steps learning_rate weight_decay value_loss_weight",
     "reanalyze": "fresh_fraction",
+    "data": "paths offline",
     "runtime": "device minutes overlap checkpoint_interval address num_workers",
     "evaluation": "interval games num_simulations opponents",
     "logger": "tensorboard wandb",

@@ -7,6 +7,7 @@ built, in `muzero.network.factory`.
 import math
 from collections.abc import Iterator
 
+from muzero.config.checks.data import data_problems
 from muzero.config.checks.evaluation import evaluation_problems, gatekeeping_problems
 from muzero.config.checks.facts import Facts
 from muzero.config.checks.learning import learning_problems
@@ -69,6 +70,7 @@ def problems(config: Config, facts: Facts | None = None) -> list[str]:
         found.extend(check_one(config, facts))
     found.extend(selfplay_problems(config))
     found.extend(learning_problems(config, facts))
+    found.extend(data_problems(config))
     found.extend(runtime_problems(config))
     found.extend(evaluation_problems(config))
     found.extend(gatekeeping_problems(config, facts.num_players))

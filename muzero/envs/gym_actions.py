@@ -42,20 +42,20 @@ class GymActions:
         sizes = list(_sizes(name, space))
         if num_bins is None and any(sizes):
             num_bins = DEFAULT_BINS
-        self._sizes = tuple(size or num_bins or 0 for size in sizes)
+        self.sizes = tuple(size or num_bins or 0 for size in sizes)
         """Number of values of each dimension of the environment's action; 0 if continuous."""
-        self.form, self.num_actions = PLAIN, math.prod(self._sizes)
+        self.form, self.num_actions = PLAIN, math.prod(self.sizes)
         self.factors: tuple[int, ...] = ()
         """The value of `EnvSpec.action_factors`."""
-        if not all(self._sizes):
+        if not all(self.sizes):
             self.form = ActionSpec(num_coordinates=len(sizes))
         elif self.num_actions > MOST_COUNTED and not isinstance(space, spaces.Discrete):
-            self.form = ActionSpec(choices=self._sizes)
+            self.form = ActionSpec(choices=self.sizes)
         elif len(sizes) > 1 and self.num_actions >= LEAST_SHARED:
-            self.factors = self._sizes
+            self.factors = self.sizes
         if self.form.is_row:
             self.num_actions = self.form.num_parameters
-        self.masks = MaskReader(name, space, self._sizes, self.form)
+        self.masks = MaskReader(name, space, self.sizes, self.form)
 
     @property
     def own_space(self) -> Space:
@@ -70,10 +70,10 @@ class GymActions:
         """Converts one of the trainer's actions (an integer or `[D]`) for the environment."""
         if isinstance(self.space, spaces.Discrete):
             return self.first_action + int(action)
-        numbers = action if self.form.is_row else np.unravel_index(int(action), self._sizes)
+        numbers = action if self.form.is_row else np.unravel_index(int(action), self.sizes)
         coordinates = [
             float(number) if size == 0 else _coordinate(int(number), size)
-            for number, size in zip(numbers, self._sizes, strict=True)
+            for number, size in zip(numbers, self.sizes, strict=True)
         ]
         return _build_action(self.space, iter(coordinates))
 

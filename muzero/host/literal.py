@@ -19,8 +19,12 @@ def is_quoted(value: str) -> bool:
 
 
 def quote_folder(argument: str) -> str:
-    """Quotes a directory argument such as `run_dir=` for Hydra; others are returned unchanged."""
+    """Quotes a path argument such as `run_dir=` for Hydra; others are returned unchanged."""
     name, _, value = argument.partition("=")
+    if name == "data.paths" and not re.fullmatch(r"\[.*\],\[.*\]", value):  # that is a sweep
+        is_list = value.startswith("[") and value.endswith("]")
+        items = split_list(value) if is_list else [value]
+        return f"{name}=[{','.join(item if is_quoted(item) else quote(item) for item in items)}]"
     if name not in _FOLDERS or value in ("", "null") or is_quoted(value):
         return argument
     return f"{name}={quote(value)}"

@@ -65,23 +65,37 @@ class BatchMaker:
     def rows_behind(self, slot: IndexArray, inserted: int) -> IndexArray:
         """Return the sorted, unique indices whose policies and values the samples' targets use.
 
-        `slot` `[B]` holds the samples. The final state of a truncated episode is excluded, because
-        it was never searched.
+        `slot` `[B]` holds the samples. The final state of a truncated episode is included only if
+        its legal actions are stored, as in recorded data, which have no value for it.
         """
         targets, length = self._targets, self.num_unroll_steps + 1
         ahead = targets.td_steps if self._stored_bootstrap else 0
         rows = rows_from(self._storage.targets, slot, length + ahead)
-        if ahead == 0 or targets.td_lambda < 1.0 or self._moves is not None:
+        if ahead == 0:
             return np.unique(rows[rows >= 0])
+        finals = self._searchable_final_states(rows[:, :-1])
+        if targets.td_lambda < 1.0 or self._moves is not None:
+            return np.union1d(rows[rows >= 0], finals)
         # An n-step return uses only the value at its end, not the intermediate ones.
         td_steps, is_searched = self._age_corrections(slot, inserted)
         if td_steps is None:
             td_steps = np.full(len(slot), ahead)
         ends = np.take_along_axis(rows, td_steps[:, None] + np.arange(length), axis=1)
         if is_searched is not None:
-            ends = ends[~is_searched]
-        rows = np.concatenate([rows[:, :length].ravel(), ends.ravel()])
+            ends, finals = (
+                ends[~is_searched],
+                self._searchable_final_states(rows[~is_searched, :-1]),
+            )
+        rows = np.concatenate([rows[:, :length].ravel(), ends.ravel(), finals])
         return np.unique(rows[rows >= 0])
+
+    def _searchable_final_states(self, rows: IndexArray) -> IndexArray:
+        """Return the final states that directly follow `rows` and have legal actions."""
+        columns, rows = self._storage.columns, rows[rows >= 0]
+        following = (rows[columns["turn"][rows] != 0] + 1) % self._storage.capacity
+        finals = following[~columns["has_action"][following]]
+        searchable: IndexArray = finals[columns["legal"][finals].any(axis=1)]
+        return searchable
 
     def _age_corrections(
         self, slot: IndexArray, inserted: int
@@ -136,6 +150,8 @@ class BatchMaker:
         )
         if is_searched is not None:
             self._take_searched_values(unrolled, is_searched)
+        if targets.imitation_weight > 0.0:
+            self._mix_in_played_actions(unrolled)
         stored_action = columns["action"][unrolled.row[:, :-1]]
         is_real = unrolled.real_action
         if stored_action.ndim > is_real.ndim:
@@ -166,6 +182,25 @@ class BatchMaker:
             info=info,
             info_mask=info_mask,
         )
+
+    def _mix_in_played_actions(self, unrolled: UnrolledTargets) -> None:
+        """Move `targets.imitation_weight` of each policy target to the action that was played."""
+        weight, is_target = self._targets.imitation_weight, unrolled.policy_mask > 0.0
+        action = self._storage.columns["action"][unrolled.row[is_target]]
+        policy, index = unrolled.policy[is_target], np.arange(len(action))
+        if action.ndim == 1:
+            policy *= 1.0 - weight
+            policy[index, action] += weight
+        else:  # the played action replaces the least likely of the sampled ones
+            size = action.shape[1]
+            count = policy.shape[1] // (1 + size)
+            weights = policy[:, :count]
+            least = weights.argmin(axis=1)
+            weights[index, least] = 0.0
+            weights *= (1.0 - weight) / weights.sum(axis=1, keepdims=True)
+            weights[index, least] = weight
+            policy[index[:, None], count + least[:, None] * size + np.arange(size)] = action
+        unrolled.policy[is_target] = policy
 
     def _take_searched_values(
         self, unrolled: UnrolledTargets, is_searched: npt.NDArray[np.bool_]

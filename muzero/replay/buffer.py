@@ -154,8 +154,11 @@ class ReplayBuffer:
         """Bytes used by the storage and the sum tree, all allocated up front."""
         return self.storage.bytes + self.priorities.tree.bytes + self._in_flight.nbytes
 
-    def add(self, segment: Segment) -> None:
+    def add(self, segment: Segment, *, is_recorded: bool = False) -> None:
         """Insert a segment, evicting the oldest whole segments to make space.
+
+        Args:
+            is_recorded: It comes from recorded data, which do not count as inserts of self-play.
 
         Raises:
             ValueError: If the segment is invalid or does not fit this buffer.
@@ -174,8 +177,11 @@ class ReplayBuffer:
         self._insert_priorities(rows)
         self._retirement.note_new(storage.columns["behaviour_version"][rows])
         self._size += len(rows)
-        self._counts["inserted"] += len(rows)
-        self.limiter.record_insert(len(rows))
+        if is_recorded:
+            self.limiter.record_prefill(len(rows))
+        else:
+            self._counts["inserted"] += len(rows)
+            self.limiter.record_insert(len(rows))
         self._update_starved()
 
     def _evict_oldest(self) -> None:

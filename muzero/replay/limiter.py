@@ -200,6 +200,14 @@ class RateLimiter:
             self._unowed_inserts += count
         self.inserts += count
 
+    def record_prefill(self, count: int) -> None:
+        """Record `count` positions of recorded data, which only shorten the filling stage."""
+        self.inserts = max(self.inserts, min(self.inserts + count, self.min_size))
+
+    def grant_samples(self, count: int) -> None:
+        """Make `count` further samples due, which hold back inserts after the filling stage."""
+        self._credit += count
+
     def record_sample(self, count: int) -> None:
         """Record `count` sampled positions."""
         self.samples += count

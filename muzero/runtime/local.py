@@ -10,6 +10,7 @@ from torch import Tensor
 
 from muzero.checkpoint import Checkpoint, CheckpointError
 from muzero.config.schema import Config
+from muzero.data.dataset import Dataset
 from muzero.metrics import Stopwatch
 from muzero.runtime import snapshot
 from muzero.runtime.base import Runtime
@@ -76,6 +77,9 @@ class LocalRuntime(Runtime):
                 self.saved_step = checkpoint.step
                 self.reporter.resume(self.totals)
                 self._note_end_of_data()
+            if config.data.paths and (checkpoint is None or "replay" not in checkpoint.parts):
+                self._load_recorded_data(builder)
+            self.replay.limiter.ended |= config.data.offline
             self._held = held.pop_all()
 
     def _make(self, builder: Builder, held: ExitStack) -> None:
@@ -133,6 +137,14 @@ class LocalRuntime(Runtime):
         )
         self.reporter: Reporter = Reporter(self._components, self.timer)
 
+    def _load_recorded_data(self, builder: Builder) -> None:
+        """Fills the empty replay buffer from `data.paths`."""
+        for segment in Dataset(builder.config, builder.spec).segments():
+            self.replay.add(segment, is_recorded=True)
+        num_steps = max(0, self.config.data.pretrain_steps - self.learner_step)
+        self.replay.limiter.grant_samples(num_steps * self._batch_size)
+        self._log(f"The replay buffer holds {self.replay.size:,} recorded positions.")
+
     def _target_weights(self) -> dict[str, np.ndarray]:
         assert self.learner.target is not None
         return to_arrays(self.learner.target.weights())
@@ -178,12 +190,16 @@ class LocalRuntime(Runtime):
         """Takes a learner step, or one step in every environment, or both concurrently."""
         if self.replay.limiter.ended:
             self._tick_without_selfplay()
-        elif self._overlaps:
+        elif self._overlaps and not self._is_pretraining:
             self._tick_overlapped()
         elif self.replay.limiter.can_sample(self._batch_size):
             self._learn()
         else:
             self._finish_collection(self._begin_collection())
+
+    @property
+    def _is_pretraining(self) -> bool:
+        return self.learner_step < self.config.data.pretrain_steps
 
     def _tick_overlapped(self) -> None:
         """Collects data in the second process while taking the corresponding learner steps here.

@@ -40,6 +40,7 @@ def fit_to_budget(
         "replay.max_env_steps" not in given
         or budget is None
         or budget < 1
+        or config.data.offline
         or not isinstance(config.env, GymConfig)
         or given.keys() & OPT_OUTS
         or given.get("data_efficient") == "off"
@@ -49,7 +50,7 @@ def fit_to_budget(
     def unless_given(settings: dict[str, object]) -> list[str]:
         return [f"{key}={value}" for key, value in settings.items() if key not in given]
 
-    chosen = unless_given(_groups(make_spec(config.env)))
+    chosen = unless_given(preset_groups(make_spec(config.env)))
     if config.env.stochastic is None:
         # One step of a deterministic model predicts expected values; chance codes need more data.
         chosen += unless_given({"env.stochastic": "false"})
@@ -70,7 +71,7 @@ def fit_to_budget(
     return candidate
 
 
-def _groups(spec: EnvSpec) -> dict[str, object]:
+def preset_groups(spec: EnvSpec) -> dict[str, object]:
     """Returns the preset for the environment's family of tasks, and a network for images."""
     is_image = len(spec.frame_shape) == 3
     family = "image" if is_image else "vector"

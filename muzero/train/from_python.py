@@ -26,8 +26,7 @@ from muzero.runtime.callbacks import Callback, Callbacks
 from muzero.storage.first_start import FirstStart
 from muzero.storage.lock import RunLock
 from muzero.storage.runs import run_folder
-from muzero.train.budget import fit_to_budget
-from muzero.train.preparation import complete, prepare
+from muzero.train.preparation import adapt, complete, prepare
 
 logger = logging.getLogger(__name__)
 
@@ -58,7 +57,7 @@ def train(
     run_dir.mkdir(parents=True, exist_ok=True)
     try:
         with RunLock(run_dir), _log(run_dir):
-            config = fit_to_budget(
+            config = adapt(
                 config, settings, lambda further: compose_unchecked([*further, *settings])
             )
             check(config)

@@ -2,6 +2,7 @@
 
 import logging
 import time
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -10,6 +11,7 @@ from muzero.config.schema import Config, OpenSpielConfig
 from muzero.host.engine_command import PREFIX as ENGINE_PREFIX
 from muzero.host.engine_command import is_gnubg
 from muzero.host.literal import command_line
+from muzero.train.budget import fit_to_budget
 
 if TYPE_CHECKING:
     from muzero.checkpoint import Checkpoint
@@ -19,11 +21,29 @@ if TYPE_CHECKING:
 logger = logging.getLogger(__name__)
 
 
+def adapt(
+    config: Config, overrides: Sequence[str], recompose: Callable[[list[str]], Config]
+) -> Config:
+    """Returns a new run's config with the settings that suit its step budget and recorded data.
+
+    Args:
+        config: Composed from `overrides`, which take precedence.
+        recompose: Composes the config from additional overrides followed by `overrides`.
+    """
+    config = fit_to_budget(config, overrides, recompose)
+    if not config.data.paths:
+        return config
+    from muzero.train.recorded import fit_to_data
+
+    return fit_to_data(config, overrides, recompose)
+
+
 def complete(config: Config) -> Config:
     """Returns a new run's config, with unset settings chosen by probing the environment."""
     from muzero.envs.registry import describe_env, make_spec
     from muzero.runtime.build import scales
     from muzero.runtime.build.probe import Probe
+    from muzero.train.recorded import fit_normalization
 
     config = scales.fit_previous_action(config)
     config = replace(config, env=describe_env(config.env))
@@ -39,8 +59,10 @@ def complete(config: Config) -> Config:
         config = scales.fit_discount(config, make_spec(config.env).max_episode_steps)
         logger.info("%s: targets.discount=%g", config.env.name, config.targets.gamma)
     config = fitted(*scales.fit_scales(config, probe))
-    config = fitted(*scales.fit_normalization(config, probe))
-    probe.report(config.env)
+    normalized = fit_normalization(config)
+    config = normalized or fitted(*scales.fit_normalization(config, probe))
+    if not config.data.offline:
+        probe.report(config.env)
     if config.init_from is not None:
         # Before the config is saved, so that `init_from=latest` does not find this run.
         from muzero.train.warm_start import read_initial_weights
@@ -189,6 +211,15 @@ def _newest(builder: "Builder", run_dir: Path) -> "Checkpoint":
             "resume the original run, or retrain with the command at the top of its config.yaml"
         )
     check_fit(checkpoint, builder)
+    capacity, saved = (
+        builder.config.replay.capacity,
+        checkpoint.json("config")["replay"]["capacity"],
+    )
+    if builder.config.data.offline and capacity < saved:
+        raise ValueError(
+            f"replay.capacity={capacity} could drop recorded data from this offline run; keep it "
+            f"at {saved}"
+        )
     if (minutes := builder.config.runtime.minutes) is not None:
         check_data(checkpoint, builder)
         logger.info(

@@ -134,6 +134,7 @@ def workspace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]
         "small_games.py": games.partition("\nregister(")[0],
         "my_nets.py": definitions("extending.md"),
         "my_conf/experiment/mine.yaml": "learner:\n  learning_rate: 1e-3\n",
+        "games.txt": "4453\n1212121\n",
         "a.txt": "44444 -1\n",
         "b.txt": "44444 -1\n",
     }

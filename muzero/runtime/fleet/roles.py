@@ -2,14 +2,17 @@
 
 import logging
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import suppress
 from typing import Any
 
 from muzero.checkpoint import Checkpoint, CheckpointError, CheckpointManager
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
+from muzero.data.dataset import Dataset
 from muzero.learner import TrainingDiverged
+from muzero.replay.episode import Segment
+from muzero.replay.segment_block import SegmentBlock
 from muzero.runtime.fleet.actor_manager import (
     LEARNER,
     SERVER,
@@ -34,6 +37,7 @@ from muzero.selfplay import BEGUN_ANEW
 logger = logging.getLogger(__name__)
 
 _RESTORE_SECONDS = 600.0  # restoring a large replay buffer is slow
+_BLOCK_POSITIONS = 2_000  # few, because the supervisor is blocked while it reads them
 
 
 class Roles:
@@ -41,6 +45,7 @@ class Roles:
 
     Args:
         checkpoint: The checkpoint to resume from; None starts a new run.
+        dataset: The recorded data for shards that start empty; None if there are none.
         log: Logs a message for the user.
         on_learner_done: Called with the learner step at which training has ended.
         on_learner_rewound: Called with the step from which a restarted learner continues.
@@ -55,13 +60,14 @@ class Roles:
         checkpoints: CheckpointManager,
         scheduler: Scheduler,
         *,
+        dataset: Dataset | None = None,
         log: Callable[[str], None],
         on_learner_done: Callable[[int], None],
         on_learner_rewound: Callable[[int], None],
         on_actor_lost: Callable[[ManagedActor], None],
     ) -> None:
         assert isinstance(config.runtime, RayRuntimeConfig)
-        self._runtime = config.runtime
+        self._runtime, self._dataset = config.runtime, dataset
         self._checkpoint, self._checkpoints, self._scheduler = checkpoint, checkpoints, scheduler
         self._log, self._on_learner_done = log, on_learner_done
         self._on_learner_rewound = on_learner_rewound
@@ -172,12 +178,14 @@ class Roles:
 
     async def _fill_shard(self, actor: ManagedActor) -> None:
         checkpoint, index, handle = self._newest_checkpoint(actor), actor.index, actor.handle
-        since = 0
+        since, arrays = 0, None
         if checkpoint is not None:
             arrays, meta = shard_state(checkpoint, index)
             since = meta["cut"] if meta["cut"] is not None else 0
             restored = handle.restore.remote(arrays, meta)
             await self._ask_long(actor, "restore its positions", restored)
+        if not arrays:
+            await self._load_recorded_data(actor)
         # On a resume, log entries after the checkpoint came from weights that no longer exist.
         recovered = handle.recover.remote(since if actor.incarnation > 0 else None)
         inserted = await self._ask_long(actor, "read its log", recovered)
@@ -189,6 +197,17 @@ class Roles:
             self._log(f"{actor.name} is back{share}")
         actor.serves = True
         self.announce_peers()
+
+    async def _load_recorded_data(self, actor: ManagedActor) -> None:
+        """Sends a shard its part of the recorded data. Only this process needs the files."""
+        if self._dataset is None:
+            return
+        count, handle = 0, actor.handle
+        for block in _blocks(self._dataset.segments(actor.index, self._runtime.num_replay_shards)):
+            await self._ask_long(actor, "store recorded data", handle.add_recorded.remote(block))
+            count += block.num_sampled
+        self._scheduler.limiter.record_prefill(count)
+        self._log(f"{actor.name} holds {count:,} recorded positions")
 
     async def _train(self, actor: ManagedActor) -> None:
         handle, ask = actor.handle, self.actors.ask
@@ -287,3 +306,17 @@ class Roles:
         except CheckpointError as error:
             self._log(str(error))
             return self._checkpoint
+
+
+def _blocks(segments: Iterable[Segment]) -> Iterator[SegmentBlock]:
+    """Packs segments into messages of about `_BLOCK_POSITIONS` positions."""
+    pending: list[Segment] = []
+    size = 0
+    for segment in segments:
+        pending.append(segment)
+        size += len(segment)
+        if size >= _BLOCK_POSITIONS:
+            yield SegmentBlock.of(pending)
+            pending, size = [], 0
+    if pending:
+        yield SegmentBlock.of(pending)

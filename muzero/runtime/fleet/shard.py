@@ -95,6 +95,11 @@ class ReplayShard:
                     logger.error("replay shard %d cannot log its inserts: %s", self.index, error)
         return InsertAck(inserted, False)
 
+    def add_recorded(self, block: SegmentBlock) -> None:
+        """Inserts recorded data. They are not logged, since their files can be read again."""
+        for segment in block.segments():
+            self._replay.add(segment, is_recorded=True)
+
     def sample(self, batch_size: int, count: int, newest_version: int) -> Samples:
         """Returns up to `count` batches, after expiring data too old for `newest_version`.
 

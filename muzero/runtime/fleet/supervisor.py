@@ -9,6 +9,7 @@ from typing import Any
 from muzero.checkpoint import Checkpoint
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
+from muzero.data.dataset import Dataset
 from muzero.envs.base import EnvSpec
 from muzero.host.machine import available_memory, usable_cores
 from muzero.runtime.base import Runtime
@@ -95,6 +96,8 @@ class FleetRuntime(Runtime):
             num_batches=runtime.prefetch,
             error_buffer=config.replay.error_buffer,
         )
+        # A resumed run replaces this with what its checkpoint still has due.
+        self.limiter.grant_samples(config.data.pretrain_steps * config.learner.batch_size)
         self.scheduler = Scheduler(
             config, self.limiter, lease_seconds=runtime.lease_seconds, reanalyzes=reanalyzes
         )
@@ -105,6 +108,7 @@ class FleetRuntime(Runtime):
             checkpoint,
             self.checkpoints,
             self.scheduler,
+            dataset=Dataset(config, spec) if config.data.paths else None,
             log=self._log,
             on_learner_done=self._note_learner_done,
             on_learner_rewound=self._note_rewound,

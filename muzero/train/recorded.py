@@ -1,0 +1,275 @@
+"""Checks a new run's recorded data, and chooses the settings that depend on them."""
+
+import logging
+import math
+from collections.abc import Callable, Collection, Sequence
+from dataclasses import replace
+from typing import Any
+
+from muzero.config.environments import GymConfig
+from muzero.config.schema import Config
+from muzero.config.store import load_config
+from muzero.config.supports import fit_supports, transform
+from muzero.config.validate import check, problems
+from muzero.data.dataset import Dataset
+from muzero.data.sources import absolute_paths, find_sources
+from muzero.data.summary import Summary, summarize
+from muzero.envs.base import EnvSpec
+from muzero.envs.interface import saved_interface, with_interface
+from muzero.envs.layout import frame_values
+from muzero.envs.normalization import Moments
+from muzero.envs.registry import describe_env, make_spec
+from muzero.runtime.build import scales
+from muzero.runtime.build.samples import with_samples
+from muzero.train.budget import NUM_EVALUATIONS, OPT_OUTS, preset_groups
+
+logger = logging.getLogger(__name__)
+
+OFFLINE_EPOCHS = 10
+"""Times that an offline run samples each position, within the limits on its learner steps."""
+MIN_LEARNER_STEPS, MAX_LEARNER_STEPS = 2_000, 100_000
+VALUE_REACH = 1.5
+"""The value support covers this multiple of the largest recorded return."""
+REWARD_REACH = 1.25
+NUM_ATOMS = 121
+MIN_VALUE_RANGE = 0.02
+IMITATION_WEIGHT = 0.5
+"""Without it, the policy drifts to actions that the data lack, where the model is wrong."""
+
+
+def fit_to_data(
+    config: Config, overrides: Sequence[str], recompose: Callable[[list[str]], Config]
+) -> Config:
+    """Reads all recorded data once, and returns `config` with settings that suit them.
+
+    The command's own overrides take precedence.
+
+    Args:
+        config: Composed from `overrides`.
+        recompose: Composes the config from additional overrides followed by `overrides`.
+
+    Raises:
+        ValueError: The data are invalid, or do not fit the run.
+    """
+    if not config.data.paths:
+        return config
+    check(config)
+    given = {each.partition("=")[0].lstrip("+~") for each in overrides}
+    if config.data.offline:
+        config = _with_offline_preset(config, given, recompose)
+    paths = absolute_paths(config.data.paths)
+    if any("${" in path for path in paths):
+        raise ValueError(f"data.paths={paths}: a config cannot hold '${{'; rename the directory")
+    config = _with_recorded_timing(replace(config, data=replace(config.data, paths=paths)))
+    config = scales.fit_previous_action(config)
+    described = replace(config, env=describe_env(config.env))
+    spec = _spec(described)
+    described = scales.fit_discount(described, spec.max_episode_steps)
+    dataset = Dataset(described, spec, reports=True)
+    summary = summarize(dataset, described.targets.gamma)
+    _log_summary(config, dataset, summary)
+    chosen = _schedule(config, summary, given) | _bootstrap(config, summary, given)
+    if config.data.offline:
+        chosen |= _scales(config, summary)
+        if config.reanalyze.fresh_fraction > 0.0 and "targets.imitation_weight" not in given:
+            chosen["targets.imitation_weight"] = IMITATION_WEIGHT
+    if chosen:
+        listed = " ".join(f"{name}={value}" for name, value in chosen.items())
+        logger.info("recorded data: using %s", listed)
+    for name, value in chosen.items():
+        section, _, key = name.partition(".")
+        config = replace(config, **{section: replace(getattr(config, section), **{key: value})})
+    return config
+
+
+def fit_normalization(config: Config) -> Config | None:
+    """Returns `config` with statistics for `env.normalize_observations` that come from its data.
+
+    Another run's frames are stored normalized, so its statistics are adopted. Otherwise an offline
+    run measures the data, and any other returns None to measure random play.
+    """
+    env = config.env
+    if not (config.data.paths and isinstance(env, GymConfig) and env.normalize_observations):
+        return None
+    for source in _source_runs(config):
+        if (statistics := saved_interface(source.env).get("normalization")) is not None:
+            return replace(config, env=with_interface(env, normalization=statistics))
+    if not config.data.offline:
+        return None
+    from muzero.envs.gym_row import make_row  # other environments need no Gymnasium
+
+    with make_row(env) as row:
+        frames = row.frames
+    if not frames.normalizable.any():
+        return config
+    spec, moments = _spec(config), None
+    for episode in Dataset(config, spec).episodes():
+        values = frame_values(spec.layout, episode.segment.frame)
+        moments = moments or Moments(values.shape[1:])
+        moments.add(values)
+    assert moments is not None
+    logger.info("observations are normalized with fixed statistics from the recorded data")
+    return replace(config, env=with_interface(env, normalization=frames.normalization(moments)))
+
+
+def _spec(config: Config) -> EnvSpec:
+    return with_samples(make_spec(config.env), config.search)
+
+
+def _source_runs(config: Config) -> list[Config]:
+    sources = find_sources(config.data.paths)
+    return [load_config(source.path) for source in sources if source.format == "run"]
+
+
+def _with_offline_preset(
+    config: Config, given: Collection[str], recompose: Callable[[list[str]], Config]
+) -> Config:
+    """Selects the settings for a high replay ratio; a recipe only gains reanalyze."""
+    groups: dict[str, object] = {}
+    has_choice = any(name in given for name in (*OPT_OUTS, "data_efficient"))
+    if isinstance(config.env, GymConfig) and not has_choice:
+        groups = preset_groups(make_spec(config.env))
+        if groups["data_efficient"] == "vector":
+            groups["data_efficient"] = "offline"
+    chosen = [f"{name}={value}" for name, value in groups.items() if name not in given]
+    candidate = recompose(chosen)
+    if candidate.reanalyze.fresh_fraction == 0.0 and not any(
+        name in given for name in ("reanalyze", "reanalyze.fresh_fraction")
+    ):
+        chosen.append("reanalyze=sampled")
+        candidate = recompose(chosen)
+    if conflicts := problems(candidate):
+        logger.warning("Not using %s for offline learning: %s", " ".join(chosen), conflicts[0])
+        return config
+    if chosen:
+        logger.info("Offline learning: using %s", " ".join(chosen))
+    return candidate
+
+
+def _with_recorded_timing(config: Config) -> Config:
+    """Takes an unset action repeat from the data, instead of from random play."""
+    env = config.env
+    if not isinstance(env, GymConfig) or env.action_repeat is not None:
+        return config
+    repeats = [getattr(source.env, "action_repeat", 1) or 1 for source in _source_runs(config)]
+    return replace(config, env=replace(env, action_repeat=next(iter(repeats), 1)))
+
+
+def _log_summary(config: Config, dataset: Dataset, summary: Summary) -> None:
+    mean = summary.total_reward / summary.num_episodes / _reward_scale(config)
+    logger.info(
+        "recorded data: %s steps in %s episodes from %s source(s), mean return %.4g",
+        f"{summary.num_steps:,}",
+        f"{summary.num_episodes:,}",
+        f"{len(dataset.sources):,}",
+        mean,
+    )
+    if dataset.num_skipped:
+        logger.warning("recorded data: skipped %s invalid record(s)", f"{dataset.num_skipped:,}")
+    network = config.network
+    if network.value_support_max is not None:
+        value, _ = fit_supports(network, None)
+        if summary.largest_return > value.reach:
+            logger.warning(
+                "recorded returns reach %.3g after scaling, but values are clipped at %.3g; raise "
+                "network.value_support_max, or lower env.reward_scale",
+                summary.largest_return,
+                value.reach,
+            )
+
+
+def _reward_scale(config: Config) -> float:
+    return getattr(config.env, "reward_scale", None) or 1.0
+
+
+def _schedule(config: Config, summary: Summary, given: Collection[str]) -> dict[str, Any]:
+    """Returns the size of the buffer, and the length of an offline run."""
+    data, replay = config.data, config.replay
+    num_shards = getattr(config.runtime, "num_replay_shards", 1)
+    # Shards receive whole segments, so they do not fill evenly.
+    needed = summary.num_stored + (num_shards > 1) * num_shards * summary.longest_segment
+    chosen: dict[str, Any] = {}
+    if "replay.capacity" in given:
+        if needed > replay.capacity:
+            raise ValueError(
+                f"the recorded data need replay.capacity={needed}, but it is {replay.capacity}; "
+                "raise it, leave it out, or read less with data.max_steps=..."
+            )
+    elif not data.offline:
+        chosen["replay.capacity"] = replay.capacity + needed
+    else:
+        # The checks of a config also require room for one segment of self-play.
+        context = config.targets.td_steps + config.learner.num_unroll_steps
+        segment = config.selfplay.segment_length + context + config.env.num_stacked_frames
+        least = replay.min_size if "replay.min_size" in given else 0
+        chosen["replay.capacity"] = max(needed, num_shards * segment, least)
+    waits = (data.offline or data.pretrain_steps) and replay.min_size > summary.num_steps
+    if waits and "replay.min_size" not in given:
+        chosen["replay.min_size"] = summary.num_steps
+    if data.offline and not any(name in given for name in ("experiment", "debug")):
+        num_steps = config.learner.num_steps
+        if "learner.num_steps" not in given:
+            num_steps = OFFLINE_EPOCHS * summary.num_steps // config.learner.batch_size
+            num_steps = min(max(num_steps, MIN_LEARNER_STEPS), MAX_LEARNER_STEPS)
+            num_steps = chosen["learner.num_steps"] = max(num_steps, config.learner.warmup_steps)
+        if "evaluation.interval" not in given:
+            chosen["evaluation.interval"] = math.ceil(num_steps / NUM_EVALUATIONS)
+    if data.pretrain_steps >= config.learner.num_steps:
+        logger.warning(
+            "data.pretrain_steps=%d takes all of learner.num_steps=%d, so self-play never starts",
+            data.pretrain_steps,
+            config.learner.num_steps,
+        )
+    return chosen
+
+
+def _bootstrap(config: Config, summary: Summary, given: Collection[str]) -> dict[str, Any]:
+    """Returns the settings with which truncated episodes bootstrap from the network's value."""
+    targets, count = config.targets, summary.num_without_final_value
+    if count == 0 or targets.bootstrap == "target_network" or config.reanalyze.searches_samples:
+        return {}
+    needed = {"bootstrap": "target_network", "td_lambda": 1.0, "correction": "none"}
+    chosen = {
+        f"targets.{name}": value
+        for name, value in needed.items()
+        if getattr(targets, name) != value
+    }
+    reason = (
+        f"{count:,} recorded episode(s) are truncated or unfinished, and hold no search value to "
+        "bootstrap from"
+    )
+    if conflicts := [name for name in chosen if name in given]:
+        fix = " ".join(f"{name}={chosen[name]}" for name in conflicts)
+        raise ValueError(f"{reason}; set {fix}, or reanalyze=sampled")
+    logger.info("%s, so the target network provides it", reason)
+    return chosen
+
+
+def _scales(config: Config, summary: Summary) -> dict[str, Any]:
+    """Returns the settings that would otherwise need random play in the environment."""
+    env, network = config.env, config.network
+    if not isinstance(env, GymConfig):
+        return {}
+    chosen: dict[str, Any] = {}
+    if env.stochastic is None:
+        chosen["env.stochastic"] = False
+    if config.search.min_value_range is None:
+        chosen["search.min_value_range"] = MIN_VALUE_RANGE
+    if summary.largest_return == 0.0:
+        logger.warning("recorded data: all rewards are 0, so no action is better than another")
+    factor = 1.0
+    if env.reward_scale is None:
+        factor = chosen["env.reward_scale"] = float(f"{1.0 / (summary.largest_return or 1.0):.1e}")
+    if network.value_support_max is None and network.reward_support_max is None:
+        bound = max(map(abs, env.return_bounds or [0.0])) * (env.reward_scale or factor)
+        value = VALUE_REACH * (factor * summary.largest_return or 1.0)
+        value = max(value, bound if math.isfinite(bound) else 0.0)
+        reward = REWARD_REACH * (factor * summary.largest_reward or 1.0)
+        is_transformed = bool(network.support_transform)
+        chosen["network.support_transform"] = is_transformed
+        for name, reach in (("value", value), ("reward", reward)):
+            top = transform(reach) if is_transformed else reach
+            chosen[f"network.{name}_support_max"] = float(f"{1.005 * top:.3g}")
+            if getattr(network, f"{name}_support_size") is None:
+                chosen[f"network.{name}_support_size"] = NUM_ATOMS
+    return chosen
