@@ -304,7 +304,7 @@ def _apply(config: DictConfig, text: str, run: Path) -> None:
     if key not in config_groups() and (unknown := explain_unknown([text])):
         raise ValueError(unknown)
     section = key.partition(".")[0]
-    if section == "data":
+    if section == "data" and OmegaConf.select(config, key) != override.value():
         raise ValueError(
             f"{key} cannot change for the run in {run}, whose replay buffer is already filled. To "
             f"continue its agent with other data, start a new run with init_from={run}"
