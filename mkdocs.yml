@@ -76,6 +76,7 @@ nav:
       - Tuning and troubleshooting: tuning.md
       - Sample efficiency: sample_efficiency.md
       - Recorded data: recorded_data.md
+      - Go and Othello: board_games.md
       - Atari: atari.md
       - Custom networks, losses and callbacks: extending.md
       - Using Python: python.md

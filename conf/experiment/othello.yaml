@@ -1,41 +1,45 @@
 # @package _global_
-# Othello on 8x8 with a small residual network. Fifteen to thirty minutes on two cores.
+# Othello with a learned model; see docs/board_games.md. About an hour on two cores.
 defaults:
   - override /env: othello
-  - override /network: resnet_small
+  - override /network: resnet_spatial
   - override /search: gumbel
   - override /replay: uniform
   - override /targets: outcome
   - override /evaluation: board
 
+env:
+  encoding: features
+  ownership: true
+
 search:
-  num_simulations: 16
-  max_num_considered_actions: 16
+  num_simulations: 12
   normalization: bounds
   value_scale: 0.2
   bfloat16: null
 
 selfplay:
-  num_games: 256
+  num_games: 128
   opening_fraction: 0.6
-  max_opening_moves: 20
+  max_opening_moves: 16
+  weights_interval: 10
 
 targets:
   td_steps: 64
   td_lambda: 0.97
 
 replay:
-  capacity: 600_000
-  min_size: 20_000
-  samples_per_insert: 1.5
+  capacity: 250_000
+  min_size: 4_000
+  samples_per_insert: 1.25
 
 learner:
-  num_steps: 7_000
-  batch_size: 256
-  num_unroll_steps: 4
-  learning_rate: 2e-3
-  warmup_steps: 300
-  average_decay: 0.995
+  num_steps: 30_000
+  batch_size: 128
+  num_unroll_steps: 3
+  learning_rate: 3e-3
+  warmup_steps: 50
+  average_decay: 0.99
   value_loss_weight: 1.0
   bfloat16: null
 
@@ -43,7 +47,7 @@ runtime:
   overlap: true
 
 evaluation:
-  interval: 2_000
+  interval: 10_000
   opponents: [random, "rollout:100"]
   games: 50
   num_simulations: 64

@@ -56,8 +56,13 @@ class OpenSpielConfig(EnvConfig):
     encoding: str = one_of("tensor", "features", "mover_view", default="tensor")
     """What the network sees: `tensor` (OpenSpiel's observation tensor), `features` (2048: one
     plane per power of two; backgammon: checkers in units of TD-Gammon, dice one-hot, and whether
-    half of a double has been played) or `mover_view` (backgammon: `features` with the board and
-    the actions mirrored for the second player, so that both players learn the same game).
+    half of a double has been played; Go and Othello: [planes](board_games.md#input-planes) such as
+    liberties and legal moves) or `mover_view` (backgammon: `features` with the board and the
+    actions mirrored for the second player, so that both players learn the same game).
+    """
+    ownership: bool = False
+    """Go and Othello: also learn to predict [who owns each point](board_games.md#ownership-targets)
+    at the end of the game, and the final score. Needs a residual network.
     """
 
 

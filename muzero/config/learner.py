@@ -50,6 +50,8 @@ class LearnerConfig:
     latent state and the encoding of the real observation, relative to the variance of those
     encodings.
     """
+    ownership_loss_weight: float = limited(1.5, AT_LEAST_0)
+    """With `env.ownership`: weight of the loss on the final ownership and score."""
     next_observations: bool = False
     """Put the observations of the unrolled steps into each batch, for a custom auxiliary loss. The
     built-in losses that need them do not need this setting.

@@ -114,6 +114,10 @@ class ResNetConfig(NetworkConfig):
     """Channels of the 1x1 convolution at the start of each head."""
     head_hidden_size: int = limited(64, AT_LEAST_1)
     """Units of each head's hidden layer."""
+    spatial_policy: bool = False
+    """For boards whose actions are the squares, with or without a pass: add a term from each
+    square's own features to its logit ([spatial policy head](board_games.md#spatial-policy-head)).
+    """
     value_prefix_size: int = limited(0, AT_LEAST_0)
     """Units of an LSTM that predicts the value prefix, the sum of the rewards so far, because the
     exact step of a reward is hard to predict from images (EfficientZero uses 512). The search uses

@@ -18,6 +18,8 @@ FloatArray = npt.NDArray[np.float32]
 IntArray = npt.NDArray[np.int32]
 BoolArray = npt.NDArray[np.bool_]
 InfoShapes = tuple[tuple[str, tuple[int, ...]], ...]
+OWNERSHIP = "muzero/ownership"
+"""The entry of `EnvSpec.info_shapes` that holds who owns each point when the game ends."""
 IS_ALLOWED = "is_allowed"
 """Log record attribute that marks a warning about something the user's settings allow."""
 

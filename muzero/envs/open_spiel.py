@@ -12,6 +12,7 @@ import pyspiel
 
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.base import BoolArray, EnvSpec, IntArray, TimeStep
+from muzero.envs.board_features.ownership import final_ownership
 from muzero.envs.open_spiel_frames import OpenSpielFrames
 from muzero.envs.open_spiel_game import load_game, sample_chance
 from muzero.envs.rules import check_actions, check_batch_size, check_turns, steps_at_start
@@ -38,6 +39,7 @@ class OpenSpielEnv:
         self._rewards_at_end = (
             self._game.get_type().reward_model == pyspiel.GameType.RewardModel.TERMINAL
         )
+        self._shows_ownership = config.ownership
         self._states: list[pyspiel.State] = [None] * batch_size
         self._rngs: list[np.random.Generator] = []
         self._num_steps = np.zeros(batch_size, np.int64)
@@ -70,6 +72,9 @@ class OpenSpielEnv:
         actions = self._frames.numbering.actions(actions, self._to_play)
         reward = np.zeros(self.batch_size, np.float32)
         terminated = np.zeros(self.batch_size, np.bool_)
+        info = None
+        if self._shows_ownership:  # known only for the moves that end a game
+            info = np.full((self.batch_size, self.spec.info_size), np.nan, np.float32)
         states = self._states
         for row, (state, action, mover) in enumerate(
             zip(states, actions.tolist(), self._to_play.tolist(), strict=True)
@@ -84,6 +89,8 @@ class OpenSpielEnv:
                 self._returns[row] = returns
             if ended:
                 terminated[row] = True
+                if self._shows_ownership and info is not None:
+                    info[row] = final_ownership(state, mover).ravel()
                 self._start(row)
         self._num_steps += 1
         truncated = np.zeros(self.batch_size, np.bool_)
@@ -111,6 +118,7 @@ class OpenSpielEnv:
             truncated=truncated,
             final_frame=final_frame,
             final_to_play=None if final_frame is None else to_play,
+            info=info,
         )
 
     def states(self, rows: Sequence[int]) -> list[pyspiel.State]:

@@ -13,6 +13,7 @@ from open_spiel.python.observation import make_observation
 
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.base import BoolArray, IntArray
+from muzero.envs.board_features.encoders import GoFeatures, OthelloFeatures
 from muzero.envs.numbering import Numbering
 from muzero.envs.symmetry import Symmetries, slides
 
@@ -224,6 +225,8 @@ def features_of(game: pyspiel.Game, config: OpenSpielConfig) -> Features | None:
         "antichess": Pieces,
         "backgammon": Checkers,
         "chess": Pieces,
+        "go": lambda game: GoFeatures(game, Tensors(game).read),
+        "othello": lambda game: OthelloFeatures(game, Tensors(game).read),
     }
     if name not in makers:
         raise ValueError(

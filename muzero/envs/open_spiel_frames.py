@@ -11,7 +11,8 @@ import numpy.typing as npt
 import pyspiel
 
 from muzero.config.environments import OpenSpielConfig
-from muzero.envs.base import BoolArray, EnvSpec, IntArray
+from muzero.envs.base import OWNERSHIP, BoolArray, EnvSpec, IntArray
+from muzero.envs.board_features.ownership import ownership_shape
 from muzero.envs.open_spiel_features import Tensors, Tiles, features_of, numbering_of
 from muzero.envs.open_spiel_game import probe
 from muzero.envs.open_spiel_symmetries import board_shape, symmetries
@@ -69,6 +70,7 @@ class OpenSpielFrames:
             ),
             return_bounds=(lowest, highest),
             max_episode_steps=length if limit is None else min(limit, length),
+            info_shapes=((OWNERSHIP, ownership_shape(game)),) if config.ownership else (),
             symmetries=(
                 symmetries(game, self._tensor_shape) if features is None else features.symmetries
             ),

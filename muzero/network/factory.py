@@ -118,6 +118,7 @@ def _functions(
             head_hidden_size=config.head_hidden_size,
             norm=config.norm,
             stem=config.stem,
+            spatial_policy=config.spatial_policy,
         ),
         **options,
     )
@@ -229,6 +230,15 @@ def _check_resnet(config: ResNetConfig, spec: NetworkSpec, reject: Reject) -> No
         reject(
             "stem", "lean", f"it needs downsample {LEAN_STRIDE}, 8 or 16, not {config.downsample}"
         )
+    if config.spatial_policy:
+        num_passes = spec.num_actions - prod(spec.observation_shape[1:])
+        if spec.actions.is_row or config.downsample > 1 or num_passes not in (0, 1):
+            reject(
+                "spatial_policy",
+                True,
+                "it needs network.downsample=1 and one discrete action per square of the board, "
+                "with or without a pass: set it to false",
+            )
     if config.value_prefix_size > 0:
         if spec.num_players > 1:
             reject(

@@ -56,7 +56,7 @@ class ResNetFunctions(MuZeroNetwork):
         self.dynamics_blocks = towers.blocks(num_dynamics_blocks)
         # The turn logit follows the reward logits.
         self.reward_head = towers.head(self.reward_support.size + self.spec.has_turn_head)
-        self.policy_head = towers.head(self.spec.num_actions)
+        self.policy_head = towers.policy_head()
         self.value_head = towers.head(self.value_support.size)
 
     def represent(self, observation: Tensor) -> Tensor:

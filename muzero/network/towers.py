@@ -6,8 +6,11 @@ Shapes: `B` batch size, `C, H, W` latent shape.
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass
+from typing import Any
 
+import torch
 from torch import Tensor, nn
+from torch.nn import functional as F
 
 from muzero.network.base import NetworkSpec
 from muzero.network.layers import ActionPlanes, ConvNorm, ResidualBlock, zero_init
@@ -15,6 +18,12 @@ from muzero.network.row_actions import RowPlanes
 
 LEAN_STRIDE = 4
 """Stride of the first convolution of a lean stem."""
+
+SQUARE_GAIN = 4.0
+"""Factor of a `SpatialHead`'s term for each square, whose few weights must grow quickly."""
+
+SQUARE_FLOOR = 8.0
+"""That term is at least `-SQUARE_FLOOR`, so that it is a shifted ReLU unit."""
 
 
 class Head(nn.Module):
@@ -39,6 +48,63 @@ class Head(nn.Module):
         """Maps `[B, C, H, W]` to `[B, num_outputs]`."""
         features = self.conv.activated(x).flatten(1)
         return self.output(self.hidden(features).relu_())
+
+    def dense(self) -> "Head":
+        """Returns a plain `Head` that computes the same function."""
+        return self
+
+
+class SpatialHead(Head):
+    """A policy head that adds a term from each square's own features to that square's logit.
+
+    All squares share the term's weights, so a pattern that is learned on one applies to all. In a
+    plain `Head` it would have to be learned for each square, through the narrow hidden layer.
+
+    Args:
+        num_outputs: The squares in row-major order, and optionally a pass.
+    """
+
+    def __init__(self, latent_shape: tuple[int, int, int], num_outputs: int, **options: Any):
+        super().__init__(latent_shape, num_outputs, **options)
+        self.square = zero_init(nn.Linear(self.conv.conv.out_channels, 1))
+
+    def forward(self, x: Tensor) -> Tensor:
+        """Maps `[B, C, H, W]` to `[B, num_outputs]`."""
+        features = self.conv.activated(x)
+        logits = self.output(self.hidden(features.flatten(1)).relu_())
+        terms = (SQUARE_GAIN * self.square(features.movedim(1, -1))).flatten(1)
+        terms = terms.clamp(min=-SQUARE_FLOOR)
+        return logits + F.pad(terms, (0, logits.shape[1] - terms.shape[1]))
+
+    @torch.no_grad()
+    def dense(self) -> Head:
+        """Returns an equal `Head` with one more hidden unit per square, for compiled inference."""
+        hidden, output, square = self.hidden, self.output, self.square
+        num_squares = hidden.in_features // square.in_features
+        selects = torch.eye(output.out_features, num_squares).to(output.weight)
+        head = Head.__new__(Head)
+        nn.Module.__init__(head)
+        head.conv = self.conv
+        head.hidden = _linear(
+            torch.cat(
+                (hidden.weight, torch.kron(SQUARE_GAIN * square.weight, selects[:num_squares]))
+            ),
+            torch.cat(
+                (hidden.bias, (SQUARE_GAIN * square.bias + SQUARE_FLOOR).expand(num_squares))
+            ),
+        )
+        head.output = _linear(
+            torch.cat((output.weight, selects), 1), output.bias - SQUARE_FLOOR * selects.sum(1)
+        )
+        return head
+
+
+def _linear(weight: Tensor, bias: Tensor) -> nn.Linear:
+    """Returns a frozen layer with these tensors, without using torch's random generator."""
+    layer = nn.Linear(weight.shape[1], weight.shape[0], device="meta")
+    layer.weight = nn.Parameter(weight, requires_grad=False)
+    layer.bias = nn.Parameter(bias, requires_grad=False)
+    return layer
 
 
 class Stem(nn.Sequential):
@@ -110,6 +176,7 @@ class Towers:
     Args:
         downsample: Ratio of the image's size to the latent's. It is 1 for board games.
         stem: First part of the representation: `residual` (`Downsample`) or `lean` (`LeanStem`).
+        spatial_policy: Whether the policy head is a `SpatialHead`.
     """
 
     spec: NetworkSpec
@@ -119,6 +186,7 @@ class Towers:
     head_hidden_size: int
     norm: str
     stem: str = "residual"
+    spatial_policy: bool = False
 
     @property
     def latent_shape(self) -> tuple[int, int, int]:
@@ -153,9 +221,13 @@ class Towers:
         """Returns a tower of `number` residual blocks."""
         return nn.Sequential(*(ResidualBlock(self.num_channels, self.norm) for _ in range(number)))
 
-    def head(self, num_outputs: int) -> Head:
+    def policy_head(self) -> Head:
+        """Returns a head that maps a latent state to the policy's outputs."""
+        return self.head(self.spec.num_actions, SpatialHead if self.spatial_policy else Head)
+
+    def head(self, num_outputs: int, kind: type[Head] = Head) -> Head:
         """Returns a head that maps a latent state to `num_outputs` outputs."""
-        return Head(
+        return kind(
             self.latent_shape,
             num_outputs,
             head_channels=self.head_channels,

@@ -17,7 +17,8 @@ from muzero.replay.batch import Batch
 class SymmetryAugmenter:
     """Applies a random board symmetry to each sample's observations, actions and policies.
 
-    Values, rewards and masks are invariant under the symmetries.
+    Values, rewards and masks are invariant under the symmetries. So are `info` entries, except
+    those with at least two axes, which are planes of the board.
     """
 
     def __init__(self, symmetries: Symmetries, generator: np.random.Generator) -> None:
@@ -40,8 +41,15 @@ class SymmetryAugmenter:
         def transformed(observation: npt.NDArray[Any] | None) -> npt.NDArray[Any] | None:
             return None if observation is None else _reordered(observation, permutation)
 
+        info = batch.info
+        if info is not None:
+            info = info.copy()
+            for key in info.dtype.names or ():
+                if info.dtype[key].ndim >= 2:
+                    info[key] = _reordered(info[key], self._symmetries.cells[which])
         return replace(
             batch,
+            info=info,
             observation=_reordered(batch.observation, permutation),
             next_observation=transformed(batch.next_observation),
             bootstrap_observation=transformed(batch.bootstrap_observation),

@@ -15,13 +15,14 @@ from mcts import Model, Search, SearchSettings
 from mcts.pipeline import SearchPair
 from muzero.config.schema import SelfPlayConfig
 from muzero.envs.actions import ActionArray
-from muzero.envs.base import BatchedEnv, TimeStep
+from muzero.envs.base import OWNERSHIP, BatchedEnv, TimeStep
 from muzero.envs.stacking import FrameStack
 from muzero.envs.states import State, states_of
 from muzero.inference.pair import ModelPair
 from muzero.inference.rules import RulesModel, SearchModel
 from muzero.inference.slots import EveryAction, Slots
 from muzero.replay.episode import AS_POLICY, UNKNOWN, Segment
+from muzero.replay.ownership import with_final_ownership
 from muzero.replay.recorder import Recorder
 from muzero.selfplay.epsilon_ladder import EpsilonLadder
 from muzero.selfplay.exploration import Exploration
@@ -299,6 +300,8 @@ class SelfPlay:
             final_value=final_value,
             info=after.info,
         )
+        if OWNERSHIP in dict(self.env.spec.info_shapes):
+            segments = [with_final_ownership(segment) for segment in segments]
         self.openings.advance(action, self.moves, ended)
         self.moves += 1
         self._scores += np.where(before.to_play == 0, after.score, -after.score)

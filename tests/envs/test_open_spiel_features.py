@@ -231,7 +231,7 @@ def test_antichess_action_factors_are_square_and_move() -> None:
     [
         (
             {"game": "tic_tac_toe"},
-            "available for 2048, antichess, backgammon, chess only, not for tic_tac_toe",
+            "for 2048, antichess, backgammon, chess, go, othello only, not for tic_tac_toe",
         ),
         (
             {"game": "2048", "frame_shape": [1, 4, 4]},

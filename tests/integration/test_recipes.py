@@ -62,7 +62,8 @@ def test_a_recipe_fits_a_machine_of_eight_gigabytes(experiment: str) -> None:
     storage = Storage(spec, 64)
     frame = int(np.prod(spec.frame_shape)) * spec.frame_dtype.itemsize
     per_position = storage.bytes / 64
-    assert per_position < frame + (4 + 1 / 8) * spec.num_actions + 64  # policy and legal actions
+    targets = (4 + 1 / 8) * spec.num_actions + 4 * spec.info_size  # policy, legal actions and info
+    assert per_position < frame + targets + 64
     assert config.replay.capacity * per_position < 4 * 2**30
 
 

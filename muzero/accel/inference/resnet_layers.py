@@ -83,7 +83,8 @@ class ResNetLayers:
         self._representation = Tower(num_blocks, depth, dtype)
         num_rows = batch_size if network.spec.actions.is_row else network.spec.num_actions
         self._table = aligned((num_rows * self._height * self._width, depth), np.float32)
-        rewards, predictions = [network.reward_head], [network.policy_head, network.value_head]
+        rewards = [network.reward_head]
+        predictions = [network.policy_head.dense(), network.value_head]
         size = (self._height, self._width)
         self._reward = HeadLayers(rewards, size, depth, dtype)
         self._prediction = HeadLayers(predictions, size, depth, dtype)
@@ -96,7 +97,7 @@ class ResNetLayers:
         self._entry.write(convolution_matrix(network.dynamics_input.conv.weight), None)
         self._dynamics.write(residual_blocks(network.dynamics_blocks))
         self._reward.write([network.reward_head])
-        self._prediction.write([network.policy_head, network.value_head])
+        self._prediction.write([network.policy_head.dense(), network.value_head])
         if self.reads_planes:
             first = first_convolution(network)
             self._planes.write(convolution_matrix(first.weight), bias_of(first))

@@ -132,6 +132,8 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
             ("network.projection_size",),
             "learner.consistency_loss_weight and contrastive_loss_weight are 0",
         )
+    if not getattr(config.env, "ownership", False):
+        yield ("learner.ownership_loss_weight",), "env.ownership is not set"
     if config.network.num_chance_codes == 0:
         yield _CODES_ONLY, "network.num_chance_codes is 0"
     if config.reanalyze.fresh_fraction == 0:

@@ -13,6 +13,7 @@ def learning_problems(config: Config, facts: Facts) -> Iterator[str]:
     yield from _augmentation(config)
     yield from _replay(config, facts)
     yield from _targets(config, facts)
+    yield from _ownership(config, facts)
     yield from _reanalyze(config)
 
 
@@ -35,6 +36,15 @@ def _augmentation(config: Config) -> Iterator[str]:
             f"learner.max_shift is {learner.max_shift} and learner.intensity_noise is "
             f"{learner.intensity_noise:g}, but observations are boards, and shifting one "
             "changes the position; set both to 0"
+        )
+
+
+def _ownership(config: Config, facts: Facts) -> Iterator[str]:
+    length, longest = config.selfplay.segment_length, facts.max_episode_steps or 0
+    if isinstance(config.env, OpenSpielConfig) and config.env.ownership and length < longest:
+        yield (
+            f"env.ownership is true, but selfplay.segment_length is {length}, so positions could "
+            f"be stored before their game ends; set it to {longest}, the length of the longest game"
         )
 
 

@@ -11,7 +11,7 @@ import torch
 from mcts import Model, Search, SearchSettings
 from mcts.pipeline import SearchPair, split_rows
 from muzero.config.schema import Config
-from muzero.envs.base import EnvSpec
+from muzero.envs.base import OWNERSHIP, EnvSpec
 from muzero.envs.registry import make_env, make_rules, make_spec
 from muzero.evaluation.agent import Agent
 from muzero.inference.local import LocalModel, choose_search_device
@@ -22,6 +22,7 @@ from muzero.inference.slots import EveryAction, Slots
 from muzero.inference.stochastic import StochasticLocalModel
 from muzero.learner.importance import ImportanceSchedule
 from muzero.learner.learner import Learner
+from muzero.learner.ownership import OwnershipLoss
 from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.factory import make_network
 from muzero.network.stochastic import StochasticNetwork
@@ -76,6 +77,11 @@ class Builder:
         """Returns the initial network: that of this run's seed, or of `init_from`."""
         seed = role_number(self.config, Role.NETWORK)
         network = make_network(self.config.network, self.network_spec, seed)
+        if board := dict(self.spec.info_shapes).get(OWNERSHIP):
+            weight = self.config.learner.ownership_loss_weight
+            network.auxiliary_losses["ownership"] = OwnershipLoss(
+                network.latent_shape, board, weight
+            )
         load_initial_weights(network, self.config.init_from)
         return network
 

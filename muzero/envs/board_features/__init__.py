@@ -1,0 +1,1 @@
+"""Input planes (`env.encoding=features`) and final ownership of Go and Othello."""
