@@ -82,6 +82,10 @@ class MLPConfig(NetworkConfig):
     """For small grids of objects: instead of strided convolutions, one 3x3 convolution with
     `num_channels` channels over the grid and its coordinates, followed by a global maximum.
     """
+    view_radius: int = limited(0, Range(0, 16))
+    """With `global_pooling`: also encode the cells within this distance of each object that is
+    alone on its plane, such as the player (an egocentric view). 0 disables it.
+    """
     residual_dynamics: bool = False
     """Add the previous latent state to the output of the dynamics before it is scaled."""
     memory: str = one_of("none", "gru", "attention", default="none")

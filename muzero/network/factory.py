@@ -97,6 +97,7 @@ def _functions(
             num_channels=config.num_channels,
             downsample=config.downsample,
             global_pooling=config.global_pooling,
+            view_radius=config.view_radius,
             **options,
         )
     resnet: Callable[..., MuZeroNetwork] = ResNetNetwork

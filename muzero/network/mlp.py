@@ -83,6 +83,7 @@ class MLPFunctions(MuZeroNetwork):
         num_channels: Channels of a convolutional encoder before h, or 0 for none.
         downsample: Factor by which that encoder shrinks images.
         global_pooling: Whether the encoder is a `PooledStem` instead of a `LeanStem`.
+        view_radius: Argument of the `PooledStem`.
     """
 
     def __init__(
@@ -98,6 +99,7 @@ class MLPFunctions(MuZeroNetwork):
         num_channels: int = 0,
         downsample: int = 16,
         global_pooling: bool = False,
+        view_radius: int = 0,
     ):
         super().__init__()
         self.spec = spec
@@ -106,7 +108,8 @@ class MLPFunctions(MuZeroNetwork):
         if num_channels > 0:
             num_planes, *shape = spec.observation_shape
             if global_pooling:
-                self.stem, num_inputs = PooledStem(num_planes, num_channels, shape), num_channels
+                self.stem = PooledStem(num_planes, num_channels, shape, view_radius)
+                num_inputs = self.stem.num_outputs
             else:
                 self.stem = LeanStem(num_planes, num_channels, shape, downsample, norm)
                 num_inputs = num_channels * prod(-(-side // downsample) for side in shape)

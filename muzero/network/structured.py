@@ -106,7 +106,8 @@ def _image_encoder(shape: tuple[int, ...], config: MLPConfig, norm: str) -> nn.M
     channels = config.num_channels or DEFAULT_CHANNELS
     stem: nn.Module
     if config.global_pooling:
-        stem, cells = PooledStem(planes, channels, sides), 1
+        stem = PooledStem(planes, channels, sides, config.view_radius)
+        channels, cells = stem.num_outputs, 1
     elif max(sides) <= LARGEST_GRID:
         stem = nn.Sequential(nn.Conv2d(planes, channels, 3, padding=1), nn.ReLU())
         cells = prod(sides)
