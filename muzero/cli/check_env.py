@@ -25,14 +25,21 @@ def main(arguments: Sequence[str] | None = None) -> None:
 def _check(settings: Sequence[str]) -> None:
     """Prints the problems of the configured environment, and fails if there are any."""
     from muzero.config.compose import compose
-    from muzero.envs.check import check_env, observation_warnings
+    from muzero.envs.check import check_env, copy_problem, observation_warnings
     from muzero.envs.registry import describe_env, make_spec
 
-    env = describe_env(compose(settings).env)
+    config = compose(settings)
+    env = describe_env(config.env)
     spec = make_spec(env)
     for note in spec.notes:
         print(f"{spec.name}: {note}")
     problems = check_env(env)
+    if not problems and env.kind == "gym":
+        obstacle = copy_problem(env)
+        if obstacle is None:
+            print(f"{spec.name}: copies behave like the original, so search.dynamics=rules works")
+        elif config.search.dynamics == "rules":
+            problems.append(obstacle)
     for problem in problems:
         print(f"- {problem}")
     if problems:

@@ -64,6 +64,10 @@ class OpenSpielConfig(EnvConfig):
     """Go and Othello: also learn to predict [who owns each point](board_games.md#ownership-targets)
     at the end of the game, and the final score. Needs a residual network.
     """
+    afterstates: bool = False
+    """Store the frame after each move and before its chance event, and learn its value (2048 and
+    backgammon). The search then needs [one evaluation per action](simulators.md#afterstates).
+    """
 
 
 @dataclass(kw_only=True, slots=True)

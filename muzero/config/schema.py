@@ -39,7 +39,12 @@ class SearchConfig:
     """Simulations per move, unless self-play, reanalyze or evaluation overrides it."""
     dynamics: str = one_of("learned", "rules", default="learned")
     """Transitions inside the tree: `learned` (the network's dynamics, as in MuZero) or `rules` (the
-    game's simulator, as in AlphaZero; for OpenSpiel games without chance).
+    [environment itself](simulators.md), as in AlphaZero; for OpenSpiel games and for Gymnasium
+    environments that can be copied).
+    """
+    num_chance_samples: int = limited(8, Range(1, 1024))
+    """With `dynamics=rules` and chance events: number of next states that estimate the value of an
+    action, unless `env.afterstates` is set.
     """
     max_depth: int | None = limited(None, AT_LEAST_1)
     """Maximum depth of the tree, in edges; null means no limit."""
@@ -133,6 +138,10 @@ class SelfPlayConfig:
     """Number of environments that are stepped in parallel."""
     num_simulations: int | None = limited(None, AT_LEAST_1)
     """Simulations per move; null uses `search.num_simulations`."""
+    max_depth: int | None = limited(None, AT_LEAST_1)
+    """Maximum depth of the tree in self-play; null uses `search.max_depth`. At 1, a Gumbel search
+    ends when it has tried every legal action.
+    """
     progressive_simulations: list[int] = limited_list([], AT_LEAST_1)
     """Increasing numbers of simulations per move for the early stages of training, before
     `num_simulations` applies (MiniZero's progressive simulation). An empty list disables it.

@@ -66,7 +66,7 @@ def problems(config: Config, facts: Facts | None = None) -> list[str]:
     """Returns one message per problem, with the setting, its value and how to fix it."""
     facts = facts or Facts()
     found = list(single_problems(config))
-    for check_one in (_consistency, _chance_codes, _support, _search, _sampling):
+    for check_one in (_consistency, _chance_codes, _afterstates, _support, _search, _sampling):
         found.extend(check_one(config, facts))
     found.extend(selfplay_problems(config))
     found.extend(learning_problems(config, facts))
@@ -93,11 +93,6 @@ def _chance_codes(config: Config, facts: Facts) -> Iterator[str]:
         return
     conflicts = [
         (
-            config.search.dynamics == "rules",
-            "search.dynamics is 'rules', which has no chance nodes",
-            "dynamics to learned",
-        ),
-        (
             config.learner.max_shift > 0 or config.learner.intensity_noise > 0,
             "learner.max_shift or learner.intensity_noise is above 0, which would hide the chance "
             "outcome from the encoder",
@@ -120,6 +115,26 @@ def _chance_codes(config: Config, facts: Facts) -> Iterator[str]:
             yield (
                 f"network.num_chance_codes is {number}, and {reason}; set {fix}, or "
                 "num_chance_codes to 0"
+            )
+
+
+def _afterstates(config: Config, facts: Facts) -> Iterator[str]:
+    if not getattr(config.env, "afterstates", False):
+        return
+    learner = config.learner
+    required = {
+        "search.dynamics": (config.search.dynamics, "rules"),
+        "network.num_chance_codes": (config.network.num_chance_codes, 0),
+        "env.num_stacked_frames": (config.env.num_stacked_frames, 1),
+        "learner.num_unroll_steps": (learner.num_unroll_steps, 1),
+        "learner.consistency_loss_weight": (learner.consistency_loss_weight, 0),
+        "learner.latent_loss_weight": (learner.latent_loss_weight, 0),
+    }
+    for name, (value, needed) in required.items():
+        if value != needed:
+            yield (
+                f"env.afterstates is true, which trains the value of one frame instead of the "
+                f"dynamics, but {name} is {value}; set it to {needed}"
             )
 
 
@@ -161,10 +176,15 @@ def _search(config: Config, facts: Facts) -> Iterator[str]:
                 "one thread at a time; set pipelined to false"
             )
     if search.dynamics == "rules":
-        if config.env.kind != "open_spiel":
+        if config.env.kind == "atari":
             yield (
-                f"search.dynamics is 'rules', but env.kind is {config.env.kind!r}: only OpenSpiel "
-                "games have states that the search can copy; set search.dynamics to learned"
+                "search.dynamics is 'rules', but env.kind is 'atari', whose emulators the search "
+                "cannot copy; set search.dynamics to learned"
+            )
+        if getattr(config.env, "vectorization", None) == "async":
+            yield (
+                "search.dynamics is 'rules', but env.vectorization is 'async', which keeps the "
+                "environments in other processes; set env.vectorization to sync"
             )
         if config.reanalyze.fresh_fraction > 0:
             yield (

@@ -65,6 +65,18 @@ def check_env(
     return list(dict.fromkeys(problems))
 
 
+def copy_problem(config: EnvConfig) -> str | None:
+    """Returns why a Gymnasium environment cannot be searched with `search.dynamics=rules`."""
+    from muzero.envs.check_copies import check_copies  # needs gymnasium
+
+    assert isinstance(config, GymConfig)
+    try:
+        check_copies(config)
+    except ValueError as error:
+        return str(error)
+    return None
+
+
 def observation_warnings(config: EnvConfig) -> list[str]:
     """Returns what limits the strength of an agent without preventing training."""
     if isinstance(config, AtariConfig):  # all actions are always legal

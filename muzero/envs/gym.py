@@ -3,7 +3,7 @@
 Shapes: `B` environments, `A` actions, `*F` shape of one frame.
 """
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from contextlib import closing
 from dataclasses import replace
 from typing import Any
@@ -30,6 +30,7 @@ from muzero.envs.rules import (
     steps_at_start,
 )
 from muzero.envs.running_statistics import running_statistics
+from muzero.envs.states import RunningEnv
 
 __all__ = ["GymEnv", "describe_env", "make_spec"]
 
@@ -166,6 +167,10 @@ class GymEnv:
             final_to_play=after.to_play if truncated.any() else None,
             info=info,
         )
+
+    def states(self, rows: Sequence[int]) -> list[RunningEnv] | None:
+        """Returns the live states of the environments `rows`; None if they run in subprocesses."""
+        return self._rows.states(rows) if isinstance(self._rows, LoopRows) else None
 
     def state(self) -> dict[str, Any]:
         """Returns the seed, and each environment's episode number, actions and frame digest."""

@@ -36,6 +36,7 @@ from muzero.envs.named_objects import load_named
 from muzero.envs.pettingzoo import adapted, pettingzoo_spec
 from muzero.envs.plugins import register_plugin
 from muzero.envs.running_statistics import running_statistics
+from muzero.envs.states import RunningEnv
 from muzero.envs.user_modules import import_user_module
 from muzero.envs.wrappers import repeated
 
@@ -345,8 +346,17 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         )
         with contextlib.suppress(Exception):  # it is broken already
             self.env.close()
-        self.env = make_gym(self._config)
+        self.attach(make_gym(self._config))
+
+    def attach(self, env: gymnasium.Env[Any, Any]) -> None:
+        """Replaces the wrapped environment with another instance of it."""
+        self.env = env
         self._find_masks()
+
+    def running(self) -> RunningEnv:
+        """Returns the live state, for a search with the rules."""
+        info, position = self._now[1], (self._seed or 0, self._num_steps)
+        return RunningEnv(self.env, position, info.get("to_play", 0), info.get(MASK))
 
     def _find_masks(self) -> None:
         self._masks: Callable[[], Any] | None = None

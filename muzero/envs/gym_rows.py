@@ -7,7 +7,7 @@ import functools
 import multiprocessing
 import os
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from types import ModuleType
 from typing import Any, NamedTuple
@@ -22,6 +22,7 @@ from muzero.envs.base import BoolArray, FloatArray, IntArray
 from muzero.envs.gym_info import INFO
 from muzero.envs.gym_row import Row, make_row
 from muzero.envs.registered import register, registration
+from muzero.envs.states import RunningEnv
 from muzero.host.second_process import leave_signals_to_parent
 
 _GRACE_SECONDS = 30  # for the run to save and close its environments
@@ -76,6 +77,10 @@ class LoopRows:
             if INFO in info:
                 targets.append(info[INFO])
         return positions, (reward, terminated, truncated, np.stack(targets) if targets else None)
+
+    def states(self, rows: Sequence[int]) -> list[RunningEnv]:
+        """Returns the live states of the environments at the indices `rows`."""
+        return [self._rows[row].running() for row in rows]
 
     def close(self) -> None:
         """Closes the environments."""

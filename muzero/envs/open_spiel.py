@@ -34,6 +34,7 @@ class OpenSpielEnv:
         self._frames = OpenSpielFrames(self._game, config)
         self.spec = self._frames.spec
         self.batch_size = batch_size
+        self._shows_afterstates = config.afterstates
         self._max_steps = config.max_episode_steps
         self._steps_at_start = steps_at_start(config, self._max_steps, batch_size)
         self._rewards_at_end = (
@@ -76,10 +77,13 @@ class OpenSpielEnv:
         if self._shows_ownership:  # known only for the moves that end a game
             info = np.full((self.batch_size, self.spec.info_size), np.nan, np.float32)
         states = self._states
-        for row, (state, action, mover) in enumerate(
-            zip(states, actions.tolist(), self._to_play.tolist(), strict=True)
-        ):
+        for state, action in zip(states, actions.tolist(), strict=True):
             state.apply_action(action)
+        info = None
+        if self._shows_afterstates:
+            afterstates = self._frames.afterstate_frames(states, self._to_play)
+            info = afterstates.reshape(self.batch_size, -1).astype(np.float32)
+        for row, (state, mover) in enumerate(zip(states, self._to_play.tolist(), strict=True)):
             if state.is_chance_node():
                 self._outcomes[row] = sample_chance(state, self._rngs[row])
             ended = state.is_terminal()

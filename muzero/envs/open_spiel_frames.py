@@ -4,6 +4,7 @@ Shapes: `B` states, `A` actions, `*F` shape of one frame.
 """
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -17,6 +18,7 @@ from muzero.envs.open_spiel_features import Tensors, Tiles, features_of, numberi
 from muzero.envs.open_spiel_game import probe
 from muzero.envs.open_spiel_symmetries import board_shape, symmetries
 from muzero.envs.rules import resolve_turn_order
+from muzero.envs.states import AFTERSTATE
 
 ACTION_FACTORS = {
     # The source square; the move from there, including promotions.
@@ -75,6 +77,20 @@ class OpenSpielFrames:
                 symmetries(game, self._tensor_shape) if features is None else features.symmetries
             ),
         )
+        if config.afterstates:
+            if not self.spec.chance_channels:
+                raise ValueError(
+                    f"env.afterstates=true needs frames that tell an afterstate from a state, as "
+                    f"those of env=2048 and env=backgammon do, but not those of {config.game} with "
+                    f"env.encoding={config.encoding}; set env.afterstates=false"
+                )
+            self.spec = replace(self.spec, info_shapes=((AFTERSTATE, self.spec.frame_shape),))
+
+    def afterstate_frames(
+        self, states: Sequence[pyspiel.State], movers: IntArray
+    ) -> npt.NDArray[Any]:
+        """Returns the `[B, *F]` frames right after the actions of `movers` `[B]`, in their view."""
+        return self.frames(states, movers, np.full(len(states), -1, np.int32))
 
     def frame(self, state: pyspiel.State) -> npt.NDArray[Any]:
         """Returns the `[*F]` frame of one state."""

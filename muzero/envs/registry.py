@@ -2,13 +2,16 @@
 
 import importlib
 from dataclasses import replace
-from typing import Any
+from typing import TYPE_CHECKING, Any, overload
 
 from muzero.config.checks.single import field_problems
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.base import BatchedEnv, EnvSpec
 from muzero.envs.interface import AnyConfig, as_trained, describe_spec, with_interface
-from muzero.envs.states import GameRules
+from muzero.envs.states import ChanceRules
+
+if TYPE_CHECKING:
+    from muzero.envs.open_spiel_rules import OpenSpielRules
 
 # kind -> module, class, required package, install command
 _ADAPTERS = {
@@ -50,22 +53,32 @@ def describe_env(config: AnyConfig) -> AnyConfig:
     return with_interface(config, spec=describe_spec(config, module.make_spec(config)))
 
 
-def make_rules(config: EnvConfig) -> GameRules:
-    """Returns the simulator of the configured game, for `search.dynamics=rules`.
+@overload
+def make_rules(config: OpenSpielConfig, *, num_samples: int = ...) -> "OpenSpielRules": ...
+@overload
+def make_rules(config: EnvConfig, *, num_samples: int = ...) -> ChanceRules: ...
+def make_rules(config: EnvConfig, *, num_samples: int = 8) -> ChanceRules:
+    """Returns the simulator of the configured environment, for `search.dynamics=rules`.
+
+    Args:
+        num_samples: Outcomes sampled for each action of a stochastic Gymnasium environment.
 
     Raises:
-        ValueError: As `make_env` does, and if states cannot be copied or the game has chance
-            events.
+        ValueError: As `make_env` does, and for Atari.
     """
-    if not isinstance(config, OpenSpielConfig):
-        raise ValueError(
-            "search.dynamics=rules needs states that can be copied, which only OpenSpiel's games "
-            f"have; env.kind is {config.kind!r}: set search.dynamics=learned"
-        )
     _adapter(config)  # raises if a package is missing
-    from muzero.envs.open_spiel_rules import OpenSpielRules
+    if isinstance(config, OpenSpielConfig):
+        from muzero.envs.open_spiel_rules import OpenSpielRules
 
-    return OpenSpielRules(config)
+        return OpenSpielRules(config)
+    if isinstance(config, GymConfig):
+        from muzero.envs.gym_rules import GymRules
+
+        return GymRules(config, make_spec(config), num_samples)
+    raise ValueError(
+        "search.dynamics=rules needs an OpenSpiel game or a Gymnasium environment that can be "
+        f"copied; env.kind is {config.kind!r}: set search.dynamics=learned"
+    )
 
 
 def _adapter(config: EnvConfig) -> tuple[Any, str]:

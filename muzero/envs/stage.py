@@ -14,6 +14,7 @@ import numpy.typing as npt
 
 from muzero.config.environments import AtariConfig, EnvConfig, GymConfig
 from muzero.envs.base import BoolArray, EnvSpec, TimeStep
+from muzero.envs.states import State
 
 Image = npt.NDArray[np.uint8]
 ATARI_FRAMES_PER_SECOND = 60
@@ -40,6 +41,8 @@ class Scene:
     score: float = 0.0
     """Raw reward of the last move, for the player who made it."""
     is_over: bool = False
+    states: list[State] | None = None
+    """`[1]` live state for a search with the rules, valid until the next step."""
 
 
 class Stage(Protocol):
@@ -139,6 +142,7 @@ class GymStage:
             legal=info.get("action_mask", np.ones(self._env.num_actions, np.bool_)),
             to_play=info.get("to_play", 0),
             picture=self._picture(frame) if draws else "",
+            states=[self._env.running()],
         )
 
     def _picture(self, frame: npt.NDArray[Any]) -> Image | str:

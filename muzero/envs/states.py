@@ -1,6 +1,6 @@
 """Interfaces for searching with the true game rules: copyable states and a simulator.
 
-Shapes: `n` states, `A` actions, `*F` shape of one frame.
+Shapes: `n` states, `A` actions, `C` chance outcomes, `*F` shape of one frame.
 """
 
 from collections.abc import Sequence
@@ -13,14 +13,31 @@ from muzero.envs.base import BatchedEnv, BoolArray, EnvSpec, FloatArray
 
 State = Any
 """A simulator state, such as a `pyspiel.State`."""
+STATE = "muzero/state"
+"""The entry of a Gymnasium `info` that holds the state to search from."""
+AFTERSTATE = "muzero/afterstate"
+"""The entry of `EnvSpec.info_shapes` that holds the frame after a move, before chance."""
+
+
+class RunningEnv(NamedTuple):
+    """The live state of a Gymnasium environment, valid until its next step."""
+
+    env: Any
+    position: tuple[int, ...]
+    """Numbers that identify the episode and the step. They seed the copies."""
+    to_play: int = 0
+    legal: BoolArray | None = None
 
 
 @runtime_checkable
 class StatesEnv(Protocol):
     """A `BatchedEnv` that exposes copyable states, as `search.dynamics=rules` requires."""
 
-    def states(self, rows: Sequence[int]) -> list[State]:
-        """Returns the live states of the games at the indices `rows`; copy any that you keep."""
+    def states(self, rows: Sequence[int]) -> list[State] | None:
+        """Returns the live states of the games at the indices `rows`; copy any that you keep.
+
+        The result is None if the games run in other processes.
+        """
         ...
 
 
@@ -38,10 +55,23 @@ class Moves(NamedTuple):
     """`[n]` reward of the move, for the player who made it."""
     turn: npt.NDArray[np.int8]
     """`[n]` 1 if the same player moves next, -1 if the opponent does, 0 if the game is over."""
+    truncated: BoolArray | None = None
+    """`[n]` where the new state can be evaluated but not played from; None means nowhere."""
+    frames: npt.NDArray[Any] | None = None
+    """Frames of the states that are not None, if they are cheaper here than from `frames`."""
+
+
+class Afterstates(NamedTuple):
+    """The positions after `n` moves, before their chance outcomes."""
+
+    states: list[State]
+    shown: tuple[npt.NDArray[Any], FloatArray, BoolArray] | None = None
+    """With `env.afterstates`: frames `[n, *F]` and rewards `[n]` for the players who moved, and
+    where the move ended the game `[n]`."""
 
 
 class GameRules(Protocol):
-    """Simulator of a deterministic game, operating on states that the caller owns."""
+    """Simulator of a game, operating on states that the caller owns."""
 
     spec: EnvSpec
 
@@ -53,8 +83,11 @@ class GameRules(Protocol):
         """Returns whether `state` is terminal. Only this method and `copy` accept such states."""
         ...
 
-    def play(self, states: Sequence[State], actions: Sequence[int]) -> Moves:
-        """Plays the legal `actions[n]` from `states[n]`, without modifying the states."""
+    def play(self, states: Sequence[State], actions: Sequence[Any]) -> Moves:
+        """Plays the legal `actions[n]` from `states[n]`, without modifying the states.
+
+        Chance outcomes are sampled with a seed that depends on the state.
+        """
         ...
 
     def legal(self, states: Sequence[State]) -> BoolArray:
@@ -64,6 +97,29 @@ class GameRules(Protocol):
     def frames(self, states: Sequence[State]) -> npt.NDArray[Any]:
         """Returns the `[n, *F]` frames, the same as the environment's."""
         ...
+
+
+class ChanceRules(GameRules, Protocol):
+    """Simulator that can split a move into the action and its chance outcome."""
+
+    num_outcomes: int
+    """Number of outcomes `C`; 0 if the game has no chance."""
+
+    def act(self, states: Sequence[State], actions: Sequence[int]) -> Afterstates:
+        """Plays the legal `actions[n]` from `states[n]`, up to the chance event."""
+        ...
+
+    def probabilities(self, afterstates: Sequence[State]) -> FloatArray:
+        """Returns the `[n, C]` outcome probabilities; without a chance event, outcome 0 has 1."""
+        ...
+
+    def resolve(self, afterstates: Sequence[State], outcomes: Sequence[int]) -> Moves:
+        """Applies `outcomes[n]`. The rewards and turns are those of the whole moves."""
+        ...
+
+
+class RolloutRules(GameRules, Protocol):
+    """Simulator that can play games to the end."""
 
     def history(self, state: State) -> list[int]:
         """Returns the actions that led to `state`, all non-negative."""

@@ -13,6 +13,14 @@ AnyEnv = gymnasium.Env[Any, Any]
 Info = dict[str, Any]
 
 
+def layers(env: AnyEnv) -> list[AnyEnv]:
+    """Returns the wrappers of `env` from the outside in, followed by the environment itself."""
+    found = [env]
+    while isinstance(found[-1], gymnasium.Wrapper):
+        found.append(found[-1].env)
+    return found
+
+
 def with_masks(env: AnyEnv) -> AnyEnv:
     """Wraps `env` so that `info` has the action mask, if it has an `action_masks()` method."""
     is_needed = env.has_wrapper_attr("action_masks") and not isinstance(env, RepeatedActions)

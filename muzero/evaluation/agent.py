@@ -16,11 +16,11 @@ from mcts.base import BoolArray, FloatArray, IntArray, RootOutput, SearchOutput
 from muzero.config.environments import EnvConfig
 from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
 from muzero.envs.numbering import UNCHANGED, Numbering
-from muzero.envs.states import State
+from muzero.envs.states import STATE, State
 from muzero.evaluation.choice import Choice, Frames
 from muzero.evaluation.noise import ChoiceNoise
 from muzero.evaluation.saved_tree import SavedTree
-from muzero.inference.rules import SearchModel, plant_roots
+from muzero.inference.rules import RulesModel, SearchModel, plant_roots
 from muzero.inference.slots import EveryAction, Slots
 
 if TYPE_CHECKING:
@@ -139,6 +139,8 @@ class Agent:
         """The environment that the agent was trained in; set by `load_agent`."""
         self.read_masks: Callable[[Any], BoolArray] | None = None
         """Converts a batch of the environment's action masks to `[B, A]`, if they differ."""
+        self.read_states: Callable[[Any, Any], Sequence[State]] | None = None
+        """Converts a batch of environments and their players to move to simulator states."""
         self.frames = Frames()
         """The frames of this episode that `choose` needs for the next stacked observation."""
         self._previous_action: Any = None
@@ -158,7 +160,7 @@ class Agent:
         """Creates the environment with the arguments, action repeat and time limit of training.
 
         Pass its observations and `info` to `choose` unchanged; the agent scales and normalizes
-        them.
+        them. With `search.dynamics=rules`, `info` includes a snapshot to search from.
 
         Args:
             render_mode: Passed to a Gymnasium environment; the others have only one mode.
@@ -166,11 +168,15 @@ class Agent:
         Raises:
             ValueError: The environment cannot be created, or no longer fits the agent.
         """
+        from muzero.envs.gym_rules import GymRules, StateInInfo
         from muzero.envs.single import make_single  # needs gymnasium
 
         if self.env_config is None:
             raise ValueError("this agent has no environment: load one with muzero.load_agent")
-        return make_single(self.env_config, render_mode)
+        env = make_single(self.env_config, render_mode)
+        if isinstance(self.model, RulesModel) and isinstance(self.model.rules, GymRules):
+            return StateInInfo(env, self.model.rules)
+        return env
 
     def reseed(self, seed: int) -> None:
         """Reseeds the noise, so that games can be reproduced."""
@@ -182,6 +188,7 @@ class Agent:
         info: Mapping[str, Any] | None = None,
         *,
         previous_action: Any = None,
+        env: "gymnasium.Env[Any, Any] | None" = None,
     ) -> Choice:
         """Chooses the move for one position, and returns it with the search statistics.
 
@@ -197,6 +204,8 @@ class Agent:
             info: The accompanying `info`, which may hold the action mask and the player to move.
             previous_action: For `env.previous_action`, the action that led here, if it was not the
                 one that this method last returned.
+            env: For `search.dynamics=rules`, the Gymnasium environment that returned the
+                observation, unless it is from `make_env`. The search steps copies of it.
 
         Raises:
             ValueError: The position is not from the agent's environment or has no legal action.
@@ -209,6 +218,8 @@ class Agent:
         if previous_action is None:
             previous_action = self._previous_action
         info = {**(info or {}), PREVIOUS_ACTION: previous_action}
+        if env is not None:
+            info = {**info, STATE: env}
         seen = self.translator.position(observation, info)
         legal = seen.legal
         if legal is None:
@@ -271,7 +282,8 @@ class Agent:
 
         Args:
             legal: `[B, A]` action masks. None uses those in the positions, or else allows all.
-            states: Simulator states such as `pyspiel.State`, for `search.dynamics=rules`.
+            states: For `search.dynamics=rules`, each position's `pyspiel.State` or Gymnasium
+                environment.
             to_play: `[B]` players to move, for raw observations of a two-player game.
         """
         seen, legal = self._read(observation, legal, states, to_play)
@@ -347,6 +359,8 @@ class Agent:
             legal = np.ones((len(parsed.observation), self.num_actions), np.bool_)
         # Environments return numeric masks, and a batch of them may be a list.
         legal = np.asarray(legal, np.bool_)
+        if states is not None and self.read_states is not None:
+            states = self.read_states(states, to_play)
         return parsed if states is None else parsed._replace(states=states), legal
 
     def _named(self, actions: ActionArray, seen: Positions) -> Any:

@@ -7,6 +7,7 @@ positions, `*O` shape of an observation as the network sees it.
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+import gymnasium
 import numpy as np
 import numpy.typing as npt
 from gymnasium import spaces
@@ -18,6 +19,8 @@ from muzero.envs.base import BoolArray, EnvSpec
 from muzero.envs.gym_frames import MASK
 from muzero.envs.gym_parts import encode_action
 from muzero.envs.gym_row import make_row
+from muzero.envs.states import STATE, RunningEnv, State
+from muzero.envs.wrappers import RepeatedActions, layers, repeated
 from muzero.evaluation.agent import PREVIOUS_ACTION, Positions
 
 
@@ -35,6 +38,7 @@ class GymTranslator:
             row.close()
         self.unit = 1.0 / (config.reward_scale or 1.0)
         self._name, self._two_players = config.id, config.num_players == 2
+        self._action_repeat, self._num_states = config.action_repeat, 0
         self._sees_actions = bool(config.previous_action)
         self._num_stacked = stacked = config.num_stacked_frames
         channels, *board = self._frames.frame_shape
@@ -127,6 +131,21 @@ class GymTranslator:
         legal = [self._actions.legal(mask, "legal") for mask in given]
         return np.array(legal, np.bool_).reshape(len(legal), self._actions.num_actions)
 
+    def states(self, given: Sequence[Any], to_play: Any = None) -> list[State]:
+        """Converts `B` environments to roots for a search with the rules; states pass unchanged."""
+        states = list(given)
+        for row, env in enumerate(given):
+            if not isinstance(env, gymnasium.Env):
+                continue
+            if self._two_players and to_play is None:
+                raise ValueError("give to_play, the info['to_play'] of each environment")
+            player = 0 if to_play is None else int(np.ravel(to_play[row])[-1])
+            if not any(isinstance(layer, RepeatedActions) for layer in layers(env)):
+                env = repeated(env, self._action_repeat)
+            self._num_states += 1
+            states[row] = RunningEnv(env, (self._num_states,), player)
+        return states
+
     def _frame(self, observation: Any, player: int, action: Any = None) -> npt.NDArray[Any]:
         encoded = None
         if self._sees_actions and action is not None:
@@ -171,9 +190,9 @@ class GymTranslator:
         mask = info.get(MASK)
         if mask is None and isinstance(observation, Mapping):
             mask = observation.get(MASK)
-        if mask is None:
-            return Positions(frame[None])
-        return Positions(frame[None], self._actions.legal(mask, MASK)[None])
+        legal = None if mask is None else self._actions.legal(mask, MASK)[None]
+        states = self.states([info[STATE]], [player]) if STATE in info else None
+        return Positions(frame[None], legal, states)
 
     def named(self, actions: ActionArray) -> Any:
         """Converts the trainer's actions to an array, or a list for Dict and Tuple actions."""

@@ -60,7 +60,7 @@ def write_video(path: Path, config: EnvConfig, agent: Agent, *, seed: int) -> Ep
         scene = stage.reset(seed)
         stack.reset_rows(np.ones(1, np.bool_), scene.frame[None])
         while not scene.is_over:
-            actions, values = agent.judge(stack.observation, scene.legal[None])
+            actions, values = agent.judge(stack.observation, scene.legal[None], scene.states)
             log.values.append(float(values[0]))
             log.actions.append(stage.named(actions[0]))
             yield _draw(scene, log)

@@ -3,7 +3,7 @@
 Shapes: `B` batch size, `b` edges in a call, `*O` observation shape.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 import numpy as np
@@ -12,7 +12,7 @@ from torch import Tensor
 
 from mcts.base import ROOT_INDEX, FloatArray, IntArray, ModelOutput, RootOutput, Selection
 from muzero.accel.interface import too_many_nodes
-from muzero.envs.states import GameRules, State
+from muzero.envs.states import GameRules, Moves, State
 from muzero.inference.base import check_sizes
 from muzero.inference.central.remote import RemoteModel
 from muzero.inference.local import LocalModel
@@ -26,7 +26,8 @@ class RulesModel:
     An edge carries the move's true reward and a discount of `+gamma` (the same player moves again),
     `-gamma` (the opponent moves) or 0 (the game is over). Illegal actions have a logit of minus
     infinity at every node. Terminal states are absorbing, with reward, discount and value 0 from
-    then on. The arrays of a `ModelOutput` are valid until the next call.
+    then on. If the game has chance events, each edge gets one sampled outcome; `ChanceRulesModel`
+    averages over them instead.
 
     Example:
         >>> valuation = RolloutValuation(rules, num_rollouts=4, seed=0)
@@ -52,16 +53,11 @@ class RulesModel:
         self.batch_size, self.num_nodes, self.discount = batch_size, num_nodes, discount
         self._states: list[list[State | None]] = [[None] * num_nodes for _ in range(batch_size)]
         spec = rules.spec
-        self._reward, self._discount, self._value = np.zeros((3, batch_size), np.float32)
-        self._logits = np.zeros((batch_size, spec.num_actions), np.float32)
         self._stacks: npt.NDArray[Any] | None = None
-        if valuation.needs_observations:
-            shape = (batch_size, *spec.observation_shape)
-            self._observation = np.zeros(shape, spec.frame_dtype)
-            if spec.num_stacked_frames > 1:
-                # Store each node's frame stack: a child's is its parent's, shifted by one frame.
-                shape = (batch_size, num_nodes, *spec.observation_shape)
-                self._stacks = np.zeros(shape, spec.frame_dtype)
+        if valuation.needs_observations and spec.num_stacked_frames > 1:
+            # Store each node's frame stack: a child's is its parent's, shifted by one frame.
+            shape = (batch_size, num_nodes, *spec.observation_shape)
+            self._stacks = np.zeros(shape, spec.frame_dtype)
 
     def roots(
         self, states: Sequence[State], observation: npt.NDArray[Any] | None = None
@@ -96,41 +92,9 @@ class RulesModel:
 
     def recurrent(self, selection: Selection) -> ModelOutput:
         """Play the selected moves and evaluate the resulting states, as `mcts.Model` specifies."""
-        rows, parents, actions, nodes = (part.tolist() for part in selection)
-        if max(nodes) >= self.num_nodes:
+        if selection.node.max() >= self.num_nodes:
             raise too_many_nodes(self.num_nodes)
-        num_rows = len(rows)
-        reward, discount = self._reward[:num_rows], self._discount[:num_rows]
-        value, logits = self._value[:num_rows], self._logits[:num_rows]
-        for array in (reward, discount, value, logits):
-            array[:] = 0.0
-        parent_states = [
-            self._states[row][parent] for row, parent in zip(rows, parents, strict=True)
-        ]
-        going = [place for place, state in enumerate(parent_states) if state is not None]
-        moves = self.rules.play(
-            [parent_states[place] for place in going], [actions[place] for place in going]
-        )
-        reward[going] = moves.reward
-        discount[going] = moves.turn * np.float32(self.discount)
-        children: list[State | None] = [None] * num_rows
-        for place, state in zip(going, moves.states, strict=True):
-            children[place] = state
-        for row, node, state in zip(rows, nodes, children, strict=True):
-            self._states[row][node] = state
-        open_places = [place for place, state in enumerate(children) if state is not None]
-        if open_places:
-            open_states = [children[place] for place in open_places]
-            observation = None
-            if self.valuation.needs_observations:
-                observation = self._observe(selection, open_places, open_states)
-            answer = self.valuation.evaluate(children, observation)
-            value[open_places] = answer.value[open_places]
-            legal = self.rules.legal(open_states)
-            logits[open_places] = np.where(
-                legal, answer.prior_logits[open_places], np.float32(-np.inf)
-            )
-        return ModelOutput(reward, discount, logits, value)
+        return self._expand(selection, self.rules.play)
 
     def move_nodes(self, source: IntArray, num_nodes: IntArray) -> None:
         """Move states to match the renumbering done by `Search.keep_subtrees`.
@@ -181,7 +145,9 @@ class RulesModel:
                     [known[parent]] * len(children),
                     [int(actions[first + child]) for child in children],
                 )
-                for child, state in zip(children, moves.states, strict=True):
+                for index, (child, state) in enumerate(zip(children, moves.states, strict=True)):
+                    if moves.truncated is not None and moves.truncated[index]:
+                        continue
                     known[child] = state
                     if self._stacks is not None and state is not None:
                         frame = self.rules.frames([state])[0]
@@ -190,21 +156,75 @@ class RulesModel:
             self._states[row][:count] = known
             first += count
 
-    def _observe(
-        self, selection: Selection, places: list[int], states: list[State]
-    ) -> npt.NDArray[Any]:
-        """Return observations `[b, *O]`: those of `states` at `places`, and zeros elsewhere."""
-        observation = self._observation[: len(selection.row)]
-        observation[:] = 0
-        frames = self.rules.frames(states)
-        if self._stacks is None:
-            observation[places] = frames
-        else:
-            rows = selection.row[places]
-            before = self._stacks[rows, selection.parent[places]]
-            stacked = np.concatenate([before[:, frames.shape[1] :], frames], axis=1)
-            self._stacks[rows, selection.node[places]] = observation[places] = stacked
-        return observation
+    def _expand(
+        self, selection: Selection, play: Callable[[Sequence[State], Sequence[Any]], Moves]
+    ) -> ModelOutput:
+        """Apply `play` to the parents of the edges, then store and evaluate the new states."""
+        rows, parents, actions, nodes = (part.tolist() for part in selection)
+        states = [self._states[row][parent] for row, parent in zip(rows, parents, strict=True)]
+        going = [edge for edge, state in enumerate(states) if state is not None]
+        moves = play([states[edge] for edge in going], [actions[edge] for edge in going])
+        moves = _spread(moves, going, len(rows))
+        before = None if self._stacks is None else self._stacks[selection.row, selection.parent]
+        output, observation = self._evaluate(moves, before)
+        if self._stacks is not None:
+            self._stacks[selection.row, selection.node] = observation
+        goes_on = (output.discount != 0.0).tolist()
+        for row, node, state, is_open in zip(rows, nodes, moves.states, goes_on, strict=True):
+            self._states[row][node] = state if is_open else None
+        return output
+
+    def _evaluate(
+        self, moves: Moves, before: npt.NDArray[Any] | None
+    ) -> tuple[ModelOutput, npt.NDArray[Any] | None]:
+        """Evaluate the results of `b` moves; also return their observations `[b, *O]`, if needed.
+
+        Args:
+            before: `[b, *O]` observations before the moves, if frames are stacked.
+        """
+        spec, count = self.rules.spec, len(moves.states)
+        edges = [edge for edge, state in enumerate(moves.states) if state is not None]
+        states = [moves.states[edge] for edge in edges]
+        value = np.zeros(count, np.float32)
+        logits = np.zeros((count, spec.num_actions), np.float32)
+        observation = None
+        if self.valuation.needs_observations:
+            observation = np.zeros((count, *spec.observation_shape), spec.frame_dtype)
+        if edges:
+            if observation is not None:
+                frames = self.rules.frames(states) if moves.frames is None else moves.frames
+                if before is not None:
+                    frames = np.concatenate([before[edges, frames.shape[1] :], frames], axis=1)
+                observation[edges] = frames
+            answer = self.valuation.evaluate(moves.states, observation)
+            value[edges] = answer.value[edges]
+            logits[edges] = np.where(self.rules.legal(states), answer.prior_logits[edges], -np.inf)
+        reward, discount = moves.reward, moves.turn * np.float32(self.discount)
+        if moves.truncated is not None:
+            # The edge takes over the bootstrap value, and the node is then like a terminal one.
+            reward = np.where(moves.truncated, reward + discount * value, reward)
+            discount[moves.truncated] = value[moves.truncated] = logits[moves.truncated] = 0.0
+        return ModelOutput(reward, discount, logits, value), observation
+
+
+def _spread(moves: Moves, edges: list[int], count: int) -> Moves:
+    """Return `count` moves: `moves` at the indices `edges`, and absorbing ones elsewhere."""
+    if len(edges) == count:
+        return moves
+
+    def padded(array: npt.NDArray[Any]) -> npt.NDArray[Any]:
+        full = np.zeros(count, array.dtype)
+        full[edges] = array
+        return full
+
+    states = dict(zip(edges, moves.states, strict=True))
+    return Moves(
+        [states.get(edge) for edge in range(count)],
+        padded(moves.reward),
+        padded(moves.turn),
+        None if moves.truncated is None else padded(moves.truncated),
+        moves.frames,
+    )
 
 
 class NetworkRulesModel(RulesModel):
@@ -260,6 +280,6 @@ def plant_roots(
     if states is None:
         raise ValueError(
             "search.dynamics=rules needs the game states of the positions, but none were given; "
-            "pass `states`, or set search.dynamics=learned"
+            "pass `states` to act, or `env` to choose, or set search.dynamics=learned"
         )
     return model.roots(states, observation)

@@ -10,7 +10,7 @@ import numpy as np
 import numpy.typing as npt
 
 from mcts.base import RootOutput
-from muzero.envs.states import GameRules, State
+from muzero.envs.states import RolloutRules, State
 from muzero.inference.local import LocalModel
 
 
@@ -61,7 +61,7 @@ class RolloutValuation:
     needs_observations = False
 
     def __init__(
-        self, rules: GameRules, *, num_rollouts: int, seed: int, discount: float = 1.0
+        self, rules: RolloutRules, *, num_rollouts: int, seed: int, discount: float = 1.0
     ) -> None:
         if num_rollouts < 1:
             raise ValueError(f"num_rollouts={num_rollouts}: must be at least 1")

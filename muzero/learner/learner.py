@@ -27,7 +27,9 @@ from muzero.accel.out_of_memory import LEARNER_ADVICE, explain_out_of_memory
 from muzero.accel.training.apply import TrainingKernels
 from muzero.config.checks.single import field_problems
 from muzero.config.learner import LearnerConfig
+from muzero.envs.states import AFTERSTATE
 from muzero.learner.action_gradient import action_gradient_loss
+from muzero.learner.afterstates import afterstate_targets
 from muzero.learner.augment import make_augmentation
 from muzero.learner.auxiliary import check_auxiliary_losses
 from muzero.learner.averaging import WeightAverage
@@ -286,7 +288,8 @@ class Learner:
         with self._kernels():
             inputs, loss = self._forward(inputs, draws)
         loss.total.backward()
-        if not self._has_checked_gradients:
+        # Training on afterstates leaves the dynamics unused.
+        if not self._has_checked_gradients and AFTERSTATE not in inputs.info:
             check_gradients(self.network, self.config)
             self._has_checked_gradients = True
         self.synchronization.reduce([loss.total.detach(), *self._gradients(), *self.statistics])
@@ -302,6 +305,8 @@ class Learner:
         if self._augment is not None:
             inputs = self._augment.apply(inputs, draws)
         inputs = inputs._replace(reward=network.reward_targets(inputs.reward))
+        if AFTERSTATE in inputs.info:
+            inputs = afterstate_targets(inputs, network.spec.num_players)
         with self._autocast(), shared_statistics(network, len(inputs.observation)):
             loss = self._compute_loss(
                 network, inputs, self._weights, self._extra_losses, self.config.root_loss_weight

@@ -13,6 +13,8 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from muzero.config.learner import LearnerConfig
+from muzero.envs.states import AFTERSTATE
+from muzero.learner.afterstates import unroll_afterstate
 from muzero.learner.auxiliary import AuxiliaryLoss, AuxiliaryOutput, to_part
 from muzero.learner.batch_loss import BatchLoss
 from muzero.learner.chance_loss import chance_parts, following_observations
@@ -134,6 +136,8 @@ def compute_loss(
 
 
 def _unroll(network: MuZeroNetwork, inputs: Inputs) -> Unrolled:
+    if AFTERSTATE in inputs.info:
+        return unroll_afterstate(network, inputs)
     if not isinstance(network, StochasticNetwork):
         return network.unroll(inputs.observation, inputs.action)
     following = following_observations(inputs)

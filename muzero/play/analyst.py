@@ -27,7 +27,6 @@ from muzero.evaluation.players import AgentPlayer
 from muzero.evaluation.saved_tree import SavedTree
 from muzero.inference.rules import SearchModel, plant_roots
 from muzero.inference.slots import Slots
-from muzero.inference.stochastic import StochasticLocalModel
 from muzero.play.analysis import Analysis
 from muzero.play.errors import RequestError
 from muzero.play.position import MadeMove
@@ -47,6 +46,8 @@ class AgentInput(NamedTuple):
     """`[1, *O]` stacked observation."""
     legal: BoolArray
     """`[1, A]` mask of legal actions."""
+    states: Sequence[State] | None = None
+    """`[1]` simulator state, for a search with the rules."""
 
 
 class Checkpoints(Protocol):
@@ -183,16 +184,16 @@ class Analyst:
         deadline = self._clock() + min(self.time_limit, seconds)
         with self._exclusive():
             search, model, slots = self._prepare(step, num_simulations)
-            states, numbering, mover = None, UNCHANGED, 0
+            numbering, mover = UNCHANGED, 0
             if not isinstance(seen, AgentInput):
                 player, states = self._board_player(), [seen]
                 numbering, mover = player.numbering, int(player.to_play(states)[0])
-                seen = AgentInput(player.observations(states), player.legal(states))
+                seen = AgentInput(player.observations(states), player.legal(states), states)
             if allowed is not None:
                 mask = np.isin(np.arange(seen.legal.shape[1]), allowed)
                 seen = seen._replace(legal=seen.legal & numbering.columns(mask, mover))
             root, legal = slots.roots(
-                plant_roots(model, seen.observation, states), seen.legal, None
+                plant_roots(model, seen.observation, seen.states), seen.legal, None
             )
             search.begin(root, legal, self._noise.draw(search.settings, legal))
             while (selection := search.select()) is not None:
@@ -250,7 +251,7 @@ class Analyst:
                 action = int(self._board_player().numbering.actions(move.action, move.player))
                 output = model.recurrent(_edge(node, action))
                 node += 1
-                if isinstance(model, StochasticLocalModel):
+                if self.builder.num_chance_outcomes > 0:
                     output = model.recurrent(_edge(node, int(output.prior_logits[0].argmax())))
                     node += 1
                 predictions.append(
@@ -296,7 +297,7 @@ class Analyst:
         if self._search is None or self._model is None or num_simulations != self._num_simulations:
             config = self.builder.config
             settings = search_settings(
-                config.search, num_simulations, num_chance_codes=config.network.num_chance_codes
+                config.search, num_simulations, num_chance_codes=self.builder.num_chance_outcomes
             )
             self._search = self.builder.search(1, self._noise.scaled(settings))
             self._model = self.builder.model(1, num_simulations)

@@ -151,7 +151,7 @@ class Episode(Versioned):
     def _search(self, version: int) -> Analysis:
         with self.lock:
             self.check_version(version)
-            seen = AgentInput(self._stack.observation, self.scene.legal[None])
+            seen = AgentInput(self._stack.observation, self.scene.legal[None], self.scene.states)
             step, num_simulations = self.step, self.num_simulations
         return self.analyst.analyse(seen, step, num_simulations, lambda: self.version != version)
 

@@ -138,7 +138,7 @@ def load_agent(
         from muzero.evaluation.gym_translator import GymTranslator  # other games need no Gymnasium
 
         agent.translator = translator = GymTranslator(config.env)
-        agent.read_masks = translator.masks
+        agent.read_masks, agent.read_states = translator.masks, translator.states
     elif isinstance(config.env, OpenSpielConfig):
         agent.translator = StatesTranslator(agent, config.env)
         return agent  # a state contains its history

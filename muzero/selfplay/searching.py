@@ -124,6 +124,7 @@ class MoveSearcher:
                 "selfplay.fast_simulations"
             )
         self._reuses = config.reuse_subtree
+        self._tries_each_once = config.max_depth == 1 and settings.kind == "gumbel"
         self._keeps_trees = False
         self.num_simulations_made = 0
         """Simulations run by the last `decide`, including those whose result was ignored."""
@@ -167,6 +168,9 @@ class MoveSearcher:
         is_needed = np.isin(batch, rows) if self._reuses else np.ones(len(batch), np.bool_)
         is_full, options = self._caps(is_needed, num_simulations, rng)
         root, legal = self._slots.roots(root, legal, rng)
+        if self._tries_each_once:  # a second visit would repeat the first
+            planned = options.get("num_simulations", num_simulations)
+            options["num_simulations"] = np.minimum(planned, np.count_nonzero(legal, axis=1))
         noise = draw_noise(self._settings, legal, rng)
         if self._keeps_trees:
             options["kept"] = True

@@ -161,10 +161,6 @@ Change = dict[str, dict[str, Any]]
     [
         ({"learner": {"consistency_loss_weight": 2.0}}, ["is 2", "network.projection_size is 0"]),
         (
-            {"network": {"num_chance_codes": 32}, "search": {"dynamics": "rules"}},
-            ["num_chance_codes is 32", "search.dynamics is 'rules'", "dynamics to learned"],
-        ),
-        (
             {"network": {"num_chance_codes": 32}, "selfplay": {"reuse_subtree": True}},
             ["num_chance_codes is 32", "selfplay.reuse_subtree is true", "num_chance_codes to 0"],
         ),
@@ -365,7 +361,7 @@ def test_search_bounds_have_to_hold_the_returns() -> None:
     assert "between -1 and 1" in problem
 
 
-def test_the_rules_need_a_game_of_openspiel_and_no_reanalyze() -> None:
+def test_rules_support_neither_atari_nor_reanalyze() -> None:
     rules = {"dynamics": "rules"}
     assert problems(make_config(search=rules)) == []
     config = make_config(search=rules, reanalyze={"fresh_fraction": 0.5})
@@ -373,11 +369,12 @@ def test_the_rules_need_a_game_of_openspiel_and_no_reanalyze() -> None:
     assert problem.startswith("reanalyze.fresh_fraction is 0.5 with search.dynamics='rules'")
     assert "set fresh_fraction to 0, or dynamics to learned" in problem
     config = make_config(search=rules)
-    for env in (GymConfig(id="CartPole-v1", name="c"), AtariConfig(game="pong", name="pong")):
-        config.env = env
-        (problem,) = problems(config)
-        assert f"search.dynamics is 'rules', but env.kind is '{env.kind}'" in problem
-        assert problem.endswith("set search.dynamics to learned")
+    config.env = GymConfig(id="CartPole-v1", name="c")
+    assert problems(config) == []
+    config.env = AtariConfig(game="pong", name="pong")
+    (problem,) = problems(config)
+    assert "search.dynamics is 'rules', but env.kind is 'atari'" in problem
+    assert problem.endswith("set search.dynamics to learned")
 
 
 def test_capacity_check_uses_the_episode_length() -> None:

@@ -105,18 +105,19 @@ def test_playouts_match_the_exact_expected_return(game, moves, discount):
     assert str(state) == before
 
 
-@pytest.mark.parametrize("game", ["pig", "2048", "backgammon"])
-def test_chance_games_are_rejected_with_a_fix(game):
-    with pytest.raises(ValueError, match=rf"{game}: it has chance events.*dynamics=learned"):
-        make_rules(config(game))
+def test_moves_with_chance_are_sampled_reproducibly():
+    env, rules = OpenSpielEnv(config("2048"), 8), make_rules(config("2048"))
+    actions, states = env.reset(0).legal.argmax(1).tolist(), env.states(range(8))
+    first, again = ([s.history() for s in rules.play(states, actions).states] for _ in range(2))
+    assert first == again
+    assert {len(history) for history in first} == {4}  # two tiles, the move and a new tile
+    assert len({history[-1] for history in first}) > 2
 
 
-@pytest.mark.parametrize(
-    "settings", [GymConfig(id="CartPole-v1", name="c"), AtariConfig(game="pong", name="pong")]
-)
-def test_environments_without_states_are_rejected_with_a_fix(settings):
-    with pytest.raises(ValueError, match=rf"env.kind is '{settings.kind}'.*dynamics=learned"):
-        make_rules(settings)
+def test_atari_is_rejected_with_a_fix():
+    pytest.importorskip("ale_py")
+    with pytest.raises(ValueError, match=r"env.kind is 'atari'.*dynamics=learned"):
+        make_rules(AtariConfig(game="pong", name="pong"))
 
 
 def test_environments_with_states_are_recognized():
@@ -124,9 +125,9 @@ def test_environments_with_states_are_recognized():
     board.reset(0)
     walk = make_env(GymConfig(id="CartPole-v1", name="c"), 2)
     assert isinstance(board, StatesEnv)
-    assert not isinstance(walk, StatesEnv)
+    walk.reset(0)
     assert [len(state.history()) for state in states_of(board, [0, 1])] == [0, 0]
-    assert states_of(walk, [0, 1]) is None
+    assert [state.env.spec.id for state in states_of(walk, [1])] == ["CartPole-v1"]
     rules: GameRules = make_rules(config("tic_tac_toe"))
     assert rules.spec.num_actions == 9
     walk.close()

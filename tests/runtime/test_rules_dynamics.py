@@ -171,7 +171,7 @@ def test_run_with_rules_dynamics_trains_and_can_be_inspected(tmp_path, capsys):
     solution = solve(pyspiel.load_game("tic_tac_toe"))
     states = [state for state in solution.positions if len(state.legal_actions()) == 3][:20]
     observation, legal = player.observations(states), player.legal(states)
-    with pytest.raises(ValueError, match=r"pass `states`, or set search.dynamics=learned"):
+    with pytest.raises(ValueError, match=r"pass `states` to act"):
         agent.act(observation, legal)
     actions = agent.act(observation, legal, states)
     for state, action in zip(states, actions.tolist(), strict=True):
@@ -187,10 +187,8 @@ def test_run_with_rules_dynamics_trains_and_can_be_inspected(tmp_path, capsys):
 def test_settings_incompatible_with_rules_are_rejected():
     with pytest.raises(ValueError, match=r"reanalyze.fresh_fraction is 0.5.*dynamics to learned"):
         compose([*BOARD, RULES, "reanalyze.fresh_fraction=0.5"])
-    with pytest.raises(ValueError, match=r"env.kind is 'gym'.*set search.dynamics to learned"):
-        compose(["experiment=cartpole", RULES])
-    with pytest.raises(ValueError, match=r"pig: it has chance events.*dynamics=learned"):
-        builder_of("env=open_spiel", "env.game=pig", "env.frame_shape=[303]", RULES)
+    with pytest.raises(ValueError, match=r"env.kind is 'atari'.*set search.dynamics to learned"):
+        compose(["experiment=pong", RULES])
     builder = builder_of(RULES)
     builder.config.reanalyze.fresh_fraction = 0.5  # bypasses config validation
     with pytest.raises(ValueError, match=r"search.dynamics=rules: replay holds observations"):

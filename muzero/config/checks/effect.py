@@ -102,6 +102,8 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
         yield ("search.min_value_range",), f"search.normalization is {search.normalization}"
     if search.num_sampled_actions is None and config.env.kind != "gym":
         yield ("search.wide_sample_share",), "search.num_sampled_actions is null"
+    if search.dynamics != "rules":
+        yield ("search.num_chance_samples",), f"search.dynamics is {search.dynamics}"
     if config.runtime.device == "cpu":
         yield ("search.cuda_graph",), "runtime.device is cpu"
     elif search.backend == "torch":

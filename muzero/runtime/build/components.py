@@ -14,6 +14,7 @@ from muzero.config.schema import Config
 from muzero.envs.base import OWNERSHIP, EnvSpec
 from muzero.envs.registry import make_env, make_rules, make_spec
 from muzero.evaluation.agent import Agent
+from muzero.inference.chance_rules import ChanceRulesModel
 from muzero.inference.local import LocalModel, choose_search_device
 from muzero.inference.pair import ModelPair
 from muzero.inference.precision import choose_bfloat16
@@ -38,6 +39,7 @@ from muzero.runtime.build.samples import num_samples, slots_maker, with_known_de
 from muzero.runtime.build.scales import fit_discount
 from muzero.runtime.build.searches import search_settings
 from muzero.runtime.build.seeds import Role, role_number, role_seed
+from muzero.runtime.build.simulator import check_simulator
 from muzero.selfplay import SelfPlay
 from muzero.selfplay.searching import MoveSearcher
 from reanalyze import Refresher
@@ -56,6 +58,8 @@ class Builder:
     spec: EnvSpec
     network_spec: NetworkSpec
     device: torch.device
+    num_rules_outcomes: int = 0
+    """Outcomes of each chance node in a search with the rules; 0 if it has no chance nodes."""
 
     @classmethod
     def of(cls, config: Config) -> "Builder":
@@ -66,12 +70,17 @@ class Builder:
         """
         spec = with_samples(make_spec(config.env), config.search)
         config = fit_discount(config, spec.max_episode_steps)
-        if config.search.dynamics == "rules":
-            make_rules(config.env)  # fails early if the game is unsupported
+        num_outcomes = check_simulator(config, spec) if config.search.dynamics == "rules" else 0
         device = config.runtime.device
         if getattr(config.runtime, "address", None) and not torch.cuda.is_available():
             device = "cpu"  # of this node; `Placement` finds the learner one with a GPU
-        return cls(config, spec, network_spec(config, spec), choose_device(device))
+        return cls(config, spec, network_spec(config, spec), choose_device(device), num_outcomes)
+
+    @property
+    def num_chance_outcomes(self) -> int:
+        """Outcomes of each chance node of the search; 0 if it has no chance nodes."""
+        is_learned = self.config.search.dynamics == "learned"
+        return self.config.network.num_chance_codes if is_learned else self.num_rules_outcomes
 
     def network(self) -> MuZeroNetwork:
         """Returns the initial network: that of this run's seed, or of `init_from`."""
@@ -146,6 +155,7 @@ class Builder:
         settings = self._search_settings(
             config.selfplay.num_simulations, forced_playouts=config.search.forced_playouts
         )
+        settings = replace(settings, max_depth=config.selfplay.max_depth or settings.max_depth)
         num_games = num_games or config.selfplay.num_games
         searcher: tuple[SearchModel | ModelPair, Search | SearchPair]
         if model is None:
@@ -171,7 +181,7 @@ class Builder:
     def _plain_searcher(self, num_games: int, settings: SearchSettings) -> MoveSearcher:
         """Returns a searcher for the moves of a league opponent."""
         return MoveSearcher(
-            self.model(num_games, settings.num_simulations),
+            self.model(num_games, settings.num_simulations, settings.max_depth),
             self.search(num_games, settings, trains=True),
             settings,
             self.config.selfplay,
@@ -185,7 +195,7 @@ class Builder:
         """Returns the model and search for self-play, or pairs of them if it is pipelined."""
         if not self.config.search.pipelined:
             return (
-                self.model(num_games, settings.num_simulations),
+                self.model(num_games, settings.num_simulations, settings.max_depth),
                 self.search(num_games, settings, trains=True),
             )
         first = split_rows(num_games)
@@ -252,14 +262,21 @@ class Builder:
             noise=self.config.evaluation.noise_for(self.spec.num_players),
         )
 
-    def model(self, batch_size: int, num_simulations: int) -> SearchModel:
-        """Returns the search's model for `batch_size` trees."""
+    def model(
+        self, batch_size: int, num_simulations: int, max_depth: int | None = None
+    ) -> SearchModel:
+        """Returns the search's model for `batch_size` trees that are at most `max_depth` deep."""
         plays_rules = self.config.search.dynamics == "rules" and num_simulations > 0
         network = self.network_model(batch_size, 1 if plays_rules else num_simulations + 1)
         if not plays_rules:
             return network
-        rules = make_rules(self.config.env)
-        return NetworkRulesModel(rules, network, num_nodes=num_simulations + 1)
+        num_nodes, samples = num_simulations + 1, self.config.search.num_chance_samples
+        rules = make_rules(self.config.env, num_samples=samples)
+        if self.num_rules_outcomes == 0:
+            return NetworkRulesModel(rules, network, num_nodes=num_nodes)
+        return ChanceRulesModel(
+            rules, network, num_nodes=num_nodes, num_samples=samples, max_depth=max_depth
+        )
 
     def search_device(self, network: MuZeroNetwork) -> torch.device:
         """Returns the device on which searches run `network`."""
@@ -286,7 +303,7 @@ class Builder:
 
     def _search_settings(self, num_simulations: int | None, **options: Any) -> SearchSettings:
         """Returns the `search_settings` for this run's search and network."""
-        codes = self.config.network.num_chance_codes
+        codes = self.num_chance_outcomes
         return search_settings(
             self.config.search, num_simulations, num_chance_codes=codes, **options
         )

@@ -124,21 +124,27 @@ def fit_scales(config: Config, probe: Probe | None = None) -> tuple[Config, str 
     env = config.env
     if not isinstance(env, GymConfig):
         return config, None
-    if env.stochastic:
+    learns_model = config.search.dynamics == "learned"
+    if env.stochastic and learns_model:
         config = _with_codes(config)
     if None not in (env.reward_scale, env.stochastic, config.search.min_value_range):
         return config, None
     scale = env.reward_scale
     played = (probe or Probe(config)).result(env, config.targets.discount or 1.0)
     chosen = []
-    if env.stochastic is None:
+    if env.stochastic is None and not learns_model:
+        env = replace(env, stochastic=_has_random_steps(env, played))
+        config = replace(config, env=env)
+    elif env.stochastic is None:
         learned = _with_codes(config)
         obstacles = _obstacles(learned) if played.stochastic else []
         if obstacles:
             chosen.append(f"chance outcomes are not learned, since {obstacles[0]}")
         env = replace(env, stochastic=played.stochastic and not obstacles)
         config = replace(learned if env.stochastic else config, env=env)
-    if env.stochastic:
+    if env.stochastic and not learns_model:
+        chosen.append("the search samples chance outcomes (env.stochastic=true)")
+    elif env.stochastic:
         number = config.network.num_chance_codes
         chosen.append(f"chance outcomes are learned as network.num_chance_codes={number}")
     if scale is None:
@@ -166,6 +172,22 @@ def fit_scales(config: Config, probe: Probe | None = None) -> tuple[Config, str 
         f"{played.num_steps:,} random moves gave rewards of up to {played.largest_reward:g} and "
         f"returns of up to {played.largest_return:.3g}: {'; '.join(chosen)}"
     )
+
+
+def _has_random_steps(env: GymConfig, played: RandomPlay) -> bool:
+    """Returns whether copies of the environment differ, and warns if they know too much."""
+    from muzero.envs.check_copies import check_copies  # needs gymnasium
+
+    is_random = check_copies(env)
+    if played.stochastic and not is_random:
+        logger.warning(
+            "%s: an action had different outcomes at the same observation, but all copies of a "
+            "position have the same outcome. The search therefore sees state that is hidden from "
+            "the agent, such as a deck that was shuffled in advance. To hide it, make each random "
+            "draw from self.np_random in the step that reveals it",
+            env.name,
+        )
+    return is_random
 
 
 def _with_codes(config: Config) -> Config:
@@ -197,7 +219,7 @@ def _scaled(config: Config, env: GymConfig, played: RandomPlay) -> tuple[Config,
         is_transformed = network.support_transform
         if is_transformed is None:
             # Values are expectations over chance, and the mean of transformed returns is too low.
-            has_chance = config.network.num_chance_codes > 0
+            has_chance = config.network.num_chance_codes > 0 or env.stochastic
             is_transformed = reach > (LARGEST_PLAIN if has_chance else FINEST_PLAIN)
         # Rounded up, since the scale is rounded too.
         top = math.ceil(transform(reach) * 4) / 4 if is_transformed else math.ceil(reach * 2) / 2

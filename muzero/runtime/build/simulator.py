@@ -1,0 +1,34 @@
+"""Checks that a run can search with the environment's own rules."""
+
+from muzero.config.environments import GymConfig
+from muzero.config.schema import Config
+from muzero.envs.base import EnvSpec
+from muzero.envs.registry import make_rules
+
+
+def check_simulator(config: Config, spec: EnvSpec) -> int:
+    """Returns the number of outcomes of the search's chance nodes; 0 if it needs none.
+
+    A search over sampled actions has no chance nodes: each edge gets one sampled outcome.
+
+    Raises:
+        ValueError: The environment cannot be copied, or a setting does not support chance nodes.
+    """
+    if isinstance(config.env, GymConfig):
+        from muzero.envs.check_copies import check_copies  # needs gymnasium
+
+        check_copies(config.env)
+    num_outcomes = make_rules(config.env, num_samples=config.search.num_chance_samples).num_outcomes
+    if num_outcomes > 0 and config.selfplay.reuse_subtree:
+        raise ValueError(
+            f"selfplay.reuse_subtree=true is not supported with search.dynamics=rules in "
+            f"{spec.name}, which has chance events; set selfplay.reuse_subtree=false"
+        )
+    if spec.actions.num_samples == 0:
+        return num_outcomes
+    if getattr(config.env, "afterstates", False):
+        raise ValueError(
+            "env.afterstates=true needs chance nodes, which a search over sampled actions does not "
+            "have; set search.num_sampled_actions=null"
+        )
+    return 0

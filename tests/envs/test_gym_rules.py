@@ -1,0 +1,96 @@
+"""Copies of Gymnasium environments step like the original, but do not know its future."""
+
+import numpy as np
+import pytest
+
+from muzero.config.environments import GymConfig
+from muzero.envs.check_copies import check_copies
+from muzero.envs.registry import make_env, make_rules
+from tests.envs.copyable_envs import config
+
+SOURCES = ("np_random", "python", "legacy", "nested", "torch", "space", "global")
+
+
+def started(settings, **options):
+    env, rules = make_env(settings, 1), make_rules(settings, **options)
+    env.reset(0)
+    return env, rules, rules.copy(env.states([0])[0])
+
+
+@pytest.mark.parametrize("source", SOURCES)
+@pytest.mark.parametrize("name", ["Coin", "SavedCoin"])
+def test_copies_do_not_reveal_or_change_future_draws(name, source):
+    settings = config(name, kwargs={"source": source})
+    env, rules, _ = started(settings)
+    undisturbed, _, _ = started(settings)
+    foreseen, real, expected = [], [], []
+    for _ in range(60):
+        foreseen.append(rules.play([rules.copy(env.states([0])[0])], [0]).reward[0])
+        real.append(env.step(np.array([0])).reward[0])
+        expected.append(undisturbed.step(np.array([0])).reward[0])
+    assert np.mean(np.equal(foreseen, real)) < 0.85  # 5 standard deviations above chance
+    assert 0.15 < np.mean(foreseen) < 0.85
+    assert source == "global" or real == expected
+    if source in ("np_random", "space", "global"):
+        assert check_copies(settings)
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        config("Walk"),
+        config("SavedWalk"),
+        config("limited_walk", action_repeat=3),
+        config("Nim", num_players=2),
+        config("Coin", kwargs={"source": "deck"}),
+        GymConfig(id="CartPole-v1", name="c"),
+        GymConfig(id="Pendulum-v1", name="p"),
+    ],
+    ids=lambda settings: settings.id,
+)
+def test_deterministic_copies_pass_the_check(settings):
+    assert check_copies(settings) is False
+
+
+@pytest.mark.parametrize(
+    ("name", "message"),
+    [
+        ("LockedWalk", r"cannot copy LockedWalk with copy.deepcopy \(TypeError"),
+        ("ForgetfulWalk", r"get_state\(\) and set_state\(\) does not behave like the original"),
+        ("ShallowWalk", r"copy.deepcopy does not behave like the original"),
+        ("stacked_saved_walk", r"a different observation.*including that of its wrappers"),
+    ],
+)
+def test_faulty_copies_are_rejected_with_a_fix(name, message):
+    with pytest.raises(ValueError, match=message + ".*search.dynamics=learned"):
+        check_copies(config(name))
+
+
+def test_environment_that_deepcopy_resets_is_rejected():
+    pytest.importorskip("Box2D")
+    with pytest.raises(ValueError, match=r"LunarLander-v3.*get_state\(\) and set_state"):
+        check_copies(GymConfig(id="LunarLander-v3", name="LunarLander-v3"))
+
+
+@pytest.mark.parametrize("name", ["limited_walk", "limited_saved_walk"])
+def test_copies_ignore_the_time_limit_and_leave_their_parent_unchanged(name):
+    _, rules, state = started(config(name, reward_scale=0.5))
+    path = [state]
+    for _ in range(6):
+        moves = rules.play([path[-1]], [1])
+        assert not moves.truncated[0]
+        path.append(moves.states[0])
+    assert (path.pop(), moves.reward[0], moves.turn[0]) == (None, 0.5, 0)
+    assert (8 * rules.frames(path[1:])[:, 0]).tolist() == [1, 2, 3, 4, 5]
+    assert rules.frames(rules.play([state], [0]).states).tolist() == [[0.0]]
+
+
+def test_sampled_outcomes_have_the_frequencies_of_the_environment():
+    settings = GymConfig(id="FrozenLake-v1", name="f", stochastic=True)
+    _, rules, state = started(settings, num_samples=300)
+    afterstates = rules.act([state], [0]).states  # left: slips down to cell 4 with probability 1/3
+    (probabilities,) = rules.probabilities(afterstates)
+    assert np.count_nonzero(probabilities) == 2
+    cells = rules.frames(rules.resolve(afterstates * 2, [0, 1]).states).argmax(1).tolist()
+    found = dict(zip(cells, probabilities, strict=False))
+    assert found == pytest.approx({0: 2 / 3, 4: 1 / 3}, abs=0.09)
