@@ -10,7 +10,7 @@ Shapes: `B` batch size, `K` unroll steps, `*O` observation shape.
 import torch
 from torch import Tensor
 
-from muzero.learner.cross_entropy import Part, cross_entropy, two_hot_cross_entropy
+from muzero.learner.cross_entropy import Part, ScalarLoss, cross_entropy, two_hot_cross_entropy
 from muzero.learner.inputs import Inputs
 from muzero.network.base import ChanceUnrolled
 from muzero.network.support import Support
@@ -41,7 +41,11 @@ def edge_mask(inputs: Inputs) -> Tensor:
 
 
 def chance_parts(
-    unrolled: ChanceUnrolled, inputs: Inputs, scale: Tensor, value_support: Support
+    unrolled: ChanceUnrolled,
+    inputs: Inputs,
+    scale: Tensor,
+    value_support: Support,
+    scalar_loss: ScalarLoss = two_hot_cross_entropy,
 ) -> dict[str, Part]:
     """Returns the afterstate value, chance and commitment losses, weighted by `scale` `[K, B]`.
 
@@ -52,7 +56,7 @@ def chance_parts(
     """
     mask, value_mask = edge_mask(inputs), inputs.value_mask[:-1]
     known = scale * inputs.reward_mask
-    value = two_hot_cross_entropy(
+    value = scalar_loss(
         unrolled.afterstate_value_logits, inputs.value[:-1], known * value_mask, value_support
     )
     commitment = (unrolled.code - unrolled.embedding).square().sum(-1)

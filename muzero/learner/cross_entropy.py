@@ -3,6 +3,7 @@
 Shapes: `B` batch size, `K` unroll steps, `S` atoms or actions.
 """
 
+from collections.abc import Callable
 from typing import NamedTuple
 
 import torch
@@ -11,6 +12,9 @@ from torch.nn import functional as F
 
 from muzero.accel.training.cross_entropy import FusedCrossEntropy, fuses_cross_entropy
 from muzero.network.support import Support
+
+ScalarLoss = Callable[[Tensor, Tensor, Tensor, Support], tuple[Tensor, Tensor]]
+"""A loss with the signature of `two_hot_cross_entropy`."""
 
 
 class Part(NamedTuple):

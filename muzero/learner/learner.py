@@ -309,7 +309,12 @@ class Learner:
             inputs = afterstate_targets(inputs, network.spec.num_players)
         with self._autocast(), shared_statistics(network, len(inputs.observation)):
             loss = self._compute_loss(
-                network, inputs, self._weights, self._extra_losses, self.config.root_loss_weight
+                network,
+                inputs,
+                self._weights,
+                self._extra_losses,
+                self.config.root_loss_weight,
+                self.config.value_loss,
             )
         if self.config.action_gradient_weight > 0.0:
             assert loss.policy is not None and self.target is not None

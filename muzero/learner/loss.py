@@ -4,7 +4,7 @@ Shapes: `B` batch size, `K` unroll steps, `A` policy outputs.
 """
 
 from collections.abc import Callable, Mapping
-from functools import reduce
+from functools import partial, reduce
 from operator import add
 from typing import Any, NamedTuple, cast
 
@@ -18,10 +18,11 @@ from muzero.learner.afterstates import unroll_afterstate
 from muzero.learner.auxiliary import AuxiliaryLoss, AuxiliaryOutput, to_part
 from muzero.learner.batch_loss import BatchLoss
 from muzero.learner.chance_loss import chance_parts, following_observations
-from muzero.learner.cross_entropy import Part, two_hot_cross_entropy
+from muzero.learner.cross_entropy import Part, ScalarLoss, two_hot_cross_entropy
 from muzero.learner.inputs import Inputs
 from muzero.learner.latent_losses import Consistency, LatentPrediction
 from muzero.learner.policy_loss import policy_loss
+from muzero.learner.squared_error import squared_error, target_variance
 from muzero.network.base import ChanceUnrolled, MuZeroNetwork, Unrolled
 from muzero.network.stochastic import StochasticNetwork
 
@@ -73,6 +74,7 @@ def compute_loss(
     weights: Mapping[str, float],
     extra_losses: Mapping[str, AuxiliaryLoss] | None = None,
     root_weight: float = 1.0,
+    value_loss: str = "cross_entropy",
 ) -> Loss:
     """Unrolls the network and computes the loss of a batch.
 
@@ -83,6 +85,7 @@ def compute_loss(
         weights: The weights of the built-in terms, from `loss_weights`.
         extra_losses: Auxiliary losses to add to those that the network has registered.
         root_weight: Weight of the root step; each unrolled step has 1/K.
+        value_loss: The value of `learner.value_loss`.
     """
     unrolled = _map_tensors(_unroll(network, inputs), lambda part: part.float())
     num_steps, batch_size = inputs.reward.shape
@@ -90,10 +93,14 @@ def compute_loss(
     scale = per_step * (inputs.weight / batch_size)
     edge_scale = scale[1:]
     policy = policy_loss(network, unrolled.policy_logits, inputs.policy, scale * inputs.policy_mask)
-    value = two_hot_cross_entropy(
+    scalar_loss: ScalarLoss = two_hot_cross_entropy
+    if value_loss == "squared_error":
+        variance = target_variance(inputs.value, inputs.value_mask, network.value_support)
+        scalar_loss = partial(squared_error, variance=variance)
+    value = scalar_loss(
         unrolled.value_logits, inputs.value, scale * inputs.value_mask, network.value_support
     )
-    reward = two_hot_cross_entropy(
+    reward = scalar_loss(
         unrolled.reward_logits,
         inputs.reward,
         edge_scale * inputs.reward_mask,
@@ -125,7 +132,9 @@ def compute_loss(
         parts[name] = to_part(name, output, loss_scale)
         metrics |= {f"{name}_{key}": x.detach() for key, x in (output.metrics or {}).items()}
     if unrolled.chance is not None:
-        parts |= chance_parts(unrolled.chance, inputs, edge_scale, network.value_support)
+        parts |= chance_parts(
+            unrolled.chance, inputs, edge_scale, network.value_support, scalar_loss
+        )
     return Loss(
         reduce(add, (weights[name] * part.total for name, part in parts.items())),
         parts,
