@@ -1,41 +1,60 @@
 # @package _global_
-# 2048 on a laptop CPU: a smaller version of Stochastic MuZero with learned chance codes (Antonoglou
-# et al., 2022, appendix).
+# 2048 with a learned model that predicts afterstates and chance outcomes. Self-play looks one
+# move ahead, and evaluation searches deeper.
 defaults:
   - override /env: "2048"
-  - override /network: mlp_large
+  - override /network: mlp_frames
   - override /search: gumbel
   - override /replay: uniform
   - override /targets: td
   - override /evaluation: episodes
 
+env:
+  # True unless another network is chosen.
+  afterstates: ${oc.select:network.transition_size,0}
+
+network:
+  value_support_size: 129
+
 search:
-  # Each environment step takes two edges, so this searches as deep as 16 simulations of MuZero.
   num_simulations: 32
+  max_num_considered_actions: 4
+  root_value: best
+  # Moves differ in value by a few percent, and chance does the exploring.
+  normalization: siblings
+  value_scale: 5.0
 
 selfplay:
-  num_games: 64
+  num_games: 256
+  num_simulations: 4
+  max_depth: 1
+  segment_length: 50
+  weights_interval: 4
 
 targets:
   discount: 0.999
-  td_steps: 10
-  td_lambda: 0.5
+  td_steps: 20
+  td_lambda: 0.8
 
 replay:
-  capacity: 500_000
+  # Returns end in stored values, so old positions would hold the values back.
+  capacity: 40_000
   min_size: 5_000
-  samples_per_insert: 4.0
+  samples_per_insert: 1.5
 
 learner:
-  num_steps: 50_000
+  num_steps: 100_000
   batch_size: 256
-  num_unroll_steps: 5
+  num_unroll_steps: 1
   learning_rate: 2e-3
-  average_decay: 0.99
+  weight_decay: 0.0
+  value_loss_weight: 1.0
+  policy_loss_weight: 0.1
+  average_decay: 0.98
 
 runtime:
   overlap: true
 
 evaluation:
-  interval: 2_500
+  interval: 25_000
   games: 20

@@ -1,48 +1,56 @@
 # @package _global_
-# Backgammon on a laptop CPU: a smaller version of Stochastic MuZero with learned chance codes
-# (Antonoglou et al., 2022, appendix).
+# Backgammon with a learned model that predicts afterstates and chance outcomes. Self-play looks one
+# move ahead, and evaluation searches deeper.
 defaults:
   - override /env: backgammon
-  - override /network: mlp_residual
+  - override /network: mlp_frames_wide
   - override /search: gumbel
   - override /replay: uniform
   - override /targets: outcome
   - override /evaluation: board
 
+env:
+  # True unless another network is chosen.
+  afterstates: ${oc.select:network.transition_size,0}
+
 search:
-  # Each environment step takes two edges, so this searches as deep as 16 simulations of MuZero.
   num_simulations: 32
-  # Dice change the value more than moves do. Normalized by the return bounds, the differences
-  # between moves would be negligible.
+  max_num_considered_actions: 32
+  root_value: best
+  # Dice change the value more than moves do, and they do the exploring.
   normalization: siblings
-  value_scale: 0.5
+  value_scale: 2.0
 
 selfplay:
-  num_games: 64
-
-replay:
-  # A position takes 6.5 kB, nearly all of it for the policy over 1352 actions.
-  capacity: 200_000
-  min_size: 10_000
-  samples_per_insert: 4.0
+  num_games: 128
+  num_simulations: 32
+  max_depth: 1
+  segment_length: 50
+  weights_interval: 4
 
 targets:
-  # The outcome depends on many later dice rolls, so intermediate search values are mixed in.
-  td_steps: 100
-  td_lambda: 0.95
+  td_steps: 16
+  td_lambda: 0.7
+
+replay:
+  # Returns end in stored values, so old positions would hold the values back.
+  capacity: 20_000
+  min_size: 2_000
+  samples_per_insert: 3.0
 
 learner:
-  num_steps: 50_000
-  batch_size: 256
-  num_unroll_steps: 4
-  learning_rate: 4e-3
-  average_decay: 0.99
+  num_steps: 60_000
+  batch_size: 128
+  num_unroll_steps: 1
+  learning_rate: 2e-3
+  weight_decay: 0.0
   value_loss_weight: 1.0
-  afterstate_value_loss_weight: 1.0
+  policy_loss_weight: 0.1
+  average_decay: 0.98
 
 runtime:
   overlap: true
 
 evaluation:
-  interval: 2_500
+  interval: 10_000
   games: 100

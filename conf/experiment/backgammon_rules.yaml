@@ -1,13 +1,9 @@
 # @package _global_
-# Backgammon with its own rules in the search. Self-play looks one move ahead and learns afterstate
-# values, as TD-Gammon does.
+# Backgammon with its own rules in the search, and a network that values the true afterstates.
 defaults:
-  - override /env: backgammon
+  - "backgammon"
+  - _self_
   - override /network: mlp_large
-  - override /search: gumbel
-  - override /replay: uniform
-  - override /targets: outcome
-  - override /evaluation: board
 
 env:
   afterstates: true
@@ -17,43 +13,3 @@ network:
 
 search:
   dynamics: rules
-  num_simulations: 32
-  max_num_considered_actions: 32
-  root_value: best
-  # Dice change the value more than moves do, and they do the exploring.
-  normalization: siblings
-  value_scale: 2.0
-
-selfplay:
-  num_games: 128
-  num_simulations: 32
-  max_depth: 1
-  segment_length: 50
-  weights_interval: 4
-
-targets:
-  td_steps: 16
-  td_lambda: 0.7
-
-replay:
-  # Returns end in stored values, so old positions would hold the values back.
-  capacity: 20_000
-  min_size: 2_000
-  samples_per_insert: 3.0
-
-learner:
-  num_steps: 60_000
-  batch_size: 128
-  num_unroll_steps: 1
-  learning_rate: 2e-3
-  weight_decay: 0.0
-  value_loss_weight: 1.0
-  policy_loss_weight: 0.1
-  average_decay: 0.98
-
-runtime:
-  overlap: true
-
-evaluation:
-  interval: 10_000
-  games: 100

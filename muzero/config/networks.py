@@ -88,6 +88,10 @@ class MLPConfig(NetworkConfig):
     """
     residual_dynamics: bool = False
     """Add the previous latent state to the output of the dynamics before it is scaled."""
+    transition_size: int = limited(0, AT_LEAST_0)
+    """If above 0, the model [predicts frames](simulators.md#learning-the-rules) instead of latent
+    states, with networks of this width. Needs `env.afterstates`.
+    """
     memory: str = one_of("none", "gru", "attention", default="none")
     """[Memory encoder](extending.md#memory) that reads the `env.num_stacked_frames` frames as a
     sequence: `gru` or `attention`. With `none` the frames are concatenated.

@@ -122,19 +122,19 @@ def _afterstates(config: Config, facts: Facts) -> Iterator[str]:
     if not getattr(config.env, "afterstates", False):
         return
     learner = config.learner
-    required = {
-        "search.dynamics": (config.search.dynamics, "rules"),
-        "network.num_chance_codes": (config.network.num_chance_codes, 0),
+    required: dict[str, tuple[object, object]] = {
         "env.num_stacked_frames": (config.env.num_stacked_frames, 1),
-        "learner.num_unroll_steps": (learner.num_unroll_steps, 1),
         "learner.consistency_loss_weight": (learner.consistency_loss_weight, 0),
         "learner.latent_loss_weight": (learner.latent_loss_weight, 0),
     }
+    if not getattr(config.network, "transition_size", 0):  # latent dynamics would stay untrained
+        required["search.dynamics"] = config.search.dynamics, "rules"
+        required["network.num_chance_codes"] = config.network.num_chance_codes, 0
     for name, (value, needed) in required.items():
         if value != needed:
             yield (
-                f"env.afterstates is true, which trains the value of one frame instead of the "
-                f"dynamics, but {name} is {value}; set it to {needed}"
+                "env.afterstates is true, which trains on one afterstate instead of a latent "
+                f"unroll, but {name} is {value}; set it to {needed}"
             )
 
 

@@ -61,6 +61,8 @@ class EnvSpec:
 
     If there are any, the chance code encoder sees only these.
     """
+    chance_factors: tuple[int, ...] = ()
+    """Sizes of the one-hot groups that the flattened `chance_channels` consist of; may be empty."""
     num_players: int = 1
     """1 or 2; two players are zero-sum."""
     turn_order: str = "single"

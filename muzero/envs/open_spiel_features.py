@@ -72,6 +72,7 @@ class Tiles:
         num_values = max(largest.bit_length(), 3)
         self.shape: tuple[int, ...] = (num_values + 2, height, width)
         self.chance_channels: tuple[int, ...] = (num_values, num_values + 1)
+        self.chance_factors = (2 * height * width,)
         self._values = np.array([0, *(2**e for e in range(1, num_values))], np.float32)[:, None]
         # Up, right, down, left.
         self.symmetries: Symmetries | None = slides(
@@ -109,6 +110,7 @@ class Checkers:
 
     shape: tuple[int, ...] = (209,)
     chance_channels: tuple[int, ...] = tuple(range(196, 208))
+    chance_factors = (6, 6)
     is_binary = False
     symmetries: Symmetries | None = None
 

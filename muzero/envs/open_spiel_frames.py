@@ -66,6 +66,7 @@ class OpenSpielFrames:
             num_actions=self._num_actions,
             action_factors=ACTION_FACTORS.get(game.get_type().short_name, ()),
             chance_channels=() if features is None else features.chance_channels,
+            chance_factors=getattr(features, "chance_factors", ()),
             num_players=game.num_players(),
             turn_order=resolve_turn_order(
                 config.turn_order, game.num_players(), lambda: found.repeats_turns
@@ -80,7 +81,7 @@ class OpenSpielFrames:
         if config.afterstates:
             if not self.spec.chance_channels:
                 raise ValueError(
-                    f"env.afterstates=true needs frames that tell an afterstate from a state, as "
+                    "env.afterstates=true needs frames that tell an afterstate from a state, as "
                     f"those of env=2048 and env=backgammon do, but not those of {config.game} with "
                     f"env.encoding={config.encoding}; set env.afterstates=false"
                 )

@@ -1,8 +1,8 @@
-"""Afterstate values, for searches with the rules of a game of chance (`env.afterstates`).
+"""Afterstate values, for games of chance (`env.afterstates`).
 
 The network learns the value of the position after a move and before its chance outcome, for the
-player who moved. That is the expected value of the next state. The search never uses the learned
-dynamics, so the afterstate takes the place of the one unrolled step.
+player who moved. That is the expected value of the next state. The afterstate takes the place of
+the one unrolled step: a `FrameModel` predicts it, and a search with the rules is given it.
 
 Shapes: `B` batch size.
 """
@@ -12,18 +12,27 @@ import torch
 from muzero.envs.states import AFTERSTATE
 from muzero.learner.inputs import Inputs
 from muzero.network.base import MuZeroNetwork, Unrolled
+from muzero.network.frame_model import FrameModel
 
 
-def afterstate_targets(inputs: Inputs, num_players: int) -> Inputs:
-    """Returns `inputs`, which has one unroll step, with the afterstate's targets at that step."""
-    value = inputs.value
-    if num_players == 2:
-        value = torch.cat((value[:1], value[1:] * (2.0 * inputs.turn - 1.0)))
-    nothing = torch.zeros_like(inputs.reward_mask)
+def afterstate_targets(inputs: Inputs, network: MuZeroNetwork) -> Inputs:
+    """Returns the first step of `inputs`, with the afterstate's targets at its end."""
+    value, turn, following = inputs.value[:2], inputs.turn[:1], inputs.next_observation
+    if network.spec.num_players == 2:
+        value = torch.cat((value[:1], value[1:] * (2.0 * turn - 1.0)))
+    nothing = torch.zeros_like(turn)
     return inputs._replace(
+        next_observation=None if following is None else following[: len(inputs.weight)],
+        action=inputs.action[:1],
+        reward=inputs.reward[:1],
+        reward_mask=inputs.reward_mask[:1] if isinstance(network, FrameModel) else nothing,
         value=value,
+        value_mask=inputs.value_mask[:2],
+        policy=inputs.policy[:2],
         policy_mask=torch.cat((inputs.policy_mask[:1], nothing)),
-        reward_mask=nothing,
+        turn=turn,
+        turn_mask=inputs.turn_mask[:1],
+        observation_mask=inputs.observation_mask[:1],
     )
 
 

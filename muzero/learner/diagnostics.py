@@ -50,7 +50,7 @@ def loss_metrics(network: MuZeroNetwork, inputs: Inputs, loss: Loss) -> dict[str
     metrics |= loss.metrics
     if "turn" in loss.parts:
         metrics |= _turn_metrics(inputs, loss)
-    if "chance" in loss.parts:
+    if loss.unrolled.chance is not None:
         metrics |= _chance_metrics(loss)
     for name, first in (("policy", 0), ("value", 0), ("reward", 1)):
         _, each, mask = loss.parts[name]

@@ -6,6 +6,7 @@ import torch
 
 from muzero.config.learner import LearnerConfig
 from muzero.network.base import MuZeroNetwork
+from muzero.network.frame_model import FrameModel
 from muzero.network.mlp import MLPNetwork
 from muzero.network.resnet import ResNetNetwork
 from muzero.network.stochastic_mlp import StochasticMLP
@@ -14,7 +15,14 @@ from muzero.network.value_prefix import ValuePrefixResNet
 
 logger = logging.getLogger(__name__)
 
-BUILTIN_NETWORKS = (MLPNetwork, ResNetNetwork, StochasticMLP, StochasticResNet, ValuePrefixResNet)
+BUILTIN_NETWORKS = (
+    FrameModel,
+    MLPNetwork,
+    ResNetNetwork,
+    StochasticMLP,
+    StochasticResNet,
+    ValuePrefixResNet,
+)
 """Exact types that contain no user code. Subclasses such as `EncoderNetwork` may."""
 
 

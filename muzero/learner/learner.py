@@ -306,7 +306,7 @@ class Learner:
             inputs = self._augment.apply(inputs, draws)
         inputs = inputs._replace(reward=network.reward_targets(inputs.reward))
         if AFTERSTATE in inputs.info:
-            inputs = afterstate_targets(inputs, network.spec.num_players)
+            inputs = afterstate_targets(inputs, network)
         with self._autocast(), shared_statistics(network, len(inputs.observation)):
             loss = self._compute_loss(
                 network,

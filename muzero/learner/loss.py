@@ -19,11 +19,13 @@ from muzero.learner.auxiliary import AuxiliaryLoss, AuxiliaryOutput, to_part
 from muzero.learner.batch_loss import BatchLoss
 from muzero.learner.chance_loss import chance_parts, following_observations
 from muzero.learner.cross_entropy import Part, ScalarLoss, two_hot_cross_entropy
+from muzero.learner.frame_losses import frame_parts
 from muzero.learner.inputs import Inputs
 from muzero.learner.latent_losses import Consistency, LatentPrediction
 from muzero.learner.policy_loss import policy_loss
 from muzero.learner.squared_error import squared_error, target_variance
 from muzero.network.base import ChanceUnrolled, MuZeroNetwork, Unrolled
+from muzero.network.frame_model import FrameModel
 from muzero.network.stochastic import StochasticNetwork
 
 _BUILTIN = {"consistency": Consistency(), "latent": LatentPrediction()}
@@ -43,6 +45,9 @@ def loss_weights(config: LearnerConfig) -> dict[str, float]:
         "afterstate_value": config.afterstate_value_loss_weight,
         "chance": config.chance_loss_weight,
         "commitment": config.commitment_loss_weight,
+        # Each of these trains a network of its own, so they need no balancing.
+        "afterstate_frame": 1.0,
+        "next_frame": 1.0,
     }
 
 
@@ -135,6 +140,8 @@ def compute_loss(
         parts |= chance_parts(
             unrolled.chance, inputs, edge_scale, network.value_support, scalar_loss
         )
+    if isinstance(network, FrameModel):
+        parts |= frame_parts(network, unrolled, inputs, edge_scale)
     return Loss(
         reduce(add, (weights[name] * part.total for name, part in parts.items())),
         parts,
@@ -145,6 +152,8 @@ def compute_loss(
 
 
 def _unroll(network: MuZeroNetwork, inputs: Inputs) -> Unrolled:
+    if isinstance(network, FrameModel):
+        return network.unroll(inputs.observation, inputs.action)
     if AFTERSTATE in inputs.info:
         return unroll_afterstate(network, inputs)
     if not isinstance(network, StochasticNetwork):

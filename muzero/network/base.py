@@ -6,13 +6,14 @@ Shapes: `B` batch size, `K` unroll steps, `A` actions or policy outputs, `D` act
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
 import torch
 from torch import Tensor, nn
 
 from muzero.envs.actions import PLAIN, ActionSpec
+from muzero.envs.symmetry import Symmetries
 from muzero.network.auxiliary import SimSiam
 from muzero.network.layers import ConvNorm, halve_gradient
 from muzero.network.support import Support
@@ -34,6 +35,16 @@ class NetworkSpec:
     """Sizes of the choices that make up a discrete action; empty if it is not factored."""
     chance_channels: tuple[int, ...] = ()
     """Indices on an observation's first axis that show only the latest chance outcome."""
+    chance_factors: tuple[int, ...] = ()
+    """Sizes of the one-hot groups in those channels, which together identify the outcome."""
+    shows_afterstates: bool = False
+    """Whether the frames between a move and its chance outcome are stored (`env.afterstates`)."""
+    symmetries: Symmetries | None = field(default=None, compare=False, repr=False)
+    """Board symmetries that leave the game unchanged; None if none are known."""
+    is_binary: bool = False
+    """Whether all entries of an observation are 0 or 1."""
+    discount: float = 1.0
+    """Discount per step (gamma)."""
     num_players: int = 1
     """1 or 2."""
     has_turn_head: bool = False

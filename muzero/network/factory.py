@@ -14,6 +14,7 @@ from muzero.network.auxiliary import SimSiam
 from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.custom import make_custom
 from muzero.network.encoder import EncoderNetwork
+from muzero.network.frame_model import FrameModel
 from muzero.network.mlp import MLPNetwork
 from muzero.network.resnet import ResNetNetwork
 from muzero.network.stochastic_mlp import StochasticMLP
@@ -67,6 +68,14 @@ def _functions(
     if isinstance(config, CustomNetworkConfig):
         return make_custom(config, spec, value_support, reward_support)
     options: dict[str, Any] = {"value_support": value_support, "reward_support": reward_support}
+    if isinstance(config, MLPConfig) and config.transition_size > 0:
+        return FrameModel(
+            spec,
+            hidden_sizes=config.hidden_sizes,
+            transition_size=config.transition_size,
+            norm=config.norm,
+            **options,
+        )
     if config.num_chance_codes > 0:
         options["num_chance_codes"] = config.num_chance_codes
     if isinstance(config, MLPConfig) and (config.memory != "none" or _is_packed(spec)):
@@ -182,6 +191,13 @@ def _check_mlp(config: MLPConfig, spec: NetworkSpec, reject: Reject) -> None:
         reject("hidden_sizes", [], "give at least one width")
     if config.global_pooling and config.num_channels == 0:
         reject("global_pooling", True, "it needs a convolution: set network.num_channels above 0")
+    if config.transition_size > 0 and not (spec.shows_afterstates and config.num_chance_codes):
+        reject(
+            "transition_size",
+            config.transition_size,
+            "predicting frames needs env.afterstates=true and network.num_chance_codes above 0, "
+            "as in experiment=2048; set these, or transition_size to 0",
+        )
     if config.memory != "none":
         _check_memory(config, spec, reject)
     elif _is_packed(spec) and config.num_chance_codes > 0:

@@ -36,10 +36,10 @@ def test_augmented_afterstate_is_the_next_board_without_its_new_tile():
 def test_afterstate_target_is_the_return_of_the_player_who_moved():
     # With Monte Carlo returns, the state and its afterstate differ only by the reward.
     whole = ("targets.td_steps=1000", "targets.td_lambda=1", "selfplay.segment_length=1000")
-    _, batch = sampled("backgammon_rules", *whole)
+    builder, batch = sampled("backgammon_rules", *whole, "learner.num_unroll_steps=2")
     inputs = to_inputs(batch, None, torch.device("cpu"), with_next_observation=False)
     assert 0 < inputs.turn.mean() < 0.5
-    value = afterstate_targets(inputs, 2).value
+    value = afterstate_targets(inputs, builder.network()).value
     assert value[0].abs().min() == 1.0
     torch.testing.assert_close(value[1], value[0] - inputs.reward[0])
 
@@ -47,7 +47,7 @@ def test_afterstate_target_is_the_return_of_the_player_who_moved():
 @pytest.mark.parametrize(
     ("overrides", "message"),
     [
-        (["learner.num_unroll_steps=3"], r"learner.num_unroll_steps is 3; set it to 1"),
+        (["env.num_stacked_frames=3"], r"env.num_stacked_frames is 3; set it to 1"),
         (["search.dynamics=learned"], r"search.dynamics is learned; set it to rules"),
         (["env.encoding=tensor"], r"tell an afterstate from a state.*env.afterstates=false"),
         (["selfplay.reuse_subtree=true"], r"chance events; set selfplay.reuse_subtree=false"),

@@ -110,6 +110,13 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
         yield ("search.cuda_graph",), "search.backend is torch"
     if isinstance(config.network, MLPConfig) and config.network.global_pooling:
         yield ("network.downsample",), "network.global_pooling is true"
+    if isinstance(config.network, MLPConfig) and config.network.transition_size > 0:
+        latent_only = ("network.latent_size", "network.residual_dynamics")
+        yield latent_only, "network.transition_size is above 0, so there are no latent states"
+    if isinstance(config.network, MLPConfig) and not config.network.global_pooling:
+        yield ("network.view_radius",), "network.global_pooling is false"
+    if getattr(config.env, "afterstates", False) and learner.num_unroll_steps > 1:
+        yield ("learner.num_unroll_steps",), "env.afterstates is true, which trains on one step"
     if not config.replay.prioritized:
         yield _PER_ONLY, "replay.prioritized is false"
     if learner.schedule != "step":

@@ -26,6 +26,7 @@ from muzero.learner.learner import Learner
 from muzero.learner.ownership import OwnershipLoss
 from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.factory import make_network
+from muzero.network.frame_model import num_true_codes
 from muzero.network.stochastic import StochasticNetwork
 from muzero.replay.augment import SymmetryAugmenter
 from muzero.replay.buffer import ReplayBuffer
@@ -79,8 +80,11 @@ class Builder:
     @property
     def num_chance_outcomes(self) -> int:
         """Outcomes of each chance node of the search; 0 if it has no chance nodes."""
-        is_learned = self.config.search.dynamics == "learned"
-        return self.config.network.num_chance_codes if is_learned else self.num_rules_outcomes
+        if self.config.search.dynamics == "rules":
+            return self.num_rules_outcomes
+        if getattr(self.config.network, "transition_size", 0) > 0:
+            return num_true_codes(self.network_spec)
+        return self.config.network.num_chance_codes
 
     def network(self) -> MuZeroNetwork:
         """Returns the initial network: that of this run's seed, or of `init_from`."""

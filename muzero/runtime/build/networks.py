@@ -5,6 +5,7 @@ from typing import Any
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.envs.layout import FrameLayout, ObservationPart
+from muzero.envs.states import AFTERSTATE
 from muzero.network.base import NetworkSpec
 from muzero.network.structured import StructuredSpec
 
@@ -28,6 +29,11 @@ def network_spec(config: Config, spec: EnvSpec) -> NetworkSpec:
         actions=spec.actions,
         action_factors=spec.action_factors,
         chance_channels=spec.newest_chance_channels,
+        chance_factors=spec.chance_factors,
+        shows_afterstates=AFTERSTATE in dict(spec.info_shapes),
+        symmetries=spec.symmetries,
+        is_binary=spec.frame_dtype.kind == "b",
+        discount=config.targets.discount or 1.0,
         num_players=spec.num_players,
         has_turn_head=needs_turn_head or bool(config.network.turn_head),
         return_bounds=spec.return_bounds,

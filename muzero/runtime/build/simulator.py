@@ -21,7 +21,7 @@ def check_simulator(config: Config, spec: EnvSpec) -> int:
     num_outcomes = make_rules(config.env, num_samples=config.search.num_chance_samples).num_outcomes
     if num_outcomes > 0 and config.selfplay.reuse_subtree:
         raise ValueError(
-            f"selfplay.reuse_subtree=true is not supported with search.dynamics=rules in "
+            "selfplay.reuse_subtree=true is not supported with search.dynamics=rules in "
             f"{spec.name}, which has chance events; set selfplay.reuse_subtree=false"
         )
     if spec.actions.num_samples == 0:

@@ -1,0 +1,7 @@
+# For games of chance that show their afterstates: the model predicts frames (docs/simulators.md).
+defaults:
+  - mlp
+  - _self_
+
+hidden_sizes: [256, 128]
+transition_size: 64

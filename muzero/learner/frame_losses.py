@@ -1,0 +1,35 @@
+"""The losses that supervise a `FrameModel` with the true afterstates and chance outcomes.
+
+Shapes: `B` batch size, `*O` frame shape.
+"""
+
+from torch import Tensor
+from torch.nn import functional as F
+
+from muzero.envs.states import AFTERSTATE
+from muzero.learner.chance_loss import following_observations
+from muzero.learner.cross_entropy import Part, cross_entropy, scaled_sum
+from muzero.learner.inputs import Inputs
+from muzero.network.base import Unrolled
+from muzero.network.frame_model import FrameModel
+
+
+def frame_parts(
+    network: FrameModel, unrolled: Unrolled, inputs: Inputs, scale: Tensor
+) -> dict[str, Part]:
+    """Returns the afterstate, chance and next frame losses, weighted by `scale` `[1, B]`."""
+    after, following = inputs.info[AFTERSTATE][0], following_observations(inputs)[0]
+    code = network.encode(after, following)
+    chance_logits = network.chance_head(after.flatten(1))[None, :, :-1].float()
+    moved, goes_on = inputs.reward_mask, inputs.observation_mask
+
+    def frame_part(prediction: Tensor, target: Tensor, mask: Tensor) -> Part:
+        loss = F.binary_cross_entropy_with_logits if network.spec.is_binary else F.mse_loss
+        each = loss(prediction.float(), target, reduction="none").flatten(1).sum(1)
+        return Part(*scaled_sum(each[None], scale * mask), mask)
+
+    return {
+        "afterstate_frame": frame_part(unrolled.latents[1], after, moved),
+        "chance": Part(*cross_entropy(chance_logits, code[None], scale * moved), moved),
+        "next_frame": frame_part(network.next_frame(after, code), following, goes_on),
+    }
