@@ -11,10 +11,12 @@ from torch import Tensor
 
 from muzero.config.store import load_config
 from muzero.diagnosis.action_values import action_values
+from muzero.diagnosis.chance import chance_statistics
 from muzero.diagnosis.trajectories import Player, collect
 from muzero.diagnosis.unroll_errors import policy_statistics, unroll_errors
 from muzero.diagnosis.verdict import verdict
 from muzero.envs.registry import make_env
+from muzero.network.stochastic import StochasticNetwork
 from muzero.report.diagnosis import Diagnosis, Score
 from muzero.runtime.build.components import Builder
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, limited_env
@@ -85,6 +87,9 @@ def diagnose(
     # With chance codes, each step of the environment is two edges of the tree.
     trained_edges = config.learner.num_unroll_steps * (2 if config.network.num_chance_codes else 1)
     policy = policy_statistics(network, data)
+    chance = None
+    if is_learned and isinstance(network, StochasticNetwork):
+        chance = chance_statistics(network, data)
     diagnosis = Diagnosis(
         step=version,
         reward_std=float(data.reward.std()),
@@ -93,6 +98,7 @@ def diagnose(
         policy=policy,
         scores=[_score(builder, weights, version, count, seed) for count in simulations],
         action_values=values,
+        chance=chance,
         searches_beyond_unroll=is_learned and (config.search.max_depth or math.inf) > trained_edges,
         notes=notes,
     )

@@ -7,6 +7,7 @@ from muzero.report.diagnosis import Diagnosis, Score
 SIGNIFICANCE = 2.0
 """Standard errors by which two scores must differ."""
 COLLAPSED_ENTROPY, COLLAPSED_OVERRULE_RATE = 0.15, 0.02
+COLLAPSED_CODE_ENTROPY, FEW_CORRECT_FRAMES = 0.05, 0.9
 LOW_CORRELATION = 0.5
 """Below this, an estimate explains less than a quarter of the differences between actions."""
 
@@ -22,8 +23,28 @@ def verdict(diagnosis: Diagnosis) -> list[str]:
     return [
         f"Search {effect}: {deepest.mean:.4g} with {deepest.simulations} simulations against "
         f"{base.mean:.4g} without search.",
-        _too_deep(diagnosis) or _limit(diagnosis, search_helps=change > SIGNIFICANCE),
+        _chance(diagnosis)
+        or _too_deep(diagnosis)
+        or _limit(diagnosis, search_helps=change > SIGNIFICANCE),
     ]
+
+
+def _chance(diagnosis: Diagnosis) -> str | None:
+    chance = diagnosis.chance
+    if chance is None:
+        return None
+    if chance.correct_frames is not None and chance.correct_frames < FEW_CORRECT_FRAMES:
+        return (
+            f"The limit is the dynamics: only {chance.correct_frames:.0%} of the predicted frames "
+            "are correct, and the search prefers the errors. Train longer, raise "
+            "network.transition_size, or use search.dynamics=rules."
+        )
+    if chance.code_entropy < COLLAPSED_CODE_ENTROPY:
+        return (
+            "All moves get the same chance code, so the model is deterministic. If the environment "
+            "is too, set network.num_chance_codes=0; otherwise this is the limit."
+        )
+    return None
 
 
 def _too_deep(diagnosis: Diagnosis) -> str | None:

@@ -67,6 +67,24 @@ class ActionValues:
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
+class ChanceStatistics:
+    """One step of a model with chance codes, on moves that did not end the episode."""
+
+    afterstate_value_rmse: float
+    """Against the discounted return that followed."""
+    code_entropy: float
+    """Of the frequencies of the observed codes, in nats."""
+    code_cross_entropy: float
+    """Of the predicted distribution against the observed codes, in nats."""
+    drift_with_observed_code: float
+    """As `DepthErrors.value_drift`: the error of the dynamics when they are told the outcome."""
+    drift_with_likeliest_code: float
+    """The same when they are not."""
+    correct_frames: float | None
+    """Fraction of the next frames that are predicted correctly; None for latent states."""
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
 class Diagnosis:
     """All measurements of one checkpoint."""
 
@@ -77,6 +95,7 @@ class Diagnosis:
     policy: PolicyStatistics
     scores: list[Score]
     action_values: ActionValues | None
+    chance: ChanceStatistics | None = None
     searches_beyond_unroll: bool = False
     """Whether `search.max_depth` lets the learned dynamics go deeper than they were trained."""
     notes: list[str] = field(default_factory=list)
@@ -90,12 +109,13 @@ class Diagnosis:
     def load(cls, run_dir: Path) -> "Diagnosis":
         """Reads what `save` wrote."""
         saved = json.loads((run_dir / DIAGNOSIS_FILE).read_bytes())
-        values = saved["action_values"]
+        values, chance = saved["action_values"], saved.get("chance")
         parts = {
             "errors": [DepthErrors(**each) for each in saved["errors"]],
             "policy": PolicyStatistics(**saved["policy"]),
             "scores": [Score(**each) for each in saved["scores"]],
             "action_values": values and ActionValues(**values),
+            "chance": chance and ChanceStatistics(**chance),
         }
         return cls(**saved | parts)
 
@@ -126,6 +146,17 @@ class Diagnosis:
                     "correlation of real step and rollout (value)": values.one_step_vs_rollout,
                     "overestimate of the action taken": values.taken_bias,
                     "overestimate of actions not taken": values.untaken_bias,
+                }
+            )
+        if (chance := self.chance) is not None:
+            tables["Afterstates and chance codes"] = _measures(
+                {
+                    "afterstate value RMSE": chance.afterstate_value_rmse,
+                    "entropy of the observed codes": chance.code_entropy,
+                    "cross-entropy of the predicted codes": chance.code_cross_entropy,
+                    "value drift with the observed code": chance.drift_with_observed_code,
+                    "value drift with the likeliest code": chance.drift_with_likeliest_code,
+                    "fraction of next frames correct": chance.correct_frames,
                 }
             )
         return tables

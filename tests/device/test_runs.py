@@ -19,7 +19,8 @@ CAPTURED = {
     "tictactoe": "experiment=tictactoe reanalyze=sampled",
     "cartpole": f"experiment=cartpole {ON_GPU} learner.bfloat16=true search.bfloat16=true",
     "connect_four": "experiment=connect_four network.num_channels=8 network.num_blocks=1",
-    "2048": f"experiment=2048 {ON_GPU}",
+    "2048": f"experiment=2048 network=mlp_large learner.num_unroll_steps=2 {ON_GPU}",
+    "frames": f"experiment=2048 {ON_GPU} learner.value_loss=squared_error",
     "pendulum": f"experiment=pendulum {ON_GPU} learner.action_gradient_weight=1",
     "memory": f"experiment=cartpole network.memory=attention {ON_GPU} "
     "env.num_stacked_frames=3 learner.cuda_graph=true",

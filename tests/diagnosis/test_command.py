@@ -1,5 +1,7 @@
 """`muzero-inspect show=model` on each kind of run."""
 
+import math
+
 import pytest
 
 from muzero.checkpoint import CheckpointManager
@@ -32,6 +34,7 @@ def test_command_prints_the_diagnosis_and_adds_it_to_the_report(released, capsys
     [
         (["experiment=pendulum"], True),
         (["env=2048", "network=mlp"], True),
+        (["experiment=backgammon"], True),
         (["experiment=dots_and_boxes"], True),
         (["experiment=tictactoe", "search.dynamics=rules"], False),
     ],
@@ -42,6 +45,18 @@ def test_every_kind_of_model_is_measured(tmp_path, overrides, has_dynamics):
     assert (diagnosis.action_values is not None) == has_dynamics
     assert (len(diagnosis.errors) > 1) == has_dynamics
     assert diagnosis.errors[0].value_drift == pytest.approx(0, abs=1e-5)
+
+
+def test_chance_statistics_of_an_untrained_frame_model(tmp_path):
+    save_agent(tmp_path, "experiment=2048")
+    diagnosis = diagnose(tmp_path, games=2, num_steps=12, simulations=(0, 2))
+    chance = diagnosis.chance
+    assert chance.code_cross_entropy == pytest.approx(math.log(33))
+    assert 2.0 < chance.code_entropy < math.log(32)
+    assert chance.correct_frames == 0.0  # it copies the board
+    assert "only 0% of the predicted frames" in diagnosis.verdict[1]
+    diagnosis.save(tmp_path)
+    assert "cross-entropy of the predicted codes" in diagnosis_html(tmp_path)
 
 
 def test_too_few_games_are_rejected(tmp_path):

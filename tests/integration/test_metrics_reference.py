@@ -23,9 +23,10 @@ from tests.metric_docs import undocumented
             "network.projection_size=8",
         ),
         ("env=open_spiel", "env.game=dots_and_boxes", "runtime.overlap=true"),
+        ("experiment=2048", "network=mlp", "selfplay.segment_length=20"),
         ("experiment=2048", "selfplay.segment_length=20"),
     ],
-    ids=["board", "episodes", "repeated turns", "chance codes"],
+    ids=["board", "episodes", "repeated turns", "chance codes", "frames"],
 )
 def test_all_metrics_of_a_run_are_documented(tmp_path, overrides):
     rows = read_rows(train(tmp_path / "run", *overrides) / "metrics.jsonl")

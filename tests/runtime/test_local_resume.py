@@ -28,6 +28,17 @@ TRUNCATED = (
     "learner.average_decay=0.9",
 )
 RULES = (*BOARD, "search.dynamics=rules")
+SMALL = ("debug=smoke", "runtime.overlap=false", "selfplay.segment_length=24", "evaluation.games=0")
+AFTERSTATES = ("experiment=backgammon_rules", *SMALL, "selfplay.num_simulations=4")
+FRAMES = ("experiment=2048", *SMALL, "selfplay.max_depth=null")
+COPIES = (
+    "env=gym",
+    "env.id=FrozenLake-v1",
+    "search.dynamics=rules",
+    "env.stochastic=true",
+    "search.num_chance_samples=2",
+    *SMALL,
+)
 STACKED = (*BOARD, "env.num_stacked_frames=3", "search.kind=puct", "search.normalization=tree")
 CAPPED = (*REANALYZED, "selfplay.full_search_fraction=0.4", "selfplay.fast_simulations=2")
 REUSED = (*GYM, "selfplay.reuse_subtree=true", "search.num_simulations=12")
@@ -126,6 +137,9 @@ def test_different_seeds_give_different_runs(tmp_path):
 @pytest.mark.parametrize(
     "overrides",
     [
+        AFTERSTATES,
+        FRAMES,
+        COPIES,
         BOARD,
         REANALYZED,
         GYM,
@@ -143,6 +157,9 @@ def test_different_seeds_give_different_runs(tmp_path):
         ENDS,
     ],
     ids=[
+        "afterstates",
+        "frames",
+        "copies",
         "board",
         "reanalyzed",
         "gym",

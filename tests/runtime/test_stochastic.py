@@ -20,8 +20,20 @@ SMALL = (
     "runtime.overlap=false",
     "evaluation.games=0",
 )
-TILES = ("experiment=2048", *SMALL, "selfplay.segment_length=12")
-BACKGAMMON = ("experiment=backgammon", *SMALL, "selfplay.segment_length=16", "targets.td_steps=6")
+LATENT = (
+    "network=mlp_large",
+    "learner.num_unroll_steps=4",
+    "selfplay.max_depth=null",
+    "selfplay.num_simulations=null",
+)
+TILES = ("experiment=2048", *LATENT, *SMALL, "selfplay.segment_length=12")
+BACKGAMMON = (
+    "experiment=backgammon",
+    *LATENT,
+    *SMALL,
+    "selfplay.segment_length=16",
+    "targets.td_steps=6",
+)
 PUCT = ("search=puct", "search.num_simulations=6", "replay.prioritized=true")
 REANALYZED = (
     *TILES,
