@@ -77,6 +77,7 @@ nav:
       - Sample efficiency: sample_efficiency.md
       - Recorded data: recorded_data.md
       - Go and Othello: board_games.md
+      - Simulators and games of chance: simulators.md
       - Atari: atari.md
       - Custom networks, losses and callbacks: extending.md
       - Using Python: python.md

@@ -3,7 +3,7 @@
 defaults:
   - "backgammon"
   - _self_
-  - override /network: mlp_large
+  - override /network: mlp_plain
 
 env:
   afterstates: true

@@ -3,4 +3,6 @@ defaults:
   - mlp_frames
   - _self_
 
+hidden_sizes: [128, 128]
 transition_size: 256
+norm: none

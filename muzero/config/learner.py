@@ -34,7 +34,7 @@ class LearnerConfig:
     max_gradient_norm: float = limited(5.0, AT_LEAST_0)
     """Global norm that gradients are clipped to; 0 turns clipping off."""
     value_loss: str = one_of("cross_entropy", "squared_error", default="cross_entropy")
-    """Loss of values and rewards: `cross_entropy` with a two-hot target (MuZero), or the
+    """Loss of the values: `cross_entropy` with a two-hot target (MuZero), or the
     `squared_error` of the predicted mean, relative to the variance of the value targets.
     """
     value_loss_weight: float = limited(0.25, AT_LEAST_0)

@@ -87,8 +87,8 @@ def _difference(original: Outcome, copy: Outcome) -> str | None:
         return None
     if original.turn != copy.turn:
         return "a different player to move"
-    frames = (np.asarray(each.frame, np.float64) for each in (original.state, copy.state))
-    if not np.allclose(*frames, atol=1e-6):
+    expected, found = (np.asarray(each.frame, np.float64) for each in (original.state, copy.state))
+    if not np.allclose(expected, found, atol=1e-6):
         return "a different observation"
     if not np.array_equal(original.state.legal, copy.state.legal):  # type: ignore[arg-type]
         return "different legal actions"

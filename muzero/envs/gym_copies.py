@@ -197,5 +197,5 @@ def _without_time_limit(env: AnyEnv) -> AnyEnv:
     """Restarts the step count of time limits: value targets also look past them."""
     for layer in layers(env):
         if isinstance(layer, gymnasium.wrappers.TimeLimit):
-            layer._elapsed_steps = 0
+            layer._elapsed_steps = 0  # type: ignore[assignment]
     return env

@@ -103,13 +103,14 @@ class ChanceRulesModel(NetworkRulesModel):
         """Return the `[n]` expected values of reward plus discounted value."""
         weights = quantile_weights(probabilities, self._num_samples)
         edges, outcomes = np.nonzero(weights)
-        moves = self.rules.resolve([afterstates[edge] for edge in edges], outcomes.tolist())
+        repeated = [afterstates[edge] for edge in edges.tolist()]
+        moves = self.rules.resolve(repeated, outcomes.tolist())
         before = None
         if self._stacks is not None:
             before = self._stacks[selection.row[edges], selection.parent[edges]]
         output, _ = self._evaluate(moves, before)
         returns = weights[edges, outcomes] * (output.reward + output.discount * output.value)
-        return np.bincount(edges, returns, len(afterstates))
+        return np.bincount(edges, returns, len(afterstates)).astype(np.float32)
 
 
 def quantile_weights(probabilities: FloatArray, num_samples: int) -> FloatArray:

@@ -105,7 +105,7 @@ def compute_loss(
     value = scalar_loss(
         unrolled.value_logits, inputs.value, scale * inputs.value_mask, network.value_support
     )
-    reward = scalar_loss(
+    reward = two_hot_cross_entropy(
         unrolled.reward_logits,
         inputs.reward,
         edge_scale * inputs.reward_mask,

@@ -1,4 +1,4 @@
-"""Squared-error loss of the value and reward heads (`learner.value_loss=squared_error`).
+"""Squared-error loss of the value heads (`learner.value_loss=squared_error`).
 
 Cross-entropy has a gradient of similar size for every sample whose target is not in the predicted
 atom, however close it is. The squared error lets the few large errors dominate, such as those of

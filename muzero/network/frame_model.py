@@ -120,7 +120,7 @@ class FrameModel(StochasticNetwork):
 
     def embed(self, seen: Tensor) -> Tensor:
         """Returns the one-hot codes `[B, M]` of chance channels; the last one where they are 0."""
-        factors, code = self.spec.chance_factors, 0
+        factors, code = self.spec.chance_factors, seen.new_zeros(len(seen), dtype=torch.int64)
         for size, part in zip(factors, seen.flatten(1).split(factors, 1), strict=True):
             code = code * size + part.argmax(1)
         code = torch.where(seen.flatten(1).any(1), code, self.num_chance_codes - 1)

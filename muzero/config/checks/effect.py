@@ -213,7 +213,8 @@ def _likely_mistakes(config: Config, facts: Facts) -> Iterator[str]:
             ("search", search.num_simulations),
             ("selfplay", selfplay.num_simulations),
         ):
-            if own is not None and own < search.max_num_considered_actions:
+            is_deliberate = name == "selfplay" and selfplay.max_depth == 1
+            if own is not None and own < search.max_num_considered_actions and not is_deliberate:
                 yield (
                     f"{name}.num_simulations={own} is below "
                     f"search.max_num_considered_actions={search.max_num_considered_actions}: only "
