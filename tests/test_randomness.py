@@ -71,6 +71,14 @@ HARMLESS = {
     "muzero/envs/open_spiel.py": ["np.random.default_rng"],  # its state is set before use
     "muzero/learner/augment.py": ["torch.Generator", "torch.Generator"],  # seeded as it is made
     "muzero/learner/learner.py": ["torch.Generator"],  # likewise
+    # These seed the generators that a user's environment may use.
+    "muzero/envs/check_copies.py": [
+        "random",
+        "np.random.seed",
+        "np.random.get_state",
+        "np.random.set_state",
+    ],
+    "muzero/envs/gym_copies.py": ["random", "np.random.RandomState", "np.random.RandomState"],
     # Names and tokens, on which no result depends
     "muzero/metrics/writers.py": ["secrets"],
     "muzero/storage/lock.py": ["uuid.uuid4"],

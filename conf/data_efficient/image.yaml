@@ -1,23 +1,25 @@
 # @package _global_
-# Learns from few environment steps: discrete actions, grids or images. Rewards are often sparse and
-# the model less accurate here, so values learn from n-step returns. Reanalyze refreshes policies.
+# Learns from few environment steps: discrete actions, grids or images. A value target is the real
+# reward plus the best Q-value of a new search of the next position, as in Q-learning. Returns of
+# several steps would instead learn the value of the old policies that collected the data.
 defaults:
   - vector
   - _self_
-  - override /network: mlp_grid
+  - override /network: mlp_egocentric
   - override /replay: prioritized
 
 search:
   num_simulations: 6
   max_num_considered_actions: 6
   normalization: siblings
+  value_scale: 0.2
+  root_value: best
 
 selfplay:
   segment_length: 50
 
 targets:
-  td_steps: 5
-  bootstrap: target_network
+  # The position's own search value would only contain the predicted reward, and rewards are rare.
   search_value_age: null
 
 replay:
@@ -25,12 +27,15 @@ replay:
   priority_exponent: 0.8
   importance_exponent: 0.3
 
-reanalyze:
-  fresh_fraction: 0.25
-
 learner:
-  learning_rate: 3e-3
-  policy_loss_weight: 0.5
+  num_unroll_steps: 1
+  learning_rate: 1.5e-3
+  value_loss: squared_error
+  value_loss_weight: 3.0
+  reward_loss_weight: 3.0
+  policy_loss_weight: 0.1
+  # The search compares the values after one step of the model, not those of the roots.
+  root_loss_weight: 0.2
   latent_loss_weight: 0.0
-  target_network_interval: 20
+  target_network_interval: 10
   average_decay: 0.9

@@ -17,7 +17,7 @@ network:
   reward_support_size: 21
 
 search:
-  min_value_range: 0.1
+  min_value_range: 0.05
 
 selfplay:
   num_games: 32

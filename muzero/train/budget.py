@@ -21,6 +21,8 @@ FINAL_PHASE = 0.15
 NUM_EVALUATIONS = 4
 LARGEST_GRID = 16
 """Images with a longer side are downsampled."""
+MOST_VIEWED_PLANES = 16
+"""The size of an egocentric view grows with the square of the number of planes."""
 
 
 def fit_to_budget(
@@ -80,7 +82,8 @@ def preset_groups(spec: EnvSpec) -> dict[str, object]:
     }
     if is_image:
         is_grid = max(spec.frame_shape[1:]) <= LARGEST_GRID
-        groups["network"] = "mlp_grid" if is_grid else "mlp_pictures"
+        grid = "mlp_egocentric" if spec.observation_shape[0] <= MOST_VIEWED_PLANES else "mlp_grid"
+        groups["network"] = grid if is_grid else "mlp_pictures"
     return groups
 
 

@@ -131,6 +131,8 @@ def _with_offline_preset(
         groups = preset_groups(make_spec(config.env))
         if groups["data_efficient"] == "vector":
             groups["data_efficient"] = "offline"
+        elif groups["data_efficient"] == "image":
+            groups["targets.td_steps"] = 3  # for the reason given in the `offline` preset
     chosen = [f"{name}={value}" for name, value in groups.items() if name not in given]
     candidate = recompose(chosen)
     if candidate.reanalyze.fresh_fraction == 0.0 and not any(

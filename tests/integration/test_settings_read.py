@@ -57,6 +57,12 @@ ELSEWHERE = {
     "LearnerConfig.max_nonfinite_steps",  # after a non-finite step: test_learner
     "LoggerConfig.wandb_project",  # where wandb is on: test_metrics
     "SearchSettings.chance_value",  # in games with chance: test_chance_games
+    "SearchConfig.num_chance_samples",  # with the rules of such a game: test_gym_simulator
+    "DataConfig.komi_tolerance",  # with recorded data: tests/data
+    "DataConfig.max_steps",
+    "DataConfig.notation",
+    "DataConfig.pretrain_steps",
+    "DataConfig.skip_invalid",
     "RuntimeConfig.kind",  # there is one runtime
     "RuntimeConfig.memory_limit_gb",  # before the run is made: test_memory
     "GymConfig.channels",  # for images: test_gym_frames

@@ -7,7 +7,7 @@ import torch
 from muzero.config.networks import MLPConfig
 from muzero.inference.local import LocalModel
 from muzero.network import NetworkSpec, make_network
-from muzero.network.pooled_stem import PooledStem
+from muzero.network.pooled_stem import EgocentricView, PooledStem
 
 GRID = NetworkSpec(observation_shape=(2, 5, 7), num_actions=3, return_bounds=(-1.0, 1.0))
 
@@ -39,3 +39,17 @@ def test_search_computes_what_the_network_does_after_a_weight_update():
 def test_pooling_without_channels_is_rejected():
     with pytest.raises(ValueError, match=r"set network\.num_channels above 0"):
         make_network(MLPConfig(global_pooling=True), GRID, 0)
+
+
+def test_egocentric_view_is_the_window_around_each_unique_object():
+    rng, radius = np.random.default_rng(0), 2
+    grid = (rng.random((40, 5, 7, 3)) < [0.03, 0.03, 0.3]).astype(np.float32)
+    padded = np.pad(grid, ((0, 0), (radius, radius), (radius, radius), (0, 0)))
+    windows = np.zeros((40, 3, 5, 5, 3), np.float32)
+    for sample, plane in np.argwhere(grid.sum((1, 2)) == 1):
+        ((y, x),) = np.argwhere(grid[sample, :, :, plane])
+        windows[sample, plane] = padded[sample, y : y + 5, x : x + 5]
+    assert 10 < windows.any((2, 3, 4)).sum() < 70
+    view = EgocentricView(3, 4, (5, 7), radius)
+    expected = view.linear(torch.tensor(windows).flatten(1))
+    torch.testing.assert_close(view(torch.tensor(grid)), expected)

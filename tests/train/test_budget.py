@@ -51,7 +51,7 @@ def test_images_get_a_convolutional_encoder(monkeypatch, side, pools):
     )
     config = fitted(*CARTPOLE, "replay.max_env_steps=5000")
     assert config.network.num_channels > 0 and config.network.global_pooling == pools
-    assert config.targets.td_steps > 1 and warnings(config) == []
+    assert config.learner.value_loss == "squared_error" and warnings(config) == []
 
 
 def test_explicit_settings_take_precedence():
