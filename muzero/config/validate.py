@@ -124,6 +124,7 @@ def _afterstates(config: Config, facts: Facts) -> Iterator[str]:
     learner = config.learner
     required: dict[str, tuple[object, object]] = {
         "env.num_stacked_frames": (config.env.num_stacked_frames, 1),
+        "data.offline": (config.data.offline, False),
         "learner.consistency_loss_weight": (learner.consistency_loss_weight, 0),
         "learner.latent_loss_weight": (learner.latent_loss_weight, 0),
     }
@@ -133,8 +134,8 @@ def _afterstates(config: Config, facts: Facts) -> Iterator[str]:
     for name, (value, needed) in required.items():
         if value != needed:
             yield (
-                "env.afterstates is true, which trains on one afterstate instead of a latent "
-                f"unroll, but {name} is {value}; set it to {needed}"
+                f"env.afterstates is true, which is not supported when {name} is {value}; set it "
+                f"to {needed}, or use env.afterstates=false with a network such as mlp_large"
             )
 
 

@@ -20,19 +20,21 @@ def afterstate_targets(inputs: Inputs, network: MuZeroNetwork) -> Inputs:
     value, turn, following = inputs.value[:2], inputs.turn[:1], inputs.next_observation
     if network.spec.num_players == 2:
         value = torch.cat((value[:1], value[1:] * (2.0 * turn - 1.0)))
-    nothing = torch.zeros_like(turn)
+    assert inputs.info_mask is not None
+    # Recorded games have no afterstates.
+    is_known, nothing = inputs.info_mask[:1], torch.zeros_like(turn)
     return inputs._replace(
         next_observation=None if following is None else following[: len(inputs.weight)],
         action=inputs.action[:1],
         reward=inputs.reward[:1],
-        reward_mask=inputs.reward_mask[:1] if isinstance(network, FrameModel) else nothing,
+        reward_mask=is_known if isinstance(network, FrameModel) else nothing,
         value=value,
-        value_mask=inputs.value_mask[:2],
+        value_mask=torch.cat((inputs.value_mask[:1], inputs.value_mask[1:2] * is_known)),
         policy=inputs.policy[:2],
         policy_mask=torch.cat((inputs.policy_mask[:1], nothing)),
         turn=turn,
-        turn_mask=inputs.turn_mask[:1],
-        observation_mask=inputs.observation_mask[:1],
+        turn_mask=inputs.turn_mask[:1] * is_known,
+        observation_mask=inputs.observation_mask[:1] * is_known,
     )
 
 

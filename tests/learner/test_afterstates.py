@@ -42,6 +42,8 @@ def test_afterstate_target_is_the_return_of_the_player_who_moved():
     value = afterstate_targets(inputs, builder.network()).value
     assert value[0].abs().min() == 1.0
     torch.testing.assert_close(value[1], value[0] - inputs.reward[0])
+    unknown = afterstate_targets(inputs._replace(info_mask=0 * inputs.info_mask), builder.network())
+    assert unknown.value_mask.mean(1).tolist() == [1.0, 0.0]
 
 
 @pytest.mark.parametrize(
