@@ -79,7 +79,6 @@ class OpenSpielEnv:
         states = self._states
         for state, action in zip(states, actions.tolist(), strict=True):
             state.apply_action(action)
-        info = None
         if self._shows_afterstates:
             afterstates = self._frames.afterstate_frames(states, self._to_play)
             info = afterstates.reshape(self.batch_size, -1).astype(np.float32)
