@@ -4,9 +4,12 @@ Every copy gets newly seeded random generators. With the original's, it would sh
 random events that the real episode is about to have.
 """
 
+import hashlib
+import pickle
 import random
 from collections.abc import Iterator
 from copy import deepcopy
+from operator import attrgetter
 from types import ModuleType
 from typing import Any, NamedTuple, Protocol
 
@@ -16,6 +19,7 @@ from gymnasium.envs.registration import EnvSpec
 
 from muzero.envs.wrappers import AnyEnv, layers
 
+_NOT_SEARCHED = (gymnasium.Env, EnvSpec, ModuleType, type)
 _MAX_NESTING = 3
 """How deep `StateMethods` looks for random generators in an environment's attributes."""
 
@@ -30,11 +34,21 @@ def reseed(generators: list[Any], key: int) -> None:
     for index, generator in enumerate(generators):
         seed = derived_key(key, index)
         if isinstance(generator, np.random.Generator):
-            generator.bit_generator.state = type(generator.bit_generator)(seed).state
+            generator.bit_generator.state = _seeded_state(type(generator.bit_generator), seed)
         elif isinstance(generator, np.random.RandomState | random.Random):
             generator.seed(seed % 2**32)
         else:
             generator.manual_seed(seed)
+
+
+def _seeded_state(kind: type[np.random.BitGenerator], seed: int) -> Any:
+    if kind is not np.random.PCG64:
+        return kind(seed).state
+    # Constructing Gymnasium's default generator would take longer than a step of a small game.
+    digest = hashlib.blake2b(seed.to_bytes(8, "big"), digest_size=32).digest()
+    state, increment = divmod(int.from_bytes(digest, "big"), 2**128)
+    words = {"state": state, "inc": increment | 1}
+    return {"bit_generator": "PCG64", "state": words, "has_uint32": 0, "uinteger": 0}
 
 
 def seed_action_space(env: AnyEnv) -> None:
@@ -84,15 +98,17 @@ class StateMethods:
         spare.reset(seed=0)  # Gymnasium rejects a step before the first reset
         seed_action_space(spare)
         self._spare, self._set_state = spare, spare.get_wrapper_attr("set_state")
+        # Paths instead of the generators themselves, which `set_state` may replace.
+        self._paths = [(layer, attrgetter(path)) for layer, path in _generator_paths(spare)]
 
     def capture(self, env: AnyEnv) -> Any:
         """Returns a copy of the state, since `get_state` may return the environment's arrays."""
-        return deepcopy(env.get_wrapper_attr("get_state")())
+        return _copied(env.get_wrapper_attr("get_state")())
 
     def restore(self, snapshot: Any, key: int) -> AnyEnv:
         """Sets a copy of the state, since `step` may modify it in place."""
-        self._set_state(deepcopy(snapshot))
-        reseed(self.generators(self._spare), key)
+        self._set_state(_copied(snapshot))
+        reseed([get(layer) for layer, get in self._paths], key)
         return _without_time_limit(self._spare)
 
     def capture_step(self, env: AnyEnv, parent: Any) -> Any:
@@ -101,12 +117,15 @@ class StateMethods:
 
     def generators(self, env: AnyEnv) -> list[Any]:
         """Returns the generators among the attributes of the environment and its wrappers."""
-        found = {
-            id(generator): generator
-            for layer in reversed(layers(env))
-            for generator in _nested_generators(layer, _MAX_NESTING)
-        }
-        return list(found.values())
+        return [attrgetter(path)(layer) for layer, path in _generator_paths(env)]
+
+
+def _copied(state: Any) -> Any:
+    """Returns a deep copy, through pickle if possible, which is several times faster."""
+    try:
+        return pickle.loads(pickle.dumps(state, pickle.HIGHEST_PROTOCOL))
+    except (pickle.PicklingError, AttributeError, TypeError):  # such as a local class
+        return deepcopy(state)
 
 
 class _Copy(NamedTuple):
@@ -181,16 +200,17 @@ def _is_generator(value: Any) -> bool:
     return type(value).__name__ == "Generator" and hasattr(value, "manual_seed")  # PyTorch's
 
 
-def _nested_generators(owner: Any, depth: int) -> Iterator[Any]:
-    """Yields the generators among the attributes of `owner`, their attributes, and so on."""
-    for _, value in sorted(vars(owner).items()):
-        if _is_generator(value):
-            yield value
-        elif depth > 1 and hasattr(value, "__dict__") and not isinstance(value, _NOT_SEARCHED):
-            yield from _nested_generators(value, depth - 1)
+def _generator_paths(env: AnyEnv) -> list[tuple[AnyEnv, str]]:
+    """Returns the layer and the dotted attribute name of each generator, from the inside out."""
 
+    def below(owner: Any, depth: int) -> Iterator[str]:
+        for name, value in sorted(vars(owner).items()):
+            if _is_generator(value):
+                yield name
+            elif depth > 1 and hasattr(value, "__dict__") and not isinstance(value, _NOT_SEARCHED):
+                yield from (f"{name}.{path}" for path in below(value, depth - 1))
 
-_NOT_SEARCHED = (gymnasium.Env, EnvSpec, ModuleType, type)
+    return [(layer, path) for layer in reversed(layers(env)) for path in below(layer, _MAX_NESTING)]
 
 
 def _without_time_limit(env: AnyEnv) -> AnyEnv:
