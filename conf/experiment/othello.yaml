@@ -10,7 +10,8 @@ defaults:
 
 env:
   encoding: features
-  ownership: true
+  # True for residual networks; the others have no board to predict it on.
+  ownership: ${oc.select:network.num_blocks,0}
 
 search:
   num_simulations: 12
