@@ -63,6 +63,7 @@ ELSEWHERE = {
     "DataConfig.notation",
     "DataConfig.pretrain_steps",
     "DataConfig.skip_invalid",
+    "LearnerConfig.ownership_loss_weight",  # with env.ownership: test_ownership
     "RuntimeConfig.kind",  # there is one runtime
     "RuntimeConfig.memory_limit_gb",  # before the run is made: test_memory
     "GymConfig.channels",  # for images: test_gym_frames

@@ -40,7 +40,7 @@ def test_settings_match_names_and_defaults_of_search_config():
     # Options that control how the search is run and how its output is used.
     running = {"num_threads", "pipelined", "bfloat16", "device", "cuda_graph", "backend"}
     sampling = {"num_sampled_actions", "wide_sample_share"}  # used by SampledModel
-    assert extra == running | sampling | {"root_value", "dynamics"}
+    assert extra == running | sampling | {"root_value", "dynamics", "num_chance_samples"}
 
 
 @pytest.mark.parametrize(

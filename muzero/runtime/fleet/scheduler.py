@@ -55,7 +55,8 @@ class Scheduler:
         self.limiter = limiter
         self._num_games = config.selfplay.num_games
         self._max_env_steps = 0 if config.data.offline else config.replay.max_env_steps
-        limiter.ended |= config.data.offline
+        if config.data.offline:
+            limiter.ended = True
         self._batch_size = config.reanalyze.batch_size
         self._target_freshness = config.reanalyze.fresh_fraction
         self._lease_seconds, self._reanalyzes = lease_seconds, reanalyzes
