@@ -43,7 +43,7 @@ replay:
   samples_per_insert: 1.5
 
 learner:
-  num_steps: 100_000
+  num_steps: 60_000
   batch_size: 256
   num_unroll_steps: 1
   learning_rate: 2e-3
@@ -56,5 +56,5 @@ runtime:
   overlap: true
 
 evaluation:
-  interval: 25_000
+  interval: 15_000
   games: 20

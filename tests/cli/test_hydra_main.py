@@ -197,7 +197,7 @@ def test_unusable_recipe_is_named_in_the_error(tmp_path, text, message):
 def test_help_is_custom_and_creates_no_files(tmp_path: Path) -> None:
     out, _ = command("--help", folder=tmp_path)
     assert out.startswith("Trains a MuZero-style agent.")
-    assert "  experiment      2048, antichess, atari_100k, backgammon, " in out
+    assert "  experiment      2048, 2048_rules, antichess, atari_100k, " in out
     assert "schema" not in out
     out, _ = command("--cfg", "job", "--package", "targets", folder=tmp_path)
     assert "discount: 0.95" in out
