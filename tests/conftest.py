@@ -52,6 +52,13 @@ def drop_closed_log_handlers() -> None:
             root.removeHandler(handler)
 
 
+@pytest.fixture(autouse=True)
+def keep_absl_off_captured_streams() -> None:
+    """Keeps absl from closing pytest's stderr when Hydra reconfigures logging under `capsys`."""
+    if "absl.logging" in sys.modules:
+        sys.modules["absl.logging"].get_absl_handler().python_handler.stream = sys.__stderr__
+
+
 @pytest.fixture
 def released(tmp_path: Path) -> Path:
     """Runs in the first released format, each stopped at learner step 12.
