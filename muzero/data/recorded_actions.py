@@ -10,7 +10,7 @@ import numpy as np
 import numpy.typing as npt
 from gymnasium import spaces
 
-from muzero.envs.gym_actions import GymActions
+from muzero.envs.gym_actions import GymActions, action_bounds
 
 _TOLERANCE = 1e-4
 """Rounding error of a recorded action, as a fraction of its range."""
@@ -57,17 +57,7 @@ def _dimensions(space: spaces.Space[Any], recorded: Any, num_steps: int) -> Iter
         for key, part in parts:
             yield from _dimensions(part, recorded[key], num_steps)
         return
-    low: Any
-    high: Any
-    if isinstance(space, spaces.Discrete):
-        low, high = space.start, space.start + space.n - 1
-    elif isinstance(space, spaces.MultiDiscrete):
-        low, high = space.start, space.start + space.nvec - 1
-    elif isinstance(space, spaces.MultiBinary):
-        low, high = np.zeros(space.shape), np.ones(space.shape)
-    else:
-        assert isinstance(space, spaces.Box)
-        low, high = space.low, space.high
+    low, high = action_bounds(space)
     values = np.asarray(recorded, np.float64).reshape(num_steps, -1)
     if values.shape[1] != np.size(low):
         raise ValueError(f"an action has {values.shape[1]} numbers, which does not fit {space}")

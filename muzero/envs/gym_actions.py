@@ -123,6 +123,18 @@ def _sizes(name: str, space: Space) -> Iterator[int]:
         )
 
 
+def action_bounds(space: Space) -> tuple[Any, Any]:
+    """Returns the lowest and highest action of a space that is not a Dict or Tuple."""
+    if isinstance(space, spaces.Discrete):
+        return space.start, space.start + space.n - 1
+    if isinstance(space, spaces.MultiDiscrete):
+        return space.start, space.start + space.nvec - 1
+    if isinstance(space, spaces.MultiBinary):
+        return np.zeros(space.shape), np.ones(space.shape)
+    assert isinstance(space, spaces.Box)
+    return space.low, space.high
+
+
 def _build_action(space: Space, coordinates: Iterator[float]) -> Any:
     """Builds an action of `space` from `coordinates`, where -1 is the minimum and 1 the maximum."""
     if isinstance(space, spaces.Tuple):
@@ -131,15 +143,7 @@ def _build_action(space: Space, coordinates: Iterator[float]) -> Any:
         return {key: _build_action(part, coordinates) for key, part in space.spaces.items()}
     if isinstance(space, spaces.Discrete):
         return int(space.start) + round((next(coordinates) + 1.0) / 2.0 * (int(space.n) - 1))
-    low: Any
-    high: Any
-    if isinstance(space, spaces.MultiDiscrete):
-        low, high = space.start, space.start + space.nvec - 1
-    elif isinstance(space, spaces.MultiBinary):
-        low, high = np.zeros(space.shape), np.ones(space.shape)
-    else:
-        assert isinstance(space, spaces.Box)
-        low, high = space.low.astype(np.float64), space.high.astype(np.float64)
+    low, high = (np.asarray(bound, np.float64) for bound in action_bounds(space))
     shape, dtype = space.shape, space.dtype
     assert shape is not None and dtype is not None
     fraction = (
