@@ -43,6 +43,7 @@ def test_copies_do_not_reveal_or_change_future_draws(name, source):
         config("limited_walk", action_repeat=3),
         config("Nim", num_players=2),
         config("Coin", kwargs={"source": "deck"}),
+        GymConfig(id="examples.sliding_puzzle:SlidingPuzzle-v0", name="puzzle"),
         GymConfig(id="CartPole-v1", name="c"),
         GymConfig(id="Pendulum-v1", name="p"),
     ],
