@@ -77,9 +77,9 @@ class ChanceStatistics:
     code_cross_entropy: float
     """Of the predicted distribution against the observed codes, in nats."""
     drift_with_observed_code: float
-    """As `DepthErrors.value_drift`: the error of the dynamics when they are told the outcome."""
+    """Value drift (see `DepthErrors`) after a step with the code of the real outcome."""
     drift_with_likeliest_code: float
-    """The same when they are not."""
+    """Value drift after a step with the most likely code instead."""
     correct_frames: float | None
     """Fraction of the next frames that are predicted correctly; None for latent states."""
 
