@@ -40,6 +40,8 @@ def afterstate_targets(inputs: Inputs, network: MuZeroNetwork) -> Inputs:
 
 def unroll_afterstate(network: MuZeroNetwork, inputs: Inputs) -> Unrolled:
     """Applies representation and prediction to the states and their afterstates."""
+    if isinstance(network, FrameModel):
+        return network.unroll(inputs.observation, inputs.action)
     afterstate = inputs.info[AFTERSTATE][0]
     latents = network.represent(torch.cat((inputs.observation.to(afterstate.dtype), afterstate)))
     outputs = (latents, *network.predict(latents))

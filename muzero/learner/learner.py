@@ -9,25 +9,22 @@ backward pass and any all-reduce), and reads the metrics and priorities.
 network.
 
 The fused CPU kernels (`muzero.accel`) and `torch.compile` only replace how the forward and backward
-passes are computed. `Learner.submit` is the same step for a GPU: `_step_on_device` makes the
-decisions of `_update` with tensors, so that the host never waits and a CUDA graph can replay it.
+passes are computed. `Learner.submit` is the same step for a GPU, where `device_step.py` takes the
+place of `_update`.
 """
 
-import logging
 from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager, nullcontext
-from functools import cache
+from functools import cache, partial
 from typing import Any
 
 import torch
 from torch import Tensor
 
-from muzero.accel.graphed import Graphed
 from muzero.accel.out_of_memory import LEARNER_ADVICE, explain_out_of_memory
 from muzero.accel.training.apply import TrainingKernels
 from muzero.config.checks.single import field_problems
 from muzero.config.learner import LearnerConfig
-from muzero.envs.states import AFTERSTATE
 from muzero.learner.action_gradient import action_gradient_loss
 from muzero.learner.afterstates import afterstate_targets
 from muzero.learner.augment import make_augmentation
@@ -35,6 +32,7 @@ from muzero.learner.auxiliary import check_auxiliary_losses
 from muzero.learner.averaging import WeightAverage
 from muzero.learner.batch_loss import BatchLoss
 from muzero.learner.contrast import make_contrast
+from muzero.learner.device_step import DeviceStep, can_capture
 from muzero.learner.diagnostics import (
     ClampWarning,
     LearnerReport,
@@ -44,7 +42,7 @@ from muzero.learner.diagnostics import (
     pack_results,
     read_results,
 )
-from muzero.learner.gradient_check import BUILTIN_NETWORKS, check_gradients
+from muzero.learner.gradient_check import check_gradients
 from muzero.learner.importance import ImportanceSchedule
 from muzero.learner.inputs import Inputs, check_targets, to_inputs
 from muzero.learner.loss import Loss, compute_loss, loss_weights
@@ -54,20 +52,17 @@ from muzero.learner.optimizer import (
     make_optimizer,
     optimizer_tensors,
     restore_optimizer,
-    step_on_device,
 )
 from muzero.learner.pace import Pace
 from muzero.learner.replication import Alone, Synchronization
 from muzero.learner.schedule import learning_rate
 from muzero.learner.target import TargetNetwork
-from muzero.learner.transfer import Download, FrameMirror, make_mirror, to_device, to_host
+from muzero.learner.transfer import FrameMirror, make_mirror, to_device, to_host
 from muzero.network.base import MuZeroNetwork
 from muzero.network.step_norm import shared_statistics
 from muzero.network.stochastic import StochasticNetwork
 from muzero.replay.batch import Batch
 from muzero.replay.storage import Storage
-
-logger = logging.getLogger(__name__)
 
 
 class Learner:
@@ -132,7 +127,8 @@ class Learner:
         self.num_steps_done = 0
         self.num_steps_skipped = 0
         self._num_skipped_in_a_row = 0
-        self._has_checked_gradients = False
+        # Training on afterstates leaves the dynamics unused.
+        self._must_check_gradients = not network.spec.shows_afterstates
         self._metrics_interval = metrics_interval
         self._optimizer = make_optimizer(self.network, config)
         self._parameters = list(self.network.parameters())
@@ -170,8 +166,7 @@ class Learner:
         self.synchronization: Synchronization = Alone()
         """How this learner exchanges gradients or weights with its replicas."""
         self._mirror: FrameMirror | None = None
-        self._device_step: Callable[..., Tensor] | None = None
-        self._metric_names: list[str] = []  # of the results of `_step_on_device`
+        self._device_step: DeviceStep | None = None
         self._pending: Callable[[], LearnerReport] | None = None
 
     @property
@@ -288,10 +283,9 @@ class Learner:
         with self._kernels():
             inputs, loss = self._forward(inputs, draws)
         loss.total.backward()
-        # Training on afterstates leaves the dynamics unused.
-        if not self._has_checked_gradients and AFTERSTATE not in inputs.info:
+        if self._must_check_gradients:
             check_gradients(self.network, self.config)
-            self._has_checked_gradients = True
+            self._must_check_gradients = False
         self.synchronization.reduce([loss.total.detach(), *self._gradients(), *self.statistics])
         norm = torch.nn.utils.get_total_norm(self._gradients())
         scalars = {"loss": loss.total.detach(), "gradient_norm": norm}
@@ -305,7 +299,7 @@ class Learner:
         if self._augment is not None:
             inputs = self._augment.apply(inputs, draws)
         inputs = inputs._replace(reward=network.reward_targets(inputs.reward))
-        if AFTERSTATE in inputs.info:
+        if network.spec.shows_afterstates:
             inputs = afterstate_targets(inputs, network)
         with self._autocast(), shared_statistics(network, len(inputs.observation)):
             loss = self._compute_loss(
@@ -387,20 +381,17 @@ class Learner:
             TrainingDiverged: As `step` does, but for the previous step.
         """
         step = self.num_steps_done
-        if self._device_step is None:
-            self._device_step = self._make_device_step()
+        device_step = self._device_step = self._device_step or self._make_device_step()
         rate = learning_rate(self.config, step, self.last_step)
         inputs, draws, known = self._begin_step(batch, inputs)
-        average_rate = 0.0 if self._average is None else self._average.rate(step + 1)
-        rates = (torch.full((), each, device=self.device) for each in (rate, average_rate))
-        download = Download(self._device_step(inputs, draws, *rates))
+        wait = device_step.launch(inputs, draws, rate, step + 1)
         self.num_steps_done += 1
         if self.target is not None:
             self.target.follow(self.num_steps_done)
 
         @cache
         def finish() -> LearnerReport:
-            report = read_results(self._metric_names, download.result())
+            report = wait()
             metrics = report.metrics
             if step % self._metrics_interval == 0:
                 self._clamp_warning.check(metrics)
@@ -420,45 +411,19 @@ class Learner:
         if pending is not None:
             pending()
 
-    def _make_device_step(self) -> Callable[..., Tensor]:
-        """Returns `_step_on_device`, as a CUDA graph unless that could change what it computes."""
-        is_custom = type(self.network) not in BUILTIN_NETWORKS or self.network.auxiliary_losses
-        if self._batch_losses:
-            reason = "one of its losses prepares each batch on the host"
-        elif self.config.compile:
-            reason = "learner.compile=true"
-        elif is_custom and not self.config.cuda_graph:
-            reason = (
-                "a graph would not rerun the Python code of a custom network or loss; set "
-                "learner.cuda_graph=true if that code does the same in every step"
-            )
-        else:
-            if self.target is not None:
-                self.target.use_graph(self.config.batch_size)
-            return Graphed(self._step_on_device, self.device, "the learner step")
-        logger.info("the learner step runs without a CUDA graph: %s", reason)
-        return self._step_on_device
-
-    def _step_on_device(
-        self, inputs: Inputs, draws: Mapping[str, Tensor], rate: Tensor, average_rate: Tensor
-    ) -> Tensor:
-        """Does the work of `_compute_gradients` and `_update` without reading any result."""
-        saved_buffers = [buffer.clone() for buffer in self._buffers]
-        try:
-            scalars, results = self._backward(inputs, draws, all_metrics=True)
-            self._metric_names = list(scalars)
-            norm, limit = scalars["gradient_norm"], self.config.max_gradient_norm
-            is_finite = scalars["loss"].isfinite() & norm.isfinite()
-            for buffer, saved in zip(self._buffers, saved_buffers, strict=True):
-                buffer.copy_(torch.where(is_finite, buffer, saved))
-            if limit > 0.0:
-                torch._foreach_mul_(self._gradients(), (limit / norm).clamp(max=1.0))
-            step_on_device(self._optimizer, rate, is_finite)
-        finally:  # a failed capture leaves gradients that were never computed
-            self._optimizer.zero_grad(set_to_none=True)
-        if self._average is not None:
-            self._average.move(average_rate * is_finite)
-        return results
+    def _make_device_step(self) -> DeviceStep:
+        is_captured = can_capture(self.network, self.config, bool(self._batch_losses))
+        if is_captured and self.target is not None:
+            self.target.use_graph(self.config.batch_size)
+        return DeviceStep(
+            partial(self._backward, all_metrics=True),
+            self._optimizer,
+            self._buffers,
+            self._average,
+            max_gradient_norm=self.config.max_gradient_norm,
+            device=self.device,
+            is_captured=is_captured,
+        )
 
     @explain_out_of_memory(LEARNER_ADVICE)
     def gradients(self, batch: Batch) -> tuple[dict[str, Tensor], LearnerReport]:

@@ -13,7 +13,6 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from muzero.config.learner import LearnerConfig
-from muzero.envs.states import AFTERSTATE
 from muzero.learner.afterstates import unroll_afterstate
 from muzero.learner.auxiliary import AuxiliaryLoss, AuxiliaryOutput, to_part
 from muzero.learner.batch_loss import BatchLoss
@@ -152,9 +151,7 @@ def compute_loss(
 
 
 def _unroll(network: MuZeroNetwork, inputs: Inputs) -> Unrolled:
-    if isinstance(network, FrameModel):
-        return network.unroll(inputs.observation, inputs.action)
-    if AFTERSTATE in inputs.info:
+    if network.spec.shows_afterstates:
         return unroll_afterstate(network, inputs)
     if not isinstance(network, StochasticNetwork):
         return network.unroll(inputs.observation, inputs.action)
