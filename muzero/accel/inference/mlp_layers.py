@@ -35,8 +35,8 @@ Function = tuple[Trunk, nn.Linear]
 class TrunkPair:
     """Fuses a function that produces latents with the function that predicts from them.
 
-    The pairs are h and f for a root, and g and f for a step. With chance codes, phi and psi follow
-    an action, and g and f follow a code.
+    The prediction follows the representation at a root, and the dynamics in a step. With chance
+    codes, the afterstate dynamics and afterstate prediction form another pair.
 
     Args:
         first: Outputs a latent, optionally followed by the reward atoms and then the turn logit.
