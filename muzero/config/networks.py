@@ -86,6 +86,10 @@ class MLPConfig(NetworkConfig):
     """With `global_pooling`: also encode the cells within this distance of each object that is
     alone on its plane, such as the player (an egocentric view). 0 disables it.
     """
+    frame_differences: bool = False
+    """For stacked images: the first strided convolution reads the differences between consecutive
+    frames, and a faint copy of the newest one, which emphasizes small moving objects.
+    """
     residual_dynamics: bool = False
     """Add the previous latent state to the output of the dynamics before it is scaled."""
     transition_size: int = limited(0, AT_LEAST_0)

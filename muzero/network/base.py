@@ -27,6 +27,8 @@ class NetworkSpec:
     """`(features,)` or `(channels, height, width)` of a stacked observation."""
     observation_scale: float = 1.0
     """Observations are multiplied by this after the cast to float: 1/255 for uint8 images."""
+    num_stacked_frames: int = 1
+    """Number of frames along the first axis of an observation, from the oldest to the newest."""
     num_actions: int
     """Number of policy outputs `A`. For discrete actions, this is the number of actions."""
     actions: ActionSpec = PLAIN

@@ -81,7 +81,7 @@ def _functions(
     if isinstance(config, MLPConfig) and (config.memory != "none" or _is_packed(spec)):
         assert isinstance(spec, StructuredSpec)
         encoder: PartsEncoder | MemoryEncoder = (
-            PartsEncoder(spec.part_shapes, config, config.norm)
+            PartsEncoder(spec.part_shapes, config, config.norm, spec.num_stacked_frames)
             if config.memory == "none"
             else MemoryEncoder(spec, config)
         )
@@ -107,6 +107,7 @@ def _functions(
             downsample=config.downsample,
             global_pooling=config.global_pooling,
             view_radius=config.view_radius,
+            frame_differences=config.frame_differences,
             **options,
         )
     resnet: Callable[..., MuZeroNetwork] = ResNetNetwork

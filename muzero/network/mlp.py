@@ -84,6 +84,7 @@ class MLPFunctions(MuZeroNetwork):
         downsample: Factor by which that encoder shrinks images.
         global_pooling: Whether the encoder is a `PooledStem` instead of a `LeanStem`.
         view_radius: Argument of the `PooledStem`.
+        frame_differences: Whether the `LeanStem` reads the differences between stacked frames.
     """
 
     def __init__(
@@ -100,6 +101,7 @@ class MLPFunctions(MuZeroNetwork):
         downsample: int = 16,
         global_pooling: bool = False,
         view_radius: int = 0,
+        frame_differences: bool = False,
     ):
         super().__init__()
         self.spec = spec
@@ -111,7 +113,8 @@ class MLPFunctions(MuZeroNetwork):
                 self.stem = PooledStem(num_planes, num_channels, shape, view_radius)
                 num_inputs = self.stem.num_outputs
             else:
-                self.stem = LeanStem(num_planes, num_channels, shape, downsample, norm)
+                num_frames = spec.num_stacked_frames if frame_differences else 1
+                self.stem = LeanStem(num_planes, num_channels, shape, downsample, norm, num_frames)
                 num_inputs = num_channels * prod(-(-side // downsample) for side in shape)
             # Channels-last convolutions are twice as fast on a CPU.
             self.stem.to(memory_format=torch.channels_last)  # type: ignore[call-overload]

@@ -30,7 +30,6 @@ class StructuredSpec(NetworkSpec):
     """A `NetworkSpec` for observations with named parts, which `unpack` extracts."""
 
     layout: FrameLayout
-    num_stacked_frames: int = 1
 
     @property
     def part_shapes(self) -> dict[str, tuple[int, ...]]:
@@ -74,16 +73,19 @@ class PartsEncoder(nn.Module):
 
     Every branch ends in `network.latent_size` features, so that a few numbers are not outweighed
     by a large image.
+
+    Args:
+        num_frames: Number of frames that are stacked in each part.
     """
 
-    def __init__(self, shapes: Shapes, config: MLPConfig, norm: str) -> None:
+    def __init__(self, shapes: Shapes, config: MLPConfig, norm: str, num_frames: int = 1) -> None:
         super().__init__()
         width = config.latent_size
         # Lists, because nn.ModuleDict rejects names with dots.
         self.image_names = [name for name, shape in shapes.items() if len(shape) == 3]
         self.vector_names = [name for name in shapes if name not in self.image_names]
         self.images = nn.ModuleList(
-            _image_encoder(shapes[name], config, norm) for name in self.image_names
+            _image_encoder(shapes[name], config, norm, num_frames) for name in self.image_names
         )
         size = sum(prod(shapes[name]) for name in self.vector_names)
         self.vectors = nn.Sequential(nn.Linear(size, width), nn.ReLU()) if size else None
@@ -101,7 +103,9 @@ class PartsEncoder(nn.Module):
         return torch.cat(features, 1)
 
 
-def _image_encoder(shape: tuple[int, ...], config: MLPConfig, norm: str) -> nn.Module:
+def _image_encoder(
+    shape: tuple[int, ...], config: MLPConfig, norm: str, num_frames: int
+) -> nn.Module:
     planes, *sides = shape
     channels = config.num_channels or DEFAULT_CHANNELS
     stem: nn.Module
@@ -112,7 +116,8 @@ def _image_encoder(shape: tuple[int, ...], config: MLPConfig, norm: str) -> nn.M
         stem = nn.Sequential(nn.Conv2d(planes, channels, 3, padding=1), nn.ReLU())
         cells = prod(sides)
     else:
-        stem = LeanStem(planes, channels, sides, config.downsample, norm)
+        differenced = num_frames if config.frame_differences else 1
+        stem = LeanStem(planes, channels, sides, config.downsample, norm, differenced)
         cells = prod(-(-side // config.downsample) for side in sides)
     return nn.Sequential(stem, nn.Flatten(), nn.Linear(channels * cells, config.latent_size))
 

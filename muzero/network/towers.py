@@ -13,6 +13,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.network.base import NetworkSpec
+from muzero.network.difference_conv import DifferenceConv
 from muzero.network.layers import ActionPlanes, ConvNorm, ResidualBlock, zero_init
 from muzero.network.row_actions import RowPlanes
 
@@ -151,18 +152,25 @@ class LeanStem(Stem):
     Args:
         shape: `(H, W)` of the image.
         factor: Total downsampling factor, at least 4.
+        num_frames: If above 1, the first convolution is a `DifferenceConv` over this many frames.
     """
 
     def __init__(
-        self, num_inputs: int, num_channels: int, shape: Sequence[int], factor: int, norm: str
+        self,
+        num_inputs: int,
+        num_channels: int,
+        shape: Sequence[int],
+        factor: int,
+        norm: str,
+        num_frames: int = 1,
     ):
         width = num_channels if factor == LEAN_STRIDE else max(num_channels // 2, 1)
         # Pads to the next multiple of the stride, and by 2 on either side.
         above, left = (2 + (-side % LEAN_STRIDE + 1) // 2 for side in shape)
-        layers: list[nn.Module] = [
-            ConvNorm(num_inputs, width, 8, norm, stride=LEAN_STRIDE, padding=(above, left)),
-            nn.ReLU(),
-        ]
+        first = ConvNorm(num_inputs, width, 8, norm, stride=LEAN_STRIDE, padding=(above, left))
+        if num_frames > 1:
+            first.conv = DifferenceConv(first.conv, num_frames)
+        layers: list[nn.Module] = [first, nn.ReLU()]
         for _ in range(int(math.log2(factor // LEAN_STRIDE))):
             layers += [ConvNorm(width, num_channels, 3, norm, stride=2), nn.ReLU()]
             width = num_channels

@@ -83,7 +83,8 @@ def preset_groups(spec: EnvSpec) -> dict[str, object]:
     if is_image:
         is_grid = max(spec.frame_shape[1:]) <= LARGEST_GRID
         grid = "mlp_egocentric" if spec.observation_shape[0] <= MOST_VIEWED_PLANES else "mlp_grid"
-        groups["network"] = grid if is_grid else "mlp_pictures"
+        image = "mlp_motion" if spec.num_stacked_frames > 1 else "mlp_pictures"
+        groups["network"] = grid if is_grid else image
     return groups
 
 

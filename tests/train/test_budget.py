@@ -33,7 +33,7 @@ def test_budget_sets_the_schedule(steps, min_size, ratio, learner_steps):
     config = fitted(*CARTPOLE, f"replay.max_env_steps={steps}")
     check(config, num_players=1, max_episode_steps=500)
     assert warnings(config) == []
-    assert config.reanalyze.searches_samples and config.targets.search_value_age == 0
+    assert config.reanalyze.searches_samples and config.targets.bootstrap == "search"
     replay = config.replay
     assert (replay.min_size, replay.samples_per_insert) == (min_size, ratio)
     assert config.learner.num_steps == learner_steps
@@ -52,6 +52,15 @@ def test_images_get_a_convolutional_encoder(monkeypatch, side, pools):
     config = fitted(*CARTPOLE, "replay.max_env_steps=5000")
     assert config.network.num_channels > 0 and config.network.global_pooling == pools
     assert config.learner.value_loss == "squared_error" and warnings(config) == []
+
+
+@pytest.mark.parametrize("num_frames", [1, 2])
+def test_stacked_images_get_frame_differences(monkeypatch, num_frames):
+    monkeypatch.setattr(
+        budget, "make_spec", lambda env: replace(make_spec(env), frame_shape=(3, 64, 64))
+    )
+    config = fitted(*CARTPOLE, "replay.max_env_steps=5000", f"env.num_stacked_frames={num_frames}")
+    assert config.network.frame_differences == (num_frames > 1) and warnings(config) == []
 
 
 def test_explicit_settings_take_precedence():

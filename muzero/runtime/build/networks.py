@@ -25,6 +25,7 @@ def network_spec(config: Config, spec: EnvSpec) -> NetworkSpec:
     fields: dict[str, Any] = dict(
         observation_shape=spec.observation_shape,
         observation_scale=spec.observation_scale,
+        num_stacked_frames=spec.num_stacked_frames,
         num_actions=spec.num_actions,
         actions=spec.actions,
         action_factors=spec.action_factors,
@@ -44,4 +45,4 @@ def network_spec(config: Config, spec: EnvSpec) -> NetworkSpec:
         layout = FrameLayout((ObservationPart("observation", spec.frame_shape, dtype, scale),))
     if layout is None:
         return NetworkSpec(**fields)
-    return StructuredSpec(layout=layout, num_stacked_frames=spec.num_stacked_frames, **fields)
+    return StructuredSpec(layout=layout, **fields)
