@@ -4,6 +4,7 @@
 defaults:
   - vector
   - _self_
+  - override /replay: uniform
 
 network:
   entropy_bonus: 0.15
@@ -15,6 +16,15 @@ search:
   normalization: siblings
   min_value_range: 0.01
   value_scale: 0.5
+
+targets:
+  td_steps: 1
+  search_value_age: 0
+
+replay:
+  # The defaults, which uniform replay does not use.
+  priority_exponent: 1.0
+  importance_exponent: 1.0
 
 reanalyze:
   # The entropy bonus keeps this policy wide.

@@ -6,7 +6,6 @@ defaults:
   - vector
   - _self_
   - override /network: mlp_egocentric
-  - override /replay: prioritized
 
 search:
   num_simulations: 6
@@ -19,11 +18,10 @@ selfplay:
   segment_length: 50
 
 targets:
-  # The position's own search value would only contain the predicted reward, and rewards are rare.
-  search_value_age: null
+  td_steps: 1
 
 replay:
-  # Rewards and fatal steps are rare, and uniform sampling hardly learns them.
+  # Rewards and fatal steps are even rarer than in control tasks.
   priority_exponent: 0.8
   importance_exponent: 0.3
 

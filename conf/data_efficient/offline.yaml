@@ -1,20 +1,9 @@
 # @package _global_
 # Learns from recorded data only: discrete actions, vector observations.
-# Values that come only from the search grow without bound on the model's errors, because no new
-# data correct them. Here they learn from recorded rewards, and bootstrap from a shallow search.
+# No new data correct the model's errors, so the search that values bootstrap from is shallow.
 defaults:
   - vector
   - _self_
-  - override /replay: prioritized
-
-targets:
-  td_steps: 3
-  search_value_age: null
-
-replay:
-  # Episode ends are rare, and uniform sampling hardly learns them.
-  priority_exponent: 0.6
-  importance_exponent: 0.4
 
 reanalyze:
   fresh_fraction: 0.5

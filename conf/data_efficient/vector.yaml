@@ -1,10 +1,11 @@
 # @package _global_
 # Learns from few environment steps: discrete actions, vector observations.
-# Every sampled position is searched again, and that search gives both its policy and its value
-# target. The targets are then off-policy, so old data remain useful at a high replay ratio.
+# Every sampled position is searched again for its policy target, and so is the position from which
+# its short return bootstraps. Old data then remain useful at a high replay ratio.
 defaults:
   - _self_
   - override /network: mlp_smooth_deep
+  - override /replay: prioritized
   - override /reanalyze: sampled
 
 search:
@@ -19,14 +20,17 @@ selfplay:
   weights_interval: 20
 
 targets:
-  td_steps: 1
+  # Values that come only from the search build on the model's errors, and are unstable.
+  td_steps: 3
   bootstrap: search
-  search_value_age: 0
 
 replay:
   capacity: 1_000_000
   min_size: 1_000
   samples_per_insert: 96.0
+  # Episode ends are rare, and uniform sampling hardly learns them.
+  priority_exponent: 0.6
+  importance_exponent: 0.4
 
 reanalyze:
   batch_size: 512
@@ -39,7 +43,7 @@ learner:
   final_learning_rate_fraction: 0.05
   weight_decay: 0.1
   latent_loss_weight: 5.0
-  # Values move about one step back in time per target update, so updates have to be frequent.
+  # Values move `td_steps` back in time per target update, so updates have to be frequent.
   target_network_interval: 40
   average_decay: 0.95
 

@@ -57,6 +57,11 @@ def test_lunarlander_lands_after_10_000_decisions(tmp_path):
     assert final_score(rows) >= 170.0
 
 
+def test_budget_alone_solves_cartpole(tmp_path):
+    overrides = ("env=gym", "env.id=CartPole-v1", "replay.max_env_steps=5000", "seed=1")
+    assert final_score(train(tmp_path, *overrides)) >= 400.0
+
+
 def test_budget_alone_solves_pendulum(tmp_path):
     overrides = ("env=gym", "env.id=Pendulum-v1", "replay.max_env_steps=4000", "seed=1")
     assert final_score(train(tmp_path, *overrides)) >= -300.0
