@@ -1,71 +1,60 @@
 # @package _global_
-# Pong from pixels on two CPU cores (extra `atari`): many frames, and few, cheap learner steps.
-# Other games: experiment=pong env.game=boxing targets.td_steps=5, since most have denser rewards.
+# Atari from pixels in 500,000 steps on a CPU (extra `atari`). Other games need only env.game.
 defaults:
   - override /env: atari
-  - override /network: mlp_pictures
+  - override /data_efficient: image
+  - override /network: mlp_motion
   - override /search: gumbel
-  - override /replay: prioritized
   - override /targets: td
   - override /evaluation: episodes
 
 env:
   game: pong
   screen_size: 64
+  # Two frames show velocities, and the first convolution costs half as much as with four.
+  num_stacked_frames: 2
   # Pong has no lives. In games that do, losing one costs little score and would be learned late.
   episodic_life: true
-  # Endless rallies would evict the starts of points from the buffer, and they would be forgotten.
-  max_episode_steps: 2_000
-  # The buffer holds a third of such a game. If all games were in the same third, the agent would
-  # forget the other two.
-  staggered: true
+  # Keeps a stuck game from filling the buffer.
+  max_episode_steps: 5_000
 
 network:
   support_transform: false
-  value_support_max: 4.0
+  value_support_max: 8.0
   value_support_size: 41
   reward_support_max: 1.0
   reward_support_size: 3
 
 search:
-  num_simulations: 16
-  min_value_range: 0.2
+  min_value_range: 0.05
 
 selfplay:
-  num_games: 64
-  segment_length: 50
+  num_games: 16
 
 targets:
   discount: 0.98
-  td_steps: 20
+  td_steps: 3
 
 replay:
-  # The policy improves once per turnover of the buffer, so a large buffer slows it down.
-  capacity: 40_000
-  samples_per_insert: 2.0
+  capacity: 150_000
+  min_size: 5_000
+  samples_per_insert: 3.2
+  priority_exponent: 0.5
 
 learner:
-  num_steps: 36_000
-  batch_size: 128
-  learning_rate: 3e-3
-  # The buffer holds the last half minute. With a very small learning rate the learner cannot track
-  # it and plays worse.
-  final_learning_rate_fraction: 0.1
-  warmup_steps: 200
-  average_decay: 0.99
-  value_loss_weight: 1.0
-  # Points are rare. At weight 1 the value loss dominates, and weight decay erases what little the
-  # reward head learns.
-  reward_loss_weight: 5.0
-  weight_decay: 0.0
+  num_steps: 12_300
+  # With a higher rate or a shorter average, noise in the weights hides the small differences
+  # between actions, and the agent returns the ball without learning to win the point.
+  learning_rate: 1e-3
+  final_learning_rate_fraction: 0.15
+  average_decay: 0.98
 
 runtime:
-  overlap: true
   # Checkpoints include the buffer's frames.
-  checkpoint_interval: 5_000
+  checkpoint_interval: 4_100
 
 evaluation:
-  interval: 10_000
+  interval: 4_100
   games: 10
   # Without it, an agent may lose every point in the same way.
   noise: null

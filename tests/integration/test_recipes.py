@@ -72,5 +72,5 @@ def test_atari_stacks_frames(options: list[str]) -> None:
     """A single frame does not show velocity."""
     env = compose(options).env
     assert isinstance(env, AtariConfig)
-    assert env.num_stacked_frames >= 4
+    assert env.num_stacked_frames >= 2
     assert AtariConfig(game="pong").num_stacked_frames >= 4
