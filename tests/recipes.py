@@ -11,6 +11,7 @@ _DM_CONTROL = [
 ]
 _MARKS = {
     "pong": [pytest.mark.atari],
+    "boxing": [pytest.mark.atari],
     "dm_control": _DM_CONTROL,
     "dm_control_100k": _DM_CONTROL,
     "repeat_previous": [

@@ -1,5 +1,5 @@
 # @package _global_
-# Atari from pixels in 500,000 steps on a CPU (extra `atari`). Other games need only env.game.
+# Atari from pixels in 500,000 steps on a CPU (extra `atari`). env.game selects another game.
 defaults:
   - override /env: atari
   - override /data_efficient: image
