@@ -48,6 +48,7 @@ class DeviceStep:
     """Computes, clips and applies the gradients and updates the weight average, all on the device.
 
     Args:
+        gradients: Returns the gradients that `backward` has computed.
         buffers: The network's buffers, which a skipped step restores.
         is_captured: Whether to replay the step as a CUDA graph.
     """
@@ -55,6 +56,7 @@ class DeviceStep:
     def __init__(
         self,
         backward: Backward,
+        gradients: Callable[[], list[Tensor]],
         optimizer: torch.optim.Optimizer,
         buffers: Sequence[Tensor],
         average: WeightAverage | None,
@@ -63,7 +65,8 @@ class DeviceStep:
         device: torch.device,
         is_captured: bool,
     ) -> None:
-        self._backward, self._optimizer, self._buffers = backward, optimizer, buffers
+        self._backward, self._gradients = backward, gradients
+        self._optimizer, self._buffers = optimizer, buffers
         self._average, self._max_norm, self._device = average, max_gradient_norm, device
         self._metric_names: list[str] = []
         self._run: Callable[..., Tensor] = self._step
@@ -91,9 +94,7 @@ class DeviceStep:
             for buffer, saved in zip(self._buffers, saved_buffers, strict=True):
                 buffer.copy_(torch.where(is_finite, buffer, saved))
             if self._max_norm > 0.0:
-                groups = self._optimizer.param_groups
-                gradients = [p.grad for g in groups for p in g["params"] if p.grad is not None]
-                torch._foreach_mul_(gradients, (self._max_norm / norm).clamp(max=1.0))
+                torch._foreach_mul_(self._gradients(), (self._max_norm / norm).clamp(max=1.0))
             step_on_device(self._optimizer, rate, is_finite)
         finally:  # a failed capture leaves gradients that were never computed
             self._optimizer.zero_grad(set_to_none=True)

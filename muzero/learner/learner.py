@@ -381,10 +381,11 @@ class Learner:
             TrainingDiverged: As `step` does, but for the previous step.
         """
         step = self.num_steps_done
-        device_step = self._device_step = self._device_step or self._make_device_step()
+        if self._device_step is None:
+            self._device_step = self._make_device_step()
         rate = learning_rate(self.config, step, self.last_step)
         inputs, draws, known = self._begin_step(batch, inputs)
-        wait = device_step.launch(inputs, draws, rate, step + 1)
+        wait = self._device_step.launch(inputs, draws, rate, step + 1)
         self.num_steps_done += 1
         if self.target is not None:
             self.target.follow(self.num_steps_done)
@@ -417,6 +418,7 @@ class Learner:
             self.target.use_graph(self.config.batch_size)
         return DeviceStep(
             partial(self._backward, all_metrics=True),
+            self._gradients,
             self._optimizer,
             self._buffers,
             self._average,
