@@ -67,10 +67,13 @@ def test_a_recipe_fits_a_machine_of_eight_gigabytes(experiment: str) -> None:
     assert config.replay.capacity * per_position < 4 * 2**30
 
 
-@pytest.mark.parametrize("options", [["experiment=pong"], ["env=atari", "env.game=breakout"]])
-def test_atari_stacks_frames(options: list[str]) -> None:
+@pytest.mark.parametrize(
+    ("options", "num_frames"),
+    [(["experiment=pong"], 2), (["experiment=boxing"], 4), (["env=atari", "env.game=breakout"], 4)],
+)
+def test_atari_stacks_frames(options: list[str], num_frames: int) -> None:
     """A single frame does not show velocity."""
     env = compose(options).env
     assert isinstance(env, AtariConfig)
-    assert env.num_stacked_frames >= 2
+    assert env.num_stacked_frames == num_frames
     assert AtariConfig(game="pong").num_stacked_frames >= 4

@@ -34,6 +34,8 @@ def test_budget_sets_the_schedule(steps, min_size, ratio, learner_steps):
     check(config, num_players=1, max_episode_steps=500)
     assert warnings(config) == []
     assert config.reanalyze.searches_samples and config.targets.bootstrap == "search"
+    assert (config.targets.td_steps, config.targets.search_value_age) == (3, None)
+    assert config.replay.prioritized
     replay = config.replay
     assert (replay.min_size, replay.samples_per_insert) == (min_size, ratio)
     assert config.learner.num_steps == learner_steps
