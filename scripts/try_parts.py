@@ -1,11 +1,12 @@
-"""Ablates EfficientZero's components on a small pixel game, learned from 2,000 environment steps.
+"""Ablates EfficientZero's components on a small pixel game, learned from 4,000 environment steps.
 
     python scripts/try_parts.py
     python scripts/try_parts.py seeds=0 steps=500
 
 The game is Rain from `small_games.py`: the agent catches four drops, of which random play catches
-a third. The configuration is a small version of `experiment=atari_100k`, and each run removes one
-component. Scores are means of 100 games after the last learner step. The last line is JSON.
+a third. The configuration is a small version of `experiment=atari_100k`, with a short horizon
+because the image does not show how many drops remain. Each run removes one component and takes
+about a minute. Scores are means of 200 games after the last learner step. The last line is JSON.
 """
 
 import importlib
@@ -19,22 +20,24 @@ RECIPE = """
     env.reward_scale=1
     network=efficientzero network.num_channels=16 network.num_blocks=1 network.stem=lean
     network.downsample=8
-    network.head_hidden_size=32 network.value_prefix_size=32 network.projection_size=64
-    network.support_transform=false network.value_support_max=4 network.value_support_size=33
-    network.reward_support_max=4 network.reward_support_size=33
-    search=gumbel search.num_simulations=16 search.min_value_range=0.1 search.root_value=policy
+    network.head_hidden_size=32 network.value_prefix_size=32 network.value_prefix_steps=3
+    network.projection_size=64
+    network.support_transform=false network.value_support_max=2 network.value_support_size=33
+    network.reward_support_max=1 network.reward_support_size=3
+    search=gumbel search.num_simulations=6 search.min_value_range=0.1 search.root_value=policy
+    search.value_scale=0.2
     selfplay.num_games=4 selfplay.weights_interval=25
-    reanalyze=sampled reanalyze.batch_size=768
+    reanalyze=sampled reanalyze.batch_size=512
     replay=prioritized replay.priority_exponent=0.6 replay.importance_exponent=0.4
     replay.final_importance_exponent=1
-    replay.max_env_steps=2000 replay.capacity=4000 replay.min_size=400 replay.samples_per_insert=64
-    targets.discount=0.97 targets.td_steps=5 targets.search_value_start=900
-    targets.search_value_age=125
-    learner.batch_size=128 learner.learning_rate=3e-3 learner.warmup_steps=100
-    learner.target_network_interval=50
-    learner.reward_loss_weight=1 learner.value_loss_weight=0.25 learner.weight_decay=1e-4
+    replay.max_env_steps=4000 replay.capacity=8000 replay.min_size=400 replay.samples_per_insert=16
+    targets.discount=0.85 targets.td_steps=3 targets.search_value_start=300
+    targets.search_value_age=300
+    learner.batch_size=64 learner.learning_rate=3e-3 learner.warmup_steps=100
+    learner.target_network_interval=25 learner.num_unroll_steps=3
+    learner.reward_loss_weight=1 learner.value_loss_weight=1 learner.weight_decay=1e-4
     learner.consistency_loss_weight=2 learner.max_shift=2 learner.intensity_noise=0.05
-    runtime.overlap=false evaluation.interval=0 evaluation.games=100 logger.progress=none
+    runtime.overlap=false evaluation.interval=0 evaluation.games=200 logger.progress=none
     logger.tensorboard=false
 """.split()  # noqa: SIM905 (reads like a command line)
 PARTS = {
@@ -62,7 +65,7 @@ PARTS = {
 def main() -> None:
     """Prints the score without each component."""
     trials = importlib.import_module("trials")
-    options = trials.options_of(__doc__, steps="1000", seeds="0,1,2")
+    options = trials.options_of(__doc__, steps="950", seeds="1,2,3")
     # A run's child processes must be able to import the game too.
     os.environ["PYTHONPATH"] = os.pathsep.join(
         [str(Path(__file__).parent), os.environ.get("PYTHONPATH", "")]
