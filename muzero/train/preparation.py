@@ -15,6 +15,7 @@ from muzero.train.budget import fit_to_budget
 
 if TYPE_CHECKING:
     from muzero.checkpoint import Checkpoint
+    from muzero.network.base import MuZeroNetwork
     from muzero.runtime.build.components import Builder
     from muzero.runtime.launch import Runtime
 
@@ -111,13 +112,16 @@ def prepare(config: Config) -> "Runtime":
         has_action_rows=spec.actions.is_row,
     )
     check_custom_network(builder)
+    network = builder.network()
+    if warning := _unused_frame_differences(config, network):
+        logger.warning(warning)
     logger.info(
         "%s: %s, observation %s; %s network with %s parameters on %s; run directory %s",
         spec.name,
         spec.actions.described(spec.num_actions),
         list(spec.observation_shape),
         config.network.kind,
-        f"{builder.network().num_parameters():,}",
+        f"{network.num_parameters():,}",
         builder.device,
         run_dir,
     )
@@ -148,6 +152,19 @@ def prepare(config: Config) -> "Runtime":
         for change in save_changes(config, run_dir, checkpoint.step):
             logger.info("changed from now on: %s", change)
     return runtime
+
+
+def _unused_frame_differences(config: Config, network: "MuZeroNetwork") -> str | None:
+    """Returns a warning if the setting is on, but no encoder of the built network uses it."""
+    from muzero.network.difference_conv import DifferenceConv
+
+    is_used = any(isinstance(module, DifferenceConv) for module in network.modules())
+    if is_used or not getattr(config.network, "frame_differences", False):
+        return None
+    return (
+        "network.frame_differences=true has no effect: it needs images, env.num_stacked_frames "
+        "above 1, and strided convolutions without pooling or memory, as in network=mlp_motion"
+    )
 
 
 def _check_engines(config: Config) -> None:

@@ -115,11 +115,6 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
         yield latent_only, "network.transition_size is above 0, so there are no latent states"
     if isinstance(config.network, MLPConfig) and not config.network.global_pooling:
         yield ("network.view_radius",), "network.global_pooling is false"
-    if isinstance(config.network, MLPConfig):
-        if config.network.global_pooling or config.network.memory != "none":
-            yield ("network.frame_differences",), "the network has pooling or memory"
-        elif config.env.num_stacked_frames == 1:
-            yield ("network.frame_differences",), "env.num_stacked_frames is 1"
     if getattr(config.env, "afterstates", False) and learner.num_unroll_steps > 1:
         yield ("learner.num_unroll_steps",), "env.afterstates is true, which trains on one step"
     if not config.replay.prioritized:
