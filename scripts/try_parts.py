@@ -13,7 +13,7 @@ import importlib
 import json
 import os
 from pathlib import Path
-from statistics import mean, stdev
+from statistics import mean
 
 RECIPE = """
     env=gym env.id=small_games:Rain-v0 env.num_stacked_frames=2 env.action_repeat=1
@@ -54,7 +54,12 @@ PARTS = {
         "targets.search_value_age=null",
         "targets.search_value_start=0",
     ),
-    "without priorities": ("replay=uniform",),
+    "without priorities": (
+        "replay=uniform",
+        "replay.priority_exponent=1",
+        "replay.importance_exponent=1",
+        "replay.final_importance_exponent=null",
+    ),
     "with CURL in place of consistency": (
         "learner.consistency_loss_weight=0",
         "learner.contrastive_loss_weight=1",
@@ -76,8 +81,8 @@ def main() -> None:
         run = *RECIPE, *settings, f"learner.num_steps={options['steps']}"
         scores = [trials.last("evaluation/score_mean", *run, f"seed={seed}") for seed in seeds]
         rows[name] = scores
-        spread = stdev(scores) if len(scores) > 1 else 0.0
-        print(f"{name:36} {mean(scores):5.2f} +- {spread:.2f}", flush=True)
+        each = ", ".join(f"{score:.2f}" for score in scores)
+        print(f"{name:36} mean {mean(scores):.2f} ({each})", flush=True)
     print(json.dumps({"steps": int(options["steps"]), "seeds": seeds, "scores": rows}))
 
 
