@@ -13,3 +13,20 @@ network:
 
 search:
   dynamics: rules
+
+selfplay:
+  num_games: 128
+
+targets:
+  # The dice make long returns noisy, and with the rules the stored values are accurate.
+  td_steps: 12
+  td_lambda: 0.7
+
+replay:
+  capacity: 20_000
+  min_size: 2_000
+  samples_per_insert: 3.0
+
+learner:
+  num_steps: 50_000
+  batch_size: 256
