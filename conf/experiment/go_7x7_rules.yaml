@@ -7,7 +7,6 @@ defaults:
 
 search:
   dynamics: rules
-  num_simulations: 8
 
 replay:
   samples_per_insert: 2.5

@@ -14,9 +14,11 @@ env:
   ownership: ${oc.select:network.num_blocks,0}
 
 search:
-  num_simulations: 12
-  normalization: bounds
-  value_scale: 0.2
+  num_simulations: 8
+  # With fixed bounds, the small value differences of a few simulations hardly sharpen the policy.
+  normalization: siblings
+  value_scale: 0.1
+  root_value: policy
   bfloat16: null
 
 selfplay:
@@ -27,17 +29,17 @@ selfplay:
 
 targets:
   td_steps: 64
-  td_lambda: 0.97
+  td_lambda: 0.95
 
 replay:
-  capacity: 250_000
+  capacity: 60_000
   min_size: 4_000
   samples_per_insert: 1.25
 
 learner:
   num_steps: 30_000
   batch_size: 128
-  num_unroll_steps: 3
+  num_unroll_steps: 2
   learning_rate: 3e-3
   warmup_steps: 50
   average_decay: 0.99
