@@ -1,4 +1,4 @@
-"""The pretrained agents in the package load and play as well as docs/results.md states."""
+"""The pretrained agents in the package load and play as well as the manual states."""
 
 import numpy as np
 import pyspiel
@@ -12,7 +12,7 @@ from muzero.evaluation.evaluator import evaluate_opponents, make_opponent
 from muzero.evaluation.gym_translator import AtariTranslator
 from muzero.evaluation.players import AgentPlayer
 from muzero.runtime.build.components import Builder
-from muzero.runtime.players import agent_player, load_agent, open_checkpoint
+from muzero.runtime.players import agent_player, load_agent, load_player, open_checkpoint
 from muzero.storage.runs import builtin_agents, run_folder
 from tests.evaluation.states import state_of
 
@@ -24,7 +24,7 @@ def player() -> AgentPlayer:
 
 
 def test_builtin_agents_are_small_and_load() -> None:
-    assert builtin_agents() == ["connect_four", "pong"]
+    assert builtin_agents() == ["connect_four", "othello", "pong"]
     for name in builtin_agents():
         folder = run_folder(f"builtin:{name}")
         assert open_checkpoint(folder).parts == ["acting"]
@@ -54,6 +54,14 @@ def test_connect_four_agent_beats_rollouts(player: AgentPlayer) -> None:
     (report,) = evaluate_opponents(player, opponents, game, games=12, max_opening_moves=0, seed=1)
     assert report["losses"] == 0
     assert report["wins"] >= 11
+
+
+def test_othello_agent_beats_rollouts() -> None:
+    game = pyspiel.load_game("othello")
+    player = load_player(run_folder("builtin:othello"))
+    opponents = {"rollout:20": make_opponent("rollout:20", game)}
+    (report,) = evaluate_opponents(player, opponents, game, games=16, max_opening_moves=4, seed=1)
+    assert report["wins"] >= 13  # it wins 95 %; see docs/board_games.md for the losses
 
 
 @pytest.mark.atari

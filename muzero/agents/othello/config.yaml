@@ -1,0 +1,231 @@
+# muzero-train experiment=othello_rules runtime.overlap=false evaluation.interval=0 logger.tensorboard=false seed=2 runtime.minutes=36
+seed: 2
+env:
+  kind: open_spiel
+  name: othello
+  num_stacked_frames: 1
+  max_episode_steps: null
+  staggered: false
+  interface: '{"spec": {"observation_shape": [13, 8, 8], "observation_dtype": "bool",
+    "observation_scale": 1.0, "num_actions": 65, "action_choices": [], "action_coordinates":
+    0, "action_factors": [], "chance_channels": [], "num_players": 2, "turn_order":
+    "alternating", "return_bounds": [-1.0, 1.0]}}'
+  game: othello
+  parameters: {}
+  turn_order: auto
+  frame_shape: null
+  encoding: features
+  ownership: true
+  afterstates: false
+network:
+  kind: resnet
+  value_support_max: null
+  value_support_size: null
+  reward_support_max: null
+  reward_support_size: null
+  support_transform: null
+  projection_size: 0
+  projection_norm: batch
+  entropy_bonus: 0.0
+  turn_head: null
+  num_chance_codes: 0
+  num_channels: 16
+  num_blocks: 4
+  num_dynamics_blocks: 0
+  downsample: 1
+  stem: residual
+  head_channels: 4
+  head_hidden_size: 64
+  spatial_policy: true
+  value_prefix_size: 0
+  value_prefix_steps: 5
+  norm: batch
+search:
+  kind: gumbel
+  num_simulations: 8
+  dynamics: rules
+  num_chance_samples: 8
+  max_depth: null
+  chance_value: expected
+  normalization: siblings
+  value_min: -1.0
+  value_max: 1.0
+  min_value_range: 0.01
+  pb_c_init: 1.25
+  pb_c_base: 19652.0
+  first_play_urgency: minimum
+  root_dirichlet_alpha: 0.3
+  root_exploration_fraction: 0.25
+  forced_playouts: 0.0
+  max_num_considered_actions: null
+  gumbel_scale: 1.0
+  value_scale: 0.1
+  maxvisit_init: 50.0
+  use_mixed_value: true
+  root_value: policy
+  num_sampled_actions: null
+  wide_sample_share: 0.25
+  num_threads: 1
+  pipelined: false
+  bfloat16: null
+  backend: auto
+  device: auto
+  cuda_graph: true
+selfplay:
+  num_games: 128
+  num_simulations: null
+  max_depth: null
+  progressive_simulations: []
+  progressive_steps: []
+  full_search_fraction: 1.0
+  fast_simulations: null
+  reuse_subtree: false
+  temperatures:
+  - 1.0
+  temperature_steps: []
+  temperature_drop_move: null
+  opening_fraction: 0.6
+  max_opening_moves: 16
+  fork_fraction: 0.0
+  max_fork_moves: 0
+  exploration: 0.0
+  epsilon: 0.0
+  segment_length: 200
+  weights_interval: 10
+replay:
+  capacity: 60000
+  min_size: 4000
+  samples_per_insert: 2.5
+  max_env_steps: null
+  error_buffer: null
+  prioritized: false
+  priority_exponent: 1.0
+  importance_exponent: 1.0
+  final_importance_exponent: null
+  use_symmetries: true
+  max_times_sampled: null
+  max_behaviour_age: null
+  initial_priority: error
+  save_with_checkpoint: true
+targets:
+  discount: 1.0
+  td_steps: 64
+  td_lambda: 0.95
+  bootstrap: search
+  correction: none
+  td_step_age: null
+  search_value_age: null
+  search_value_start: 0
+  imitation_weight: 0.0
+learner:
+  num_steps: 60000
+  batch_size: 128
+  num_unroll_steps: 1
+  optimizer: adam
+  learning_rate: 0.003
+  schedule: cosine
+  warmup_steps: 50
+  final_learning_rate_fraction: 0.0
+  decay_steps: 100000
+  decay_rate: 0.1
+  weight_decay: 0.0001
+  max_gradient_norm: 5.0
+  value_loss: cross_entropy
+  value_loss_weight: 1.0
+  reward_loss_weight: 1.0
+  policy_loss_weight: 1.0
+  root_loss_weight: 1.0
+  consistency_loss_weight: 0.0
+  latent_loss_weight: 0.0
+  ownership_loss_weight: 1.5
+  next_observations: false
+  action_gradient_weight: 0.0
+  contrastive_loss_weight: 0.0
+  max_shift: 0
+  intensity_noise: 0.0
+  turn_loss_weight: 1.0
+  afterstate_value_loss_weight: 0.25
+  chance_loss_weight: 1.0
+  commitment_loss_weight: 0.25
+  target_network_interval: 100
+  average_decay: 0.99
+  bfloat16: null
+  backend: auto
+  compile: false
+  cuda_graph: null
+  frames_on_device: null
+  replicas: 1
+  sync: allreduce
+  max_gradient_lag: 16
+  max_nonfinite_steps: 5
+reanalyze:
+  fresh_fraction: 0.0
+  positions: stalest
+  max_target_age: 1000
+  batch_size: 256
+  num_simulations: null
+  prior_weight: 1.0
+  max_share: 0.8
+  prefetch: 0
+  max_lag: 100
+data:
+  paths: []
+  offline: false
+  pretrain_steps: 0
+  max_steps: null
+  skip_invalid: false
+  notation: auto
+  komi_tolerance: 0.0
+runtime:
+  kind: local
+  device: auto
+  learner_threads: 1
+  overlap: false
+  minutes: 36.0
+  checkpoint_interval: 1000
+  checkpoints_kept: 3
+  checkpoint_keep_interval: 0
+  log_interval: 100
+  memory_limit_gb: null
+  replica_timeout_seconds: 15.0
+gatekeeping:
+  interval: 0
+  games: 100
+  threshold: 0.55
+  num_simulations: null
+  max_opening_moves: 4
+league:
+  folder: null
+  role: main
+  player: null
+  matchmaking: squared
+  num_opponents: 4
+  exchange_interval: 100
+  self_play_fraction: 0.35
+  verification_fraction: 0.15
+  min_copy_steps: 1000
+  max_copy_steps: 2000
+  copy_win_rate: 0.7
+  decay: 0.99
+  min_games: 8
+evaluation:
+  interval: 0
+  games: 50
+  num_simulations: 64
+  opponents:
+  - random
+  - rollout:100
+  engine_timeout_seconds: 60.0
+  max_opening_moves: 4
+  min_distinct_games: null
+  noise: 0.0
+  stop_early: false
+  exhaustive: false
+  max_episode_steps: null
+logger:
+  tensorboard: false
+  wandb: false
+  wandb_project: muzero
+  wandb_mode: offline
+  progress: auto
+  progress_interval_seconds: 5.0
