@@ -3,7 +3,7 @@ defaults:
   - resnet_spatial
   - _self_
 
-# Narrow layers are enough without a model to learn, and allow more games per hour.
+# Narrow layers allow more games per hour.
 num_channels: 16
 num_blocks: 4
 num_dynamics_blocks: 0
