@@ -18,7 +18,7 @@ selfplay:
   num_games: 128
 
 targets:
-  # The dice make long returns noisy, and with the rules the stored values are accurate.
+  # The dice make long returns noisy.
   td_steps: 12
   td_lambda: 0.7
 
