@@ -54,6 +54,8 @@ class Inputs(NamedTuple):
     """For each of `env.info_keys`, the float32 values `[K, B, ...]` returned for `action`."""
     info_mask: Tensor | None = None
     """`[K, B]` 1 where `info` is real; None without `env.info_keys`."""
+    legal: Tensor | None = None
+    """`[B, A]` 1 for the legal actions at step 0; None if the batch has none."""
 
 
 def check_targets(batch: Batch) -> None:
@@ -87,7 +89,7 @@ def to_inputs(
         if batch.next_observation is None:
             raise ValueError(
                 "learner.consistency_loss_weight or latent_loss_weight is above 0, or the network "
-                "has chance codes, but the batch has no next observations: "
+                "has chance codes or predicts frames, but the batch has no next observations: "
                 "build the replay buffer with with_next_observation=True"
             )
         arrays["next_observation"] = batch.next_observation
@@ -99,6 +101,8 @@ def to_inputs(
         arrays["info_mask"] = batch.info_mask
     arrays = {name: array.swapaxes(0, 1) for name, array in arrays.items()}
     arrays |= {"observation": batch.observation, "weight": batch.weight}
+    if batch.legal is not None:
+        arrays["legal"] = batch.legal
     if batch.bootstrap_observation is not None:
         if target is None:
             raise ValueError(
@@ -116,5 +120,6 @@ def to_inputs(
         weight=tensors["weight"],
         info={key: tensors[f"info/{key}"] for key in info_keys},
         info_mask=tensors.get("info_mask"),
+        legal=tensors.get("legal"),
         **{name: tensors[name] for name in _STEP_FIELDS},
     )

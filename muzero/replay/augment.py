@@ -55,6 +55,7 @@ class SymmetryAugmenter:
             bootstrap_observation=transformed(batch.bootstrap_observation),
             action=np.take_along_axis(actions, batch.action, axis=1),
             policy=_reordered(batch.policy, self._inverse[which]),
+            legal=None if batch.legal is None else _reordered(batch.legal, self._inverse[which]),
         )
 
     def state(self) -> dict[str, Any]:

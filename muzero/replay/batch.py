@@ -79,3 +79,8 @@ class Batch:
     """
     info_mask: FloatArray | None = None
     """`[B, K]` 1.0 where `info` is real, which includes the last action of an episode."""
+    legal: FloatArray | None = None
+    """`[B, A]` 1.0 for the legal actions at step 0.
+
+    None without `next_observation`, and if actions are continuous or multi-discrete.
+    """

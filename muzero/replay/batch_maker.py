@@ -160,6 +160,10 @@ class BatchMaker:
         if "info" in columns:
             info, is_known = storage.info(unrolled.row[:, :-1])
             info_mask = (is_known & unrolled.real_action).astype(np.float32)
+        legal = None
+        if self._with_next_observation and stored_action.ndim == 2:
+            bits = np.unpackbits(columns["legal"][slot], axis=1, count=storage.num_actions)
+            legal = bits.astype(np.float32)
         return Batch(
             **self._observations(slot, unrolled),
             action=np.where(is_real, stored_action, random_action),
@@ -181,6 +185,7 @@ class BatchMaker:
             target_version=columns["target_version"][slot],
             info=info,
             info_mask=info_mask,
+            legal=legal,
         )
 
     def _mix_in_played_actions(self, unrolled: UnrolledTargets) -> None:
