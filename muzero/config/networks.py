@@ -130,6 +130,15 @@ class ResNetConfig(NetworkConfig):
     """For boards whose actions are the squares, with or without a pass: add a term from each
     square's own features to its logit ([spatial policy head](board_games.md#spatial-policy-head)).
     """
+    transition_size: int = limited(0, AT_LEAST_0)
+    """If above 0, the model [predicts frames](board_games.md#learning-the-rules) instead of latent
+    states, with convolutions of this width. `num_dynamics_blocks` is then the number of additional
+    convolutions in each of its two stages.
+    """
+    scan_size: int = limited(0, AT_LEAST_0)
+    """With `transition_size`: channels of a recurrence along the rows, columns and diagonals, for
+    rules that depend on whole lines. It must be even, and 0 leaves it out.
+    """
     value_prefix_size: int = limited(0, AT_LEAST_0)
     """Units of an LSTM that predicts the value prefix, the sum of the rewards so far, because the
     exact step of a reward is hard to predict from images (EfficientZero uses 512). The search uses

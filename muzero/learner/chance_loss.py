@@ -24,7 +24,7 @@ def following_observations(inputs: Inputs) -> Tensor:
     """
     if inputs.next_observation is None:
         raise ValueError(
-            "the network has chance codes, whose encoder needs the observations of the "
+            "the network has chance codes or predicts frames, so it needs the observations of the "
             "unrolled steps: build the replay buffer with with_next_observation=True"
         )
     mask = inputs.observation_mask

@@ -6,6 +6,7 @@ import torch
 
 from muzero.config.learner import LearnerConfig
 from muzero.network.base import MuZeroNetwork
+from muzero.network.board_model import BoardModel
 from muzero.network.frame_model import FrameModel
 from muzero.network.mlp import MLPNetwork
 from muzero.network.resnet import ResNetNetwork
@@ -16,6 +17,7 @@ from muzero.network.value_prefix import ValuePrefixResNet
 logger = logging.getLogger(__name__)
 
 BUILTIN_NETWORKS = (
+    BoardModel,
     FrameModel,
     MLPNetwork,
     ResNetNetwork,

@@ -59,6 +59,7 @@ from muzero.learner.schedule import learning_rate
 from muzero.learner.target import TargetNetwork
 from muzero.learner.transfer import FrameMirror, make_mirror, to_device, to_host
 from muzero.network.base import MuZeroNetwork
+from muzero.network.board_model import BoardModel
 from muzero.network.step_norm import shared_statistics
 from muzero.network.stochastic import StochasticNetwork
 from muzero.replay.batch import Batch
@@ -220,7 +221,8 @@ class Learner:
     def _inputs(self, batch: Batch) -> Inputs:
         """Validates a batch, bootstraps its value targets if needed, and moves it to the device."""
         check_targets(batch)
-        with_next = self.config.uses_next_observation or isinstance(self.network, StochasticNetwork)
+        needs_next = isinstance(self.network, StochasticNetwork | BoardModel)
+        with_next = self.config.uses_next_observation or needs_next
         return to_inputs(
             batch, self.target, self.device, with_next_observation=with_next, mirror=self._mirror
         )

@@ -16,6 +16,7 @@ from muzero.config.learner import LearnerConfig
 from muzero.learner.afterstates import unroll_afterstate
 from muzero.learner.auxiliary import AuxiliaryLoss, AuxiliaryOutput, to_part
 from muzero.learner.batch_loss import BatchLoss
+from muzero.learner.board_losses import board_parts
 from muzero.learner.chance_loss import chance_parts, following_observations
 from muzero.learner.cross_entropy import Part, ScalarLoss, two_hot_cross_entropy
 from muzero.learner.frame_losses import frame_parts
@@ -24,6 +25,7 @@ from muzero.learner.latent_losses import Consistency, LatentPrediction
 from muzero.learner.policy_loss import policy_loss
 from muzero.learner.squared_error import squared_error, target_variance
 from muzero.network.base import ChanceUnrolled, MuZeroNetwork, Unrolled
+from muzero.network.board_model import BoardModel
 from muzero.network.frame_model import FrameModel
 from muzero.network.stochastic import StochasticNetwork
 
@@ -44,9 +46,11 @@ def loss_weights(config: LearnerConfig) -> dict[str, float]:
         "afterstate_value": config.afterstate_value_loss_weight,
         "chance": config.chance_loss_weight,
         "commitment": config.commitment_loss_weight,
-        # Each of these trains a network of its own, so they need no balancing.
+        # These have exact labels and their own output layers, so they need no balancing.
         "afterstate_frame": 1.0,
         "next_frame": 1.0,
+        "frame_legal": 1.0,
+        "frame_end": 1.0,
     }
 
 
@@ -141,6 +145,8 @@ def compute_loss(
         )
     if isinstance(network, FrameModel):
         parts |= frame_parts(network, unrolled, inputs, edge_scale)
+    if isinstance(network, BoardModel):
+        parts |= board_parts(network, unrolled, inputs, scale)
     return Loss(
         reduce(add, (weights[name] * part.total for name, part in parts.items())),
         parts,

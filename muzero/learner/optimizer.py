@@ -6,6 +6,7 @@ import torch
 from torch import Tensor, nn
 
 from muzero.config.learner import LearnerConfig
+from muzero.network.board_transition import BoardTransition
 
 
 def make_optimizer(network: nn.Module, config: LearnerConfig) -> torch.optim.Optimizer:
@@ -14,8 +15,15 @@ def make_optimizer(network: nn.Module, config: LearnerConfig) -> torch.optim.Opt
     Biases and normalization scales (parameters with one axis) are not decayed. Shrinking them does
     not constrain the function, and a smaller scale only raises the effective learning rate.
     """
-    decayed = [p for p in network.parameters() if p.dim() > 1]
-    plain = [p for p in network.parameters() if p.dim() <= 1]
+    # A transition has exact labels, and needs large weights to predict rare moves without errors.
+    exact = {
+        p
+        for module in network.modules()
+        if isinstance(module, BoardTransition)
+        for p in module.parameters()
+    }
+    decayed = [p for p in network.parameters() if p.dim() > 1 and p not in exact]
+    plain = [p for p in network.parameters() if p.dim() <= 1 or p in exact]
     groups: list[dict[str, Any]] = [
         {"params": decayed, "weight_decay": config.weight_decay},
         {"params": plain, "weight_decay": 0.0},

@@ -12,6 +12,8 @@ from muzero.config.networks import CustomNetworkConfig, MLPConfig, NetworkConfig
 from muzero.config.supports import fit_supports
 from muzero.network.auxiliary import SimSiam
 from muzero.network.base import MuZeroNetwork, NetworkSpec
+from muzero.network.board_model import BoardModel
+from muzero.network.board_transition import BoardTransition
 from muzero.network.custom import make_custom
 from muzero.network.encoder import EncoderNetwork
 from muzero.network.frame_model import FrameModel
@@ -26,6 +28,10 @@ from muzero.network.value_prefix import ValuePrefixResNet
 
 Reject = Callable[[str, object, str], None]
 """Records a problem, given the setting's name, its value and advice."""
+
+_SQUARE_ACTIONS = (
+    "network.downsample=1 and one discrete action per square of the board, with or without a pass"
+)
 
 
 def make_network(config: NetworkConfig, spec: NetworkSpec, seed: int) -> MuZeroNetwork:
@@ -110,29 +116,33 @@ def _functions(
             frame_differences=config.frame_differences,
             **options,
         )
-    resnet: Callable[..., MuZeroNetwork] = ResNetNetwork
-    prefix = {"num_units": config.value_prefix_size, "interval": config.value_prefix_steps}
-    if config.num_chance_codes > 0:
-        resnet = StochasticResNet
-    elif config.value_prefix_size > 0:
-        resnet, options = ValuePrefixResNet, options | prefix
-    dynamics_blocks = config.num_dynamics_blocks
-    return resnet(
-        spec,
-        num_blocks=config.num_blocks,
-        num_dynamics_blocks=config.num_blocks if dynamics_blocks is None else dynamics_blocks,
-        towers=Towers(
-            spec=spec,
-            num_channels=config.num_channels,
-            downsample=config.downsample,
-            head_channels=config.head_channels,
-            head_hidden_size=config.head_hidden_size,
-            norm=config.norm,
-            stem=config.stem,
-            spatial_policy=config.spatial_policy,
-        ),
-        **options,
+    return _resnet(config, spec, options)
+
+
+def _resnet(config: ResNetConfig, spec: NetworkSpec, options: dict[str, Any]) -> MuZeroNetwork:
+    """Builds a residual network, given the arguments that all networks have."""
+    towers = Towers(
+        spec=spec,
+        num_channels=config.num_channels,
+        downsample=config.downsample,
+        head_channels=config.head_channels,
+        head_hidden_size=config.head_hidden_size,
+        norm=config.norm,
+        stem=config.stem,
+        spatial_policy=config.spatial_policy,
     )
+    options = options | {"num_blocks": config.num_blocks, "towers": towers}
+    depth = config.num_blocks if config.num_dynamics_blocks is None else config.num_dynamics_blocks
+    if config.transition_size > 0:
+        shape = spec.observation_shape
+        transition = BoardTransition(shape, config.transition_size, depth, config.scan_size)
+        return BoardModel(spec, transition=transition, **options)
+    if config.num_chance_codes > 0:
+        return StochasticResNet(spec, num_dynamics_blocks=depth, **options)
+    if config.value_prefix_size > 0:
+        options |= {"num_units": config.value_prefix_size, "interval": config.value_prefix_steps}
+        return ValuePrefixResNet(spec, num_dynamics_blocks=depth, **options)
+    return ResNetNetwork(spec, num_dynamics_blocks=depth, **options)
 
 
 def _is_packed(spec: NetworkSpec) -> bool:
@@ -248,15 +258,10 @@ def _check_resnet(config: ResNetConfig, spec: NetworkSpec, reject: Reject) -> No
         reject(
             "stem", "lean", f"it needs downsample {LEAN_STRIDE}, 8 or 16, not {config.downsample}"
         )
-    if config.spatial_policy:
-        num_passes = spec.num_actions - prod(spec.observation_shape[1:])
-        if spec.actions.is_row or config.downsample > 1 or num_passes not in (0, 1):
-            reject(
-                "spatial_policy",
-                True,
-                "it needs network.downsample=1 and one discrete action per square of the board, "
-                "with or without a pass: set it to false",
-            )
+    if config.spatial_policy and not _acts_on_squares(config, spec):
+        reject("spatial_policy", True, f"it needs {_SQUARE_ACTIONS}: set it to false")
+    if config.transition_size > 0:
+        _check_board_model(config, spec, reject)
     if config.value_prefix_size > 0:
         if spec.num_players > 1:
             reject(
@@ -285,6 +290,26 @@ def _check_resnet(config: ResNetConfig, spec: NetworkSpec, reject: Reject) -> No
             f"{list(spec.observation_shape)}: "
             "use network=mlp, or for an OpenSpiel game give env.frame_shape",
         )
+
+
+def _acts_on_squares(config: ResNetConfig, spec: NetworkSpec) -> bool:
+    num_passes = spec.num_actions - prod(spec.observation_shape[1:])
+    return not spec.actions.is_row and config.downsample == 1 and num_passes in (0, 1)
+
+
+def _check_board_model(config: ResNetConfig, spec: NetworkSpec, reject: Reject) -> None:
+    requirements = {
+        _SQUARE_ACTIONS: _acts_on_squares(config, spec),
+        "observations whose entries are booleans": spec.is_binary,
+        "env.num_stacked_frames=1": spec.num_stacked_frames == 1,
+        "network.num_chance_codes=0": config.num_chance_codes == 0,
+        "network.value_prefix_size=0": config.value_prefix_size == 0,
+    }
+    if missing := [name for name, is_met in requirements.items() if not is_met]:
+        advice = f"predicting frames needs {' and '.join(missing)}; change that, or set it to 0"
+        reject("transition_size", config.transition_size, advice)
+    if config.scan_size % 2:
+        reject("scan_size", config.scan_size, "it must be even")
 
 
 def _check_downsample(config: MLPConfig | ResNetConfig, reject: Reject) -> None:

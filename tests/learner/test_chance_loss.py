@@ -113,7 +113,7 @@ def test_batch_without_next_observations_is_rejected(make_batch) -> None:
     with pytest.raises(ValueError, match=r"chance codes.*with_next_observation=True"):
         learner.step(make_batch(SPEC))
     inputs = to_inputs(make_batch(SPEC), None, CPU, with_next_observation=False)
-    with pytest.raises(ValueError, match="whose encoder needs the observations"):
+    with pytest.raises(ValueError, match="so it needs the observations"):
         compute_loss(make(), inputs, WEIGHTS)
 
 

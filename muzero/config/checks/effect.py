@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from muzero.config.checks.facts import Facts
-from muzero.config.networks import MLPConfig
+from muzero.config.networks import MLPConfig, ResNetConfig
 from muzero.config.schema import Config
 
 _PUCT_ONLY = (
@@ -113,6 +113,8 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
     if isinstance(config.network, MLPConfig) and config.network.transition_size > 0:
         latent_only = ("network.latent_size", "network.residual_dynamics")
         yield latent_only, "network.transition_size is above 0, so there are no latent states"
+    if isinstance(config.network, ResNetConfig) and config.network.transition_size == 0:
+        yield ("network.scan_size",), "network.transition_size is 0"
     if isinstance(config.network, MLPConfig) and not config.network.global_pooling:
         yield ("network.view_radius",), "network.global_pooling is false"
     if getattr(config.env, "afterstates", False) and learner.num_unroll_steps > 1:

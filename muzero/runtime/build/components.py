@@ -10,6 +10,7 @@ import torch
 
 from mcts import Model, Search, SearchSettings
 from mcts.pipeline import SearchPair, split_rows
+from muzero.config.networks import MLPConfig
 from muzero.config.schema import Config
 from muzero.envs.base import OWNERSHIP, EnvSpec
 from muzero.envs.registry import make_env, make_rules, make_spec
@@ -82,7 +83,7 @@ class Builder:
         """Outcomes of each chance node of the search; 0 if it has no chance nodes."""
         if self.config.search.dynamics == "rules":
             return self.num_rules_outcomes
-        if getattr(self.config.network, "transition_size", 0) > 0:
+        if isinstance(self.config.network, MLPConfig) and self.config.network.transition_size > 0:
             return num_true_codes(self.network_spec)
         return self.config.network.num_chance_codes
 

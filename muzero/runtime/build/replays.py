@@ -21,7 +21,8 @@ def make_replay(
         config.targets,
         num_unroll_steps=config.learner.num_unroll_steps,
         with_next_observation=config.learner.uses_next_observation
-        or config.network.num_chance_codes > 0,
+        or config.network.num_chance_codes > 0
+        or getattr(config.network, "transition_size", 0) > 0,
         batch_size=config.learner.batch_size,
         insert_quantum=insert_quantum,
         generator=np.random.default_rng(seed),

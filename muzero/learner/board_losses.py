@@ -1,0 +1,53 @@
+"""The losses that supervise a `BoardModel` with the true frames, legal moves and ends of games.
+
+Shapes: `B` batch size, `K` unroll steps.
+"""
+
+import torch
+from torch import Tensor
+from torch.nn import functional as F
+
+from muzero.learner.chance_loss import following_observations
+from muzero.learner.cross_entropy import Part, scaled_sum
+from muzero.learner.inputs import Inputs
+from muzero.network.base import Unrolled
+from muzero.network.board_model import BoardModel
+
+FRAME_SAMPLE_STRIDE = 4
+"""One sample in this many trains the transition. A frame has hundreds of labels, a value one."""
+
+
+def board_parts(
+    network: BoardModel, unrolled: Unrolled, inputs: Inputs, scale: Tensor
+) -> dict[str, Part]:
+    """Returns the frame, legal move and end losses, weighted by `scale` `[K+1, B]`."""
+    assert inputs.legal is not None
+    latents, is_known = unrolled.latents, inputs.reward_mask
+    legal = _cross_entropy(network.legal_logits(latents[0]), inputs.legal).sum(1)[None]
+    _, end_logit, _ = network.outcome(latents[:-1].flatten(0, 1), latents[1:].flatten(0, 1))
+    end = _cross_entropy(end_logit.view_as(is_known), 1.0 - inputs.observation_mask)
+    return {
+        "next_frame": _frame_part(network, inputs, scale[1]),
+        "frame_legal": Part(*scaled_sum(legal, scale[:1]), torch.ones_like(legal)),
+        "frame_end": Part(*scaled_sum(end, scale[1:] * is_known), is_known),
+    }
+
+
+def _frame_part(network: BoardModel, inputs: Inputs, scale: Tensor) -> Part:
+    """Trains both stages of the transition on the first move, and reports the second's loss."""
+    used = slice(None, None, FRAME_SAMPLE_STRIDE)
+    frame, target = inputs.observation[used].float(), following_observations(inputs)[0, used]
+    first, second = (
+        _cross_entropy(logits, target.float()).flatten(1).sum(1)
+        for logits in network.transition(frame, inputs.action[0, used])
+    )
+    mask = inputs.observation_mask[0, used]
+    # A sum over the squares would dominate the gradient norm, by which all gradients are clipped.
+    total = (scale[used] * mask * (first + second)).sum() / frame[0, 0].numel()
+    each, is_used = scale.new_zeros(2, 1, len(scale))
+    each[0, used], is_used[0, used] = second.detach(), mask
+    return Part(total, each, is_used)
+
+
+def _cross_entropy(logits: Tensor, target: Tensor) -> Tensor:
+    return F.binary_cross_entropy_with_logits(logits.float(), target, reduction="none")
