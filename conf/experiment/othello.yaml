@@ -1,8 +1,9 @@
 # @package _global_
-# Othello with a learned model; see docs/board_games.md. About an hour on two cores.
+# Othello with a learned model that predicts frames; see docs/board_games.md. About an hour on two
+# cores.
 defaults:
   - override /env: othello
-  - override /network: resnet_spatial
+  - override /network: resnet_frames
   - override /search: gumbel
   - override /replay: uniform
   - override /targets: outcome
@@ -14,7 +15,7 @@ env:
   ownership: ${oc.select:network.num_blocks,0}
 
 search:
-  num_simulations: 8
+  num_simulations: 6
   # With fixed bounds, the small value differences of a few simulations hardly sharpen the policy.
   normalization: siblings
   value_scale: 0.1
@@ -34,12 +35,12 @@ targets:
 replay:
   capacity: 60_000
   min_size: 4_000
-  samples_per_insert: 1.25
+  samples_per_insert: 1.5
 
 learner:
   num_steps: 30_000
   batch_size: 128
-  num_unroll_steps: 2
+  num_unroll_steps: 1
   learning_rate: 3e-3
   warmup_steps: 50
   average_decay: 0.99

@@ -7,13 +7,13 @@ defaults:
 
 search:
   dynamics: rules
+  num_simulations: 8
 
 replay:
   samples_per_insert: 2.5
 
 learner:
   num_steps: 60_000
-  num_unroll_steps: 1
 
 evaluation:
   interval: 20_000

@@ -77,6 +77,7 @@ def test_example_picks_the_agents_moves_without_torch(tmp_path, monkeypatch, cap
     "settings",
     [
         "env=open_spiel env.game=dots_and_boxes network=mlp",  # predicts who moves next
+        pytest.param("experiment=othello", marks=pytest.mark.slow),
         "env=gym env.id=Pendulum-v1",
         "env=gym env.id=CartPole-v1 network.memory=gru env.num_stacked_frames=3",
         "env=gym env.id=CartPole-v1 network.memory=attention env.num_stacked_frames=3",
@@ -87,6 +88,8 @@ def test_models_match_the_search_model_and_their_description(settings):
 
     builder = make_builder(*settings.split())
     weights, size = random_weights(builder), 4
+    if "outcome_head.2.bias" in weights:  # a predicted end of the game would make the values 0
+        weights["outcome_head.2.bias"][-2] = -100.0
     files = onnx_files(builder, weights, 7)
     models = json.loads(files["agent.json"])["models"]
 
