@@ -38,7 +38,7 @@ def _frame_part(network: BoardModel, inputs: Inputs, scale: Tensor) -> Part:
     used = slice(None, None, FRAME_SAMPLE_STRIDE)
     frame, target = inputs.observation[used].float(), following_observations(inputs)[0, used]
     first, second = (
-        _cross_entropy(logits, target.float()).flatten(1).sum(1)
+        _cross_entropy(logits, target).flatten(1).sum(1)
         for logits in network.transition(frame, inputs.action[0, used])
     )
     mask = inputs.observation_mask[0, used]

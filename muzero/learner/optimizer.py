@@ -15,7 +15,7 @@ def make_optimizer(network: nn.Module, config: LearnerConfig) -> torch.optim.Opt
     Biases and normalization scales (parameters with one axis) are not decayed. Shrinking them does
     not constrain the function, and a smaller scale only raises the effective learning rate.
     """
-    # A transition has exact labels, and needs large weights to predict rare moves without errors.
+    # A board transition has noise-free labels, so weight decay would only bias its predictions.
     exact = {
         p
         for module in network.modules()

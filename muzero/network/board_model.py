@@ -7,9 +7,10 @@ from dataclasses import replace
 
 import torch
 from torch import Tensor, nn
+from torch.nn import functional as F
 
 from muzero.network.base import MuZeroNetwork, NetworkOutput, NetworkSpec
-from muzero.network.board_transition import BoardTransition
+from muzero.network.board_transition import BoardTransition, to_image, to_squares
 from muzero.network.layers import scale_latent, zero_init
 from muzero.network.support import Support
 from muzero.network.towers import Towers
@@ -75,8 +76,8 @@ class BoardModel(MuZeroNetwork):
         reward_logits, end_logit, turn_logit = self.outcome(latent, following)
         was_over = latent[:, -1:, 0, 0].detach()
         is_over = torch.maximum(was_over, (end_logit[:, None] > 0.0).to(was_over.dtype))
-        last_channel = torch.eye(self.latent_shape[0], dtype=latent.dtype, device=latent.device)[-1]
-        following = following + (is_over * last_channel)[..., None, None]
+        in_last_channel = F.pad(is_over, (self.latent_shape[0] - 1, 0))
+        following = following + in_last_channel[..., None, None]
         turn = turn_logit if self.spec.has_turn_head else None
         return following, reward_logits * (1.0 - was_over), turn
 
@@ -101,7 +102,7 @@ class BoardModel(MuZeroNetwork):
 
     def legal_logits(self, latent: Tensor) -> Tensor:
         """Returns the logits `[B, A]` that each action is legal."""
-        squares = _squares(latent)
+        squares = to_squares(latent)
         logits = torch.cat(
             (self.legal_square(squares)[..., 0], self.legal_pass(squares.amax(1))), 1
         )
@@ -115,7 +116,7 @@ class BoardModel(MuZeroNetwork):
                 that the same player moves again.
         """
         # The last channel is left out, because it depends on this prediction.
-        both = torch.cat((_squares(latent)[..., :-1], _squares(following)[..., :-1]), 2)
+        both = torch.cat((to_squares(latent)[..., :-1], to_squares(following)[..., :-1]), 2)
         summary = torch.cat((both.amax(1), both.sum(1) / self.latent_shape[1]), 1)
         outputs = self.outcome_head(summary)
         return outputs[:, :-2], HEAD_GAIN * outputs[:, -2], outputs[:, -1]
@@ -124,9 +125,4 @@ class BoardModel(MuZeroNetwork):
         features = scale_latent(self.representation(frame)).to(frame.dtype)
         parts = features, frame, torch.zeros_like(frame[:, :1])
         # Concatenating along the channel axis would return a channels-first tensor.
-        return torch.cat([part.permute(0, 2, 3, 1) for part in parts], 3).permute(0, 3, 1, 2)
-
-
-def _squares(latent: Tensor) -> Tensor:
-    """Reshapes `[B, C, H, W]` to `[B, H W, C]`."""
-    return latent.permute(0, 2, 3, 1).flatten(1, 2)
+        return to_image(torch.cat([to_squares(part) for part in parts], 2), frame.shape[2:])

@@ -45,11 +45,11 @@ class BoardTransition(nn.Module):
 
     def forward(self, frame: Tensor, action: Tensor) -> tuple[Tensor, Tensor]:
         """Returns both stages' logits `[B, P, H, W]`, given such frames and actions `[B]`."""
-        squares, mark = _to_squares(frame), self.marks[action]
+        squares, mark = to_squares(frame), self.marks[action]
         first = self.first(torch.cat((squares, mark), 2)) + self.rays(squares, action)
         second = self.second(torch.cat(((first > 0.0).to(mark.dtype), mark), 2))
         board = frame.shape[2:]
-        return _to_image(OUTPUT_GAIN * first, board), _to_image(OUTPUT_GAIN * second, board)
+        return to_image(OUTPUT_GAIN * first, board), to_image(OUTPUT_GAIN * second, board)
 
 
 class MoveRays(nn.Module):
@@ -167,14 +167,14 @@ class _Stage(nn.Module):
         self.output = nn.Linear(width, num_planes)
 
     def forward(self, squares: Tensor) -> Tensor:
-        x = _to_squares(self.conv(_to_image(squares, self.board)))
+        x = to_squares(self.conv(to_image(squares, self.board)))
         x = x + self.totals(squares.sum(1, keepdim=True) / self.board[0])
         if self.scan is not None:
             x = x + self.scan(squares)
-        x = _to_image(x.relu_(), self.board)
+        x = to_image(x.relu_(), self.board)
         for block in self.blocks:
             x = x + block(x).relu_()
-        logits: Tensor = self.skip(squares) + self.output(_to_squares(x))
+        logits: Tensor = self.skip(squares) + self.output(to_squares(x))
         return logits
 
 
@@ -188,9 +188,11 @@ def _ray(square: int, direction: tuple[int, int], height: int, width: int) -> li
     return ray
 
 
-def _to_squares(image: Tensor) -> Tensor:
+def to_squares(image: Tensor) -> Tensor:
+    """Reshapes `[B, channels, H, W]` to `[B, N, channels]`."""
     return image.permute(0, 2, 3, 1).flatten(1, 2)
 
 
-def _to_image(squares: Tensor, board: Sequence[int]) -> Tensor:
+def to_image(squares: Tensor, board: Sequence[int]) -> Tensor:
+    """Reshapes `[B, N, channels]` to channels-last `[B, channels, H, W]`, given `(H, W)`."""
     return squares.unflatten(1, tuple(board)).permute(0, 3, 1, 2)

@@ -162,8 +162,7 @@ class BatchMaker:
             info_mask = (is_known & unrolled.real_action).astype(np.float32)
         legal = None
         if self._with_next_observation and stored_action.ndim == 2:
-            bits = np.unpackbits(columns["legal"][slot], axis=1, count=storage.num_actions)
-            legal = bits.astype(np.float32)
+            legal = storage.legal(slot).astype(np.float32)
         return Batch(
             **self._observations(slot, unrolled),
             action=np.where(is_real, stored_action, random_action),

@@ -354,8 +354,7 @@ class ReplayBuffer:
         storage, columns = self.storage, self.storage.columns
         stacked = stack_rows(slots, storage.num_stacked_frames, columns["starts_episode"])
         distinct, stacks = np.unique(stacked, return_inverse=True)
-        legal = np.unpackbits(columns["legal"][slots], axis=1, count=storage.num_actions)
-        return columns["frame"][distinct], stacks.reshape(stacked.shape), legal.view(np.bool_)
+        return columns["frame"][distinct], stacks.reshape(stacked.shape), storage.legal(slots)
 
     def stored_targets(self, slots: IndexArray) -> StoredTargets:
         """Return the current search targets of `slots` `[n]`."""

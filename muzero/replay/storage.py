@@ -277,6 +277,11 @@ class Storage:
         index = index.reshape(*rows.shape, self.num_stacked_frames)
         return FrameStacks(self.columns["frame"], index, self._observation_shape)
 
+    def legal(self, rows: IndexArray) -> npt.NDArray[np.bool_]:
+        """Return the legal actions `[n, A]` of the positions `rows` `[n]`."""
+        bits = np.unpackbits(self.columns["legal"][rows], axis=1, count=self.num_actions)
+        return bits.view(np.bool_)
+
     def info(self, rows: IndexArray) -> tuple[npt.NDArray[np.void], npt.NDArray[np.bool_]]:
         """Return the `info` entries of `rows` as a structured array, and where they are known.
 
@@ -290,10 +295,9 @@ class Storage:
     def roots(self, rows: IndexArray) -> RootPositions:
         """Return `rows` `[n]` as roots for a new search."""
         columns = self.columns
-        packed = columns["legal"][rows]
         return RootPositions(
             observation=self.observations(rows),
-            legal=np.unpackbits(packed, axis=1, count=self.num_actions).view(np.bool_),
+            legal=self.legal(rows),
             to_play=columns["to_play"][rows],
             generation=columns["generation"][rows],
             target_version=columns["target_version"][rows],
