@@ -148,9 +148,11 @@ def test_every_setting_is_read_in_a_run(tmp_path: Path, monkeypatch: pytest.Monk
 
 def test_every_setting_of_residual_networks_is_read() -> None:
     seen: set[str] = set()
-    config = ResNetConfig(num_channels=4, num_blocks=1, projection_size=4)
-    watch(config, seen)
-    make_network(config, NetworkSpec(observation_shape=(2, 3, 3), num_actions=9), 0)
+    spec = NetworkSpec(observation_shape=(2, 3, 3), num_actions=9, is_binary=True)
+    for variant in ({"projection_size": 4}, {"value_prefix_size": 4}, {"transition_size": 4}):
+        config = ResNetConfig(num_channels=4, num_blocks=1, **variant)
+        watch(config, seen)
+        make_network(config, spec, 0)
     assert fields_of(ResNetConfig) - seen <= ELSEWHERE
 
 
