@@ -1,9 +1,9 @@
 # @package _global_
-# Go on 7x7 with a learned model; see docs/board_games.md. With komi 9, perfect play is believed to
-# end in a draw. About an hour on two cores.
+# Go on 7x7 with a learned model that predicts frames; see docs/board_games.md. With komi 9,
+# perfect play is believed to end in a draw. About an hour on two cores.
 defaults:
   - override /env: go
-  - override /network: resnet_spatial
+  - override /network: resnet_regions
   - override /search: gumbel
   - override /replay: uniform
   - override /targets: outcome
@@ -17,7 +17,7 @@ env:
     komi: 9.0
 
 search:
-  num_simulations: 8
+  num_simulations: 6
   # With fixed bounds, the small value differences of a few simulations hardly sharpen the policy.
   normalization: siblings
   value_scale: 0.1
@@ -37,13 +37,14 @@ targets:
 replay:
   capacity: 60_000
   min_size: 4_000
-  samples_per_insert: 1.25
+  samples_per_insert: 1.5
 
 learner:
-  num_steps: 38_000
+  num_steps: 30_000
   batch_size: 128
-  num_unroll_steps: 2
-  learning_rate: 3e-3
+  num_unroll_steps: 1
+  # The transition learns slowly at 3e-3.
+  learning_rate: 8e-3
   warmup_steps: 50
   average_decay: 0.99
   value_loss_weight: 1.0

@@ -7,13 +7,14 @@ defaults:
 
 search:
   dynamics: rules
+  num_simulations: 8
 
 replay:
   samples_per_insert: 2.5
 
 learner:
   num_steps: 72_000
-  num_unroll_steps: 1
+  learning_rate: 3e-3
 
 evaluation:
   interval: 20_000

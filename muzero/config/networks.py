@@ -139,6 +139,11 @@ class ResNetConfig(NetworkConfig):
     """With `transition_size`: channels of a recurrence along the rows, columns and diagonals, for
     rules that depend on whole lines. It must be even, and 0 leaves it out.
     """
+    region_planes: int = limited(0, AT_LEAST_0)
+    """With `transition_size`: connected squares that agree in this many leading planes form a
+    region, and the transition counts what each region contains and touches. Use it for rules that
+    depend on groups of pieces, as in Go. 0 leaves it out.
+    """
     value_prefix_size: int = limited(0, AT_LEAST_0)
     """Units of an LSTM that predicts the value prefix, the sum of the rewards so far, because the
     exact step of a reward is hard to predict from images (EfficientZero uses 512). The search uses

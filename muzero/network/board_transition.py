@@ -13,8 +13,11 @@ from torch.nn import functional as F
 DIRECTIONS = ((0, 1), (0, -1), (1, 0), (-1, 0), (1, 1), (-1, -1), (1, -1), (-1, 1))
 """Row and column steps. Opposite ones are adjacent, and the diagonal ones come last."""
 RAY_HIDDEN_SIZE = 64
+MAX_COUNT = 4
+"""`RegionCounts` does not distinguish higher counts."""
 OUTPUT_GAIN = 3.0
 GATE_GAIN = 4.0
+REGION_GAIN = 3.0
 """With these factors, outputs and gates saturate quickly at the learning rate of the values."""
 
 
@@ -29,17 +32,25 @@ class BoardTransition(nn.Module):
         width: Channels of the convolutions.
         num_blocks: Residual convolutions after the first one of each stage.
         scan_size: Channels of the second stage's `LineScan`; 0 leaves it out.
+        region_planes: Planes that define the regions of `RegionCounts`; 0 leaves it out.
     """
 
     marks: Tensor
 
-    def __init__(self, shape: tuple[int, ...], width: int, num_blocks: int, scan_size: int) -> None:
+    def __init__(
+        self,
+        shape: tuple[int, ...],
+        width: int,
+        num_blocks: int,
+        scan_size: int,
+        region_planes: int = 0,
+    ) -> None:
         super().__init__()
         num_planes, *board = shape
         num_squares = board[0] * board[1]
         self.rays = MoveRays(num_planes, *board)
-        self.first = _Stage(shape, width, num_blocks, 0)
-        self.second = _Stage(shape, width, num_blocks, scan_size)
+        self.first = _Stage(shape, width, num_blocks, 0, region_planes)
+        self.second = _Stage(shape, width, num_blocks, scan_size, region_planes)
         marks = torch.eye(num_squares + 1, num_squares)[..., None]  # a pass marks no square
         self.register_buffer("marks", marks, persistent=False)
 
@@ -150,10 +161,80 @@ class LineScan(nn.Module):
         return output.transpose(0, 1)
 
 
+class RegionCounts(nn.Module):
+    """Counts each binary channel over a square's region and the squares that touch the region.
+
+    A region is a set of orthogonally connected squares with the same content, such as a chain of
+    stones. Convolutions cannot follow such a set far, or count each of its neighbors once.
+
+    Args:
+        num_planes: The number of leading channels that give a square's content.
+    """
+
+    neighbors: Tensor
+    """`[5, N]` each square and its four neighbors. The square itself replaces a missing one."""
+    thresholds: Tensor
+
+    def __init__(
+        self, num_inputs: int, num_planes: int, num_outputs: int, height: int, width: int
+    ) -> None:
+        super().__init__()
+        self.num_planes, self.num_rounds = num_planes, height + width
+        neighbors = [
+            [square, *((*_ray(square, step, height, width), square)[0] for step in DIRECTIONS[:4])]
+            for square in range(height * width)
+        ]
+        self.register_buffer("neighbors", torch.tensor(neighbors).T.contiguous(), persistent=False)
+        self.register_buffer(
+            "thresholds", torch.arange(float(MAX_COUNT))[:, None], persistent=False
+        )
+        self.output = nn.Linear(MAX_COUNT * num_inputs, num_outputs)
+
+    def labels(self, squares: Tensor) -> Tensor:
+        """Returns `[N, B]` the lowest index in each square's region.
+
+        The number of rounds is fixed, so that the network can be exported and captured in a CUDA
+        graph. A region that winds further than they reach counts as several.
+        """
+        content = squares[..., : self.num_planes].permute(1, 2, 0).contiguous()
+        differs = (self._around(content) - content).abs().sum(2)
+        barrier = differs.int() * len(content)
+        labels = self.neighbors[0, :, None].int().expand_as(differs[0])
+        for _ in range(self.num_rounds):
+            labels = (self._around(labels) + barrier).amin(0)
+            labels = labels.gather(0, labels.long())
+        return labels.long()
+
+    def counts(self, squares: Tensor) -> Tensor:
+        """Maps boards `[B, N, channels]` to counts of the same shape."""
+        labels, (batch_size, num_squares, _) = self.labels(squares), squares.shape
+        touches = squares.new_zeros(batch_size, num_squares, num_squares)
+        totals = touches.scatter_(1, self._around(labels).permute(2, 0, 1), 1.0) @ squares
+        rows = labels + num_squares * torch.arange(batch_size, device=labels.device)
+        return totals.flatten(0, 1).index_select(0, rows.T.flatten()).view_as(squares)
+
+    def forward(self, squares: Tensor) -> Tensor:
+        """Maps `[B, N, num_inputs]` to `[B, N, num_outputs]`."""
+        exceeds = (self.counts(squares)[:, :, None] - self.thresholds).clamp_(0.0, 1.0)
+        output: Tensor = self.output(REGION_GAIN * exceeds.flatten(2))
+        return output
+
+    def _around(self, x: Tensor) -> Tensor:
+        """Maps `[N, ...]` to `[5, N, ...]`, the entries of each square and of its neighbors."""
+        return x.index_select(0, self.neighbors.flatten()).unflatten(0, self.neighbors.shape)
+
+
 class _Stage(nn.Module):
     """Maps a frame and the marked move `[B, N, P + 1]` to logits `[B, N, P]`."""
 
-    def __init__(self, shape: tuple[int, ...], width: int, num_blocks: int, scan_size: int) -> None:
+    def __init__(
+        self,
+        shape: tuple[int, ...],
+        width: int,
+        num_blocks: int,
+        scan_size: int,
+        region_planes: int,
+    ) -> None:
         super().__init__()
         num_planes, *self.board = shape
         num_inputs = num_planes + 1
@@ -161,6 +242,9 @@ class _Stage(nn.Module):
         self.totals = nn.Linear(num_inputs, width)
         self.conv = nn.Conv2d(num_inputs, width, 3, padding=1)
         self.scan = LineScan(num_inputs, scan_size, width, *self.board) if scan_size else None
+        self.regions = (
+            RegionCounts(num_inputs, region_planes, width, *self.board) if region_planes else None
+        )
         self.blocks = nn.ModuleList(
             nn.Conv2d(width, width, 3, padding=1) for _ in range(num_blocks)
         )
@@ -171,6 +255,8 @@ class _Stage(nn.Module):
         x = x + self.totals(squares.sum(1, keepdim=True) / self.board[0])
         if self.scan is not None:
             x = x + self.scan(squares)
+        if self.regions is not None:
+            x = x + self.regions(squares)
         x = to_image(x.relu_(), self.board)
         for block in self.blocks:
             x = x + block(x).relu_()

@@ -134,8 +134,13 @@ def _resnet(config: ResNetConfig, spec: NetworkSpec, options: dict[str, Any]) ->
     options = options | {"num_blocks": config.num_blocks, "towers": towers}
     depth = config.num_blocks if config.num_dynamics_blocks is None else config.num_dynamics_blocks
     if config.transition_size > 0:
-        shape = spec.observation_shape
-        transition = BoardTransition(shape, config.transition_size, depth, config.scan_size)
+        transition = BoardTransition(
+            spec.observation_shape,
+            config.transition_size,
+            depth,
+            config.scan_size,
+            config.region_planes,
+        )
         return BoardModel(spec, transition=transition, **options)
     if config.num_chance_codes > 0:
         return StochasticResNet(spec, num_dynamics_blocks=depth, **options)
@@ -310,6 +315,8 @@ def _check_board_model(config: ResNetConfig, spec: NetworkSpec, reject: Reject) 
         reject("transition_size", config.transition_size, advice)
     if config.scan_size % 2:
         reject("scan_size", config.scan_size, "it must be even")
+    if config.region_planes > (num_planes := spec.observation_shape[0]):
+        reject("region_planes", config.region_planes, f"use at most a frame's {num_planes} planes")
 
 
 def _check_downsample(config: MLPConfig | ResNetConfig, reject: Reject) -> None:

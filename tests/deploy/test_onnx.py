@@ -77,7 +77,8 @@ def test_example_picks_the_agents_moves_without_torch(tmp_path, monkeypatch, cap
     "settings",
     [
         "env=open_spiel env.game=dots_and_boxes network=mlp",  # predicts who moves next
-        pytest.param("experiment=othello", marks=pytest.mark.slow),
+        "experiment=othello",
+        "experiment=go_7x7",
         "env=gym env.id=Pendulum-v1",
         "env=gym env.id=CartPole-v1 network.memory=gru env.num_stacked_frames=3",
         "env=gym env.id=CartPole-v1 network.memory=attention env.num_stacked_frames=3",

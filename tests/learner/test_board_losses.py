@@ -68,7 +68,7 @@ def test_transition_has_no_weight_decay(sampled):
     "settings",
     [
         "experiment=othello learner.bfloat16=true search.bfloat16=true learner.num_unroll_steps=2",
-        "experiment=go_7x7 network=resnet_frames env.parameters.board_size=4",
+        "experiment=go_7x7 env.parameters.board_size=4",
         "experiment=tictactoe network=resnet_frames",
     ],
 )

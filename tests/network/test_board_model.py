@@ -16,7 +16,7 @@ SPEC = NetworkSpec(
     num_players=2,
     return_bounds=(-1.0, 1.0),
 )
-CONFIG = ResNetConfig(num_channels=4, num_blocks=1, transition_size=4, scan_size=2)
+CONFIG = ResNetConfig(num_channels=4, num_blocks=1, transition_size=4, scan_size=2, region_planes=2)
 FRAMES = torch.rand(13, 3, 3, 4, generator=torch.Generator().manual_seed(0)) < 0.5
 ACTIONS = torch.arange(13)
 
@@ -73,6 +73,7 @@ def test_untrained_network_allows_every_move():
         ({"num_chance_codes": 4}, {}, "network.num_chance_codes=0"),
         ({"value_prefix_size": 4}, {"num_players": 1}, "network.value_prefix_size=0"),
         ({"scan_size": 3}, {}, "scan_size is 3; it must be even"),
+        ({"region_planes": 4}, {}, "region_planes is 4; use at most a frame's 3 planes"),
     ],
 )
 def test_unsupported_settings_are_rejected(settings, properties, message):

@@ -14,6 +14,7 @@ from muzero.network.board_transition import (
     BoardTransition,
     LineScan,
     MoveRays,
+    RegionCounts,
 )
 
 HEIGHT, WIDTH = 3, 5
@@ -46,6 +47,23 @@ def test_scan_equals_a_recurrence_along_each_line():
                 state = keep[:, at] * state + add[:, at]
                 expected = send[:, at] * state
         torch.testing.assert_close(messages[index, row * WIDTH + column], expected)
+
+
+def test_region_counts_equal_a_flood_fill():
+    generator = torch.Generator().manual_seed(0)
+    contents = torch.randint(3, (40, len(SQUARES)), generator=generator)
+    contents[0] = 0
+    contents[1] = torch.tensor([1, 0, 1, 1, 1, 1, 0, 1, 0, 1, 1, 1, 1, 0, 1])  # a winding region
+    other = torch.randint(2, (*contents.shape, 1), generator=generator)
+    squares = torch.cat((F.one_hot(contents), other), 2).float()
+    counts = RegionCounts(4, 2, 1, HEIGHT, WIDTH).counts(squares)
+    offsets = torch.tensor(SQUARES)[:, None] - torch.tensor(SQUARES)
+    is_near = offsets.abs().sum(2) <= 1
+    for board, start in itertools.product(range(len(contents)), range(len(SQUARES))):
+        touched = is_near[start]
+        for _ in SQUARES:
+            touched = is_near[touched & (contents[board] == contents[board, start])].any(0)
+        assert torch.equal(counts[board, start], squares[board, touched].sum(0))
 
 
 def test_learns_the_discs_after_unseen_othello_moves():

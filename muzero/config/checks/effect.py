@@ -114,7 +114,7 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
         latent_only = ("network.latent_size", "network.residual_dynamics")
         yield latent_only, "network.transition_size is above 0, so there are no latent states"
     if isinstance(config.network, ResNetConfig) and config.network.transition_size == 0:
-        yield ("network.scan_size",), "network.transition_size is 0"
+        yield ("network.scan_size", "network.region_planes"), "network.transition_size is 0"
     if isinstance(config.network, MLPConfig) and not config.network.global_pooling:
         yield ("network.view_radius",), "network.global_pooling is false"
     if getattr(config.env, "afterstates", False) and learner.num_unroll_steps > 1:
