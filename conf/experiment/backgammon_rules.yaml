@@ -21,6 +21,8 @@ targets:
   # The dice make long returns noisy.
   td_steps: 12
   td_lambda: 0.7
+  # Until the values are informative, short returns spread the outcomes too slowly.
+  td_lambda_warmup: 500_000
 
 replay:
   capacity: 20_000

@@ -58,6 +58,9 @@ class TargetsConfig:
     target is the game's outcome."""
     td_lambda: float = limited(1.0, FRACTION)
     """TD(lambda) mixing of shorter returns; 1 is the plain n-step return."""
+    td_lambda_warmup: int = limited(0, AT_LEAST_0)
+    """Inserted positions over which lambda falls linearly from 1 to `td_lambda`. An untrained
+    network's values say little, so early returns should rely on them less. 0 disables it."""
     bootstrap: str = one_of("search", "target_network", default="search")
     """Value that ends the n-step return: `search` (stored root value) or `target_network` (computed
     by the learner). With `target_network`, reanalyze refreshes value targets only through
@@ -89,6 +92,7 @@ class TargetsConfig:
 
         return replace(
             self,
+            td_lambda_warmup=self.td_lambda_warmup // num_parts,
             td_step_age=part(self.td_step_age, 1),
             search_value_age=part(self.search_value_age, 0),
             search_value_start=self.search_value_start // num_parts,

@@ -51,16 +51,21 @@ class BatchMaker:
         self.num_unroll_steps = num_unroll_steps
         self._with_next_observation = with_next_observation
 
-    def errors(self, rows: IndexArray) -> npt.NDArray[np.float64]:
+    def errors(self, rows: IndexArray, inserted: int) -> npt.NDArray[np.float64]:
         """Return `|root value - value target|` `[n]`, bootstrapping from stored root values."""
         targets, positions = self._targets, self._storage.targets
         value = value_targets(
-            positions, rows, targets.gamma, targets.td_steps, targets.td_lambda, self._moves
+            positions, rows, targets.gamma, targets.td_steps, self._td_lambda(inserted), self._moves
         )
         error: npt.NDArray[np.float64] = np.abs(
             positions.root_value[rows].astype(np.float64) - value
         )
         return error
+
+    def _td_lambda(self, inserted: int) -> float:
+        """Return lambda after `inserted` positions; see `TargetsConfig.td_lambda_warmup`."""
+        final, warmup = self._targets.td_lambda, self._targets.td_lambda_warmup
+        return final if inserted >= warmup else 1.0 - (1.0 - final) * inserted / warmup
 
     def rows_behind(self, slot: IndexArray, inserted: int) -> IndexArray:
         """Return the sorted, unique indices whose policies and values the samples' targets use.
@@ -143,7 +148,7 @@ class BatchMaker:
             self.num_unroll_steps,
             targets.gamma,
             targets.td_steps,
-            targets.td_lambda,
+            self._td_lambda(inserted),
             self._stored_bootstrap,
             self._moves,
             td_steps,

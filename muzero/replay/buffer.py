@@ -195,7 +195,8 @@ class ReplayBuffer:
         self._counts["evicted_unsampled"] += len(rows) - int(np.count_nonzero(times))
 
     def _insert_priorities(self, rows: IndexArray) -> None:
-        error = self._maker.errors(rows) if self.priorities.needs_errors else None
+        inserted = self._counts["inserted"]
+        error = self._maker.errors(rows, inserted) if self.priorities.needs_errors else None
         self.priorities.insert(rows, error)
 
     def sample(self, batch_size: int, refresh: Callable[[IndexArray], None] | None = None) -> Batch:
@@ -468,6 +469,8 @@ class ReplayBuffer:
         Raises:
             ValueError: If the saved buffer is incompatible. This buffer must not be used then.
         """
+        # Older checkpoints lack the counters that were added later.
+        self._counts = {name: int(meta["counts"].get(name, 0)) for name in _COUNTERS}
         if arrays is not None:
             if self._head > meta["head"]:
                 raise ValueError(
@@ -488,6 +491,4 @@ class ReplayBuffer:
             self._retirement.forget()
             self.limiter.restore(meta["limiter"])
             self._update_starved()
-        # Older checkpoints lack the counters that were added later.
-        self._counts = {name: int(meta["counts"].get(name, 0)) for name in _COUNTERS}
         self._generator.bit_generator.state = meta["generator"]

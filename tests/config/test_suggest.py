@@ -63,7 +63,8 @@ def test_name_without_a_close_match_lists_the_settings() -> None:
     message = explain_unknown(["targets.zzz=1"])
     assert message == (
         "no setting named 'targets.zzz'; the section targets has bootstrap, correction, discount, "
-        "imitation_weight, search_value_age, search_value_start, td_lambda, td_step_age, td_steps"
+        "imitation_weight, search_value_age, search_value_start, td_lambda, td_lambda_warmup, "
+        "td_step_age, td_steps"
     )
     message = explain_unknown(["zzz.qqq=1"])
     assert message is not None

@@ -161,6 +161,8 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
         )
     if not config.reanalyze.searches_samples:
         yield ("reanalyze.prefetch", "reanalyze.max_lag"), "sampled batches are not reanalyzed"
+    if config.targets.td_lambda == 1:
+        yield ("targets.td_lambda_warmup",), "targets.td_lambda is 1"
     if config.targets.search_value_age is None:
         yield ("targets.search_value_start",), "targets.search_value_age is null"
     if config.gatekeeping.interval == 0:
