@@ -59,8 +59,8 @@ class TargetsConfig:
     td_lambda: float = limited(1.0, FRACTION)
     """TD(lambda) mixing of shorter returns; 1 is the plain n-step return."""
     td_lambda_warmup: int = limited(0, AT_LEAST_0)
-    """Inserted positions over which lambda falls linearly from 1 to `td_lambda`. An untrained
-    network's values say little, so early returns should rely on them less. 0 disables it."""
+    """Number of self-play positions over which lambda falls linearly from 1 to `td_lambda`, so that
+    early returns bootstrap less from the values of an untrained network. 0 disables it."""
     bootstrap: str = one_of("search", "target_network", default="search")
     """Value that ends the n-step return: `search` (stored root value) or `target_network` (computed
     by the learner). With `target_network`, reanalyze refreshes value targets only through

@@ -52,7 +52,10 @@ class BatchMaker:
         self._with_next_observation = with_next_observation
 
     def errors(self, rows: IndexArray, inserted: int) -> npt.NDArray[np.float64]:
-        """Return `|root value - value target|` `[n]`, bootstrapping from stored root values."""
+        """Return `|root value - value target|` `[n]`, bootstrapping from stored root values.
+
+        `inserted`, the number of positions inserted since the start of the run, determines lambda.
+        """
         targets, positions = self._targets, self._storage.targets
         value = value_targets(
             positions, rows, targets.gamma, targets.td_steps, self._td_lambda(inserted), self._moves
