@@ -116,6 +116,8 @@ def test_parts_keep_shape_dtype_and_values_through_stacking_and_replay():
     assert builder.network_spec.unpack(observation[:1], torch.float32)["camera"].max() == 1.0
     with pytest.raises(ValueError, match="unpack them before converting"):
         builder.network_spec.unpack(observation.float())
+    values = torch.cat([part.reshape(32, 2, -1).float() for part in parts.values()], 2)
+    torch.testing.assert_close(builder.network_spec.unpack(values), parts, rtol=0, atol=0)
 
 
 def test_default_network_convolves_the_image_and_passes_the_checks():
