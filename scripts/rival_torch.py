@@ -13,8 +13,8 @@ from torch.nn import functional as F
 
 from muzero.config.learner import LearnerConfig
 from muzero.network.base import MuZeroNetwork
+from muzero.network.chance.base import StochasticNetwork
 from muzero.network.step_norm import shared_statistics
-from muzero.network.stochastic import StochasticNetwork
 from muzero.replay.batch import Batch
 
 

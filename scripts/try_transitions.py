@@ -21,8 +21,8 @@ from torch.nn import functional as F
 
 from muzero.config.compose import compose
 from muzero.envs.registry import make_env
-from muzero.network.frame_model import FrameModel
-from muzero.network.stochastic import StochasticNetwork
+from muzero.network.chance.base import StochasticNetwork
+from muzero.network.frames.frame_model import FrameModel
 from muzero.runtime.build.components import Builder
 from muzero.runtime.build.devices import configure_torch
 

@@ -18,7 +18,7 @@ from torch import Tensor
 
 from muzero.deploy.description import MEANINGS, describe
 from muzero.deploy.graphs import InitialInference, RecurrentInference
-from muzero.network.stochastic import StochasticNetwork
+from muzero.network.chance.base import StochasticNetwork
 from muzero.runtime.build.components import Builder
 from muzero.runtime.custom_network import sample_observations
 

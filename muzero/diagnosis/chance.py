@@ -5,8 +5,8 @@ import torch
 from torch import Tensor
 
 from muzero.diagnosis.trajectories import Trajectories
-from muzero.network.frame_model import FrameModel
-from muzero.network.stochastic import StochasticNetwork, nearest_code
+from muzero.network.chance.base import StochasticNetwork, nearest_code
+from muzero.network.frames.frame_model import FrameModel
 from muzero.report.diagnosis import ChanceStatistics
 
 FRAME_TOLERANCE = 0.3

@@ -23,10 +23,10 @@ from muzero.inference.base import NetworkModel, NodeArray, check_sizes
 from muzero.inference.evaluators import ModuleEvaluator, StochasticEvaluator
 from muzero.inference.precision import bfloat16_unit
 from muzero.network.base import MuZeroNetwork
+from muzero.network.chance.base import StochasticNetwork
+from muzero.network.chance.mlp import StochasticMLP
 from muzero.network.mlp import MLPNetwork
 from muzero.network.resnet import ResNetNetwork
-from muzero.network.stochastic import StochasticNetwork
-from muzero.network.stochastic_mlp import StochasticMLP
 
 _logger = logging.getLogger(__name__)
 

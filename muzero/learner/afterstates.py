@@ -12,7 +12,7 @@ import torch
 from muzero.envs.states import AFTERSTATE
 from muzero.learner.inputs import Inputs
 from muzero.network.base import MuZeroNetwork, Unrolled
-from muzero.network.frame_model import FrameModel
+from muzero.network.frames.frame_model import FrameModel
 
 
 def afterstate_targets(inputs: Inputs, network: MuZeroNetwork) -> Inputs:

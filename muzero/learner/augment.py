@@ -11,7 +11,7 @@ from torch import Tensor
 from muzero.config.learner import LearnerConfig
 from muzero.learner.inputs import Inputs
 from muzero.network.base import MuZeroNetwork
-from muzero.network.stochastic import StochasticNetwork
+from muzero.network.chance.base import StochasticNetwork
 
 
 class Augmentation:

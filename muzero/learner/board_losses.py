@@ -11,7 +11,7 @@ from muzero.learner.chance_loss import following_observations
 from muzero.learner.cross_entropy import Part, scaled_sum
 from muzero.learner.inputs import Inputs
 from muzero.network.base import Unrolled
-from muzero.network.board_model import BoardModel
+from muzero.network.frames.board_model import BoardModel
 
 FRAME_SAMPLE_STRIDE = 4
 """One sample in this many trains the transition. A frame has hundreds of labels, a value one."""

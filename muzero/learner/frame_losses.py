@@ -11,7 +11,7 @@ from muzero.learner.chance_loss import following_observations
 from muzero.learner.cross_entropy import Part, cross_entropy, scaled_sum
 from muzero.learner.inputs import Inputs
 from muzero.network.base import Unrolled
-from muzero.network.frame_model import FrameModel
+from muzero.network.frames.frame_model import FrameModel
 
 
 def frame_parts(

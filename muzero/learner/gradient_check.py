@@ -6,12 +6,12 @@ import torch
 
 from muzero.config.learner import LearnerConfig
 from muzero.network.base import MuZeroNetwork
-from muzero.network.board_model import BoardModel
-from muzero.network.frame_model import FrameModel
+from muzero.network.chance.mlp import StochasticMLP
+from muzero.network.chance.resnet import StochasticResNet
+from muzero.network.frames.board_model import BoardModel
+from muzero.network.frames.frame_model import FrameModel
 from muzero.network.mlp import MLPNetwork
 from muzero.network.resnet import ResNetNetwork
-from muzero.network.stochastic_mlp import StochasticMLP
-from muzero.network.stochastic_resnet import StochasticResNet
 from muzero.network.value_prefix import ValuePrefixResNet
 
 logger = logging.getLogger(__name__)

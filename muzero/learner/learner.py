@@ -59,9 +59,9 @@ from muzero.learner.schedule import learning_rate
 from muzero.learner.target import TargetNetwork
 from muzero.learner.transfer import FrameMirror, make_mirror, to_device, to_host
 from muzero.network.base import MuZeroNetwork
-from muzero.network.board_model import BoardModel
+from muzero.network.chance.base import StochasticNetwork
+from muzero.network.frames.board_model import BoardModel
 from muzero.network.step_norm import shared_statistics
-from muzero.network.stochastic import StochasticNetwork
 from muzero.replay.batch import Batch
 from muzero.replay.storage import Storage
 

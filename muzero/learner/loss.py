@@ -25,9 +25,9 @@ from muzero.learner.latent_losses import Consistency, LatentPrediction
 from muzero.learner.policy_loss import policy_loss
 from muzero.learner.squared_error import squared_error, target_variance
 from muzero.network.base import ChanceUnrolled, MuZeroNetwork, Unrolled
-from muzero.network.board_model import BoardModel
-from muzero.network.frame_model import FrameModel
-from muzero.network.stochastic import StochasticNetwork
+from muzero.network.chance.base import StochasticNetwork
+from muzero.network.frames.board_model import BoardModel
+from muzero.network.frames.frame_model import FrameModel
 
 _BUILTIN = {"consistency": Consistency(), "latent": LatentPrediction()}
 """The stateless built-in auxiliary losses. Their weights are settings."""

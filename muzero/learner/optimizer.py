@@ -6,7 +6,7 @@ import torch
 from torch import Tensor, nn
 
 from muzero.config.learner import LearnerConfig
-from muzero.network.board_transition import BoardTransition
+from muzero.network.frames.board_transition import BoardTransition
 
 
 def make_optimizer(network: nn.Module, config: LearnerConfig) -> torch.optim.Optimizer:

@@ -6,7 +6,7 @@ from copy import deepcopy
 from muzero.config.networks import CustomNetworkConfig
 from muzero.envs.named_objects import load_named
 from muzero.network.base import MuZeroNetwork, NetworkSpec
-from muzero.network.stochastic import StochasticNetwork
+from muzero.network.chance.base import StochasticNetwork
 from muzero.network.support import Support
 
 

@@ -12,15 +12,15 @@ from muzero.config.networks import CustomNetworkConfig, MLPConfig, NetworkConfig
 from muzero.config.supports import fit_supports
 from muzero.network.auxiliary import SimSiam
 from muzero.network.base import MuZeroNetwork, NetworkSpec
-from muzero.network.board_model import BoardModel
-from muzero.network.board_transition import BoardTransition
+from muzero.network.chance.mlp import StochasticMLP
+from muzero.network.chance.resnet import StochasticResNet
 from muzero.network.custom import make_custom
 from muzero.network.encoder import EncoderNetwork
-from muzero.network.frame_model import FrameModel
+from muzero.network.frames.board_model import BoardModel
+from muzero.network.frames.board_transition import BoardTransition
+from muzero.network.frames.frame_model import FrameModel
 from muzero.network.mlp import MLPNetwork
 from muzero.network.resnet import ResNetNetwork
-from muzero.network.stochastic_mlp import StochasticMLP
-from muzero.network.stochastic_resnet import StochasticResNet
 from muzero.network.structured import NUM_HEADS, MemoryEncoder, PartsEncoder, StructuredSpec
 from muzero.network.support import Support
 from muzero.network.towers import LEAN_STRIDE, Towers

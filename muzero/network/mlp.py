@@ -12,9 +12,9 @@ import torch
 from torch import Tensor, nn
 
 from muzero.network.base import MuZeroNetwork, NetworkSpec
+from muzero.network.encoders.pooled_stem import PooledStem
 from muzero.network.factored import FactoredRows, action_outputs, action_rows, init_rows, scale_rows
 from muzero.network.layers import LatentScaling, folded, norm_scale, zero_init
-from muzero.network.pooled_stem import PooledStem
 from muzero.network.row_actions import RowInput, read_policy
 from muzero.network.step_norm import StepNorm1d, norm_relu
 from muzero.network.support import Support

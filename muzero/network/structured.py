@@ -13,7 +13,7 @@ from torch import Tensor, nn
 from muzero.config.networks import MLPConfig
 from muzero.envs.layout import FrameLayout
 from muzero.network.base import NetworkSpec
-from muzero.network.pooled_stem import PooledStem
+from muzero.network.encoders.pooled_stem import PooledStem
 from muzero.network.towers import LeanStem
 
 DEFAULT_CHANNELS = 32

@@ -13,7 +13,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.network.base import NetworkSpec
-from muzero.network.difference_conv import DifferenceConv
+from muzero.network.encoders.difference_conv import DifferenceConv
 from muzero.network.layers import ActionPlanes, ConvNorm, ResidualBlock, zero_init
 from muzero.network.row_actions import RowPlanes
 

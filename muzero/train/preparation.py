@@ -156,7 +156,7 @@ def prepare(config: Config) -> "Runtime":
 
 def _unused_frame_differences(config: Config, network: "MuZeroNetwork") -> str | None:
     """Returns a warning if the setting is on, but no encoder of the built network uses it."""
-    from muzero.network.difference_conv import DifferenceConv
+    from muzero.network.encoders.difference_conv import DifferenceConv
 
     is_used = any(isinstance(module, DifferenceConv) for module in network.modules())
     if is_used or not getattr(config.network, "frame_differences", False):

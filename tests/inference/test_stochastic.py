@@ -18,8 +18,8 @@ from muzero.inference.evaluators import StochasticEvaluator
 from muzero.inference.local import make_evaluator
 from muzero.inference.precision import bfloat16_unit
 from muzero.network import NetworkSpec
-from muzero.network.stochastic import StochasticNetwork
-from muzero.network.stochastic_mlp import StochasticMLP
+from muzero.network.chance.base import StochasticNetwork
+from muzero.network.chance.mlp import StochasticMLP
 from tests.accel.test_bfloat16 import ULP, rounding
 from tests.inference.test_local import (
     BOARD,

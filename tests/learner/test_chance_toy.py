@@ -11,7 +11,7 @@ from muzero.inference.stochastic import StochasticLocalModel
 from muzero.learner import Learner
 from muzero.learner.chance_loss import following_observations
 from muzero.network import NetworkSpec, make_network
-from muzero.network.stochastic import StochasticNetwork
+from muzero.network.chance.base import StochasticNetwork
 from muzero.replay.batch import Batch
 from tests.learner.test_loss import inputs_of
 

@@ -5,7 +5,7 @@ from torch.nn import functional as F
 
 from muzero.config.networks import MLPConfig
 from muzero.network import NetworkSpec
-from muzero.network.difference_conv import STILL_GAIN, DifferenceConv
+from muzero.network.encoders.difference_conv import STILL_GAIN, DifferenceConv
 from muzero.network.factory import make_network
 from muzero.network.folding import folded
 

@@ -7,7 +7,7 @@ import torch
 from muzero.config.networks import MLPConfig
 from muzero.inference.local import LocalModel
 from muzero.network import NetworkSpec, make_network
-from muzero.network.pooled_stem import EgocentricView, PooledStem
+from muzero.network.encoders.pooled_stem import EgocentricView, PooledStem
 
 GRID = NetworkSpec(observation_shape=(2, 5, 7), num_actions=3, return_bounds=(-1.0, 1.0))
 

@@ -14,9 +14,9 @@ from torch import Tensor
 from muzero.accel.inference.mlp_layers import Function, TrunkPair
 from muzero.accel.inference.panels import BFLOAT16_BITS, FLOAT32
 from muzero.accel.interface import Answer, FloatArray, Rows, RowsOfActions, read_answer
+from muzero.network.chance.mlp import StochasticMLP
 from muzero.network.folding import folded, load_folded, unfolded
 from muzero.network.mlp import MLPFunctions, MLPNetwork
-from muzero.network.stochastic_mlp import StochasticMLP
 
 _Network = TypeVar("_Network", bound=MLPFunctions)
 

@@ -26,9 +26,9 @@ from muzero.learner.importance import ImportanceSchedule
 from muzero.learner.learner import Learner
 from muzero.learner.ownership import OwnershipLoss
 from muzero.network.base import MuZeroNetwork, NetworkSpec
+from muzero.network.chance.base import StochasticNetwork
 from muzero.network.factory import make_network
-from muzero.network.frame_model import num_true_codes
-from muzero.network.stochastic import StochasticNetwork
+from muzero.network.frames.frame_model import num_true_codes
 from muzero.replay.augment import SymmetryAugmenter
 from muzero.replay.buffer import ReplayBuffer
 from muzero.replay.segments import head_length, tail_length

@@ -7,10 +7,10 @@ import torch
 from torch import Tensor, nn
 
 from muzero.network.base import NetworkSpec
+from muzero.network.chance.base import StochasticNetwork, num_encoder_channels
 from muzero.network.factored import action_rows, init_rows
 from muzero.network.layers import zero_init
 from muzero.network.mlp import ACTION_SCALE, MLPFunctions, Trunk
-from muzero.network.stochastic import StochasticNetwork, num_encoder_channels
 
 
 class StochasticMLP(MLPFunctions, StochasticNetwork):

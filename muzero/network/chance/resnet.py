@@ -6,8 +6,8 @@ import torch
 from torch import Tensor, nn
 
 from muzero.network.base import NetworkSpec
+from muzero.network.chance.base import StochasticNetwork, num_encoder_channels
 from muzero.network.resnet import ResNetFunctions
-from muzero.network.stochastic import StochasticNetwork, num_encoder_channels
 from muzero.network.towers import Towers
 
 

@@ -11,11 +11,13 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.network.base import NetworkSpec, Unrolled
+from muzero.network.chance.base import StochasticNetwork
 from muzero.network.factored import action_outputs, choices_of
-from muzero.network.frame_transitions import Canonical, FeatureTransition, LineTransition
+from muzero.network.frames.conditioning import Canonical
+from muzero.network.frames.features_backgammon import FeatureTransition
+from muzero.network.frames.lines_2048 import LineTransition
 from muzero.network.layers import zero_init
 from muzero.network.mlp import Trunk
-from muzero.network.stochastic import StochasticNetwork
 from muzero.network.support import Support
 
 HEAD_SIZE = 64

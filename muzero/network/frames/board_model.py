@@ -10,7 +10,8 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.network.base import MuZeroNetwork, NetworkOutput, NetworkSpec
-from muzero.network.board_transition import BoardTransition, to_image, to_squares
+from muzero.network.frames.board_transition import BoardTransition
+from muzero.network.frames.squares import to_image, to_squares
 from muzero.network.layers import scale_latent, zero_init
 from muzero.network.support import Support
 from muzero.network.towers import Towers

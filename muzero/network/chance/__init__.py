@@ -1,0 +1,1 @@
+"""Networks that learn chance outcomes as discrete codes (Stochastic MuZero)."""

@@ -1,0 +1,1 @@
+"""Encoders, which turn observations into the features that an MLP reads."""
