@@ -53,9 +53,10 @@ def fit_to_budget(
         return [f"{key}={value}" for key, value in settings.items() if key not in given]
 
     chosen = unless_given(preset_groups(make_spec(config.env)))
-    if config.env.stochastic is None:
-        # One step of a deterministic model predicts expected values; chance codes need more data.
-        chosen += unless_given({"env.stochastic": "false"})
+    no_chance = []
+    if config.env.stochastic is None and config.search.dynamics == "learned":
+        no_chance = unless_given({"env.stochastic": "false"})
+    chosen += no_chance
     chosen += unless_given(_schedule(recompose(chosen), budget, given))
     candidate = recompose(chosen)
     conflicts = problems(candidate)
@@ -70,6 +71,13 @@ def fit_to_budget(
         f"{budget:,}",
         " ".join(chosen),
     )
+    if no_chance:
+        logger.info(
+            "The budget turns chance detection off (env.stochastic=false): chance codes need more "
+            "data than a deterministic model, which predicts the expected outcome of a step. If "
+            "chance matters in %s, set env.stochastic=true, or env.stochastic=null to detect it",
+            config.env.name,
+        )
     return candidate
 
 

@@ -41,6 +41,17 @@ def test_budget_sets_the_schedule(steps, min_size, ratio, learner_steps):
     assert config.learner.num_steps == learner_steps
 
 
+@pytest.mark.parametrize(
+    ("given", "stochastic"),
+    [((), False), (("env.stochastic=true",), True), (("env.stochastic=null",), None)],
+)
+def test_budget_says_when_it_turns_chance_detection_off(caplog, given, stochastic):
+    with caplog.at_level("INFO"):
+        config = fitted("env=gym", "env.id=FrozenLake-v1", "replay.max_env_steps=5000", *given)
+    assert config.env.stochastic is stochastic and config.reanalyze.searches_samples
+    assert ("turns chance detection off" in caplog.text) == (not given)
+
+
 def test_continuous_actions_get_their_own_preset():
     config = fitted("env=gym", "env.id=Pendulum-v1", "replay.max_env_steps=5000")
     assert config.learner.action_gradient_weight > 0 and warnings(config) == []
