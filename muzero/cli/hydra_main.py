@@ -184,7 +184,7 @@ def _run(
     try:
         with plain_interrupt(), RunLock(run_dir):
             config = _config_of(composed, run_dir, overrides, start, new_config)
-            for warning in warnings(config):
+            for warning in warnings(config, overrides=overrides):
                 logger.warning(warning)
             has_started = True
             return task(config)

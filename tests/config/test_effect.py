@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 
 from muzero.config.checks.effect import warnings
+from muzero.config.compose import compose
 from muzero.config.environments import GymConfig
 from muzero.config.runtime import RayRuntimeConfig
 from tests.config.test_validate import make_config
@@ -152,3 +153,18 @@ def test_likely_mistakes_produce_a_warning(
     found = warnings(make_config(**change), **facts)
     assert len(found) == bool(words), found
     assert all(word in found[0] for word in words), found
+
+
+@pytest.mark.parametrize(
+    ("overrides", "warns"),
+    [
+        (["experiment=othello", "runtime=ray"], False),
+        (["resume=run"], False),
+        (["experiment=othello", "runtime=ray", "++selfplay.weights_interval=10"], True),
+        (["experiment=my_own_recipe", "runtime=ray"], True),
+    ],
+)
+def test_only_settings_that_the_user_gave_are_reported(overrides: list[str], warns: bool) -> None:
+    config = compose(["experiment=othello", "runtime=ray"])
+    found = warnings(config, overrides=overrides)
+    assert any("weights_interval=10 has no effect" in line for line in found) == warns

@@ -1,12 +1,13 @@
 """Warnings about valid settings that have no effect or are probably mistakes."""
 
 import dataclasses
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import Any
 
 from muzero.config.checks.facts import Facts
 from muzero.config.networks import MLPConfig, ResNetConfig
 from muzero.config.schema import Config
+from muzero.config.store import config_groups
 
 _PUCT_ONLY = (
     "search.pb_c_init",
@@ -62,6 +63,7 @@ _BOARD_ONLY = (
 def warnings(
     config: Config,
     *,
+    overrides: Sequence[str] | None = None,
     num_players: int | None = None,
     return_bounds: tuple[float, float] | None = None,
     max_episode_steps: int | None = None,
@@ -69,7 +71,9 @@ def warnings(
 ) -> list[str]:
     """Returns a warning for each changed setting without effect, and for each likely mistake.
 
-    The keyword arguments describe the environment, as in `check`.
+    Given the command's `overrides`, settings that a built-in recipe, a preset or a resumed run
+    supplied are not reported as having no effect. The other keyword arguments describe the
+    environment, as in `check`.
     """
     facts = Facts(
         num_players=num_players,
@@ -81,7 +85,7 @@ def warnings(
         f"{name}={_value(config, name)} has no effect: {reason}"
         for names, reason in _unused(config, facts)
         for name in names
-        if _is_changed(config, name)
+        if _is_changed(config, name) and (overrides is None or _may_set(overrides, name))
     ]
     return idle + list(_likely_mistakes(config, facts))
 
@@ -315,3 +319,16 @@ def _is_changed(config: Config, name: str) -> bool:
     if field.default_factory is not dataclasses.MISSING:
         return bool(getattr(part, leaf) != field.default_factory())
     return bool(getattr(part, leaf) != field.default)
+
+
+def _may_set(overrides: Sequence[str], name: str) -> bool:
+    """Whether an override names the setting, or selects a file of the user's that may do so."""
+    groups = config_groups()
+    for override in overrides:
+        key, _, value = override.lstrip("+~").partition("=")
+        if key in groups:
+            if value not in groups[key]:
+                return True
+        elif key in (name, name.partition(".")[0]):
+            return True
+    return False
