@@ -12,6 +12,9 @@ from pathlib import Path
 for _name in ("OMP_NUM_THREADS", "MKL_NUM_THREADS", "OPENBLAS_NUM_THREADS"):
     os.environ.setdefault(_name, "1")
 
+# Otherwise a stray Ray call would start Ray with its defaults, which contact outside addresses.
+os.environ["RAY_ENABLE_AUTO_CONNECT"] = "0"
+
 import pytest  # noqa: E402
 from hypothesis import settings  # noqa: E402
 

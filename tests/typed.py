@@ -109,8 +109,6 @@ def _kept_state() -> Iterator[None]:
         yield
     finally:
         sys.argv, sys.stdin, sys.path[:] = argv, stdin, path
-        # Ray caches its environment variables, such as the token, for the life of the process.
-        environment |= {name: text for name, text in os.environ.items() if name.startswith("RAY_")}
         os.environ.clear()
         os.environ.update(environment)
         for number, handler in handlers.items():

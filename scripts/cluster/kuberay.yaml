@@ -36,7 +36,13 @@ spec:
           containers:
             - name: ray-head
               image: registry.example.com/muzero:latest
+              # Even without usage statistics, a head asks cloud metadata addresses for its provider unless this
+              # file exists, and reports its start to Ray's server unless the URL is invalid. KubeRay runs the
+              # command before it starts Ray.
+              command: ["touch ~/ray_bootstrap_config.yaml"]
               env: &environment
+                - name: RAY_USAGE_STATS_REPORT_URL
+                  value: "off"
                 - name: OMP_NUM_THREADS
                   value: "1"
               ports:

@@ -39,8 +39,10 @@ setup_commands:
 head_start_ray_commands:
   - ray stop
   # One thread per process: parallelism comes from the search workers.
+  # Even with --disable-usage-stats, a head reports its start to Ray's server unless the URL is invalid.
   - >-
-    ulimit -n 65536; OMP_NUM_THREADS=1 RAY_AUTH_MODE=token ray start --head --port=6379 --include-dashboard=false --disable-usage-stats
+    ulimit -n 65536; OMP_NUM_THREADS=1 RAY_USAGE_STATS_REPORT_URL=off
+    RAY_AUTH_MODE=token ray start --head --port=6379 --include-dashboard=false --disable-usage-stats
     --autoscaling-config=~/ray_bootstrap_config.yaml
 
 worker_start_ray_commands:

@@ -33,6 +33,11 @@ RAY_AUTH_TOKEN=$(od -An -N32 -tx1 /dev/urandom | tr -d ' \n')
 export RAY_AUTH_TOKEN RAY_AUTH_MODE=token
 export SLURM_EXPORT_ENV=ALL # srun would otherwise follow `sbatch --export=NONE`
 
+# Even with --disable-usage-stats, a head reports its start to Ray's server unless the URL is invalid, and asks
+# cloud metadata addresses for its provider unless this file exists.
+export RAY_USAGE_STATS_REPORT_URL=off
+touch ~/ray_bootstrap_config.yaml
+
 mapfile -t nodes < <(scontrol show hostnames "$SLURM_JOB_NODELIST")
 head=${nodes[0]}
 # Some machines print several addresses; use the first.

@@ -72,6 +72,8 @@ def fake_commands(folder: Path) -> None:
         "srun": ('echo "srun $*" >> "$CALLS"\nwhile [[ "$1" == --* ]]; do shift; done\nexec "$@"'),
         "ray": (
             'echo "ray $*" >> "$CALLS"\n'
+            'if [[ "$*" == *--head* ]]; then\n'
+            '  echo "$RAY_USAGE_STATS_REPORT_URL" ~/ray_bootstrap_config.y* > "$CALLS.head"\nfi\n'
             # the head answers once it has been started
             'if [[ "$1" == status ]]; then '
             'until grep -q -- "ray start --head" "$CALLS"; do sleep 0.02; done; fi\n'
@@ -102,6 +104,7 @@ def start_slurm(folder: Path, *arguments: str) -> subprocess.Popen[str]:
     environment = os.environ | {
         "PATH": f"{commands}:{os.environ['PATH']}",
         "CALLS": str(folder / "calls"),
+        "HOME": str(folder),
         "SLURM_SUBMIT_DIR": str(folder),
         "SLURM_JOB_NODELIST": "node[1-3]",
         "SLURM_JOB_ID": "123456",
@@ -161,6 +164,24 @@ def test_slurm_script_gives_all_processes_of_a_job_a_new_secret_token(tmp_path: 
         assert token not in output + (job / "calls").read_text()
         tokens.append(token)
     assert tokens[0] != tokens[1]
+
+
+def test_examples_start_heads_that_contact_no_outside_address(tmp_path: Path) -> None:
+    """tests/runtime/fleet/test_private_start.py shows that these settings have that effect."""
+    start_slurm(tmp_path, "experiment=hex").communicate(timeout=20)
+    seen = (tmp_path / "calls.head").read_text().split()
+    assert seen == ["off", str(tmp_path / "ray_bootstrap_config.yaml")]
+    assert all("--disable-usage-stats" in call for call in calls_of(tmp_path) if "--head" in call)
+
+    words = load("ray_up.yaml")["head_start_ray_commands"][-1].partition(";")[2].split()
+    assert "RAY_USAGE_STATS_REPORT_URL=off" in words[: words.index("ray")]
+    assert {"--disable-usage-stats", "--autoscaling-config=~/ray_bootstrap_config.yaml"} < {*words}
+
+    head = load("kuberay.yaml")["spec"]["rayClusterSpec"]["headGroupSpec"]
+    (container,) = head["template"]["spec"]["containers"]
+    assert head["rayStartParams"]["disable-usage-stats"] == "true"
+    assert container["command"] == ["touch ~/ray_bootstrap_config.yaml"]
+    assert {"name": "RAY_USAGE_STATS_REPORT_URL", "value": "off"} in container["env"]
 
 
 def test_slurm_script_forwards_signals_and_exit_status(tmp_path: Path) -> None:

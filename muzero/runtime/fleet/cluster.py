@@ -2,8 +2,7 @@
 
 import logging
 import os
-from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack
 from typing import Any
 
 import ray
@@ -13,8 +12,18 @@ from ray.exceptions import AuthenticationError
 
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.host.machine import usable_cores
-from muzero.runtime.fleet.authentication import ADVICE, configure_authentication
+from muzero.runtime.fleet.authentication import (
+    ADVICE,
+    configure_authentication,
+    restore_authentication,
+)
 from muzero.runtime.fleet.health import FleetStalled
+from muzero.runtime.fleet.private_start import (
+    NO_TPUS,
+    environment,
+    on_loopback,
+    without_api_server,
+)
 from muzero.runtime.fleet.ray_directory import RayDirectory
 
 logger = logging.getLogger(__name__)
@@ -30,14 +39,22 @@ _ENVIRONMENT = {
     "MKL_NUM_THREADS": "1",
     "OPENBLAS_NUM_THREADS": "1",
 }
+_LOCAL_ENVIRONMENT = {
+    # Otherwise Ray keeps 100,000 task events for its dashboard, and memory grows for an hour.
+    "RAY_task_events_report_interval_ms": "0",
+    # Ray's agent processes wait this long for a killed cluster before they exit.
+    "RAY_gcs_rpc_server_reconnect_timeout_s": "20",
+    # At Ray's default niceness of 15, any other job on the machine starves the actors.
+    "RAY_worker_niceness": "0",
+}
 
 
 class Cluster:
     """A connection to Ray.
 
     Without an address, Ray is started for this run only. Any cluster that runs on this machine or
-    is named in the environment is ignored. The dashboard is off, files go to a temporary directory,
-    and Ray's processes exit when this one does, even if it is killed.
+    is named in the environment is ignored. It contacts no other host, files go to a temporary
+    directory, and Ray's processes exit when this one does, even if it is killed.
 
     Args:
         store_bytes: Size of a local cluster's object store.
@@ -65,13 +82,6 @@ class Cluster:
             os.environ.setdefault(name, value)
         configure_authentication(is_local=self.is_local)
         if config.address is None:
-            # Otherwise Ray keeps 100,000 task events for its dashboard, and memory grows for an
-            # hour.
-            os.environ.setdefault("RAY_task_events_report_interval_ms", "0")
-            # Ray's agent processes wait this long for a killed cluster before they exit.
-            os.environ.setdefault("RAY_gcs_rpc_server_reconnect_timeout_s", "20")
-            # At Ray's default niceness of 15, any other job on the machine starves the actors.
-            os.environ.setdefault("RAY_worker_niceness", "0")
             self._directory = RayDirectory()
             options |= {
                 "address": "local",
@@ -80,14 +90,19 @@ class Cluster:
                 "object_store_memory": store_bytes,
                 "num_cpus": usable_cores(),
                 "num_gpus": _usable_gpus(config.device),
+                "resources": dict(NO_TPUS),
             }
         else:
             options["address"] = config.address
         try:
-            with _only_gpu(config.device if self.is_local else ""):
+            with ExitStack() as stack:
+                stack.enter_context(without_api_server())  # the address `local` starts a head too
+                if self.is_local:
+                    stack.enter_context(on_loopback())
+                    stack.enter_context(environment(_local_variables(config.device)))
                 ray.init(**options)
         except (AuthenticationError, RuntimeError, ValueError, OSError) as error:
-            self._remove_directory()
+            self._clean_up()
             where = "on this machine" if config.address is None else f"at {config.address}"
             advice = "" if self.is_local else f"\n{ADVICE}"
             raise ValueError(
@@ -141,9 +156,10 @@ class Cluster:
         except Exception as error:  # Ray raises various errors if the cluster is gone
             logger.warning("the cluster's autoscaler may keep nodes for this run: %r", error)
         ray.shutdown()
-        self._remove_directory()
+        self._clean_up()
 
-    def _remove_directory(self) -> None:
+    def _clean_up(self) -> None:
+        restore_authentication()
         if self._directory is not None:
             self._directory.remove()
             self._directory = None
@@ -159,23 +175,16 @@ def _usable_gpus(device: str) -> int:
     return 1 if ":" in device else torch.cuda.device_count()
 
 
-@contextmanager
-def _only_gpu(device: str) -> Iterator[None]:
-    """For a device such as `cuda:1`, hides the other GPUs while Ray starts.
+def _local_variables(device: str) -> dict[str, str]:
+    """Returns the environment variables for starting Ray, which later runs must not inherit.
 
-    Ray reads the variable only at startup. It is restored so that later runs see all GPUs.
+    For a device such as `cuda:1`, they hide the other GPUs.
     """
+    variables = {name: os.environ.get(name, value) for name, value in _LOCAL_ENVIRONMENT.items()}
     index, visible = device.partition(":")[2], os.environ.get("CUDA_VISIBLE_DEVICES")
-    if not index:
-        yield
-        return
-    os.environ["CUDA_VISIBLE_DEVICES"] = visible.split(",")[int(index)] if visible else index
-    try:
-        yield
-    finally:
-        del os.environ["CUDA_VISIBLE_DEVICES"]
-        if visible is not None:
-            os.environ["CUDA_VISIBLE_DEVICES"] = visible
+    if index:
+        variables["CUDA_VISIBLE_DEVICES"] = visible.split(",")[int(index)] if visible else index
+    return variables
 
 
 def store_bytes(available: int, replay_bytes: int, weight_bytes: int, num_workers: int) -> int:

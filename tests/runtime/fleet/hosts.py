@@ -37,12 +37,17 @@ class Hosts:
         self._private, self._prefix = private, f"mz{secrets.token_hex(3)}"
         self._namespaces: list[str] = []
         self._ray_dir = tempfile.mkdtemp(prefix="mz", dir="/tmp")  # socket paths must be short
+        home = private.with_name(f"{private.name}-home")
+        home.mkdir()
+        (home / "ray_bootstrap_config.yaml").touch()  # see "Outside contact" in docs/scaling.md
         self.environment = {
             name: value for name, value in os.environ.items() if not name.startswith("RAY_")
         } | {
             "RAY_AUTH_MODE": "token",
             "RAY_AUTH_TOKEN": secrets.token_hex(32),
+            "HOME": str(home),
             "RAY_USAGE_STATS_ENABLED": "0",
+            "RAY_USAGE_STATS_REPORT_URL": "off",
             "RAY_worker_niceness": "0",  # other jobs on the test machine would starve the workers
             "OMP_NUM_THREADS": "1",
         }

@@ -3,21 +3,26 @@
 import os
 import subprocess
 import sys
-from types import SimpleNamespace
+from collections.abc import Iterator, MutableMapping
+from unittest.mock import patch
 
 import pytest
+import ray
+from ray._raylet import AuthenticationTokenLoader
 
+from muzero.config.runtime import RayRuntimeConfig
 from muzero.runtime.fleet import authentication
+from muzero.runtime.fleet.cluster import Cluster
 
 
 @pytest.fixture
-def environment(tmp_path, monkeypatch) -> dict[str, str]:
-    """Provides an empty environment and home directory, without touching this process's Ray."""
-    variables = {"HOME": str(tmp_path)}
-    monkeypatch.setattr(os, "environ", variables)
-    config = SimpleNamespace(initialize=lambda _: None)
-    monkeypatch.setattr(authentication, "ray", SimpleNamespace(_config=config))
-    return variables
+def environment(tmp_path) -> Iterator[MutableMapping[str, str]]:
+    """Provides an environment without Ray's variables, and an empty home directory."""
+    variables = {name: text for name, text in os.environ.items() if not name.startswith("RAY_")}
+    with patch.dict(os.environ, variables | {"HOME": str(tmp_path)}, clear=True):
+        yield os.environ
+        authentication.restore_authentication()
+    authentication.restore_authentication()  # Ray reads the original variables again
 
 
 def test_local_cluster_gets_a_random_token(environment, caplog):
@@ -39,6 +44,22 @@ def test_missing_authentication_is_warned_about(environment, caplog, is_local, m
     environment["RAY_AUTH_MODE"] = mode
     authentication.configure_authentication(is_local=is_local)
     assert environment["RAY_AUTH_MODE"] == mode and "without authentication" in caplog.text
+
+
+def test_local_token_does_not_outlive_its_run(environment, tmp_path, monkeypatch):
+    (tmp_path / ".ray").mkdir()
+    (tmp_path / ".ray" / "auth_token").write_text("made-up")
+    sent = []
+
+    def init(**_) -> None:
+        sent.append(str(AuthenticationTokenLoader.instance().get_token_for_http_header()))
+
+    monkeypatch.setattr(ray, "init", init)
+    for address in (None, "auto", None):
+        Cluster(RayRuntimeConfig(address=address), "test", 0).close()
+        assert not {"RAY_AUTH_TOKEN", "RAY_AUTH_MODE", "RAY_worker_niceness"} & environment.keys()
+    assert ["made-up" in header for header in sent] == [False, True, False]
+    assert len(set(sent)) == 3
 
 
 SCRIPT = """

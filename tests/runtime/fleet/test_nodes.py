@@ -1,5 +1,6 @@
 """A fleet on several nodes, which are processes of this machine."""
 
+import secrets
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -13,6 +14,7 @@ from ray.cluster_utils import Cluster
 from muzero.metrics import read_rows
 from muzero.runtime.fleet import cluster as fleet_cluster
 from muzero.runtime.fleet.authentication import configure_authentication
+from muzero.runtime.fleet.private_start import without_api_server
 from muzero.runtime.fleet.supervisor import FleetRuntime
 from tests.runtime.fleet.chaos import ENDLESS, FLEET, end_in, make, train_with
 
@@ -24,10 +26,11 @@ class Nodes(Cluster):
     """A cluster to which other threads can add nodes."""
 
     def __init__(self) -> None:
-        configure_authentication(is_local=True)
-        super().__init__(
-            initialize_head=True, head_node_args={"num_cpus": 1, "include_dashboard": False}
-        )
+        configure_authentication(is_local=False)
+        with without_api_server():
+            super().__init__(
+                initialize_head=True, head_node_args={"num_cpus": 1, "include_dashboard": False}
+            )
         self._joined: list[subprocess.Popen[bytes]] = []
 
     def join(self) -> None:
@@ -51,7 +54,9 @@ class Nodes(Cluster):
 
 
 @pytest.fixture
-def nodes() -> Iterator[Nodes]:
+def nodes(monkeypatch) -> Iterator[Nodes]:
+    monkeypatch.setenv("RAY_AUTH_TOKEN", secrets.token_hex(32))
+    monkeypatch.setenv("RAY_AUTH_MODE", "token")
     cluster = Nodes()
     yield cluster
     cluster.end()
