@@ -70,7 +70,7 @@ def test_scan_detects_global_randomness(line: str) -> None:
 HARMLESS = {
     "muzero/envs/open_spiel.py": ["np.random.default_rng"],  # its state is set before use
     "muzero/learner/augment.py": ["torch.Generator", "torch.Generator"],  # seeded as it is made
-    "muzero/learner/learner.py": ["torch.Generator"],  # likewise
+    "muzero/learner/step.py": ["torch.Generator"],  # likewise
     # These seed the generators that a user's environment may use.
     "muzero/envs/check_copies.py": [
         "random",

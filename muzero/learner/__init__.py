@@ -1,4 +1,4 @@
-"""The learner: losses, optimizer, schedules and weight averaging. Start with `learner.py`."""
+"""The learner: losses, optimizer, schedules and weight averaging. Start with `step.py`."""
 
 from muzero.learner.auxiliary import AuxiliaryLoss, AuxiliaryOutput
 from muzero.learner.diagnostics import LearnerReport, TrainingDiverged

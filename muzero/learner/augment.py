@@ -10,8 +10,6 @@ from torch import Tensor
 
 from muzero.config.learner import LearnerConfig
 from muzero.learner.inputs import Inputs
-from muzero.network.base import MuZeroNetwork
-from muzero.network.chance.base import StochasticNetwork
 
 
 class Augmentation:
@@ -74,16 +72,21 @@ class Augmentation:
         return images.flatten(0, 1)
 
 
-def make_augmentation(network: MuZeroNetwork, config: LearnerConfig) -> Augmentation | None:
+def make_augmentation(
+    shape: tuple[int, ...], config: LearnerConfig, *, is_allowed: bool
+) -> Augmentation | None:
     """Returns the configured augmentation, or None if it is turned off.
 
+    Args:
+        shape: Of an observation.
+        is_allowed: False if the objective requires the original images.
+
     Raises:
-        ValueError: If the observations are not images, or the network has chance codes.
+        ValueError: If the observations are not images, or augmentation is not allowed.
     """
     if config.max_shift == 0 and config.intensity_noise == 0.0:
         return None
-    shape = network.spec.observation_shape
-    if len(shape) != 3 or isinstance(network, StochasticNetwork):
+    if len(shape) != 3 or not is_allowed:
         reason = (
             f"observations of shape {list(shape)} are not images"
             if len(shape) != 3

@@ -57,16 +57,21 @@ class AuxiliaryLoss(nn.Module, ABC):
     ) -> AuxiliaryOutput | tuple[Tensor, Tensor]:
         """Returns the loss of each step and sample, and its mask."""
 
+    def weighted_sum(self, loss: Tensor, mask: Tensor, inputs: Inputs, scale: Tensor) -> Tensor:
+        """Reduces the result of `forward`, given the weights `[K+1, B]` of steps and samples."""
+        return (scale[-len(loss) :] * mask * loss).sum()
 
-def check_auxiliary_losses(
+
+def registered_losses(
     network: MuZeroNetwork, config: LearnerConfig, reserved: Collection[str]
-) -> None:
-    """Checks the losses that a network has registered.
+) -> dict[str, AuxiliaryLoss]:
+    """Returns the losses that a network has registered, by name.
 
     Raises:
         ValueError: A loss is not an `AuxiliaryLoss`, has a `reserved` name, or needs next
             observations that batches do not include.
     """
+    losses = {}
     for name, loss in network.auxiliary_losses.items():
         if not isinstance(loss, AuxiliaryLoss):
             raise ValueError(f"auxiliary_losses[{name!r}] must be a muzero.learner.AuxiliaryLoss")
@@ -79,10 +84,14 @@ def check_auxiliary_losses(
                 f"the auxiliary loss {name!r} needs the observations that followed; "
                 "set learner.next_observations=true"
             )
+        losses[name] = loss
+    return losses
 
 
-def to_part(name: str, output: AuxiliaryOutput, scale: Tensor) -> Part:
-    """Reduces a loss with the weights `scale` `[K+1, B]` of its steps and samples.
+def to_part(
+    name: str, term: AuxiliaryLoss, output: AuxiliaryOutput, inputs: Inputs, scale: Tensor
+) -> Part:
+    """Reduces the `output` of `term` with the weights `scale` `[K+1, B]` of its steps and samples.
 
     Raises:
         ValueError: It has another shape, which would otherwise broadcast silently.
@@ -95,4 +104,4 @@ def to_part(name: str, output: AuxiliaryOutput, scale: Tensor) -> Part:
             f"of shape {list(mask.shape)}; both must be {list(shapes[0])} (states) or "
             f"{list(shapes[1])} (transitions)"
         )
-    return Part((scale[-len(loss) :] * mask * loss).sum(), loss.detach(), mask)
+    return Part(term.weighted_sum(loss, mask, inputs, scale), loss.detach(), mask)

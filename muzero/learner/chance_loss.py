@@ -1,4 +1,4 @@
-"""The chance loss of Stochastic MuZero (Antonoglou et al., ICLR 2022, section 4).
+"""The objective of Stochastic MuZero (Antonoglou et al., ICLR 2022, section 4).
 
 With afterstate value Q, chance distribution sigma, code c and encoder output e, step k adds:
 
@@ -10,10 +10,15 @@ Shapes: `B` batch size, `K` unroll steps, `*O` observation shape.
 import torch
 from torch import Tensor
 
-from muzero.learner.cross_entropy import Part, ScalarLoss, cross_entropy, two_hot_cross_entropy
+from muzero.envs.actions import PLAIN
+from muzero.learner.context import NEXT_OBSERVATION, ORIGINAL_IMAGES
+from muzero.learner.cross_entropy import Part, cross_entropy, masked_mean
 from muzero.learner.inputs import Inputs
-from muzero.network.base import ChanceUnrolled
-from muzero.network.support import Support
+from muzero.learner.loss import MuZeroObjective
+from muzero.learner.objective import Loss
+from muzero.network.base import Unrolled
+from muzero.network.chance.base import StochasticNetwork
+from muzero.network.row_actions import entropy
 
 
 def following_observations(inputs: Inputs) -> Tensor:
@@ -40,28 +45,53 @@ def edge_mask(inputs: Inputs) -> Tensor:
     return is_position * inputs.reward_mask
 
 
-def chance_parts(
-    unrolled: ChanceUnrolled,
-    inputs: Inputs,
-    scale: Tensor,
-    value_support: Support,
-    scalar_loss: ScalarLoss = two_hot_cross_entropy,
-) -> dict[str, Part]:
-    """Returns the afterstate value, chance and commitment losses, weighted by `scale` `[K, B]`.
+class ChanceObjective(MuZeroObjective):
+    """Unrolls along the chance codes of the observed transitions, and learns those codes."""
 
-    An afterstate's value is a Q-value. Its target is the value target of the state before the
-    action, where the same player was to move. sigma is trained on the observed code without sending
-    a gradient to it, and the commitment loss moves the embedding, not the code. Like value and
-    reward, Q and sigma are also trained past the end of a game, because searches continue there.
-    """
-    mask, value_mask = edge_mask(inputs), inputs.value_mask[:-1]
-    known = scale * inputs.reward_mask
-    value = scalar_loss(
-        unrolled.afterstate_value_logits, inputs.value[:-1], known * value_mask, value_support
-    )
-    commitment = (unrolled.code - unrolled.embedding).square().sum(-1)
-    return {
-        "afterstate_value": Part(*value, mask * value_mask),
-        "chance": Part(*cross_entropy(unrolled.chance_logits, unrolled.code, known), mask),
-        "commitment": Part((scale * mask * commitment).sum(), commitment.detach(), mask),
-    }
+    requires = frozenset({NEXT_OBSERVATION, ORIGINAL_IMAGES})
+    network: StochasticNetwork
+
+    def weights(self) -> dict[str, float]:
+        """Adds the configured weights of the three chance terms."""
+        return super().weights() | {
+            "afterstate_value": self.config.afterstate_value_loss_weight,
+            "chance": self.config.chance_loss_weight,
+            "commitment": self.config.commitment_loss_weight,
+        }
+
+    def unroll(self, inputs: Inputs) -> Unrolled:
+        """Unrolls the dynamics along the actions and the encoded outcomes."""
+        following = following_observations(inputs)
+        return self.network.unroll_codes(inputs.observation, inputs.action, following)
+
+    def model_terms(self, unrolled: Unrolled, inputs: Inputs, scale: Tensor) -> dict[str, Part]:
+        """Returns the afterstate value, chance and commitment losses.
+
+        An afterstate's value is a Q-value. Its target is the value target of the state before the
+        action, where the same player was to move. sigma is trained on the observed code without
+        sending a gradient to it, and the commitment loss moves the embedding, not the code. Like
+        value and reward, Q and sigma are also trained past the end of a game, because searches
+        continue there.
+        """
+        assert unrolled.chance is not None
+        chance_logits, value_logits, embedding, code = unrolled.chance
+        mask, value_mask = edge_mask(inputs), inputs.value_mask[:-1]
+        known = scale[1:] * inputs.reward_mask
+        value = self.value_loss(inputs)(
+            value_logits, inputs.value[:-1], known * value_mask, self.network.value_support
+        )
+        commitment = (code - embedding).square().sum(-1)
+        return {
+            "afterstate_value": Part(*value, mask * value_mask),
+            "chance": Part(*cross_entropy(chance_logits, code, known), mask),
+            "commitment": Part((scale[1:] * mask * commitment).sum(), commitment.detach(), mask),
+        }
+
+    def metrics(self, loss: Loss, inputs: Inputs) -> dict[str, Tensor]:
+        """Adds the entropies of sigma and of the codes in the batch."""
+        chance, mask = loss.unrolled.chance, loss.parts["chance"].mask
+        fraction = (chance.code * mask.unsqueeze(-1)).sum((0, 1)) / mask.sum().clamp(min=1.0)
+        return super().metrics(loss, inputs) | {
+            "chance_entropy": masked_mean(entropy(PLAIN, chance.chance_logits), mask),
+            "code_entropy": -torch.special.xlogy(fraction, fraction).sum(),
+        }

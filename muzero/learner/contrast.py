@@ -9,12 +9,11 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from muzero.config.learner import LearnerConfig
-from muzero.learner.augment import Augmentation
 from muzero.learner.auxiliary import AuxiliaryOutput
-from muzero.learner.averaging import WeightAverage
-from muzero.learner.batch_loss import BatchLoss
+from muzero.learner.context import Context
+from muzero.learner.cross_entropy import step_weights
 from muzero.learner.inputs import Inputs
+from muzero.learner.optional import OptionalLoss
 from muzero.network.base import MuZeroNetwork, Unrolled
 from muzero.replay.batch import Batch
 
@@ -22,36 +21,38 @@ TEMPERATURE = 0.1
 """Softmax temperature of the cosine similarities between queries and keys."""
 
 
-class Contrast(BatchLoss):
+class Contrast(OptionalLoss):
     """InfoNCE loss: each root's latent state must identify its second view within the batch.
 
     The loss has no trained parameters. `network.simsiam` projects both views, and its predictor,
-    which only the query passes through, takes the place of CURL's bilinear product.
+    which only the query passes through, takes the place of CURL's bilinear product. The weight
+    average serves as the momentum encoder.
 
-    Args:
-        network: The trained network. It must have a projection.
-        average: Exponential moving average of its weights, used as CURL's momentum encoder.
-        augmentation: Generates the second view.
-        weight: Factor of this term in the total loss.
+    Raises:
+        ValueError: If random shifts, the projection or the weight average are turned off.
     """
 
+    trains_projection = True
+    reads_batches = True
     _keys: Tensor
     """`[B, P]` normalized projections of the second views."""
     _is_duplicate: Tensor
     """`[B, B]` pairs of different samples of one position, which are not valid negatives."""
 
-    def __init__(
-        self,
-        network: MuZeroNetwork,
-        average: WeightAverage,
-        augmentation: Augmentation,
-        weight: float,
-    ) -> None:
-        super().__init__(weight)
+    def __init__(self, weight: float, context: Context) -> None:
+        super().__init__(weight, context)
+        network, average, augmentation = context.network, context.average, context.augmentation
+        has_shifts = context.config.max_shift > 0
+        if average is None or augmentation is None or not has_shifts or network.simsiam is None:
+            raise ValueError(
+                f"learner.contrastive_loss_weight is {weight:g}: the contrastive loss needs "
+                "learner.max_shift, network.projection_size and learner.average_decay above 0; "
+                "set these, or set the weight to 0"
+            )
         self._average, self._augmentation = average, augmentation
         self._encoder = deepcopy(network).eval().requires_grad_(False)
 
-    def begin_step(self, batch: Batch, inputs: Inputs, step: int) -> None:
+    def read_batch(self, batch: Batch, inputs: Inputs, step: int) -> None:
         """Encodes the second views with the momentum encoder."""
         self._encoder.load_state_dict(self._average.state)
         latent = self._encoder.represent(self._augmentation.second_view(inputs.observation, step))
@@ -74,25 +75,12 @@ class Contrast(BatchLoss):
         mask[0] = 1.0
         return AuxiliaryOutput(losses.expand_as(mask), mask, {"accuracy": accuracy})
 
+    def weighted_sum(self, loss: Tensor, mask: Tensor, inputs: Inputs, scale: Tensor) -> Tensor:
+        """Leaves out the importance weights.
 
-def make_contrast(
-    network: MuZeroNetwork,
-    config: LearnerConfig,
-    average: WeightAverage | None,
-    augmentation: Augmentation | None,
-) -> Contrast | None:
-    """Returns the configured loss, or None if its weight is 0.
-
-    Raises:
-        ValueError: If random shifts, the projection or the weight average are turned off.
-    """
-    weight = config.contrastive_loss_weight
-    if weight == 0.0:
-        return None
-    if average is None or augmentation is None or config.max_shift == 0 or network.simsiam is None:
-        raise ValueError(
-            f"learner.contrastive_loss_weight is {weight:g}: the contrastive loss needs "
-            "learner.max_shift, network.projection_size and learner.average_decay above 0; "
-            "set these, or set the weight to 0"
-        )
-    return Contrast(network, average, augmentation, weight)
+        They correct the probability of one sample. They cannot correct a term that also depends on
+        which other samples are in the batch.
+        """
+        per_step = step_weights(inputs, self.context.config.root_loss_weight)
+        unweighted = per_step.expand_as(scale) / len(inputs.weight)
+        return super().weighted_sum(loss, mask, inputs, unweighted)

@@ -1,4 +1,4 @@
-"""Cross-entropy losses of the policy, value and reward heads.
+"""Cross-entropy losses of the policy, value and reward heads, and the reduction of loss terms.
 
 Shapes: `B` batch size, `K` unroll steps, `S` atoms or actions.
 """
@@ -11,6 +11,7 @@ from torch import Tensor
 from torch.nn import functional as F
 
 from muzero.accel.training.cross_entropy import FusedCrossEntropy, fuses_cross_entropy
+from muzero.learner.inputs import Inputs
 from muzero.network.support import Support
 
 ScalarLoss = Callable[[Tensor, Tensor, Tensor, Support], tuple[Tensor, Tensor]]
@@ -57,3 +58,16 @@ def two_hot_cross_entropy(
 def scaled_sum(losses: Tensor, scale: Tensor) -> tuple[Tensor, Tensor]:
     """Returns the sum of `losses` weighted by `scale`, and the detached losses."""
     return torch.dot(losses.flatten(), scale.flatten()), losses.detach()
+
+
+def step_weights(inputs: Inputs, root_weight: float) -> Tensor:
+    """Returns the `[K+1, 1]` weights of the steps: `root_weight` at the root and 1/K after it."""
+    num_steps = len(inputs.reward)
+    weights = torch.full((num_steps + 1, 1), 1.0 / num_steps, device=inputs.weight.device)
+    weights[0].fill_(root_weight)
+    return weights
+
+
+def masked_mean(values: Tensor, mask: Tensor) -> Tensor:
+    """Returns the mean of the `values` whose mask is 1, or 0 if there are none."""
+    return (values * mask).sum() / mask.sum().clamp(min=1.0)

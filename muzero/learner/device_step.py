@@ -5,7 +5,7 @@ decisions, so the host can prepare the next batch meanwhile and a CUDA graph can
 """
 
 import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Sequence
 
 import torch
 from torch import Tensor
@@ -14,7 +14,7 @@ from muzero.accel.graphed import Graphed
 from muzero.config.learner import LearnerConfig
 from muzero.learner.averaging import WeightAverage
 from muzero.learner.diagnostics import LearnerReport, read_results
-from muzero.learner.gradient_check import BUILTIN_NETWORKS
+from muzero.learner.gradient_check import is_builtin
 from muzero.learner.inputs import Inputs
 from muzero.learner.optimizer import step_on_device
 from muzero.learner.transfer import Download
@@ -22,14 +22,14 @@ from muzero.network.base import MuZeroNetwork
 
 logger = logging.getLogger(__name__)
 
-Backward = Callable[[Inputs, Mapping[str, Tensor]], tuple[dict[str, Tensor], Tensor]]
+Backward = Callable[[Inputs], tuple[dict[str, Tensor], Tensor]]
 """Computes the gradients of a batch. Returns the metrics, and `pack_results` of them."""
 
 
-def can_capture(network: MuZeroNetwork, config: LearnerConfig, has_batch_losses: bool) -> bool:
+def can_capture(network: MuZeroNetwork, config: LearnerConfig, reads_batches: bool) -> bool:
     """Returns whether a CUDA graph would compute the same step, and logs the reason if not."""
-    is_custom = type(network) not in BUILTIN_NETWORKS or network.auxiliary_losses
-    if has_batch_losses:
+    is_custom = not is_builtin(network) or network.auxiliary_losses
+    if reads_batches:
         reason = "one of its losses prepares each batch on the host"
     elif config.compile:
         reason = "learner.compile=true"
@@ -74,20 +74,18 @@ class DeviceStep:
             self._run = Graphed(self._step, device, "the learner step")
 
     def launch(
-        self, inputs: Inputs, draws: Mapping[str, Tensor], learning_rate: float, step: int
+        self, inputs: Inputs, learning_rate: float, step: int
     ) -> Callable[[], LearnerReport]:
         """Starts learner step `step`. Returns a function that waits for its report."""
         average_rate = 0.0 if self._average is None else self._average.rate(step)
         rates = (torch.full((), x, device=self._device) for x in (learning_rate, average_rate))
-        download = Download(self._run(inputs, draws, *rates))
+        download = Download(self._run(inputs, *rates))
         return lambda: read_results(self._metric_names, download.result())
 
-    def _step(
-        self, inputs: Inputs, draws: Mapping[str, Tensor], rate: Tensor, average_rate: Tensor
-    ) -> Tensor:
+    def _step(self, inputs: Inputs, rate: Tensor, average_rate: Tensor) -> Tensor:
         saved_buffers = [buffer.clone() for buffer in self._buffers]
         try:
-            scalars, results = self._backward(inputs, draws)
+            scalars, results = self._backward(inputs)
             self._metric_names = list(scalars)
             norm = scalars["gradient_norm"]
             is_finite = scalars["loss"].isfinite() & norm.isfinite()

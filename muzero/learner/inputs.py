@@ -27,7 +27,7 @@ class Inputs(NamedTuple):
     observation: Tensor
     """`[B, *O]`."""
     next_observation: Tensor | None
-    """`[K * B, *O]`; None unless a loss or chance codes need it (`learner.next_observations`)."""
+    """`[K * B, *O]`; None unless the objective or a loss requires it."""
     action: Tensor
     """`[K, B]`, or `[K, B, D]` for continuous or multi-discrete actions."""
     reward: Tensor
@@ -56,6 +56,8 @@ class Inputs(NamedTuple):
     """`[K, B]` 1 where `info` is real; None without `env.info_keys`."""
     legal: Tensor | None = None
     """`[B, A]` 1 for the legal actions at step 0; None if the batch has none."""
+    draws: Mapping[str, Tensor] = MappingProxyType({})
+    """The random numbers of this learner step, from the augmentation and `Objective.draw`."""
 
 
 def check_targets(batch: Batch) -> None:
@@ -88,8 +90,8 @@ def to_inputs(
     if with_next_observation:
         if batch.next_observation is None:
             raise ValueError(
-                "learner.consistency_loss_weight or latent_loss_weight is above 0, or the network "
-                "has chance codes or predicts frames, but the batch has no next observations: "
+                "the loss needs next observations (as with learner.consistency_loss_weight, "
+                "latent_loss_weight, chance codes or predicted frames), but the batch has none: "
                 "build the replay buffer with with_next_observation=True"
             )
         arrays["next_observation"] = batch.next_observation

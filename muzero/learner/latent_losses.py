@@ -7,16 +7,19 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from muzero.learner.auxiliary import AuxiliaryLoss, AuxiliaryOutput
+from muzero.learner.auxiliary import AuxiliaryOutput
+from muzero.learner.context import NEXT_OBSERVATION
 from muzero.learner.inputs import Inputs
+from muzero.learner.optional import OptionalLoss
 from muzero.network.auxiliary import negative_cosine
 from muzero.network.base import MuZeroNetwork, Unrolled
 
 
-class Consistency(AuxiliaryLoss):
+class Consistency(OptionalLoss):
     """EfficientZero's SimSiam loss. Its parameters are `network.simsiam`, which CURL uses too."""
 
-    needs_next_observation = True
+    requires = frozenset({NEXT_OBSERVATION})
+    trains_projection = True
 
     def forward(
         self, network: MuZeroNetwork, unrolled: Unrolled, inputs: Inputs
@@ -32,10 +35,10 @@ class Consistency(AuxiliaryLoss):
         return AuxiliaryOutput(cosines, mask, {"spread": spread(target, mask.flatten())})
 
 
-class LatentPrediction(AuxiliaryLoss):
+class LatentPrediction(OptionalLoss):
     """TD-MPC2's latent prediction loss."""
 
-    needs_next_observation = True
+    requires = frozenset({NEXT_OBSERVATION})
 
     def forward(
         self, network: MuZeroNetwork, unrolled: Unrolled, inputs: Inputs

@@ -1,29 +1,28 @@
 """Creates optimizers, and saves and restores their state by parameter name."""
 
+from collections.abc import Collection
 from typing import Any
 
 import torch
 from torch import Tensor, nn
 
 from muzero.config.learner import LearnerConfig
-from muzero.network.frames.board_transition import BoardTransition
 
 
-def make_optimizer(network: nn.Module, config: LearnerConfig) -> torch.optim.Optimizer:
+def make_optimizer(
+    network: nn.Module, config: LearnerConfig, undecayed: Collection[nn.Parameter]
+) -> torch.optim.Optimizer:
     """Returns the configured optimizer. Only matrices and kernels get weight decay.
 
     Biases and normalization scales (parameters with one axis) are not decayed. Shrinking them does
     not constrain the function, and a smaller scale only raises the effective learning rate.
+
+    Args:
+        undecayed: Further parameters without weight decay.
     """
-    # A board transition has noise-free labels, so weight decay would only bias its predictions.
-    exact = {
-        p
-        for module in network.modules()
-        if isinstance(module, BoardTransition)
-        for p in module.parameters()
-    }
-    decayed = [p for p in network.parameters() if p.dim() > 1 and p not in exact]
-    plain = [p for p in network.parameters() if p.dim() <= 1 or p in exact]
+    exempt = set(undecayed)
+    decayed = [p for p in network.parameters() if p.dim() > 1 and p not in exempt]
+    plain = [p for p in network.parameters() if p.dim() <= 1 or p in exempt]
     groups: list[dict[str, Any]] = [
         {"params": decayed, "weight_decay": config.weight_decay},
         {"params": plain, "weight_decay": 0.0},

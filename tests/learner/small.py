@@ -5,6 +5,8 @@ import torch
 from muzero.config.learner import LearnerConfig
 from muzero.config.networks import MLPConfig, ResNetConfig
 from muzero.learner import Learner
+from muzero.learner.context import Context
+from muzero.learner.registry import make_objective
 from muzero.network import NetworkSpec, make_network
 
 SUPPORTS = {
@@ -36,6 +38,12 @@ def learner_of(config=MLP, spec=FLAT, *, seed=0, uses_target_network=False, **se
         uses_target_network=uses_target_network,
         metrics_interval=1,
     )
+
+
+def loss_of(network, inputs, weights: dict[str, float], **settings):
+    """Returns the loss of `inputs`, given the weights of the terms by name."""
+    settings |= {f"{name}_loss_weight": weight for name, weight in weights.items()}
+    return make_objective(Context(network, LearnerConfig(**settings))).loss(inputs)
 
 
 def weights_of(learner: Learner) -> dict[str, torch.Tensor]:

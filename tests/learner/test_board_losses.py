@@ -7,9 +7,8 @@ import torch
 from muzero.config.compose import compose
 from muzero.envs.board_features.othello import PLANES
 from muzero.learner.inputs import to_inputs
-from muzero.learner.loss import compute_loss, loss_weights
-from muzero.learner.optimizer import make_optimizer
 from muzero.runtime.build.components import Builder
+from tests.learner.small import loss_of
 from tests.selfplay.playing import fill
 
 
@@ -24,8 +23,8 @@ def sampled():
     return builder, to_inputs(batch, None, torch.device("cpu"), with_next_observation=True)
 
 
-def parts_of(network, builder, inputs):
-    return compute_loss(network, inputs, loss_weights(builder.config.learner)).parts
+def parts_of(network, inputs):
+    return loss_of(network, inputs, {}).parts
 
 
 def test_legal_targets_match_the_augmented_frames(sampled):
@@ -39,7 +38,7 @@ def test_end_loss_is_large_only_at_the_ends_of_games(sampled):
     builder, inputs = sampled
     network = builder.network()
     network.outcome_head[-1].bias.data[-2] = -10.0
-    is_wrong = parts_of(network, builder, inputs)["frame_end"].each[0] > 1.0
+    is_wrong = parts_of(network, inputs)["frame_end"].each[0] > 1.0
     is_last = inputs.observation[:, PLANES.index("empty")].sum((1, 2)) == 1
     is_last &= inputs.action[0] < 64
     assert is_last.any() and is_wrong[is_last].all()
@@ -49,17 +48,17 @@ def test_end_loss_is_large_only_at_the_ends_of_games(sampled):
 def test_frame_loss_trains_only_the_transition_and_skips_last_moves(sampled):
     builder, inputs = sampled
     network = builder.network()
-    parts_of(network, builder, inputs)["next_frame"].total.backward()
+    parts_of(network, inputs)["next_frame"].total.backward()
     for name, parameter in network.named_parameters():
         assert (parameter.grad is not None) == name.startswith("transition."), name
     all_ended = inputs._replace(observation_mask=0.0 * inputs.observation_mask)
-    assert parts_of(network, builder, all_ended)["next_frame"].total == 0.0
+    assert parts_of(network, all_ended)["next_frame"].total == 0.0
 
 
 def test_transition_has_no_weight_decay(sampled):
     builder, _ = sampled
-    network = builder.network()
-    decayed = set(make_optimizer(network, builder.config.learner).param_groups[0]["params"])
+    learner = builder.learner()
+    network, decayed = learner.network, set(learner._optimizer.param_groups[0]["params"])
     assert network.value_head.hidden.weight in decayed
     assert decayed.isdisjoint(network.transition.parameters())
 
@@ -79,6 +78,6 @@ def test_self_play_data_lower_the_frame_loss(settings):
     fill(builder.selfplay(), replay, 16)
     batch = replay.sample(16)
     inputs = to_inputs(batch, None, torch.device("cpu"), with_next_observation=True)
-    before = parts_of(learner.network, builder, inputs)["next_frame"].total
+    before = parts_of(learner.network, inputs)["next_frame"].total
     assert not any(learner.step(batch).skipped for _ in range(3))
-    assert parts_of(learner.network, builder, inputs)["next_frame"].total < before
+    assert parts_of(learner.network, inputs)["next_frame"].total < before

@@ -12,8 +12,8 @@ from muzero.config.networks import MLPConfig
 from muzero.learner import Learner
 from muzero.learner.chance_loss import edge_mask, following_observations
 from muzero.learner.inputs import to_inputs
-from muzero.learner.loss import compute_loss
 from muzero.network import MuZeroNetwork
+from tests.learner.small import loss_of
 from tests.learner.test_loss import CPU, NO_WEIGHTS, SPEC, WEIGHTS, inputs_of, naive_loss
 from tests.network.small import moved
 
@@ -47,7 +47,7 @@ def expected_loss(network, batch) -> float:
 def test_loss_matches_the_paper(make_batch, seed: int) -> None:
     batch = make_batch(SPEC, seed=seed, with_next_observation=True)
     network = make(seed)
-    loss = compute_loss(network, inputs_of(batch), WITHOUT_CONSISTENCY)
+    loss = loss_of(network, inputs_of(batch), WITHOUT_CONSISTENCY)
     assert loss.total.item() == pytest.approx(expected_loss(network, batch), rel=1e-5)
 
 
@@ -97,7 +97,7 @@ def test_each_term_trains_only_its_layers(make_batch, weight: str, moved: set[st
     """Later steps backpropagate into earlier codes, but sigma's target code is a constant."""
     batch = make_batch(SPEC, with_next_observation=True, num_steps=1 if weight == "chance" else 3)
     network = make()
-    compute_loss(network, inputs_of(batch), NO_WEIGHTS | {weight: 1.0}).total.backward()
+    loss_of(network, inputs_of(batch), NO_WEIGHTS | {weight: 1.0}).total.backward()
     found = {
         name.partition(".")[0].partition("_")[0]
         for name, parameter in network.named_parameters()
@@ -114,7 +114,7 @@ def test_batch_without_next_observations_is_rejected(make_batch) -> None:
         learner.step(make_batch(SPEC))
     inputs = to_inputs(make_batch(SPEC), None, CPU, with_next_observation=False)
     with pytest.raises(ValueError, match="so it needs the observations"):
-        compute_loss(make(), inputs, WEIGHTS)
+        loss_of(make(), inputs, WEIGHTS)
 
 
 def test_learner_weights_and_logs_the_chance_terms(make_batch) -> None:
@@ -132,8 +132,8 @@ def test_learner_weights_and_logs_the_chance_terms(make_batch) -> None:
 
 def test_consistency_loss_works_with_chance_codes(make_batch) -> None:
     batch = make_batch(SPEC, with_next_observation=True)
-    loss = compute_loss(make(), inputs_of(batch), WEIGHTS)
-    plain = compute_loss(make(), inputs_of(batch), WITHOUT_CONSISTENCY)
+    loss = loss_of(make(), inputs_of(batch), WEIGHTS)
+    plain = loss_of(make(), inputs_of(batch), WITHOUT_CONSISTENCY)
     mask, weight = batch.observation_mask, batch.weight[:, None]
     added = 2.0 * (mask * weight * loss.parts["consistency"].each.numpy().T).sum() / 3 / 8
     assert loss.total.item() - plain.total.item() == pytest.approx(added, rel=1e-4)

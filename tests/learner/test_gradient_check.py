@@ -1,11 +1,17 @@
 """Every parameter that the loss should train gets a gradient, or the first step fails."""
 
+from dataclasses import replace
+
+import numpy as np
 import pytest
 import torch
 
+from muzero.config.compose import compose
 from muzero.config.learner import LearnerConfig
+from muzero.envs.states import AFTERSTATE
 from muzero.learner import Learner
 from muzero.network import EncoderNetwork, Support, make_network
+from muzero.runtime.build.components import Builder
 from tests.learner.small import BOARD, CASES, FLAT, MLP, RESNET, learner_of
 
 
@@ -41,3 +47,28 @@ def test_unused_parameter_of_a_custom_encoder_only_warns(make_batch, caplog):
     )
     assert not Learner(network, LearnerConfig(num_unroll_steps=3)).step(make_batch(FLAT)).skipped
     assert "no gradient to encoder.spare," in caplog.text
+
+
+AFTERSTATES = {
+    "frames": ["experiment=2048", "network.transition_size=8"],
+    "rules": ["experiment=2048_rules"],
+}
+
+
+@pytest.mark.parametrize(("family", "layer"), [("frames", "chance_event"), ("rules", "")])
+def test_training_on_afterstates_is_checked(make_batch, family, layer):
+    """A search with the rules leaves only the dynamics untrained."""
+    builder = Builder.of(compose([*AFTERSTATES[family], "network.hidden_sizes=[8]"]))
+    batch = make_batch(builder.network_spec, num_steps=1, with_next_observation=True)
+    info = np.zeros((8, 1), [(AFTERSTATE, np.float32, batch.observation.shape[1:])])
+    batch = replace(batch, info=info, info_mask=np.ones((8, 1), np.float32))
+    assert not builder.learner().step(batch).skipped
+    learner = builder.learner()
+    if layer:
+        cut = learner.network.get_submodule(layer)
+        cut.register_forward_hook(lambda _, __, output: output.detach())
+    else:  # as a fault in the fused kernels or in autocast would, this affects only training
+        network, represent = learner.network, learner.network.represent
+        network.represent = lambda x: represent(x).detach() if network.training else represent(x)
+    with pytest.raises(ValueError, match=f"no gradient to {layer or 'representation'}"):
+        learner.step(batch)

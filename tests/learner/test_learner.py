@@ -7,7 +7,6 @@ import torch
 
 from muzero.config.learner import LearnerConfig
 from muzero.learner import Learner, TrainingDiverged
-from muzero.learner.learner import compute_loss, loss_weights
 from muzero.network import make_network
 from muzero.network.step_norm import shared_statistics
 from tests.learner.small import (
@@ -250,7 +249,7 @@ def test_fused_optimizer_matches_the_plain_one_in_any_memory_layout(make_batch, 
     assert other.network.dynamics_input.conv.weight.is_contiguous(memory_format=torch.channels_last)
     inputs = other.prepare(make_batch(BOARD))
     with shared_statistics(other.network, len(inputs.weight)):
-        compute_loss(other.network, inputs, loss_weights(other.config)).total.backward()
+        other._objective.loss(inputs).total.backward()
     gradients = {n: p.grad for n, p in other.network.named_parameters() if p.grad is not None}
     plain = make_network(RESNET, BOARD, 0)
     parameters = dict(plain.named_parameters())

@@ -14,9 +14,9 @@ from muzero.accel.training.fusing import enable_kernels
 from muzero.config.networks import MLPConfig
 from muzero.learner.cross_entropy import cross_entropy, two_hot_cross_entropy
 from muzero.learner.inputs import to_inputs
-from muzero.learner.loss import compute_loss
 from muzero.network import NetworkSpec, Support, make_network
-from muzero.network.base import Unrolled
+from muzero.network.base import MuZeroNetwork, Unrolled
+from tests.learner.small import loss_of
 
 CPU = torch.device("cpu")
 SPEC = NetworkSpec(observation_shape=(6,), num_actions=4, num_players=2, has_turn_head=True)
@@ -36,18 +36,19 @@ WEIGHTS = {
 NO_WEIGHTS = dict.fromkeys(WEIGHTS, 0.0)
 
 
-class FakeNetwork(nn.Module):
+class FakeNetwork(MuZeroNetwork):
     """Fake network whose unroll outputs are parameters, which exposes their gradients."""
+
+    step = predict = None
 
     def __init__(self, batch_size: int, num_steps: int, seed: int = 0):
         super().__init__()
-        self.auxiliary_losses = {}
         generator = torch.Generator().manual_seed(seed)
 
         def parameter(*shape: int) -> nn.Parameter:
             return nn.Parameter(torch.randn(shape, generator=generator))
 
-        self.spec, self.entropy_bonus = SPEC, 0.0
+        self.spec = SPEC
         self.value_support, self.reward_support = VALUE, REWARD
         self.latents = parameter(num_steps + 1, batch_size, 6)
         self.policy_logits = parameter(num_steps + 1, batch_size, 4)
@@ -145,9 +146,9 @@ def test_root_weight_scales_only_the_gradients_of_the_root(make_batch):
     inputs = inputs_of(make_batch(SPEC, 7, 5, with_next_observation=True))
     fake = FakeNetwork(7, 5)
     full, fifth = (
-        torch.autograd.grad(compute_loss(fake, inputs, WEIGHTS, None, w).total, fake.policy_logits)[
-            0
-        ]
+        torch.autograd.grad(
+            loss_of(fake, inputs, WEIGHTS, root_loss_weight=w).total, fake.policy_logits
+        )[0]
         for w in (1.0, 0.2)
     )
     assert full[0].any()
@@ -163,7 +164,7 @@ def test_loss_and_gradients_equal_those_of_the_transcription(make_batch, num_ste
     def naive() -> float:
         return naive_loss(fake, fake.unroll(None, None), batch, WEIGHTS)
 
-    total = compute_loss(fake, inputs_of(batch), WEIGHTS).total
+    total = loss_of(fake, inputs_of(batch), WEIGHTS).total
     assert total.item() == pytest.approx(naive(), rel=1e-5)
     total.backward()
     rng = np.random.default_rng(0)
@@ -184,7 +185,7 @@ def test_no_gradient_flows_into_the_observed_side_of_the_consistency(make_batch)
     config = MLPConfig(latent_size=5, hidden_sizes=[8], projection_size=4)
     network = make_network(config, spec, 0)
     batch = make_batch(spec, 4, 2, with_next_observation=True)
-    loss = compute_loss(network, inputs_of(batch), NO_WEIGHTS | {"consistency": 1.0})
+    loss = loss_of(network, inputs_of(batch), NO_WEIGHTS | {"consistency": 1.0})
     loss.total.backward()
     assert network.simsiam.predictor[0].weight.grad.any()
     # The gradient must come only from the unrolled side, although the loss also depends on the

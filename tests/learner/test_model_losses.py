@@ -8,11 +8,10 @@ import pytest
 import torch
 
 from muzero.envs.actions import ActionSpec
-from muzero.learner.action_gradient import action_gradient_loss
+from muzero.learner.action_gradient import action_gain
 from muzero.learner.inputs import to_inputs
-from muzero.learner.loss import compute_loss
 from muzero.network import NetworkSpec
-from tests.learner.small import FLAT, MLP, assert_equal, learner_of, weights_of
+from tests.learner.small import FLAT, MLP, assert_equal, learner_of, loss_of, weights_of
 from tests.learner.test_loss import CPU, NO_WEIGHTS, FakeNetwork
 
 BOX = NetworkSpec(
@@ -25,7 +24,7 @@ def test_latent_loss_is_the_masked_squared_error_relative_to_the_variance(make_b
     inputs = to_inputs(batch, None, CPU, with_next_observation=True)
     inputs.next_observation.requires_grad_()
     network.represent = torch.clone
-    total = compute_loss(network, inputs, NO_WEIGHTS | {"latent": 2.0}).total
+    total = loss_of(network, inputs, NO_WEIGHTS | {"latent": 2.0}).total
     real = batch.next_observation  # this network encodes an observation as itself
     imagined = network.latents.detach().numpy()[1:].swapaxes(0, 1)
     errors = np.square(imagined - real).mean(2) / real.reshape(-1, 6).var(0).mean()
@@ -44,19 +43,14 @@ def test_action_gradient_finds_the_best_action_at_any_reward_scale(reward_scale)
         represent=lambda observation: observation,
         action_value=lambda _, action, __: -reward_scale * (action - best).square().sum(-1),
     )
-    inputs = SimpleNamespace(observation=None, weight=torch.ones(64))
     policy = torch.zeros(4, requires_grad=True)
     optimizer = torch.optim.SGD([policy], lr=0.1)
     rng = torch.Generator().manual_seed(0)
     for _ in range(150):
         optimizer.zero_grad()
-        action_gradient_loss(
-            policy.expand(64, 4),
-            target,
-            inputs,
-            discount=1.0,
-            noise=torch.randn(64, 2, generator=rng),
-        ).backward()
+        noise = torch.randn(64, 2, generator=rng)
+        gain = action_gain(policy.expand(64, 4), target, None, discount=1.0, noise=noise)
+        (-gain.mean()).backward()
         optimizer.step()
     assert policy[:2].tanh().tolist() == pytest.approx(best.tolist(), abs=0.05)
     # With a normalized slope, the entropy bonus holds the standard deviation at about its value.
@@ -85,6 +79,18 @@ def test_action_gradient_changes_training_and_resumes_exactly(make_batch):
     assert_equal(weights_of(whole), weights_of(resumed))
     name = "prediction_output.weight"
     assert not torch.equal(weights_of(whole)[name], weights_of(plain)[name])
+
+
+def test_action_gradient_is_logged_and_added_without_the_root_weight(make_batch):
+    batch = dataclasses.replace(continuous_batch(make_batch, 0), weight=np.full(8, 0.5, np.float32))
+    config = dataclasses.replace(MLP, entropy_bonus=2.0)
+    metrics, plain = (
+        learner_of(config, BOX, action_gradient_weight=w, root_loss_weight=0.2).step(batch).metrics
+        for w in (3.0, 0.0)
+    )
+    term = metrics["action_gradient_loss"]
+    assert abs(term) > 0.05 and "action_gradient_loss" not in plain
+    assert metrics["loss"] - plain["loss"] == pytest.approx(3.0 * 0.5 * term, rel=1e-4)
 
 
 def test_action_gradient_is_rejected_for_discrete_actions():

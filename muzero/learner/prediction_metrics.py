@@ -1,0 +1,113 @@
+"""Metrics of the policy, value, reward and turn predictions of an unroll."""
+
+import logging
+from collections.abc import Mapping
+
+import torch
+from torch import Tensor
+
+from muzero.envs.actions import ActionSpec
+from muzero.learner.cross_entropy import masked_mean
+from muzero.learner.inputs import Inputs
+from muzero.learner.objective import Loss
+from muzero.learner.policy_loss import split_target
+from muzero.network.base import MuZeroNetwork
+from muzero.network.row_actions import entropy
+
+logger = logging.getLogger(__name__)
+
+MAX_CLAMPED_FRACTION = 0.01
+"""Fraction of a batch's targets that may be outside the support without a warning."""
+
+
+def prediction_metrics(network: MuZeroNetwork, inputs: Inputs, loss: Loss) -> dict[str, Tensor]:
+    """Returns scalar metrics on the device: masked means, without importance weights."""
+    metrics = _turn_metrics(inputs, loss) if "turn" in loss.parts else {}
+    for name, first in (("policy", 0), ("value", 0), ("reward", 1)):
+        _, each, mask = loss.parts[name]
+        per_step = (each * mask).sum(1) / mask.sum(1).clamp(min=1.0)
+        metrics |= {f"{name}_loss_step_{first + k}": mean for k, mean in enumerate(per_step)}
+    return (
+        metrics
+        | _policy_metrics(network.spec.actions, inputs, loss)
+        | _scalar_metrics(network, inputs, loss)
+    )
+
+
+def _turn_metrics(inputs: Inputs, loss: Loss) -> dict[str, Tensor]:
+    logits = loss.unrolled.turn_logits
+    assert logits is not None
+    # As in the search, a positive logit means that the same player moves again.
+    correct = (logits > 0.0) == (inputs.turn > 0.5)
+    return {
+        "turn_accuracy": masked_mean(correct.float(), inputs.turn_mask),
+        "turn_repeated_fraction": masked_mean(inputs.turn, inputs.turn_mask),
+    }
+
+
+def _policy_metrics(actions: ActionSpec, inputs: Inputs, loss: Loss) -> dict[str, Tensor]:
+    logits, target, mask = loss.unrolled.policy_logits, inputs.policy, inputs.policy_mask
+    weights = split_target(actions, target)[0] if actions.is_row else target
+    metrics = {
+        "policy_target_entropy": masked_mean(-torch.special.xlogy(weights, weights).sum(-1), mask),
+        "policy_entropy": masked_mean(entropy(actions, logits), mask),
+    }
+    if not actions.is_row:
+        agreement = (logits[0].argmax(-1) == target[0].argmax(-1)).float()
+        metrics["top1_agreement"] = masked_mean(agreement, mask[0])
+    return metrics
+
+
+def _scalar_metrics(network: MuZeroNetwork, inputs: Inputs, loss: Loss) -> dict[str, Tensor]:
+    value_support, reward_support = network.value_support, network.reward_support
+    reward = reward_support.decode(loss.unrolled.reward_logits)
+    root_value = value_support.decode(loss.unrolled.value_logits[0])
+    root_target, root_mask = inputs.value[0], inputs.value_mask[0]
+    error = root_target - root_value
+    variance = _variance(root_target, root_mask)
+    return {
+        "value_error": masked_mean(error.abs(), root_mask),
+        "reward_error": masked_mean((reward - inputs.reward).abs(), inputs.reward_mask),
+        "value_mean": masked_mean(root_value, root_mask),
+        "value_target_mean": masked_mean(root_target, root_mask),
+        "value_target_std": variance.sqrt(),
+        # Constant targets give 0, because a NaN would spread to the logged mean.
+        "explained_variance": torch.where(
+            variance > 1e-12, 1.0 - _variance(error, root_mask) / variance.clamp(min=1e-12), 0.0
+        ),
+        "value_clamped_fraction": masked_mean(
+            value_support.is_clamped(inputs.value).float(), inputs.value_mask
+        ),
+        "reward_clamped_fraction": masked_mean(
+            reward_support.is_clamped(inputs.reward).float(), inputs.reward_mask
+        ),
+    }
+
+
+def _variance(values: Tensor, mask: Tensor) -> Tensor:
+    return masked_mean((values - masked_mean(values, mask)).square(), mask)
+
+
+class ClampWarning:
+    """Warns, once for each support, when too many targets are outside its range."""
+
+    def __init__(self, network: MuZeroNetwork) -> None:
+        self._limits = {
+            "value": network.value_support.largest,
+            "reward": network.reward_support.largest,
+        }
+
+    def check(self, metrics: Mapping[str, float]) -> None:
+        """Checks the metrics of a step that computed all of them."""
+        for name in list(self._limits):
+            fraction = metrics[f"{name}_clamped_fraction"]
+            if fraction > MAX_CLAMPED_FRACTION:
+                logger.warning(
+                    "%.0f%% of a batch's %s targets lie beyond the support, which ends at %.3g "
+                    "(in training units), and are clamped to it. Start a run with a smaller "
+                    "env.reward_scale or a larger network.%s_support_max",
+                    100 * fraction,
+                    name,
+                    self._limits.pop(name),
+                    name,
+                )

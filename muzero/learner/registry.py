@@ -1,0 +1,76 @@
+"""The tables of objectives and optional losses. Only these know the families of models."""
+
+from typing import Any
+
+from muzero.config.learner import LearnerConfig
+from muzero.learner.action_gradient import ActionGradient
+from muzero.learner.afterstates import AfterstateObjective
+from muzero.learner.auxiliary import AuxiliaryLoss, registered_losses
+from muzero.learner.board_losses import BoardObjective
+from muzero.learner.chance_loss import ChanceObjective
+from muzero.learner.context import NEXT_OBSERVATION, Context
+from muzero.learner.contrast import Contrast
+from muzero.learner.frame_losses import FrameObjective
+from muzero.learner.latent_losses import Consistency, LatentPrediction
+from muzero.learner.loss import MuZeroObjective
+from muzero.learner.objective import Objective
+from muzero.learner.optional import OptionalLoss
+from muzero.network.base import MuZeroNetwork
+from muzero.network.chance.base import StochasticNetwork
+from muzero.network.frames.board_model import BoardModel
+from muzero.network.frames.frame_model import FrameModel
+
+OBJECTIVES: dict[tuple[type, bool], type[Objective[Any]]] = {
+    (MuZeroNetwork, False): MuZeroObjective,
+    (MuZeroNetwork, True): AfterstateObjective,
+    (StochasticNetwork, False): ChanceObjective,
+    (FrameModel, True): FrameObjective,
+    (BoardModel, False): BoardObjective,
+}
+"""By a network's nearest base class, and by whether its environment shows afterstates."""
+
+OPTIONAL_LOSSES: dict[str, tuple[type[OptionalLoss], str]] = {
+    "consistency": (Consistency, "consistency_loss_weight"),
+    "latent": (LatentPrediction, "latent_loss_weight"),
+    "contrastive": (Contrast, "contrastive_loss_weight"),
+    "action_gradient": (ActionGradient, "action_gradient_weight"),
+}
+"""By name, each with the setting of its weight. Those with a weight above 0 are used."""
+
+_SUMMED_LAST = ("contrastive", "action_gradient")
+"""These follow a network's own losses. Another order would round seeded runs differently."""
+
+
+def requirements(network: MuZeroNetwork, config: LearnerConfig) -> frozenset[str]:
+    """Returns what the result of `make_objective` requires of the learner and the replay buffer."""
+    used = (loss.requires for loss, _ in _optional_losses(config).values())
+    asked = [NEXT_OBSERVATION] if config.next_observations else []
+    return _objective_type(network).requires.union(asked, *used)
+
+
+def make_objective(context: Context) -> Objective[Any]:
+    """Returns the objective of a network's family, with its optional and auxiliary losses.
+
+    Raises:
+        ValueError: A loss does not fit the network or the settings.
+    """
+    network, optional = context.network, _optional_losses(context.config)
+    losses: dict[str, AuxiliaryLoss] = {
+        name: loss(weight, context) for name, (loss, weight) in optional.items()
+    }
+    losses |= registered_losses(network, context.config, reserved=optional)
+    order = sorted(losses, key=lambda name: name in _SUMMED_LAST)
+    return _objective_type(network)(context, {name: losses[name] for name in order})
+
+
+def _objective_type(network: MuZeroNetwork) -> type[Objective[Any]]:
+    keys = ((base, network.spec.shows_afterstates) for base in type(network).__mro__)
+    return next(OBJECTIVES[key] for key in keys if key in OBJECTIVES)
+
+
+def _optional_losses(config: LearnerConfig) -> dict[str, tuple[type[OptionalLoss], float]]:
+    return {
+        name: (loss, weight)
+        for name, (loss, setting) in OPTIONAL_LOSSES.items()
+        if (weight := getattr(config, setting)) > 0.0
+    }
