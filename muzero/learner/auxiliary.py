@@ -11,8 +11,8 @@ from typing import NamedTuple
 from torch import Tensor, nn
 
 from muzero.config.learner import LearnerConfig
-from muzero.learner.cross_entropy import Part
 from muzero.learner.inputs import Inputs
+from muzero.learner.losses.cross_entropy import Part
 from muzero.network.base import MuZeroNetwork, Unrolled
 
 

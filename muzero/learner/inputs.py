@@ -10,8 +10,8 @@ from typing import Any, NamedTuple
 import torch
 from torch import Tensor
 
+from muzero.learner.device.transfer import FrameMirror, to_device
 from muzero.learner.target import TargetNetwork, bootstrap_arrays
-from muzero.learner.transfer import FrameMirror, to_device
 from muzero.network.support import require_finite
 from muzero.replay.batch import Batch
 

@@ -1,7 +1,7 @@
 """The learner: builds the parts of a training step (`step.py`), feeds it, and saves its state.
 
-`Learner.step` runs the step. `submit` is its asynchronous form for a GPU, where `device_step.py`
-applies the gradients. `gradients`, `apply` and `keep_up` are the pieces that replicas use.
+`Learner.step` runs the step. `submit` is its form for a GPU, where `device/asynchronous.py` applies
+the gradients. `gradients`, `apply` and `keep_up` are the pieces that replicas use.
 """
 
 from collections.abc import Callable, Mapping
@@ -17,18 +17,18 @@ from muzero.config.learner import LearnerConfig
 from muzero.learner.augment import make_augmentation
 from muzero.learner.averaging import WeightAverage
 from muzero.learner.context import NEXT_OBSERVATION, ORIGINAL_IMAGES, TARGET_NETWORK, Context
-from muzero.learner.device_step import DeviceStep, can_capture
+from muzero.learner.device.asynchronous import DeviceStep, can_capture
+from muzero.learner.device.memory import keep_freed_memory
+from muzero.learner.device.transfer import FrameMirror, make_mirror, to_host
 from muzero.learner.diagnostics import LearnerReport, divergence_report
 from muzero.learner.importance import ImportanceSchedule
 from muzero.learner.inputs import Inputs, check_targets, to_inputs
-from muzero.learner.memory import keep_freed_memory
+from muzero.learner.losses.registry import make_objective, requirements
 from muzero.learner.optimizer import laid_out_as, optimizer_tensors, restore_optimizer
 from muzero.learner.pace import Pace
-from muzero.learner.registry import make_objective, requirements
 from muzero.learner.schedule import learning_rate
 from muzero.learner.step import TrainingStep
 from muzero.learner.target import TargetNetwork
-from muzero.learner.transfer import FrameMirror, make_mirror, to_host
 from muzero.network.base import MuZeroNetwork
 from muzero.replay.batch import Batch
 from muzero.replay.storage import Storage

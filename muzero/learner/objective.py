@@ -14,9 +14,9 @@ from torch import Tensor, nn
 
 from muzero.learner.auxiliary import AuxiliaryLoss, AuxiliaryOutput, to_part
 from muzero.learner.context import Context
-from muzero.learner.cross_entropy import Part, masked_mean, step_weights
 from muzero.learner.inputs import Inputs
-from muzero.learner.optional import OptionalLoss
+from muzero.learner.losses.cross_entropy import Part, masked_mean, step_weights
+from muzero.learner.losses.optional import OptionalLoss
 from muzero.replay.batch import Batch
 
 Outputs = TypeVar("Outputs", bound=tuple[Any, ...])

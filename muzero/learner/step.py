@@ -12,6 +12,8 @@ import torch
 from torch import Tensor
 
 from muzero.accel.training.apply import TrainingKernels
+from muzero.learner.device.replication import Alone, Synchronization
+from muzero.learner.device.transfer import to_device
 from muzero.learner.diagnostics import (
     LearnerReport,
     TrainingDiverged,
@@ -25,10 +27,8 @@ from muzero.learner.inputs import Inputs
 from muzero.learner.objective import Objective
 from muzero.learner.optimizer import make_optimizer
 from muzero.learner.pace import Pace
-from muzero.learner.replication import Alone, Synchronization
 from muzero.learner.schedule import learning_rate
 from muzero.learner.target import TargetNetwork
-from muzero.learner.transfer import to_device
 from muzero.network.step_norm import shared_statistics
 from muzero.replay.batch import Batch
 

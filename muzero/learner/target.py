@@ -13,7 +13,7 @@ from torch import Tensor
 
 from muzero.accel.graphed import Graphed
 from muzero.learner.averaging import WeightAverage
-from muzero.learner.transfer import to_host
+from muzero.learner.device.transfer import to_host
 from muzero.network.base import MuZeroNetwork
 from muzero.replay.batch import Batch
 from muzero.replay.frames import FrameStacks

@@ -8,8 +8,8 @@ import torch
 
 from muzero.config.replay import ReplayConfig, TargetsConfig
 from muzero.envs.base import EnvSpec
+from muzero.learner.device.transfer import FrameMirror, make_mirror, to_device
 from muzero.learner.target import bootstrap_arrays
-from muzero.learner.transfer import FrameMirror, make_mirror, to_device
 from muzero.replay import ReplayBuffer
 from muzero.runtime.replicas.lockstep import take_rows
 from tests.device import simulated

@@ -6,7 +6,7 @@ from muzero.config.learner import LearnerConfig
 from muzero.config.networks import MLPConfig, ResNetConfig
 from muzero.learner import Learner
 from muzero.learner.context import Context
-from muzero.learner.registry import make_objective
+from muzero.learner.losses.registry import make_objective
 from muzero.network import NetworkSpec, make_network
 
 SUPPORTS = {

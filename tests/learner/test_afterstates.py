@@ -6,8 +6,8 @@ import torch
 
 from muzero.config.compose import compose
 from muzero.envs.states import AFTERSTATE
-from muzero.learner.afterstates import afterstate_targets
 from muzero.learner.inputs import to_inputs
+from muzero.learner.losses.afterstates import afterstate_targets
 from muzero.runtime.build.components import Builder
 
 

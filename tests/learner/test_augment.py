@@ -11,7 +11,7 @@ from muzero.config.networks import MLPConfig, ResNetConfig
 from muzero.learner import Learner
 from muzero.learner.augment import Augmentation, shift
 from muzero.learner.inputs import Inputs, to_inputs
-from muzero.learner.latent_losses import spread
+from muzero.learner.losses.latent import spread
 from muzero.network import NetworkSpec, make_network
 
 IMAGE = NetworkSpec(observation_shape=(2, 9, 7), observation_scale=1 / 255, num_actions=3)

@@ -12,8 +12,8 @@ from torch.nn import functional as F
 
 from muzero.accel.training.fusing import enable_kernels
 from muzero.config.networks import MLPConfig
-from muzero.learner.cross_entropy import cross_entropy, two_hot_cross_entropy
 from muzero.learner.inputs import to_inputs
+from muzero.learner.losses.cross_entropy import cross_entropy, two_hot_cross_entropy
 from muzero.network import NetworkSpec, Support, make_network
 from muzero.network.base import MuZeroNetwork, Unrolled
 from tests.learner.small import loss_of

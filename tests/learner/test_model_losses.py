@@ -8,8 +8,8 @@ import pytest
 import torch
 
 from muzero.envs.actions import ActionSpec
-from muzero.learner.action_gradient import action_gain
 from muzero.learner.inputs import to_inputs
+from muzero.learner.losses.action_gradient import action_gain
 from muzero.network import NetworkSpec
 from tests.learner.small import FLAT, MLP, assert_equal, learner_of, loss_of, weights_of
 from tests.learner.test_loss import CPU, NO_WEIGHTS, FakeNetwork

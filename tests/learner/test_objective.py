@@ -12,9 +12,9 @@ from muzero.config.compose import compose
 from muzero.config.learner import LearnerConfig
 from muzero.learner import Learner
 from muzero.learner.context import NEXT_OBSERVATION, TARGET_NETWORK
-from muzero.learner.cross_entropy import Part, scaled_sum
+from muzero.learner.losses.cross_entropy import Part, scaled_sum
+from muzero.learner.losses.registry import OBJECTIVES, requirements
 from muzero.learner.objective import Objective
-from muzero.learner.registry import OBJECTIVES, requirements
 from muzero.network import MuZeroNetwork
 from muzero.runtime.build.components import Builder
 from tests.learner.small import FLAT, assert_equal, weights_of

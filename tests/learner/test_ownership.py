@@ -11,7 +11,7 @@ from muzero.config.validate import problems
 from muzero.envs.board_features.ownership import final_ownership
 from muzero.evaluation.gtp.go_board import area_difference, stones_of
 from muzero.learner.inputs import to_inputs
-from muzero.learner.ownership import ownership_targets
+from muzero.learner.losses.ownership import ownership_targets
 from muzero.runtime.build.components import Builder
 
 GAMES = {"go": ["env=go", "env.parameters.board_size=4"], "othello": ["env=othello"]}

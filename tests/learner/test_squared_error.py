@@ -3,7 +3,7 @@
 import pytest
 import torch
 
-from muzero.learner.squared_error import squared_error, target_variance
+from muzero.learner.losses.squared_error import squared_error, target_variance
 from muzero.network.support import Support
 
 

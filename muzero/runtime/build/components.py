@@ -24,7 +24,7 @@ from muzero.inference.slots import EveryAction, Slots
 from muzero.inference.stochastic import StochasticLocalModel
 from muzero.learner.importance import ImportanceSchedule
 from muzero.learner.learner import Learner
-from muzero.learner.ownership import OwnershipLoss
+from muzero.learner.losses.ownership import OwnershipLoss
 from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.chance.base import StochasticNetwork
 from muzero.network.factory import make_network

@@ -7,8 +7,15 @@ from typing import Any, NamedTuple
 import torch
 
 from muzero.learner import Learner, LearnerReport
+from muzero.learner.device.replication import (
+    Gossip,
+    Vector,
+    in_peer,
+    spread,
+    to_vector,
+    write_vector,
+)
 from muzero.learner.inputs import Inputs
-from muzero.learner.replication import Gossip, Vector, in_peer, spread, to_vector, write_vector
 from muzero.replay.batch import Batch
 from muzero.runtime.replicas.base import Finished, ReplicaGroup
 from muzero.runtime.replicas.pool import ReplicaHandle, ReplicaPool

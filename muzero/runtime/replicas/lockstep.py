@@ -8,8 +8,8 @@ import numpy as np
 import numpy.typing as npt
 
 from muzero.learner import Learner, LearnerReport
+from muzero.learner.device.replication import LOOPBACK, AllReduce, Alone, MeetingPlace, join_group
 from muzero.learner.inputs import Inputs
-from muzero.learner.replication import LOOPBACK, AllReduce, Alone, MeetingPlace, join_group
 from muzero.replay.batch import Batch
 from muzero.runtime.replicas.base import Finished, ReplicaGroup
 from muzero.runtime.replicas.pool import ReplicaHandle, ReplicaPool

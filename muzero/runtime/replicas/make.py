@@ -8,7 +8,7 @@ import torch
 from muzero.config.runtime import replica_timeout
 from muzero.config.schema import Config
 from muzero.learner import Learner
-from muzero.learner.replication import LOOPBACK
+from muzero.learner.device.replication import LOOPBACK
 from muzero.runtime.child import Child
 from muzero.runtime.replicas import process
 from muzero.runtime.replicas.base import Replicas

@@ -7,7 +7,7 @@ import torch
 
 from muzero.config.schema import Config
 from muzero.learner import Learner, LearnerReport
-from muzero.learner.replication import (
+from muzero.learner.device.replication import (
     LOOPBACK,
     AllReduce,
     Gossip,

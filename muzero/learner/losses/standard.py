@@ -11,12 +11,12 @@ from torch.nn import functional as F
 
 from muzero.learner.auxiliary import AuxiliaryLoss
 from muzero.learner.context import Context
-from muzero.learner.cross_entropy import Part, ScalarLoss, two_hot_cross_entropy
 from muzero.learner.inputs import Inputs
+from muzero.learner.losses.cross_entropy import Part, ScalarLoss, two_hot_cross_entropy
+from muzero.learner.losses.policy import policy_loss
+from muzero.learner.losses.prediction_metrics import ClampWarning, prediction_metrics
+from muzero.learner.losses.squared_error import squared_error, target_variance
 from muzero.learner.objective import Loss, Objective
-from muzero.learner.policy_loss import policy_loss
-from muzero.learner.prediction_metrics import ClampWarning, prediction_metrics
-from muzero.learner.squared_error import squared_error, target_variance
 from muzero.network.base import Unrolled
 
 

@@ -11,7 +11,7 @@ import torch
 
 from muzero.envs.states import AFTERSTATE
 from muzero.learner.inputs import Inputs
-from muzero.learner.loss import MuZeroObjective
+from muzero.learner.losses.standard import MuZeroObjective
 from muzero.network.base import MuZeroNetwork, Unrolled
 
 

@@ -10,7 +10,7 @@ from torch.nn import functional as F
 from muzero.learner.auxiliary import AuxiliaryOutput
 from muzero.learner.context import NEXT_OBSERVATION
 from muzero.learner.inputs import Inputs
-from muzero.learner.optional import OptionalLoss
+from muzero.learner.losses.optional import OptionalLoss
 from muzero.network.auxiliary import negative_cosine
 from muzero.network.base import MuZeroNetwork, Unrolled
 

@@ -7,11 +7,11 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from muzero.learner.chance_loss import following_observations
 from muzero.learner.context import NEXT_OBSERVATION
-from muzero.learner.cross_entropy import Part, scaled_sum
 from muzero.learner.inputs import Inputs
-from muzero.learner.loss import MuZeroObjective
+from muzero.learner.losses.chance import following_observations
+from muzero.learner.losses.cross_entropy import Part, scaled_sum
+from muzero.learner.losses.standard import MuZeroObjective
 from muzero.network.base import Unrolled
 from muzero.network.frames.board_model import BoardModel
 

@@ -10,7 +10,7 @@ Shapes: `S` atoms.
 import torch
 from torch import Tensor
 
-from muzero.learner.cross_entropy import scaled_sum
+from muzero.learner.losses.cross_entropy import scaled_sum
 from muzero.network.support import Support
 
 

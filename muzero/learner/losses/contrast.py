@@ -11,9 +11,9 @@ from torch.nn import functional as F
 
 from muzero.learner.auxiliary import AuxiliaryOutput
 from muzero.learner.context import Context
-from muzero.learner.cross_entropy import step_weights
 from muzero.learner.inputs import Inputs
-from muzero.learner.optional import OptionalLoss
+from muzero.learner.losses.cross_entropy import step_weights
+from muzero.learner.losses.optional import OptionalLoss
 from muzero.network.base import MuZeroNetwork, Unrolled
 from muzero.replay.batch import Batch
 

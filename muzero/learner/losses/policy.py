@@ -6,7 +6,7 @@ Shapes: `A` policy outputs, `T` size of a policy target, `K` sampled actions, `D
 from torch import Tensor
 
 from muzero.envs.actions import ActionSpec
-from muzero.learner.cross_entropy import cross_entropy, scaled_sum
+from muzero.learner.losses.cross_entropy import cross_entropy, scaled_sum
 from muzero.network.base import MuZeroNetwork
 from muzero.network.row_actions import entropy, log_density
 

@@ -12,9 +12,9 @@ from torch import Tensor
 
 from muzero.envs.actions import PLAIN
 from muzero.learner.context import NEXT_OBSERVATION, ORIGINAL_IMAGES
-from muzero.learner.cross_entropy import Part, cross_entropy, masked_mean
 from muzero.learner.inputs import Inputs
-from muzero.learner.loss import MuZeroObjective
+from muzero.learner.losses.cross_entropy import Part, cross_entropy, masked_mean
+from muzero.learner.losses.standard import MuZeroObjective
 from muzero.learner.objective import Loss
 from muzero.network.base import Unrolled
 from muzero.network.chance.base import StochasticNetwork

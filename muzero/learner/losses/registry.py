@@ -3,18 +3,18 @@
 from typing import Any
 
 from muzero.config.learner import LearnerConfig
-from muzero.learner.action_gradient import ActionGradient
-from muzero.learner.afterstates import AfterstateObjective
 from muzero.learner.auxiliary import AuxiliaryLoss, registered_losses
-from muzero.learner.board_losses import BoardObjective
-from muzero.learner.chance_loss import ChanceObjective
 from muzero.learner.context import NEXT_OBSERVATION, Context
-from muzero.learner.contrast import Contrast
-from muzero.learner.frame_losses import FrameObjective
-from muzero.learner.latent_losses import Consistency, LatentPrediction
-from muzero.learner.loss import MuZeroObjective
+from muzero.learner.losses.action_gradient import ActionGradient
+from muzero.learner.losses.afterstates import AfterstateObjective
+from muzero.learner.losses.board import BoardObjective
+from muzero.learner.losses.chance import ChanceObjective
+from muzero.learner.losses.contrast import Contrast
+from muzero.learner.losses.frames import FrameObjective
+from muzero.learner.losses.latent import Consistency, LatentPrediction
+from muzero.learner.losses.optional import OptionalLoss
+from muzero.learner.losses.standard import MuZeroObjective
 from muzero.learner.objective import Objective
-from muzero.learner.optional import OptionalLoss
 from muzero.network.base import MuZeroNetwork
 from muzero.network.chance.base import StochasticNetwork
 from muzero.network.frames.board_model import BoardModel

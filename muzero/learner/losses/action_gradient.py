@@ -13,7 +13,7 @@ from torch import Tensor
 from muzero.learner.auxiliary import AuxiliaryOutput
 from muzero.learner.context import TARGET_NETWORK, Context
 from muzero.learner.inputs import Inputs
-from muzero.learner.optional import OptionalLoss
+from muzero.learner.losses.optional import OptionalLoss
 from muzero.network.base import MuZeroNetwork, Unrolled
 from muzero.network.row_actions import entropy
 

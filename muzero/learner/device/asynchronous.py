@@ -13,11 +13,11 @@ from torch import Tensor
 from muzero.accel.graphed import Graphed
 from muzero.config.learner import LearnerConfig
 from muzero.learner.averaging import WeightAverage
+from muzero.learner.device.transfer import Download
 from muzero.learner.diagnostics import LearnerReport, read_results
 from muzero.learner.gradient_check import is_builtin
 from muzero.learner.inputs import Inputs
 from muzero.learner.optimizer import step_on_device
-from muzero.learner.transfer import Download
 from muzero.network.base import MuZeroNetwork
 
 logger = logging.getLogger(__name__)

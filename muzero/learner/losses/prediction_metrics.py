@@ -7,10 +7,10 @@ import torch
 from torch import Tensor
 
 from muzero.envs.actions import ActionSpec
-from muzero.learner.cross_entropy import masked_mean
 from muzero.learner.inputs import Inputs
+from muzero.learner.losses.cross_entropy import masked_mean
+from muzero.learner.losses.policy import split_target
 from muzero.learner.objective import Loss
-from muzero.learner.policy_loss import split_target
 from muzero.network.base import MuZeroNetwork
 from muzero.network.row_actions import entropy
 

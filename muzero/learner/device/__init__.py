@@ -1,0 +1,1 @@
+"""Where a step runs: the asynchronous GPU step, transfers, memory and replicas."""
