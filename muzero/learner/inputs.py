@@ -123,5 +123,6 @@ def to_inputs(
         info={key: tensors[f"info/{key}"] for key in info_keys},
         info_mask=tensors.get("info_mask"),
         legal=tensors.get("legal"),
+        draws={},
         **{name: tensors[name] for name in _STEP_FIELDS},
     )

@@ -114,7 +114,8 @@ class Objective(ABC, Generic[Outputs]):
         unrolled = _map_tensors(self.unroll(inputs), _to_float32)
         per_step = step_weights(inputs, self.config.root_loss_weight)
         scale = per_step * (inputs.weight / len(inputs.weight))
-        parts, weights, metrics = self.terms(unrolled, inputs, scale), dict(self._weights), {}
+        parts, weights = self.terms(unrolled, inputs, scale), dict(self._weights)
+        metrics: dict[str, Tensor] = {}
         for name, loss in self._auxiliary.items():
             output = AuxiliaryOutput(*loss(self.network, unrolled, inputs))
             parts[name], weights[name] = to_part(name, loss, output, inputs, scale), loss.weight
