@@ -8,28 +8,19 @@ A batch passes through three stages:
 
 Only the stale positions travel to the searching process, and each of their frames only once.
 
-Shapes: `n` positions, `F` distinct frames, `S` stacked frames, `A` actions, `*O` observation shape.
+Shapes: `n` positions, `F` distinct frames, `S` stacked frames, `A` actions.
 """
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
-from typing import Any, NamedTuple
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 
 from muzero.replay.buffer import Draw, IndexArray, ReplayBuffer
-from reanalyze.leases import Refreshed
+from reanalyze.leases import Refreshed, Roots
 from reanalyze.sampled import stale_rows
-
-
-class Roots(NamedTuple):
-    """The inputs of a search."""
-
-    observation: npt.NDArray[Any]
-    """`[n, *O]` stacked observations."""
-    legal: npt.NDArray[np.bool_]
-    """`[n, A]` legal actions."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,16 +1,25 @@
 """Reanalyze bookkeeping: leases positions from the replay buffer and writes back new targets.
 
-Shapes: `n` positions, `T` size of a policy target, `A` actions.
+Shapes: `n` positions, `T` size of a policy target, `A` actions, `*O` observation shape.
 """
 
 from dataclasses import asdict, dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
 
 from muzero.replay.buffer import IndexArray, ReplayBuffer, StoredTargets
 from muzero.replay.storage import RootPositions
+
+
+class Roots(NamedTuple):
+    """The inputs of a search."""
+
+    observation: npt.NDArray[Any]
+    """`[n, *O]` stacked observations."""
+    legal: npt.NDArray[np.bool_]
+    """`[n, A]` legal actions."""
 
 
 @dataclass(frozen=True, slots=True)

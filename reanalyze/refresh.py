@@ -13,8 +13,7 @@ from muzero.inference.central.remote import RemoteModel
 from muzero.inference.local import LocalModel
 from muzero.inference.slots import EveryAction, Slots
 from muzero.replay.storage import RootPositions
-from reanalyze.batches import Roots
-from reanalyze.leases import Refreshed
+from reanalyze.leases import Refreshed, Roots
 
 
 class Refresher:

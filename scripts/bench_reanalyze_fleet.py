@@ -42,7 +42,7 @@ from muzero.runtime.fleet.learner_actors import CONTROL, LearnerActor
 from muzero.runtime.fleet.search_actors import WorkerActor
 from muzero.runtime.fleet.supervisor import FleetRuntime
 from reanalyze import Refreshed
-from reanalyze.batches import Roots
+from reanalyze.leases import Roots
 
 SETTINGS = (
     "experiment=tictactoe",

@@ -39,6 +39,13 @@ def test_there_are_no_import_cycles() -> None:
     assert order.index("mcts") < order.index("muzero")
 
 
+def test_reanalyze_has_no_cycles_even_in_its_annotations() -> None:
+    graph = grimp.build_graph("reanalyze", cache_dir=None)
+    imports = {name: graph.find_modules_directly_imported_by(name) for name in graph.modules}
+    order = list(TopologicalSorter(imports).static_order())
+    assert order.index("reanalyze.refresh") < order.index("reanalyze.sampled")
+
+
 def test_every_package_is_in_a_layer() -> None:
     """A module that no layer names would be bound by no rule."""
     contracts = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["tool"][
