@@ -26,6 +26,7 @@ from muzero.runtime.callbacks import Callback, Callbacks
 from muzero.storage.first_start import FirstStart
 from muzero.storage.lock import RunLock
 from muzero.storage.runs import run_folder
+from muzero.train.env_argument import check_env_argument, reject_environment
 from muzero.train.preparation import adapt, complete, prepare
 
 logger = logging.getLogger(__name__)
@@ -42,6 +43,7 @@ def train(
 ) -> Run:
     """Implements `muzero.train`, which documents the arguments."""
     _check_settings(settings)
+    check_env_argument(env)
     listeners = Callbacks(callbacks)
     given = {name: _value(settings, name) for name in ("resume", "run_dir")}
     if given["resume"]:
@@ -87,10 +89,12 @@ def _train(config: Config, callbacks: Callbacks) -> Run:
 
 def _check_settings(settings: Sequence[str]) -> None:
     for setting in settings:
+        reject_environment(setting)
         if not isinstance(setting, str) or setting.startswith("-") or "=" not in setting:
             raise ValueError(
                 f"{setting!r} is not a setting; give each as on the command line, such as "
-                "muzero.train('experiment=tictactoe', 'seed=1')"
+                "muzero.train('experiment=tictactoe', 'seed=1') or "
+                "muzero.train('env=gym', 'env.id=CartPole-v1')"
             )
         if parse_override(quote_folder(setting)).is_sweep_override():
             raise ValueError(f"{setting!r} makes several runs; train them one after the other")
@@ -139,16 +143,10 @@ def env_settings(factory: Any, settings: Sequence[str]) -> list[str]:
     """Returns the settings that select an environment factory for a new run.
 
     Raises:
-        ValueError: `factory` is not callable, or `settings` name a factory too.
+        ValueError: `settings` name a factory too.
     """
     if factory is None:
         return []
-    if not callable(factory):
-        raise ValueError(
-            f"env= takes a function or class that makes an environment, not {factory!r}: a run "
-            "needs many of them. Pass the class itself, or give a registered id as a setting, "
-            "'env.id=CartPole-v1'"
-        )
     _reject_conflicts("env", settings, ("env.factory",))
     name = _name(factory)
     return [f"env.id='{name.partition(':')[2]}'", f"env.factory={name}"]

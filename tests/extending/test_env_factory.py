@@ -80,3 +80,32 @@ def test_wrong_factories_are_explained():
         muzero.train(env=CartPoleEnv())
     with pytest.raises(ValueError, match="returned int"):
         limit_of(name_of(lambda: 1))
+
+
+@pytest.mark.parametrize(
+    ("make", "advice"),
+    [
+        (lambda: gymnasium.make("Acrobot-v1"), r"env=lambda: gymnasium.make\('Acrobot-v1'\)"),
+        (lambda: gymnasium.make_vec("CartPole-v1", 2), "makes a single new one"),
+        (lambda: gymnasium.spec("Acrobot-v1"), "'env=gym', 'env.id=Acrobot-v1'"),
+        (lambda: "CartPole-v1", "'env=gym', 'env.id=CartPole-v1'"),
+        (lambda: pytest.importorskip("tests.envs.aec_games").wrapped_four(), r"env=\w+\.env\)"),
+        (lambda: gymnasium, r"the module gymnasium\. Pass its function"),
+    ],
+)
+def test_wrong_ways_to_pass_an_environment_show_the_right_one(make, advice):
+    with pytest.raises(ValueError, match=advice):
+        muzero.train(make())
+    with pytest.raises(ValueError, match=advice):
+        muzero.train("resume=nowhere", env=make())
+
+
+def test_positional_class_is_directed_to_the_keyword():
+    with pytest.raises(ValueError, match=r"muzero\.train\(env=CartPoleEnv\)"):
+        muzero.train(CartPoleEnv)
+
+
+def test_function_that_returns_one_instance_is_rejected(tmp_path):
+    env = CartPoleEnv()
+    with pytest.raises(ValueError, match="returns the same environment at every call"):
+        muzero.train(*QUICK, f"run_dir={tmp_path}/a", env=lambda: gymnasium.Wrapper(env))
