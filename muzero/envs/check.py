@@ -6,6 +6,7 @@ Shapes: `B` games, `A` actions, `*F` shape of one frame.
 import dataclasses
 import json
 import logging
+import math
 from collections.abc import Sequence
 from contextlib import closing
 from typing import Any
@@ -17,11 +18,16 @@ from muzero.config.environments import AtariConfig, EnvConfig, GymConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.base import IS_ALLOWED, BatchedEnv, EnvSpec, TimeStep
 from muzero.envs.layout import frame_values
-from muzero.envs.random_play import omitted_state, play_randomly
+from muzero.envs.random_play import no_reward_warning, omitted_state, play_randomly
 from muzero.envs.registry import describe_env, make_env
 
 _NUM_REPLAYED_STEPS = 20
 _PROBE_MOVES = 4_096
+_NUM_STEPS = 300
+_MAX_STEPS = 5_000
+"""Steps per game after which a check gives up on finishing an episode."""
+_MAX_FRAME_VALUES = 2**25
+"""Limits the memory of a recorded trajectory, and so its length with large images."""
 _NOT_REPEATABLE = (
     "the same seed and actions gave different games. Training works, but runs cannot be "
     "reproduced: take all randomness from self.np_random, and make reset() clear all state of the "
@@ -32,9 +38,13 @@ _MIN_RANGE_USED = 0.1
 
 
 def check_env(
-    config: EnvConfig, *, num_steps: int = 300, batch_size: int = 4, seed: int = 0
+    config: EnvConfig, *, num_steps: int | None = None, batch_size: int = 4, seed: int = 0
 ) -> list[str]:
-    """Returns the problems found in `num_steps` steps of `batch_size` random games."""
+    """Returns the problems found in `batch_size` random games.
+
+    Args:
+        num_steps: Steps per game. By default, every check covers a whole episode of each game.
+    """
     try:
         if isinstance(config, GymConfig) and config.interface is None:
             config = describe_env(config)  # as a new run would
@@ -45,18 +55,22 @@ def check_env(
     adapters, collector = logging.getLogger("muzero.envs"), _WarningCollector(problems)
     adapters.addHandler(collector)
     try:
-        _check_games(env, num_steps, seed, problems)
+        length = num_steps or _episode_steps(env, seed) + _NUM_REPLAYED_STEPS
+        _check_games(env, num_steps or max(length, _NUM_STEPS), seed, problems)
+        if num_steps is None:
+            most = _MAX_FRAME_VALUES // (batch_size * math.prod(env.spec.frame_shape))
+            length = max(min(length, most), 100)
         if isinstance(config, GymConfig):
-            _check_bounds(env, config, min(num_steps, 100), seed, problems)
-        short, carried = min(num_steps, 100), None
-        if _is_reproducible(env, short, seed):
-            _check_independence(env, config, short, seed, problems)
+            _check_bounds(env, config, length, seed, problems)
+        carried = None
+        if _is_reproducible(env, length, seed):
+            _check_independence(env, config, length, seed, problems)
         else:
             if isinstance(config, GymConfig):
-                carried = state_across_resets(config, short)
+                carried = state_across_resets(config, length)
             problems.append(carried or f"{env.spec.name}: {_NOT_REPEATABLE}")
         if carried is None:  # otherwise it fails for the same reason
-            _check_restore(env, min(num_steps, 50), seed, problems)
+            _check_restore(env, length, seed, problems)
     except (ValueError, AssertionError) as error:  # errors raised by the adapters
         problems.append(str(error))
     finally:
@@ -81,8 +95,14 @@ def observation_warnings(config: EnvConfig) -> list[str]:
     """Returns what limits the strength of an agent without preventing training."""
     if isinstance(config, AtariConfig):  # all actions are always legal
         return []
-    warning = omitted_state(config, play_randomly(config, 1.0, num_moves=_PROBE_MOVES, num_rows=4))
-    return [] if warning is None else [warning]
+    played = play_randomly(
+        config, 1.0, num_moves=_PROBE_MOVES, num_rows=4, max_moves=4 * _MAX_STEPS
+    )
+    warnings = [omitted_state(config, played)]
+    if isinstance(config, GymConfig) and played.largest_reward == 0.0:
+        moves, num_episodes = f"{played.num_steps:,} random moves", int((played.onward == 0).sum())
+        warnings.append(no_reward_warning(config, moves, num_episodes))
+    return [warning for warning in warnings if warning is not None]
 
 
 def state_across_resets(config: GymConfig, num_steps: int) -> str | None:
@@ -124,6 +144,18 @@ class _WarningCollector(logging.Handler):
             self._problems.append(record.getMessage())
         elif not logging.getLogger().handlers and logging.lastResort is not None:
             logging.lastResort.handle(record)  # as it would be without this handler
+
+
+def _episode_steps(env: BatchedEnv, seed: int) -> int:
+    """Returns the steps until every game of `_trajectory` has ended once, at most `_MAX_STEPS`."""
+    rng, now = np.random.default_rng(seed), env.reset(seed)
+    has_ended = np.zeros(env.batch_size, np.bool_)
+    for count in range(_MAX_STEPS):
+        if has_ended.all() or not now.legal.any(axis=-1).all():  # `_faults` reports the latter
+            return count
+        now = env.step(env.spec.actions.random_moves(now.legal, rng))
+        has_ended |= now.terminated | now.truncated
+    return _MAX_STEPS
 
 
 def _check_games(env: BatchedEnv, num_steps: int, seed: int, problems: list[str]) -> None:
@@ -332,19 +364,20 @@ def _common_actions(spec: EnvSpec, step: TimeStep, number: int) -> ActionArray |
 
 
 def _check_restore(env: BatchedEnv, num_steps: int, seed: int, problems: list[str]) -> None:
-    name = env.spec.name
-    now = _trajectory(env, env.reset(seed), num_steps, seed + 1)[-1]
+    """Saves the games halfway through `num_steps`, and plays the second half twice."""
+    name, half = env.spec.name, max(num_steps // 2, _NUM_REPLAYED_STEPS)
+    now = _trajectory(env, env.reset(seed), half, seed + 1)[-1]
     try:
         saved = json.loads(json.dumps(env.state()))
     except TypeError as error:
         problems.append(f"{name}: its state cannot be written as JSON: {error}")
         return
-    onwards = _trajectory(env, now, _NUM_REPLAYED_STEPS, seed)
+    onwards = _trajectory(env, now, half, seed)
     again = env.restore(saved)
     # The other fields describe the previous move.
     if not _same([now], [again], names=("frame", "legal", "to_play")):
         problems.append(f"{name}: a restored state shows different positions than were saved")
-    elif not _same(onwards[1:], _trajectory(env, again, _NUM_REPLAYED_STEPS, seed)[1:]):
+    elif not _same(onwards[1:], _trajectory(env, again, half, seed)[1:]):
         problems.append(
             f"{name}: games that continue from a restored state differ from those that were saved"
         )

@@ -6,6 +6,7 @@ Shapes: `B` environments, `A` actions, `*F` shape of one frame.
 from collections.abc import Iterable, Sequence
 from contextlib import closing
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 import numpy as np
@@ -13,10 +14,12 @@ import numpy as np
 from muzero.config.environments import GymConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.base import BoolArray, EnvSpec, TimeStep
+from muzero.envs.compare_copies import spot_checked_step
 from muzero.envs.gym_frames import GymFrames
 from muzero.envs.gym_parts import PackedFrames
 from muzero.envs.gym_row import Row, make_row, not_deterministic
 from muzero.envs.gym_rows import AsyncRows, LoopRows, Positions
+from muzero.envs.gym_rules import GymRules
 from muzero.envs.interface import with_interface
 from muzero.envs.pettingzoo import AECAdapter
 from muzero.envs.rules import (
@@ -30,7 +33,7 @@ from muzero.envs.rules import (
     steps_at_start,
 )
 from muzero.envs.running_statistics import running_statistics
-from muzero.envs.states import RunningEnv
+from muzero.envs.states import GameRules, RunningEnv
 
 __all__ = ["GymEnv", "describe_env", "make_spec"]
 
@@ -54,7 +57,25 @@ def describe_env(config: GymConfig) -> GymConfig:
             raise ValueError("\n".join(f"{config.id}: {problem}" for problem in problems))
         if isinstance(env.unwrapped, AECAdapter):
             config = replace(config, num_players=2)
-        return with_interface(config, **env.describe())
+        described = with_interface(config, **env.describe())
+    _check_is_new(config, env)
+    return described
+
+
+def _check_is_new(config: GymConfig, earlier: Row) -> None:
+    """Raises ValueError if creating the environment again returns the same object."""
+    with closing(make_row(config, 1)) as env:
+        if _innermost(env) is _innermost(earlier):
+            raise ValueError(
+                f"{config.id} returns the same environment at every call, but a run steps many of "
+                "them at once. Create it inside the function, as in "
+                "env=lambda: gymnasium.make('CartPole-v1')"
+            )
+
+
+def _innermost(env: Row) -> Any:
+    inner = env.unwrapped
+    return inner.game.unwrapped if isinstance(inner, AECAdapter) else inner
 
 
 def make_spec(config: GymConfig) -> EnvSpec:
@@ -171,6 +192,11 @@ class GymEnv:
     def states(self, rows: Sequence[int]) -> list[RunningEnv] | None:
         """Returns the live states of the environments `rows`; None if they run in subprocesses."""
         return self._rows.states(rows) if isinstance(self._rows, LoopRows) else None
+
+    def spot_check(self, rules: GameRules) -> None:
+        """From now on, compares some steps with those of `rules`; see `spot_checked_step`."""
+        if isinstance(self._rows, LoopRows) and isinstance(rules, GymRules):
+            self._rows.step_row = partial(spot_checked_step, rules)
 
     def state(self) -> dict[str, Any]:
         """Returns the seed, and each environment's episode number, actions and frame digest."""

@@ -7,21 +7,16 @@ random events that the real episode is about to have.
 import hashlib
 import pickle
 import random
-from collections.abc import Iterator
 from copy import deepcopy
 from operator import attrgetter
-from types import ModuleType
 from typing import Any, NamedTuple, Protocol
 
 import gymnasium
 import numpy as np
 from gymnasium.envs.registration import EnvSpec
 
+from muzero.envs.gym_internals import all_layers, generator_paths, is_generator
 from muzero.envs.wrappers import AnyEnv, layers
-
-_NOT_SEARCHED = (gymnasium.Env, EnvSpec, ModuleType, type)
-_MAX_NESTING = 3
-"""How deep `StateMethods` looks for random generators in an environment's attributes."""
 
 
 def derived_key(*numbers: int) -> int:
@@ -39,6 +34,15 @@ def reseed(generators: list[Any], key: int) -> None:
             generator.seed(seed % 2**32)
         else:
             generator.manual_seed(seed)
+
+
+def _copy_generator(source: Any, target: Any) -> None:
+    if isinstance(source, np.random.Generator):
+        target.bit_generator.state = source.bit_generator.state
+    elif isinstance(source, random.Random):
+        target.setstate(source.getstate())
+    else:
+        target.set_state(source.get_state())
 
 
 def _seeded_state(kind: type[np.random.BitGenerator], seed: int) -> Any:
@@ -73,6 +77,13 @@ class Copier(Protocol):
         """
         ...
 
+    def restore_like(self, snapshot: Any, original: AnyEnv) -> AnyEnv:
+        """Like `restore`, but the copy has the same random events ahead of it as `original`.
+
+        The snapshot must have just been captured from `original`. Only checks may use this.
+        """
+        ...
+
     def capture_step(self, env: AnyEnv, parent: Any) -> Any:
         """Like `capture`, for the result of `restore(parent, ...)` after it has been stepped."""
         ...
@@ -97,9 +108,9 @@ class StateMethods:
     def __init__(self, spare: AnyEnv) -> None:
         spare.reset(seed=0)  # Gymnasium rejects a step before the first reset
         seed_action_space(spare)
-        self._spare, self._set_state = spare, spare.get_wrapper_attr("set_state")
+        self.spare, self._set_state = spare, spare.get_wrapper_attr("set_state")
         # Paths instead of the generators themselves, which `set_state` may replace.
-        self._paths = [(layer, attrgetter(path)) for layer, path in _generator_paths(spare)]
+        self._paths = [attrgetter(path) for path in generator_paths(spare)]
 
     def capture(self, env: AnyEnv) -> Any:
         """Returns a copy of the state, since `get_state` may return the environment's arrays."""
@@ -108,8 +119,15 @@ class StateMethods:
     def restore(self, snapshot: Any, key: int) -> AnyEnv:
         """Sets a copy of the state, since `step` may modify it in place."""
         self._set_state(_copied(snapshot))
-        reseed([get(layer) for layer, get in self._paths], key)
-        return _without_time_limit(self._spare)
+        reseed([get(self.spare) for get in self._paths], key)
+        return _without_time_limit(self.spare)
+
+    def restore_like(self, snapshot: Any, original: AnyEnv) -> AnyEnv:
+        """Sets the state, and that of each generator, which `get_state` may leave out."""
+        self._set_state(_copied(snapshot))
+        for path in set(generator_paths(original)) & set(generator_paths(self.spare)):
+            _copy_generator(*map(attrgetter(path), (original, self.spare)))
+        return _without_time_limit(self.spare)
 
     def capture_step(self, env: AnyEnv, parent: Any) -> Any:
         """Does the same as `capture`."""
@@ -117,7 +135,7 @@ class StateMethods:
 
     def generators(self, env: AnyEnv) -> list[Any]:
         """Returns the generators among the attributes of the environment and its wrappers."""
-        return [attrgetter(path)(layer) for layer, path in _generator_paths(env)]
+        return [attrgetter(path)(env) for path in generator_paths(env)]
 
 
 def _copied(state: Any) -> Any:
@@ -134,6 +152,12 @@ class _Copy(NamedTuple):
     """By id, the objects that further copies share with this one, which makes them cheaper."""
     generators: list[Any]
     """Also shared, since they are seeded before every step."""
+    has_ezpickle: bool
+    """If not, copying needs no search for such layers."""
+
+    def copied(self) -> AnyEnv:
+        copy = _copy_by_attributes if self.has_ezpickle else deepcopy
+        return copy(self.env, dict(self.shared))
 
 
 class DeepCopies:
@@ -145,17 +169,22 @@ class DeepCopies:
         """Returns a deep copy."""
         constants = _constants(env)
         copy, pairs = _deep_copy(env, constants)
-        if getattr(copy.unwrapped, "render_mode", None) == "human":  # it would draw every step
-            copy.unwrapped.render_mode = None
-        generators = [made for _, made in pairs if _is_generator(made)]
+        for _, layer in all_layers(copy):
+            if vars(layer).get("render_mode") == "human":  # it would draw every step
+                layer.render_mode = None
+        generators = [made for _, made in pairs if is_generator(made)]
         spaces = [made for _, made in pairs if isinstance(made, gymnasium.Space)]
         shared = constants | {id(each): each for each in (*generators, *spaces)}
-        return _Copy(_without_time_limit(copy), shared, generators)
+        return _Copy(_without_time_limit(copy), shared, generators, bool(_ezpickled(copy)))
 
     def restore(self, snapshot: _Copy, key: int) -> AnyEnv:
         """Returns a new deep copy of the snapshot."""
         reseed(snapshot.generators, key)
-        return deepcopy(snapshot.env, dict(snapshot.shared))
+        return snapshot.copied()
+
+    def restore_like(self, snapshot: _Copy, original: AnyEnv) -> AnyEnv:
+        """Returns a new deep copy of the snapshot, whose generators are still the original's."""
+        return snapshot.copied()
 
     def capture_step(self, env: AnyEnv, parent: _Copy) -> _Copy:
         """Keeps `env` itself, which nothing else refers to."""
@@ -163,22 +192,46 @@ class DeepCopies:
 
     def generators(self, env: AnyEnv) -> list[Any]:
         """Returns all generators that a deep copy would contain."""
-        return [own for own, _ in _deep_copy(env, _constants(env))[1] if _is_generator(own)]
+        return [own for own, _ in _deep_copy(env, _constants(env))[1] if is_generator(own)]
 
 
 def _deep_copy(env: AnyEnv, shared: dict[int, Any]) -> tuple[AnyEnv, list[tuple[Any, Any]]]:
     """Returns a deep copy of `env`, and each copied object paired with its copy."""
     memo = dict(shared)
-    copy = deepcopy(env, memo)
+    copy = _copy_by_attributes(env, memo)
     # deepcopy keeps the originals alive in a list under the memo's own id.
     return copy, [(own, memo[id(own)]) for own in memo.get(id(memo), ())]
+
+
+def _copy_by_attributes(env: AnyEnv, memo: dict[int, Any]) -> AnyEnv:
+    """Like `deepcopy`, but `EzPickle` layers keep their state instead of being constructed again.
+
+    Attributes that cannot be copied, such as a Box2D world, raise an error.
+    """
+    originals = _ezpickled(env)
+    for layer in originals:  # all of them first, since they may refer to each other
+        memo[id(layer)] = object.__new__(type(layer))
+    for layer in originals:
+        vars(memo[id(layer)]).update(deepcopy(vars(layer), memo))
+    return deepcopy(env, memo)
+
+
+def _ezpickled(env: AnyEnv) -> list[Any]:
+    """Returns the layers of which `deepcopy` would keep only the constructor's arguments."""
+    return [
+        layer
+        for _, layer in all_layers(env)
+        # By name, because Gym and older versions of Gymnasium have their own class.
+        if type(layer).__getstate__.__qualname__ == "EzPickle.__getstate__"
+        and not hasattr(type(layer), "__deepcopy__")
+    ]
 
 
 def _constants(env: AnyEnv) -> dict[int, Any]:
     """Returns, by id, attributes that steps never change and that are slow or fail to copy."""
     found = [
         value
-        for layer in layers(env)
+        for _, layer in all_layers(env)
         for value in vars(layer).values()
         if isinstance(value, EnvSpec) or _is_for_rendering(value)
     ]
@@ -192,25 +245,6 @@ def _is_for_rendering(value: Any) -> bool:
     if isinstance(value, list) and value:
         value = value[0]
     return type(value).__module__.partition(".")[0] == "pygame"
-
-
-def _is_generator(value: Any) -> bool:
-    if isinstance(value, np.random.Generator | np.random.RandomState | random.Random):
-        return True
-    return type(value).__name__ == "Generator" and hasattr(value, "manual_seed")  # PyTorch's
-
-
-def _generator_paths(env: AnyEnv) -> list[tuple[AnyEnv, str]]:
-    """Returns the layer and the dotted attribute name of each generator, from the inside out."""
-
-    def below(owner: Any, depth: int) -> Iterator[str]:
-        for name, value in sorted(vars(owner).items()):
-            if _is_generator(value):
-                yield name
-            elif depth > 1 and hasattr(value, "__dict__") and not isinstance(value, _NOT_SEARCHED):
-                yield from (f"{name}.{path}" for path in below(value, depth - 1))
-
-    return [(layer, path) for layer in reversed(layers(env)) for path in below(layer, _MAX_NESTING)]
 
 
 def _without_time_limit(env: AnyEnv) -> AnyEnv:

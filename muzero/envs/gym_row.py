@@ -121,6 +121,13 @@ def _import_id(config: GymConfig) -> None:
 
 def _from_factory(factory: Callable[..., Any], kwargs: dict[str, Any]) -> gymnasium.Env[Any, Any]:
     env = adapted(factory(**deepcopy(kwargs)))
+    if isinstance(env, type):
+        raise TypeError(f"env.factory returned the class {env.__name__}; return an instance of it")
+    if isinstance(env, gymnasium.vector.VectorEnv):
+        raise TypeError(
+            f"env.factory returned the vector environment {type(env).__name__}; return a single "
+            "environment, of which the trainer creates selfplay.num_games"
+        )
     if not isinstance(env, gymnasium.Env):
         raise TypeError(f"env.factory returned {type(env).__name__}, which is not a gymnasium.Env")
     if env.unwrapped.spec is None:  # a TimeLimit wrapper reports its limit only through a spec

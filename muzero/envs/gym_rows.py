@@ -7,7 +7,7 @@ import functools
 import multiprocessing
 import os
 import sys
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from types import ModuleType
 from typing import Any, NamedTuple
@@ -21,6 +21,7 @@ from muzero.envs.actions import ActionArray
 from muzero.envs.base import BoolArray, FloatArray, IntArray
 from muzero.envs.gym_info import INFO
 from muzero.envs.gym_row import Row, make_row
+from muzero.envs.gym_rules import StepResult
 from muzero.envs.registered import register, registration
 from muzero.envs.states import RunningEnv
 from muzero.host.second_process import leave_signals_to_parent
@@ -54,6 +55,8 @@ class LoopRows:
         """Raises ValueError if the environments cannot be created."""
         self._rows = [make_row(config, row) for row in range(batch_size)]
         self._num_actions = num_actions
+        self.step_row: Callable[[Row, Any], StepResult] = Row.step
+        """Plays an action in one environment; a spot check of copies can take its place."""
 
     def reset(
         self, seeds: dict[int, int], replays: dict[int, list[Any]] | None = None
@@ -72,7 +75,7 @@ class LoopRows:
         terminated, truncated = np.empty((2, num_rows), np.bool_)
         targets = []
         for row, (env, action) in enumerate(zip(self._rows, actions.tolist(), strict=True)):
-            frame, reward[row], terminated[row], truncated[row], info = env.step(action)
+            frame, reward[row], terminated[row], truncated[row], info = self.step_row(env, action)
             _write(positions, row, frame, info)
             if INFO in info:
                 targets.append(info[INFO])

@@ -19,6 +19,9 @@ from muzero.envs.gym_row import make_row
 from muzero.envs.states import STATE, Afterstates, Moves, RunningEnv
 from muzero.envs.wrappers import AnyEnv, Info
 
+StepResult = tuple[npt.NDArray[Any], float, bool, bool, Info]
+"""What `Row.step` returns."""
+
 
 class GymState(NamedTuple):
     """A position of a copied environment. It never changes."""
@@ -84,32 +87,47 @@ class GymRules:
         try:
             snapshot = self.copier.capture(state.env)
         except Exception as error:
-            raise ValueError(
-                f"search.dynamics=rules cannot copy {self.spec.name} with {self.copier.method} "
-                f"({type(error).__name__}: {error}); {COPY_ADVICE}"
-            ) from error
+            raise self._cannot_copy(error) from error
         return GymState(snapshot, derived_key(*state.position), state.to_play, state.legal)
 
     def is_over(self, state: GymState | RunningEnv) -> bool:
         """Returns False: a finished episode has no state."""
         return False
 
-    def step(self, state: GymState, action: Any, key: int) -> Outcome:
-        """Plays `action` in a copy of `state` whose random generators are seeded with `key`."""
-        env = self.copier.restore(state.snapshot, key)
+    def step(self, state: GymState, action: Any, key: int, like: AnyEnv | None = None) -> Outcome:
+        """Plays `action` in a copy of `state` whose random generators are seeded with `key`.
+
+        Args:
+            like: For checks: the environment that `state` has just been copied from. The copy
+                then gets the states of its generators.
+        """
+        try:
+            if like is None:
+                env = self.copier.restore(state.snapshot, key)
+            else:
+                env = self.copier.restore_like(state.snapshot, like)
+        except Exception as error:
+            raise self._cannot_copy(error) from error
         self._row.attach(env)
         try:
-            frame, score, terminated, truncated, info = self._row.step(action)
+            result = self._row.step(action)
         except ValueError as error:
             raise ValueError(
                 f"search.dynamics=rules: a step failed in a copy of {self.spec.name} made with "
                 f"{self.copier.method} ({error.__cause__ or error!r}); {COPY_ADVICE}"
             ) from error
+        snapshot = None if result[2] else self.copier.capture_step(env, state.snapshot)
+        return self.outcome(state, result, snapshot, key)
+
+    def outcome(
+        self, state: GymState, result: StepResult, snapshot: Any = None, key: int = 0
+    ) -> Outcome:
+        """Converts the result of a step from `state`; `snapshot` and `key` go to the new state."""
+        frame, score, terminated, truncated, info = result
         reward = score * self._reward_scale
         if terminated:
             return Outcome(None, reward, 0, False)
         player = info.get("to_play", 0)
-        snapshot = self.copier.capture_step(env, state.snapshot)
         # A frame may be a view of the environment's own array.
         child = GymState(snapshot, key, player, info.get(MASK), frame.copy())
         return Outcome(child, reward, 1 if player == state.to_play else -1, truncated)
@@ -146,6 +164,12 @@ class GymRules:
     def frames(self, states: Sequence[GymState]) -> npt.NDArray[Any]:
         """Returns the `[n, *F]` frames of states that are not roots."""
         return np.array([state.frame for state in states], self.spec.frame_dtype)
+
+    def _cannot_copy(self, error: Exception) -> ValueError:
+        return ValueError(
+            f"search.dynamics=rules cannot copy {self.spec.name} with {self.copier.method} "
+            f"({type(error).__name__}: {error}); {COPY_ADVICE}"
+        )
 
     def _sample(self, state: GymState, action: int) -> Samples:
         distinct: dict[tuple[Any, ...], list[Outcome]] = {}

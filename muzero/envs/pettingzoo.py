@@ -18,10 +18,17 @@ import numpy as np
 from gymnasium.envs.registration import EnvSpec, load_env_creator
 
 from muzero.envs.gym_frames import MASK
+from muzero.envs.gym_internals import all_layers
+from muzero.envs.pettingzoo_rewards import RewardRecord, is_zero_sum
 
 _GAME_MODULE = re.compile(r"[A-Za-z]\w*_v\d+")
 _FACTORIES = ("env", "raw_env")
 """Conventional names of the factory functions in a PettingZoo game module."""
+_BOOKKEEPING = (
+    *("agents", "agent_selection", "_agent_selector", "rewards", "_cumulative_rewards"),
+    *("terminations", "truncations", "infos"),
+)
+"""The state that PettingZoo's API makes every game keep."""
 
 
 def pettingzoo_spec(environment_id: str) -> EnvSpec | None:
@@ -80,7 +87,11 @@ def adapted(env: Any) -> Any:
             "it is a PettingZoo ParallelEnv, whose players move simultaneously; only turn-based "
             "(AEC) games are supported"
         )
-    return AECAdapter(env) if isinstance(env, pettingzoo.AECEnv) else env
+    if not isinstance(env, pettingzoo.AECEnv):
+        return env
+    # PettingZoo's wrappers forward public attributes.
+    has_state = hasattr(env, "get_state") and hasattr(env, "set_state")
+    return AECAdapterWithState(env) if has_state else AECAdapter(env)
 
 
 class AECAdapter(gymnasium.Env[Any, Any]):
@@ -110,6 +121,7 @@ class AECAdapter(gymnasium.Env[Any, Any]):
         self.metadata = dict(getattr(game, "metadata", {}))
         self.render_mode = getattr(game, "render_mode", None)
         self._mask: Any = None
+        self._record = RewardRecord()
 
     def reset(
         self, *, seed: int | None = None, options: dict[str, Any] | None = None
@@ -117,6 +129,7 @@ class AECAdapter(gymnasium.Env[Any, Any]):
         """Starts a game."""
         super().reset(seed=seed)
         self.game.reset(seed=seed, options=options)
+        self._record = RewardRecord().updated(self.game, self._players)
         return self._observe()
 
     def step(self, action: Any) -> tuple[Any, float, bool, bool, dict[str, Any]]:
@@ -126,18 +139,19 @@ class AECAdapter(gymnasium.Env[Any, Any]):
             ValueError: The action is illegal, or the two rewards do not sum to zero.
         """
         game, space = self.game, self.action_space
-        mover = game.agent_selection
+        mover = self._players.index(game.agent_selection)
         if isinstance(space, gymnasium.spaces.Discrete) and self._mask is not None:
             legal = np.flatnonzero(self._mask) + space.start
             if action not in legal:
                 raise ValueError(f"action {action} is illegal; legal actions: {legal.tolist()}")
         game.step(action)
-        # Not `last()`, whose reward belongs to the next player.
-        rewards = {player: float(game.rewards.get(player, 0.0)) for player in self._players}
-        if abs(sum(rewards.values())) > 1e-6 * max(map(abs, rewards.values())):
+        before, self._record = self._record, self._record.updated(game, self._players)
+        rewards = self._record.since(before, mover)
+        if not is_zero_sum(rewards):
             raise ValueError(
-                f"the game is not zero-sum: a move gave the rewards {rewards}. Give each player "
-                "the negative of the other's reward"
+                "the game is not zero-sum: a move gave the rewards "
+                f"{dict(zip(self._players, rewards, strict=True))}. Give each player the negative "
+                "of the other's reward"
             )
         terminated = any(game.terminations.values())
         truncated = any(game.truncations.values())
@@ -160,3 +174,26 @@ class AECAdapter(gymnasium.Env[Any, Any]):
             info[MASK] = observation[MASK]
         self._mask = info.get(MASK)
         return observation, info
+
+
+class AECAdapterWithState(AECAdapter):
+    """Adapts a game that has `get_state` and `set_state`, which need to cover only its own state.
+
+    The turn, the rewards and the rest of PettingZoo's bookkeeping are saved here.
+    """
+
+    def get_state(self) -> Any:
+        """Returns the state of the game, its wrappers and this adapter, without copying it."""
+        bookkeeping = [
+            {name: vars(layer)[name] for name in _BOOKKEEPING if name in vars(layer)}
+            for _, layer in all_layers(self.game)
+        ]
+        return self.game.get_state(), bookkeeping, self._record
+
+    def set_state(self, state: Any) -> None:
+        """Restores a result of `get_state`."""
+        own, bookkeeping, self._record = state
+        for (_, layer), saved in zip(all_layers(self.game), bookkeeping, strict=True):
+            vars(layer).update(saved)
+        self.game.set_state(own)
+        self._observe()  # this adapter and `TerminateIllegalWrapper` keep the latest action mask

@@ -166,3 +166,20 @@ def omitted_state(config: EnvConfig, played: RandomPlay) -> str | None:
         f"well it can play. {fix}, or raise env.num_stacked_frames if recent frames reveal that "
         "state"
     )
+
+
+def no_reward_warning(config: EnvConfig, moves: str, num_episodes: int) -> str:
+    """Returns the warning that all rewards were 0 in `moves`, such as "100 random moves"."""
+    causes = [
+        "the reward is too rare to find by chance (add intermediate rewards or start closer to the "
+        "goal)",
+        "episodes are truncated before it comes (raise env.max_episode_steps or the time limit)",
+    ]
+    if isinstance(config, GymConfig):
+        causes.append("step() does not return it, or a wrapper drops it")
+        if config.num_players == 2:
+            causes.append("a PettingZoo game does not set self.rewards in the step that earns it")
+    return (
+        f"{config.name}: every reward was 0 in {moves} ({num_episodes:,} finished episodes), and "
+        f"the agent learns nothing until it finds one. Likely causes: {'; '.join(causes)}"
+    )

@@ -41,6 +41,15 @@ class StatesEnv(Protocol):
         ...
 
 
+@runtime_checkable
+class SpotCheckedEnv(Protocol):
+    """A `BatchedEnv` whose copies depend on the user's code, and so can be wrong."""
+
+    def spot_check(self, rules: "GameRules") -> None:
+        """Makes `step` compare some results with those of `rules`, and raise if they differ."""
+        ...
+
+
 def states_of(env: BatchedEnv, rows: Sequence[int]) -> list[State] | None:
     """Returns `env.states(rows)`, or None if the environment has no copyable states."""
     return env.states(rows) if isinstance(env, StatesEnv) else None

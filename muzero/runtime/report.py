@@ -11,6 +11,7 @@ from muzero.metrics import Row, Stopwatch, time_metrics, wait_metrics
 from muzero.replay.batch import Batch
 from muzero.runtime.local_components import LocalComponents
 from muzero.selfplay import Totals
+from muzero.selfplay.no_reward import NoRewardCheck
 
 _WAITS = ("selfplay", "reanalyze", "replay", "sampling")
 
@@ -46,6 +47,7 @@ class Reporter:
         self._run, self._timer = run, timer
         self._process = psutil.Process()
         self._counted: dict[str, int] = {}
+        self._no_reward = NoRewardCheck(run.config.env)
         self.newest: Row = {}
         """The latest log record."""
 
@@ -84,10 +86,13 @@ class Reporter:
             metrics.rate(name, total - self._counted.get(name, 0))
         self._counted = counted
         self.newest = metrics.write(step, totals.env_steps)
+        if step > 0:
+            self._no_reward.update(totals)
 
     def resume(self, totals: Totals) -> None:
         """Excludes the work done before a resume from the rates."""
         self._counted = self._totals(totals)
+        self._no_reward.resume(totals)
 
     def _totals(self, totals: Totals) -> dict[str, int]:
         """Returns the counters that are logged as rates, by metric name."""

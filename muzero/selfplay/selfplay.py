@@ -17,7 +17,7 @@ from muzero.config.schema import SelfPlayConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.base import OWNERSHIP, BatchedEnv, TimeStep
 from muzero.envs.stacking import FrameStack
-from muzero.envs.states import State, states_of
+from muzero.envs.states import SpotCheckedEnv, State, states_of
 from muzero.inference.pair import ModelPair
 from muzero.inference.rules import RulesModel, SearchModel
 from muzero.inference.slots import EveryAction, Slots
@@ -74,6 +74,8 @@ class SelfPlay:
         self._searcher = MoveSearcher(
             model, search, settings, config, root_value=root_value, make_slots=make_slots
         )
+        if isinstance(model, RulesModel) and isinstance(env, SpotCheckedEnv):
+            env.spot_check(model.rules)
         env_seed, own_seed = seed.spawn(2)
         self._rng = np.random.default_rng(own_seed)
         self._context = {"head": head, "tail": tail}
@@ -159,6 +161,7 @@ class SelfPlay:
         self.totals.env_steps += len(rows)
         self.totals.opening_steps += len(is_opening) - len(rows)
         after = self.env.step(action)
+        self.totals.rewarded_steps += int(np.count_nonzero(after.score))
         if len(rows) > 0:
             ended = after.terminated | after.truncated
             self._searcher.follow(action, goes_on=~is_opening & ~ended)

@@ -17,6 +17,8 @@ class Totals:
     env_steps: int = 0
     opening_steps: int = 0
     simulations: int = 0
+    rewarded_steps: int = 0
+    """Moves whose reward was not 0."""
 
 
 class Tally:

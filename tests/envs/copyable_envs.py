@@ -150,3 +150,89 @@ class Nim(gymnasium.Env):
 
     def _info(self):
         return {"to_play": self.player, "action_mask": np.arange(3) < self.left}
+
+
+class Timed(gymnasium.Env):
+    """Its state omits `time`, which has the given `effect` from step `limit` on."""
+
+    def __init__(self, effect="terminates", limit=400, length=None):
+        self.observation_space, self.action_space = spaces.Discrete(3), spaces.Discrete(2)
+        self.effect, self.limit, self.length = effect, limit, length
+
+    def reset(self, *, seed=None, options=None):
+        super().reset(seed=seed)
+        self.cell = self.time = self.saved_time = 0
+        return 0, {}
+
+    def step(self, action):
+        self.cell, self.time = (self.cell + int(action)) % 3, self.time + 1
+        self.saved_time += 1
+        effect = self.effect if self.time >= self.limit else None
+        is_over = effect == "terminates" or self.saved_time == self.length
+        return self.cell, float(effect == "pays"), is_over, effect == "truncates", {}
+
+    def get_state(self):
+        return self.cell, self.saved_time
+
+    def set_state(self, state):
+        self.cell, self.saved_time = state
+
+
+class RestartingTimed(Timed):
+    """Its counter does not leak, so only the end of a whole episode differs."""
+
+    def set_state(self, state):
+        super().set_state(state)
+        self.time = 0
+
+
+class Door(Timed):
+    """Its state omits a flag that the spare environment sets in step with the original."""
+
+    def reset(self, *, seed=None, options=None):
+        self.is_open = False
+        return super().reset(seed=seed)
+
+    def step(self, action):
+        cell, *_ = super().step(action)
+        self.is_open |= self.saved_time == 150
+        return cell, float(self.is_open), False, False, {}
+
+
+class Summit(Walk):
+    """Pays a `bonus` that its state omits, but only at a height that random play never reaches."""
+
+    def reset(self, *, seed=None, options=None):
+        self.height, self.bonus = 0, 0.0
+        return super().reset(seed=seed)
+
+    def step(self, action):
+        self.height = self.height + 1 if action else 0
+        self.bonus += self.height > 30
+        return self.position, self.bonus, False, False, {}
+
+    def get_state(self):
+        return self.height
+
+    def set_state(self, state):
+        self.height = state
+
+
+class PickledWalk(Walk, gymnasium.utils.EzPickle):
+    def __init__(self):
+        Walk.__init__(self)
+        gymnasium.utils.EzPickle.__init__(self)
+
+
+class Outer(gymnasium.Env):
+    """Holds an `EzPickle` environment in an attribute instead of wrapping it."""
+
+    def __init__(self):
+        self.inner = PickledWalk()
+        self.observation_space, self.action_space = self.inner.observation_space, spaces.Discrete(2)
+
+    def reset(self, *, seed=None, options=None):
+        return self.inner.reset(seed=seed)
+
+    def step(self, action):
+        return self.inner.step(action)

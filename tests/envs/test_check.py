@@ -271,3 +271,37 @@ def test_observations_far_out_of_bounds_are_reported(high, is_told):
     space = gymnasium.spaces.Box(0, high, (3,), np.float32)  # observations count steps, up to 5
     found = check_env(made(Scripted, kwargs={"space": space}), num_steps=40, batch_size=2)
     assert ["by 4 times their range" in problem for problem in found] == [True] * is_told
+
+
+class Late(gymnasium.Env):
+    """Has episodes of 400 steps, and a `fault` in the last ten."""
+
+    observation_space = gymnasium.spaces.Box(0, 1, (1,), np.float32)
+    action_space = gymnasium.spaces.Discrete(2)
+
+    def __init__(self, fault):
+        self.fault, self.num_episodes = fault, 0
+
+    def reset(self, *, seed=None, options=None):
+        self.time = 0
+        return np.zeros(1, np.float32), {}
+
+    def step(self, action):
+        self.time += 1
+        self.num_episodes += self.time == 400
+        faults = {"bounds": 9.0, "nan": np.nan, "unseeded": RNG.random()}
+        value = faults.get(self.fault, self.num_episodes / 100)
+        return np.full(1, value if self.time > 390 else 0, "f"), 0.0, self.time == 400, False, {}
+
+
+@pytest.mark.parametrize(
+    ("fault", "problem"),
+    [
+        ("bounds", "outside of its space's bounds"),
+        ("nan", "not finite"),
+        ("unseeded", "take all randomness from self.np_random"),
+        ("carried", "keeps state across reset()"),
+    ],
+)
+def test_faults_at_the_end_of_a_long_episode_are_reported(fault, problem):
+    assert problem in "".join(check_env(made(Late, kwargs={"fault": fault}), batch_size=2))

@@ -5,6 +5,7 @@ import pytest
 
 from muzero.config.environments import GymConfig
 from muzero.envs.check_copies import check_copies
+from muzero.envs.compare_copies import global_generators_restored
 from muzero.envs.registry import make_env, make_rules
 from tests.envs.copyable_envs import config
 
@@ -19,7 +20,8 @@ def started(settings, **options):
 
 @pytest.mark.parametrize("source", SOURCES)
 @pytest.mark.parametrize("name", ["Coin", "SavedCoin"])
-def test_copies_do_not_reveal_or_change_future_draws(name, source):
+def test_copies_do_not_reveal_or_change_future_draws(name, source, monkeypatch):
+    monkeypatch.setattr("muzero.envs.check_copies.ENOUGH_STEPS", 100)  # this state is slow to copy
     settings = config(name, kwargs={"source": source})
     env, rules, _ = started(settings)
     undisturbed, _, _ = started(settings)
@@ -32,7 +34,7 @@ def test_copies_do_not_reveal_or_change_future_draws(name, source):
     assert 0.15 < np.mean(foreseen) < 0.85
     assert source == "global" or real == expected
     if source in ("np_random", "space", "global"):
-        assert check_copies(settings)
+        assert check_copies(settings, quick=True)
 
 
 @pytest.mark.parametrize(
@@ -41,6 +43,8 @@ def test_copies_do_not_reveal_or_change_future_draws(name, source):
         config("Walk"),
         config("SavedWalk"),
         config("limited_walk", action_repeat=3),
+        config("PickledWalk"),
+        config("Outer"),
         config("Nim", num_players=2),
         config("Coin", kwargs={"source": "deck"}),
         GymConfig(id="examples.sliding_puzzle:SlidingPuzzle-v0", name="puzzle"),
@@ -50,7 +54,7 @@ def test_copies_do_not_reveal_or_change_future_draws(name, source):
     ids=lambda settings: settings.id,
 )
 def test_deterministic_copies_pass_the_check(settings):
-    assert check_copies(settings) is False
+    assert check_copies(settings, quick=True) is False
 
 
 @pytest.mark.parametrize(
@@ -67,7 +71,55 @@ def test_faulty_copies_are_rejected_with_a_fix(name, message):
         check_copies(config(name))
 
 
-def test_environment_that_deepcopy_resets_is_rejected():
+@pytest.mark.parametrize(
+    ("name", "kwargs", "message"),
+    [
+        ("Timed", {"effect": "terminates"}, r"end of the episode.*not restore Timed\.time\)"),
+        ("Timed", {"effect": "truncates"}, "end of the episode"),
+        ("Timed", {"effect": "pays", "limit": 3_000, "length": 10}, "reward 1 .* was restored"),
+        ("RestartingTimed", {}, "end of the episode in only one of them at step 400"),
+        ("Door", {"effect": None}, "reward 1 instead of 0"),
+    ],
+)
+def test_omitted_state_that_matters_late_is_rejected(name, kwargs, message):
+    with pytest.raises(ValueError, match=message):
+        check_copies(config(name, kwargs=kwargs, max_episode_steps=1_000))
+
+
+def test_omitted_counter_without_an_effect_gets_a_warning(caplog):
+    assert check_copies(config("Timed", kwargs={"effect": None, "length": 10})) is False
+    assert "set_state() does not restore Timed.time. " in caplog.text
+
+
+def test_spot_checks_find_an_error_that_random_play_misses():
+    settings = config("Summit", max_episode_steps=100)
+    check_copies(settings, quick=True)
+    env, rules, _ = started(settings)
+    env.spot_check(rules)
+    with pytest.raises(ValueError, match=r"the reward \d+ instead of \d+ at step \d+ of the"):
+        [env.step(np.array([1])) for _ in range(100)]
+
+
+@pytest.mark.parametrize("source", SOURCES)
+@pytest.mark.parametrize("name", ["Coin", "SavedCoin"])
+def test_spot_checks_pass_and_leave_random_events_unchanged(name, source, monkeypatch):
+    monkeypatch.setattr("muzero.envs.compare_copies.SPOT_CHECK_INTERVAL", 1)
+    settings, rewards = config(name, kwargs={"source": source}, reward_scale=0.5), []
+    for is_checked in (False, True):
+        env, rules, _ = started(settings)
+        if is_checked:
+            env.spot_check(rules)
+        with global_generators_restored():
+            rewards.append([env.step(np.array([0])).reward[0] for _ in range(30)])
+    assert rewards[0] == rewards[1]
+
+
+def test_mujoco_is_copied_exactly():
+    pytest.importorskip("mujoco")
+    assert check_copies(GymConfig(id="InvertedPendulum-v5", name="m"), quick=True) is False
+
+
+def test_box2d_is_rejected():
     pytest.importorskip("Box2D")
     with pytest.raises(ValueError, match=r"LunarLander-v3.*get_state\(\) and set_state"):
         check_copies(GymConfig(id="LunarLander-v3", name="LunarLander-v3"))

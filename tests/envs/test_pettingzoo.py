@@ -7,11 +7,13 @@ import pytest
 import muzero
 from muzero.config.environments import GymConfig
 from muzero.envs.check import check_env
+from muzero.envs.check_copies import check_copies
 from muzero.envs.gym import GymEnv
 from muzero.envs.registry import describe_env
 from tests.envs.scripted_envs import made
 
 tictactoe = pytest.importorskip("pettingzoo.classic.tictactoe.tictactoe")
+aec_games = pytest.importorskip("tests.envs.aec_games")
 TICTACTOE = "pettingzoo.classic:tictactoe_v3"
 
 
@@ -55,6 +57,38 @@ def test_make_env_has_the_gymnasium_interface(game):
     assert env.step(4)[4]["action_mask"].sum() == 8
     with pytest.raises(ValueError, match="action 4 is illegal"):
         env.step(4)
+
+
+@pytest.mark.parametrize(
+    "style",
+    [
+        "zero set add",
+        "zero clear set? add",
+        "set add",
+        "set",
+        "set overwrite",
+        "zero set add clear",
+        "set add clear",
+        "zero set? add?",
+    ],
+)
+def test_rewards_are_seen_with_any_bookkeeping(style):
+    env = muzero.make_env(aec_games.Scripted(style))
+    for seed in range(2):
+        env.reset(seed=seed)
+        assert tuple(env.step(0)[1] for _ in aec_games.SCRIPT) == aec_games.SCRIPT
+
+
+@pytest.mark.parametrize(
+    ("name", "is_random"),
+    [("connect_four_v3", False), ("wrapped_four", False), ("wrapped_dice", True)],
+)
+def test_games_can_be_copied_for_the_search(name, is_random):
+    if name.startswith("wrapped"):
+        config = describe_env(made(getattr(aec_games, name)))
+    else:
+        config = described(f"pettingzoo.classic:{name}")
+    assert check_copies(config, quick=True) is is_random
 
 
 def test_general_sum_game_is_rejected():

@@ -107,6 +107,38 @@ def test_checker_reports_copies_only_if_the_search_needs_them(capsys):
     assert "cannot copy LockedWalk" in capsys.readouterr().out
 
 
+@pytest.mark.parametrize("stochastic", ["null", "false"])
+def test_new_run_checks_copies_over_a_whole_episode(stochastic):
+    given = settings("RestartingTimed", f"env.stochastic={stochastic}", "env.action_repeat=1")
+    with pytest.raises(ValueError, match="at step 400 of an episode"):
+        complete(compose([*given, "replay.min_size=50", "selfplay.num_games=2"]))
+
+
+def test_selfplay_spot_checks_copies(monkeypatch):
+    given = settings("Walk", "targets.discount=0.9", "selfplay.num_games=4", "debug=smoke")
+    selfplay = Builder.of(compose(given)).selfplay()
+    monkeypatch.setattr(Walk, "__deepcopy__", lambda self, memo: _new_walk(), raising=False)
+    with pytest.raises(ValueError, match="of the episode with seed"):
+        [selfplay.play(0) for _ in range(50)]
+
+
+def _new_walk():
+    env = Walk()
+    env.reset(seed=0)
+    return env
+
+
+@pytest.mark.parametrize("effect", ["truncates", "pays"])
+def test_missing_rewards_are_reported_once(effect, tmp_path, caplog, capsys):
+    given = settings("Timed", f"env.kwargs.effect={effect}", "env.kwargs.limit=2")
+    given += ["env.kwargs.length=3", "search.dynamics=learned", "env.action_repeat=1"]
+    run = muzero.train(*given, *QUICK, f"run_dir={tmp_path / 'run'}")
+    muzero.train(f"resume={run.folder}", "learner.num_steps=3")
+    assert caplog.text.count("every reward was 0") == (effect != "pays")
+    check_env(given)
+    assert ("WARNING: Timed: every reward was 0" in capsys.readouterr().out) == (effect != "pays")
+
+
 def test_environments_in_subprocesses_are_rejected():
     with pytest.raises(ValueError, match=r"set env\.vectorization to sync"):
         compose(settings("Walk", "env.vectorization=async"))

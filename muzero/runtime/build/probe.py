@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.config.schema import Config
-from muzero.envs.check import state_across_resets
+from muzero.envs.check import copy_problem, state_across_resets
 from muzero.envs.random_play import NUM_MOVES, NUM_ROWS, RandomPlay, omitted_state, play_randomly
 from muzero.envs.registry import make_spec
 
@@ -21,6 +21,8 @@ LONGEST_EPISODE = 50_000
 BUDGET_FRACTION = 0.1
 """Fraction of `replay.max_env_steps` that all probing together may use."""
 RESET_CHECK_MOVES = 8
+"""Moves beyond the longest episode in which to look for state that survives `reset()`."""
+LONGEST_RESET_CHECK = 1_000
 
 
 class Probe:
@@ -37,6 +39,9 @@ class Probe:
         self._num_moves = min(NUM_MOVES, MOVES_PER_WARMUP_MOVE * config.replay.min_size)
         self._num_rows = min(NUM_ROWS, config.selfplay.num_games)
         self._results: dict[int, RandomPlay] = {}
+        # If `env.stochastic` is unset, choosing it checks the copies.
+        is_set = isinstance(config.env, GymConfig) and config.env.stochastic is not None
+        self._checks_copies = is_set and config.search.dynamics == "rules"
 
     def result(self, env: EnvConfig, discount: float = 1.0) -> RandomPlay:
         """Returns the results of random play in `env`, over whole episodes if affordable."""
@@ -46,7 +51,13 @@ class Probe:
         return replace(self._results[repeat], discount=discount)
 
     def report(self, env: EnvConfig) -> None:
-        """Logs the problems that random play revealed, and the number of steps it used."""
+        """Logs the problems that random play revealed, and the number of steps it used.
+
+        Raises:
+            ValueError: The search needs copies of the environment, and they are faulty.
+        """
+        if self._checks_copies and (problem := copy_problem(env)):
+            raise ValueError(problem)
         if isinstance(env, OpenSpielConfig):  # cheap, although no setting depends on it
             if self._budget is None:
                 played = self._play(env, self._num_moves, self._num_rows)
@@ -59,10 +70,13 @@ class Probe:
         if warning := omitted_state(env, played):
             logger.warning("%s", warning)
         if isinstance(env, GymConfig):
-            cost = 3 * RESET_CHECK_MOVES * _repeat(env)
-            if self._budget is None or cost <= self._left:
-                self.num_steps += cost
-                if warning := state_across_resets(env, RESET_CHECK_MOVES):
+            # Some state changes only when an episode ends.
+            num_moves = min(played.longest, LONGEST_RESET_CHECK) + RESET_CHECK_MOVES
+            if self._budget is not None:
+                num_moves = min(num_moves, self._left // (3 * _repeat(env)))
+            if num_moves >= RESET_CHECK_MOVES:
+                self.num_steps += 3 * num_moves * _repeat(env)
+                if warning := state_across_resets(env, num_moves):
                     logger.warning("%s", warning)
         logger.info(
             "%s: the random-policy probe used up to %s environment steps%s",

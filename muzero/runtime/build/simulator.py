@@ -17,7 +17,7 @@ def check_simulator(config: Config, spec: EnvSpec) -> int:
     if isinstance(config.env, GymConfig):
         from muzero.envs.check_copies import check_copies  # needs gymnasium
 
-        check_copies(config.env)
+        check_copies(config.env, quick=True)  # a new run has had the full check
     num_outcomes = make_rules(config.env, num_samples=config.search.num_chance_samples).num_outcomes
     if num_outcomes > 0 and config.selfplay.reuse_subtree:
         raise ValueError(
