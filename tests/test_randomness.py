@@ -72,13 +72,10 @@ HARMLESS = {
     "muzero/learner/augment.py": ["torch.Generator", "torch.Generator"],  # seeded as it is made
     "muzero/learner/step.py": ["torch.Generator"],  # likewise
     # These seed the generators that a user's environment may use.
-    "muzero/envs/check_copies.py": [
-        "random",
-        "np.random.seed",
-        "np.random.get_state",
-        "np.random.set_state",
-    ],
-    "muzero/envs/gym_copies.py": ["random", "np.random.RandomState", "np.random.RandomState"],
+    "muzero/envs/check_copies.py": ["random", "np.random.seed"],
+    "muzero/envs/compare_copies.py": ["random", "np.random.get_state", "np.random.set_state"],
+    "muzero/envs/gym_copies.py": ["random", "np.random.RandomState"],
+    "muzero/envs/gym_internals.py": ["random", "np.random.RandomState"],
     # Names and tokens, on which no result depends
     "muzero/metrics/writers.py": ["secrets"],
     "muzero/storage/lock.py": ["uuid.uuid4"],

@@ -128,7 +128,7 @@ def _new_walk():
     return env
 
 
-@pytest.mark.parametrize("effect", ["truncates", "pays"])
+@pytest.mark.parametrize("effect", ["truncates", pytest.param("pays", marks=pytest.mark.slow)])
 def test_missing_rewards_are_reported_once(effect, tmp_path, caplog, capsys):
     given = settings("Timed", f"env.kwargs.effect={effect}", "env.kwargs.limit=2")
     given += ["env.kwargs.length=3", "search.dynamics=learned", "env.action_repeat=1"]
