@@ -10,7 +10,7 @@ _CALLED_BY_MLP = ("stem", "simsiam", "auxiliary_losses")
 """Submodules of an MLP that no kernel replaces. They may be of any type."""
 _TRAINING_ONLY = ("simsiam", "auxiliary_losses")
 _TORCH_LAYERS = {
-    *(nn.AvgPool2d, nn.Conv2d, nn.Embedding, nn.GroupNorm, nn.Identity, nn.Linear),
+    *(nn.Conv2d, nn.Embedding, nn.GroupNorm, nn.Identity, nn.Linear),
     *(nn.ModuleList, nn.ReLU, nn.Sequential),
 }
 """The PyTorch layers that the built-in networks consist of."""
