@@ -90,7 +90,11 @@ class Graphed:
             # Ending a broken capture raises a second, less informative error.
             reason = str(error.__context__ or error).partition("\n")[0]
             logger.warning(
-                "%s cannot be captured as a CUDA graph and runs eagerly: %s", self._name, reason
+                "%s cannot be captured as a CUDA graph and runs eagerly: %s. The GPU memory of a "
+                "failed capture may stay reserved; to free it, stop the run and "
+                "resume it with learner.cuda_graph=false",
+                self._name,
+                reason,
             )
         else:
             self._graph = graph

@@ -136,6 +136,7 @@ def test_a_step_without_a_graph_logs_why_and_trains(setting, message, caplog):
     with caplog.at_level("INFO"):
         assert_same_training(learner, reference, batches(5))
     assert caplog.text.count(message) == 1
+    assert ("resume it with learner.cuda_graph=false" in caplog.text) == bool(setting)
 
 
 @pytest.mark.slow

@@ -33,3 +33,9 @@ def test_available_devices_are_used(monkeypatch):
 def test_zero_threads_are_rejected():
     with pytest.raises(ValueError, match="threads=0 must be at least 1"):
         configure_torch(0)
+
+
+@pytest.mark.parametrize("name", ["mps", "mps:0", "xpu", "meta"])
+def test_other_devices_that_torch_knows_are_rejected(name):
+    with pytest.raises(ValueError, match="is not supported; use auto, cpu, cuda"):
+        choose_device(name)

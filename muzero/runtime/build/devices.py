@@ -27,7 +27,7 @@ def choose_device(name: str) -> torch.device:
     """Returns the device that `runtime.device` selects.
 
     Raises:
-        ValueError: The device does not exist on this machine.
+        ValueError: The device is not supported, or does not exist on this machine.
     """
     if name == "auto":
         return torch.device("cuda" if torch.cuda.is_available() else "cpu")
@@ -35,6 +35,8 @@ def choose_device(name: str) -> torch.device:
         device = torch.device(name)
     except RuntimeError as error:
         raise ValueError(f"device {name!r} must be auto, cpu, cuda or cuda:<number>") from error
+    if device.type not in ("cpu", "cuda"):
+        raise ValueError(f"device {name!r} is not supported; use auto, cpu, cuda or cuda:<number>")
     if device.type == "cuda" and not torch.cuda.is_available():
         raise ValueError(
             f"runtime.device={name} needs CUDA, which torch {torch.__version__} does not find on "
