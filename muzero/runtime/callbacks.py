@@ -9,8 +9,8 @@ class Callback:
     """Base class of the `callbacks` of `muzero.train`; override the methods that you need.
 
     They are called in the process and thread that called `muzero.train`, also with `runtime=ray`.
-    Returning False from `on_log` or `on_evaluation` saves the run and stops it. An exception ends
-    the run without saving.
+    Returning False from `on_log` or `on_evaluation` saves the run and stops it, and that method is
+    not called again. An exception ends the run without saving.
     """
 
     def on_log(self, step: int, metrics: Mapping[str, float]) -> bool | None:
@@ -43,6 +43,7 @@ class Callbacks:
                 f"callbacks={callbacks!r} must be a list of instances of muzero.Callback"
             )
         self._newest: object = None
+        self._finished: set[tuple[int, str]] = set()  # callback index and method
         self.stopped_by: str | None = None
         """Class name of a callback that has asked to stop."""
 
@@ -53,12 +54,18 @@ class Callbacks:
         self._newest = record
         metrics = {name: math.nan if value is None else value for name, value in record.items()}
         evaluation = {name: x for name, x in metrics.items() if name.startswith("evaluation/")}
-        for callback in self._callbacks:
-            answers = [callback.on_log(int(metrics["learner_step"]), dict(metrics))]
-            if (step := evaluation.get("evaluation/learner_step")) is not None:
-                answers.append(callback.on_evaluation(int(step), dict(evaluation)))
-            if any(answer is not None and not answer for answer in answers):
-                self.stopped_by = type(callback).__name__
+        events = [("on_log", metrics["learner_step"], metrics)]
+        if (evaluated := evaluation.get("evaluation/learner_step")) is not None:
+            events.append(("on_evaluation", evaluated, evaluation))
+        for index, callback in enumerate(self._callbacks):
+            for method, step, values in events:
+                # Concurrent evaluations can still finish while the run is stopping.
+                if (index, method) in self._finished:
+                    continue
+                answer = getattr(callback, method)(int(step), dict(values))
+                if answer is not None and not answer:
+                    self._finished.add((index, method))
+                    self.stopped_by = type(callback).__name__
 
     def checkpoint(self, step: int, path: Path) -> None:
         """Reports a complete checkpoint."""

@@ -7,6 +7,7 @@ import pytest
 
 import muzero
 from muzero.checkpoint import Checkpoint
+from muzero.runtime.callbacks import Callbacks
 from muzero.runtime.players import open_checkpoint
 from tests.extending.networks import IN_PROCESS
 
@@ -55,6 +56,15 @@ def test_callback_stops_a_run_that_then_resumes(tmp_path):
     assert second.evaluations == [7]
     assert sorted(set(second.checkpoints)) == [5, 6, 7]
     assert first.logs + second.logs == logged(run)
+
+
+def test_method_that_returned_false_is_not_called_again():
+    stopping, watching = Recorder(stop_at=2), Recorder()
+    callbacks = Callbacks([stopping, watching])
+    for step in (1, 2, 3):
+        callbacks.log({"learner_step": step, "env_steps": 0, "evaluation/learner_step": step})
+    assert (stopping.evaluations, watching.evaluations) == ([1, 2], [1, 2, 3])
+    assert len(stopping.logs) == 3 and callbacks.stopped_by == "Recorder"
 
 
 @pytest.mark.ray
