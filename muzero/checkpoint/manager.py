@@ -11,6 +11,7 @@ import re
 import shutil
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
 from typing import Self
@@ -38,7 +39,8 @@ class CheckpointManager:
     """Keeps the `kept` newest checkpoints, the first of every `keep_interval` steps, and the best.
 
     `owner=True` is for the one process that trains in the directory; it removes partial writes of a
-    killed process. Readers, such as evaluation and play, use `owner=False`.
+    killed process. Readers, such as evaluation and play, use `owner=False`. They also get
+    checkpoints that are only partly intact (`Checkpoint.salvage`), with a warning.
     """
 
     def __init__(self, folder: Path, kept: int = 1, keep_interval: int = 0, *, owner: bool = True):
@@ -141,27 +143,34 @@ class CheckpointManager:
         """Returns the newest intact checkpoint. Damaged ones are logged and skipped.
 
         An intact checkpoint of an unknown format is an error, because falling back to an older one
-        would silently lose progress.
+        would silently lose progress. If none is intact, a reader gets the least damaged one.
         """
         self.wait()
         tried: set[int] = set()
+        skipped: dict[int, CheckpointError] = {}
         # A training process may save newer checkpoints meanwhile, and remove those being read.
         while untried := [step for step in self.steps() if step not in tried]:
             step = untried[-1]
             tried.add(step)
             try:
-                return self._load(step)
+                found: Checkpoint | None = self._load(step)
+                break
             except CheckpointError as error:
                 if isinstance(error.__cause__, UnknownFormatError):
                     raise
                 if self._path(step).is_dir():
-                    logger.warning("Skipped a damaged checkpoint: %s", error)
-        return None
+                    skipped[step] = error
+        else:
+            found = None if self._owner else self._least_damaged(list(skipped))
+        for step, reason in skipped.items():
+            if found is None or step != found.step:
+                logger.warning("Skipped a damaged checkpoint: %s", reason)
+        return _reported(found) if found else None
 
     def load(self, step: int) -> Checkpoint:
         """Returns the verified checkpoint of a step. Raises CheckpointError if it is unusable."""
         self.wait()
-        return self._load(step)
+        return _reported(self._load(step, salvage=not self._owner))
 
     @property
     def best_step(self) -> int | None:
@@ -208,7 +217,15 @@ class CheckpointManager:
             if newer > step:
                 self._remove(newer)
 
-    def _load(self, step: int) -> Checkpoint:
+    def _least_damaged(self, steps: list[int]) -> Checkpoint | None:
+        """Returns the newest checkpoint that can be resumed, or else the newest with weights."""
+        usable = []
+        for step in steps:
+            with suppress(CheckpointError):
+                usable.append(self._load(step, salvage=True))
+        return max(usable, key=lambda each: (len(each.parts) > 1, each.step), default=None)
+
+    def _load(self, step: int, *, salvage: bool = False) -> Checkpoint:
         path = self._path(step)
         if not path.is_dir():
             raise CheckpointError(
@@ -216,7 +233,10 @@ class CheckpointManager:
             )
         try:
             checkpoint = Checkpoint(path)
-            checkpoint.verify()
+            if salvage:
+                checkpoint.salvage()
+            else:
+                checkpoint.verify()
             if checkpoint.step != step:
                 raise CheckpointError(
                     f"checkpoint {path}: its manifest is of step {checkpoint.step}"
@@ -224,7 +244,7 @@ class CheckpointManager:
         except CheckpointError:
             self._intact[step] = False
             raise
-        self._intact[step] = True
+        self._intact[step] = checkpoint.damage is None
         return checkpoint
 
     def _path(self, step: int) -> Path:
@@ -335,6 +355,12 @@ class CheckpointManager:
             "some space, lower runtime.checkpoints_kept or replay.capacity, or set "
             "replay.save_with_checkpoint=false; then resume."
         )
+
+
+def _reported(checkpoint: Checkpoint) -> Checkpoint:
+    if checkpoint.damage is not None:
+        logger.warning("Using a damaged %s", checkpoint.damage)
+    return checkpoint
 
 
 def _write_files(folder: Path, files: list[PlannedFile]) -> list[ManifestFile]:

@@ -101,20 +101,37 @@ def read_manifest(folder: Path) -> Manifest:
         raise DamagedFileError(f"{MANIFEST} lacks a field: {error!r}") from error
 
 
-def verify_files(folder: Path, manifest: Manifest) -> None:
-    """Verifies all files against the manifest. Raises DamagedFileError at the first mismatch."""
-    for part in manifest.parts.values():
-        for file in part.files:
-            path = folder / file.path
-            if not path.is_file() or path.is_symlink():
-                raise DamagedFileError(f"{file.path} is missing")
-            size = path.stat().st_size
-            if size != file.digest.size:
-                raise DamagedFileError(
-                    f"{file.path} has {size} bytes instead of {file.digest.size}"
-                )
-            if digest_of(path) != file.digest:
-                raise DamagedFileError(f"{file.path} does not match its checksum")
+def verify_part(folder: Path, part: ManifestPart) -> None:
+    """Verifies a part's files. Raises DamagedFileError at the first mismatch."""
+    for file in part.files:
+        path = folder / file.path
+        if not path.is_file():
+            raise DamagedFileError(f"{file.path} is missing")
+        # A checkpoint from elsewhere must not make us read other files of this machine.
+        if path.is_symlink() and not _is_hub_blob(folder, path):
+            raise DamagedFileError(
+                f"{file.path} is a symbolic link; if you trust it, copy the run with `cp -rL`"
+            )
+        size = path.stat().st_size
+        if size != file.digest.size:
+            raise DamagedFileError(f"{file.path} has {size} bytes instead of {file.digest.size}")
+        if digest_of(path) != file.digest:
+            raise DamagedFileError(f"{file.path} does not match its checksum")
+
+
+def _is_hub_blob(folder: Path, link: Path) -> bool:
+    """Whether a link is how Hugging Face's cache stores a file of the checkpoint in `folder`.
+
+    The cache links `models--OWNER--NAME/snapshots/REVISION/FILE` to that repository's `blobs`. A
+    blob may in turn be a link into a store that all repositories share.
+    """
+    snapshots = folder.resolve().parent.parent.parent
+    repository = snapshots.parent
+    return (
+        snapshots.name == "snapshots"
+        and repository.name.startswith("models--")
+        and (link.parent / link.readlink()).parent.resolve() == repository / "blobs"
+    )
 
 
 def _checksum(fields: dict[str, Any]) -> str:

@@ -1,13 +1,14 @@
 """Read access to a checkpoint on disk."""
 
 import json
+import re
 from pathlib import Path
 from typing import Any
 
 import numpy as np
 import torch
 
-from muzero.checkpoint.manifest import ManifestFile, UnknownFormatError, read_manifest, verify_files
+from muzero.checkpoint.manifest import ManifestFile, UnknownFormatError, read_manifest, verify_part
 from muzero.checkpoint.parts import (
     ARRAYS,
     EMPTY,
@@ -19,6 +20,10 @@ from muzero.checkpoint.parts import (
     read_bytes,
 )
 
+_REPLAY_DATA = re.compile(r"replay(_\d+)?|reanalyze_queue(_state)?")
+"""The parts that `replay.save_with_checkpoint=false` omits."""
+_WEIGHTS = "acting"
+
 
 class CheckpointError(RuntimeError):
     """A checkpoint cannot be written or read. The message gives the cause and the fix."""
@@ -29,6 +34,8 @@ class Checkpoint:
 
     def __init__(self, path: Path):
         self.path = path
+        self.damage: str | None = None
+        """What is damaged and what can still be done, if `salvage` has dropped parts."""
         try:
             self._manifest = read_manifest(path)
         except (DamagedFileError, UnknownFormatError, OSError) as error:
@@ -52,9 +59,44 @@ class Checkpoint:
     def verify(self) -> None:
         """Verifies the checksums of all files. Raises CheckpointError at the first mismatch."""
         try:
-            verify_files(self.path, self._manifest)
+            for part in self._manifest.parts.values():
+                verify_part(self.path, part)
         except (DamagedFileError, OSError) as error:
             raise CheckpointError(f"checkpoint {self.path}: {error}") from error
+
+    def salvage(self) -> None:
+        """Verifies all files, and drops from `parts` whatever damage has made unusable.
+
+        If only replay data are damaged, the result is a checkpoint that was saved without them.
+        Otherwise only the acting weights remain, as in an exported agent. No file is changed.
+
+        Raises:
+            CheckpointError: The acting weights are damaged too.
+        """
+        parts, errors = self._manifest.parts, {}
+        for name, part in parts.items():
+            try:
+                verify_part(self.path, part)
+            except (DamagedFileError, OSError) as error:
+                errors[name] = f"checkpoint {self.path}: {error}"
+        if not errors:
+            return
+        essential = [name for name in errors if not _REPLAY_DATA.fullmatch(name)]
+        if _WEIGHTS in errors or _WEIGHTS not in parts:
+            raise CheckpointError(errors.get(_WEIGHTS) or next(iter(errors.values())))
+        if essential:
+            kept = {_WEIGHTS: parts[_WEIGHTS]}
+            self.damage = (
+                f"{errors[essential[0]]}. Its weights are intact, but training cannot resume from "
+                f"it; a new run can start from them with init_from={self.path.parent.parent}"
+            )
+        else:
+            kept = {name: x for name, x in parts.items() if not _REPLAY_DATA.fullmatch(name)}
+            self.damage = (
+                f"{next(iter(errors.values()))}. Only its replay buffer is lost, which a resumed "
+                "run fills again"
+            )
+        self._manifest = self._manifest._replace(parts=kept)
 
     def arrays(self, name: str) -> dict[str, np.ndarray]:
         """Reads a part that consists of arrays."""

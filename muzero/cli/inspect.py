@@ -146,6 +146,8 @@ def _checkpoints(run_dir: Path) -> None:
     for step in manager.steps():
         try:
             checkpoint = manager.load(step)
+            if checkpoint.damage is not None:
+                raise CheckpointError(checkpoint.damage)
         except CheckpointError as error:
             if step in manager.steps():  # otherwise a running job has just deleted it
                 print(f"checkpoint {step}: DAMAGED ({error})")

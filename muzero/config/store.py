@@ -1,5 +1,7 @@
 """Registers the schema with Hydra, and saves and loads the config file of a run."""
 
+import json
+import logging
 import re
 import shlex
 from collections.abc import Iterator, Sequence
@@ -22,6 +24,8 @@ from muzero.config.sources import maximize_in_optuna, read_yaml, register_source
 from muzero.config.suggest import explain_unknown
 from muzero.config.tiers import list_tier
 from muzero.host.durable import replace_file
+
+logger = logging.getLogger(__name__)
 
 FIXED_SECTIONS = ("env", "network")
 """Sections that cannot change during a run."""
@@ -190,10 +194,12 @@ def load_config(run_dir: str | Path, overrides: Sequence[str] = ()) -> Config:
     run = Path(run_dir)
     path = run / CONFIG_FILE
     if not path.is_file():
-        raise ValueError(f"{run} is not a run directory: it has no {CONFIG_FILE}")
+        raise ValueError(f"{run} is not a run directory: it has no {CONFIG_FILE}{_repair(run)}")
     restricted = _restricted_settings(path) if is_downloaded(run) else None
     try:
         saved = read_yaml(path) if restricted is None else restricted
+        if absent := [name for name in VARIANTS if name not in saved]:
+            raise ValueError(f"it has no section {absent[0]}" if saved else "it is empty")
         if saved.env.kind == "gym" and "preprocessing" not in saved.env:
             saved.env.preprocessing = "dtype"  # the preprocessing that older runs were trained with
         merged = OmegaConf.merge(_typed_settings(*(saved[name].kind for name in VARIANTS)), saved)
@@ -201,13 +207,45 @@ def load_config(run_dir: str | Path, overrides: Sequence[str] = ()) -> Config:
         merged.run_dir, merged.resume, merged.init_from = "", None, None
     except Exception as error:
         # Whatever is wrong with the file, the user has to know which file it was.
-        raise ValueError(f"{path} cannot be read: {error}") from error
+        raise ValueError(f"{path} cannot be read: {error}{_repair(run)}") from error
+    if absent := [str(name) for name in merged if name not in saved and name not in _NOT_SAVED]:
+        _warn_if_truncated(run, *absent)
     for override in overrides:
         _apply(merged, override, run)
     config = to_config(merged)
     # Set last, so that `${...}` in a path is not interpolated.
     config.run_dir = config.run_dir or str(run)
     return config
+
+
+def _checkpoint_copy(run: Path) -> tuple[Path, dict[str, Any]] | None:
+    """Returns the newest readable copy of the settings in a checkpoint, and its path."""
+    for path in sorted(run.glob("checkpoints/step_*[0-9]/config.json"), reverse=True):
+        try:
+            settings = json.loads(path.read_bytes())
+        except (OSError, ValueError):
+            continue
+        if isinstance(settings, dict):
+            return path, settings
+    return None
+
+
+def _repair(run: Path) -> str:
+    """Returns a further line that says how to restore the config file, if that is possible."""
+    if (copy := _checkpoint_copy(run)) is None:
+        return ""
+    command = shlex.join(["cp", str(copy[0]), str(run / CONFIG_FILE)])
+    return f"\nA checkpoint holds a copy of the settings. To restore them, run: {command}"
+
+
+@cache  # a command loads the config several times
+def _warn_if_truncated(run: Path, *absent: str) -> None:
+    """Warns about missing sections, unless the run is older than they are."""
+    copy = _checkpoint_copy(run)
+    if copy is not None and (lost := [name for name in absent if name in copy[1]]):
+        logger.warning(
+            "%s lacks %s, so the defaults apply%s", run / CONFIG_FILE, ", ".join(lost), _repair(run)
+        )
 
 
 def _restricted_settings(path: Path) -> DictConfig:

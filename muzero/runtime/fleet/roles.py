@@ -302,7 +302,8 @@ class Roles:
         except CheckpointError as error:
             self._log(str(error))
         try:
-            return self._checkpoints.newest_valid()
+            # The run may have resumed from a checkpoint that is only partly intact.
+            return self._checkpoints.newest_valid() or self._checkpoint
         except CheckpointError as error:
             self._log(str(error))
             return self._checkpoint
