@@ -90,6 +90,7 @@ def hydra_main(
 
         config = adapt(to_config(composed), overrides, recompose)
         check(config)
+        sweep.check_objective(config)
         return complete(config)
 
     def run(composed: DictConfig) -> float | None:

@@ -1,4 +1,4 @@
-"""Failures in a multirun: the remaining runs continue, and the command fails at the end."""
+"""Objectives and failures in a multirun, whose remaining runs continue after one has failed."""
 
 import math
 import sys
@@ -7,10 +7,14 @@ from collections.abc import Callable
 from pathlib import Path
 
 from hydra.core.hydra_config import HydraConfig
+from hydra.types import RunMode
 
 from muzero.cli.command import USER_ERROR, CommandFailed, fail
+from muzero.config.schema import Config
 from muzero.host.interrupt import INTERRUPTED
 from muzero.storage.first_start import remove_empty_sweep
+
+_OPTIMIZERS = ("optuna_sweeper", "ax_sweeper", "nevergrad_sweeper")  # Hydra's plugins
 
 
 class Sweep:
@@ -21,6 +25,19 @@ class Sweep:
         self._failures: list[str] = []
         self._statuses: set[int] = set()
         self._folder: Path | None = None
+        self._lacks_objective = False
+
+    def check_objective(self, config: Config) -> None:
+        """Checks that a run will have an objective, if the sweeper needs one.
+
+        Raises:
+            ValueError: The run is not evaluated. This ends the whole sweep.
+        """
+        if _is_optimizing() and (reason := _why_not_evaluated(config)):
+            self._lacks_objective = True
+            raise ValueError(
+                f"this sweeper optimizes the result of the last evaluation, but {reason}"
+            )
 
     def run(self, job: Callable[[], float | None]) -> float | None:
         """Returns the objective of Hydra's current job, or the worst possible one if it fails."""
@@ -28,9 +45,12 @@ class Sweep:
         self._num_runs += 1
         self._folder = Path(hydra.runtime.output_dir).parent
         try:
-            return job()
+            objective = job()
+            if objective is None and _is_optimizing():
+                fail("the run ended without an evaluation result, which this sweeper optimizes", 1)
+            return objective
         except CommandFailed as failure:
-            if failure.status == INTERRUPTED:
+            if failure.status == INTERRUPTED or self._lacks_objective:
                 raise
             error: BaseException = failure
             reason, status = failure.message, failure.status
@@ -66,3 +86,21 @@ class Sweep:
     def _summary(self) -> str:
         count = f"{len(self._failures)} of {self._num_runs} runs of the sweep failed:"
         return "\n".join([count, *self._failures])
+
+
+def _is_optimizing() -> bool:
+    """Whether the current job belongs to a sweeper that reads objectives, such as Optuna's."""
+    hydra = HydraConfig.get()
+    target = hydra.sweeper._target_.lower()
+    return hydra.mode == RunMode.MULTIRUN and any(name in target for name in _OPTIMIZERS)
+
+
+def _why_not_evaluated(config: Config) -> str | None:
+    if config.evaluation.games == 0:
+        return "evaluation.games=0 turns evaluation off; set it to 1 or more"
+    if not config.evaluation.opponents:
+        from muzero.envs.registry import make_spec  # too slow to import for `--help`
+
+        if make_spec(config.env).num_players > 1:
+            return "evaluation.opponents is empty; name one, as in evaluation.opponents=[random]"
+    return None

@@ -61,6 +61,8 @@ def test_saved_config_loads_in_any_encoding(tmp_path):
 
 
 def test_optuna_maximizes_the_objective():
+    sweepers = ConfigStore.instance().repo["hydra"]["sweeper"]
+    installed = dict(sweepers)
     # The plugin's default.
     node = {"_target_": "optuna", "direction": "minimize", "n_trials": 20}
     ConfigStore.instance().store(group="hydra/sweeper", name="optuna", node=node)
@@ -74,7 +76,8 @@ def test_optuna_maximizes_the_objective():
                 "config", overrides=chosen, return_hydra_config=True
             ).hydra.sweeper
     finally:
-        del ConfigStore.instance().repo["hydra"]["sweeper"]["optuna.yaml"]
+        del sweepers["optuna.yaml"]
+        sweepers.update(installed)
     assert (read.direction, read.n_trials, explicit.direction) == ("maximize", 20, "minimize")
 
 
