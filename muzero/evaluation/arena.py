@@ -20,6 +20,7 @@ import pyspiel
 from muzero.envs.open_spiel_game import sample_chance
 from muzero.evaluation.base import RESIGN, ExternalPlayer, Player
 from muzero.evaluation.exact import TOLERANCE, ExactValues, position_key
+from muzero.evaluation.gtp.go_board import area_result, ends_by_repetition
 from muzero.evaluation.statistics import first_of_each, tally
 from muzero.host.durable import replace_file
 from muzero.host.engine_command import PREFIX, engine_label
@@ -57,6 +58,8 @@ class GameRecord:
     """Whether the loser resigned after the last action."""
     adjudicated: bool = False
     """Whether removing dead stones changed the result from that of the final position."""
+    repeated: bool = False
+    """Whether a repeated position ended this game of Go. It is a draw unless an engine played."""
 
     def to_json(self) -> dict[str, Any]:
         """Convert the record to JSON types, for `from_json`."""
@@ -78,6 +81,7 @@ class GameRecord:
                 cut=bool(fields["cut"]),
                 resigned=bool(fields.get("resigned", False)),
                 adjudicated=bool(fields.get("adjudicated", False)),
+                repeated=bool(fields.get("repeated", False)),
             )
         except (KeyError, TypeError) as error:
             raise ValueError(f"invalid game record: {fields!r}") from error
@@ -322,9 +326,20 @@ def _record(state: pyspiel.State, setup: Setup, judges: Sequence[ExternalPlayer]
     record = GameRecord(setup=setup, actions=tuple(state.history()), score=score, cut=cut)
     if cut:
         return record
+    result = state.player_return(0)
+    if ends_by_repetition(state):
+        record = replace(record, repeated=True)
+        if judges:  # no engine knows OpenSpiel's draw, so none defends against it
+            result = area_result(state)
+            record = _with_result(record, result)
     # If two engines disagree, the final position decides.
-    results = {judge.adjudicate(state, setup.seed) for judge in judges} - {None}
-    result = results.pop() if len(results) == 1 else None
-    if result is None or result == state.player_return(0):
+    verdicts = {judge.adjudicate(state, setup.seed) for judge in judges} - {None}
+    verdict = verdicts.pop() if len(verdicts) == 1 else None
+    if verdict is None or verdict == result:
         return record
-    return replace(record, score=2 * result * (-1) ** setup.first_seat, adjudicated=True)
+    return replace(_with_result(record, verdict), adjudicated=True)
+
+
+def _with_result(record: GameRecord, result: float) -> GameRecord:
+    """Return the record with the score for a result (1, 0 or -1) of player 0."""
+    return replace(record, score=2 * result * (-1) ** record.setup.first_seat)

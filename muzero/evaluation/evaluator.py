@@ -134,6 +134,8 @@ def evaluate_opponents(
                 is_lost(solution, opening_state(game, record.setup), record.setup.first_seat)
                 for record in result.distinct()
             )
+        if game.get_type().short_name == "go":
+            report["repetition_games"] = sum(record.repeated for record in result.distinct())
         if isinstance(opponent, ExternalPlayer):
             report["resigned_games"] = sum(record.resigned for record in result.distinct())
             report["adjudicated_games"] = sum(record.adjudicated for record in result.distinct())

@@ -250,6 +250,8 @@ def describe(report: dict[str, Any]) -> str:
         line += f"; the engine resigned {report['resigned_games']} games"
     if report.get("adjudicated_games"):
         line += f"; removing dead stones changed {report['adjudicated_games']} results"
+    if report.get("repetition_games"):
+        line += f"; {report['repetition_games']} games ended with a repeated position"
     if "losing_lines" in report:
         line += (
             f"; optimal moves {report['optimal_move_rate']:.4f} of {report['positions']} "

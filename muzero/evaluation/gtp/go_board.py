@@ -18,6 +18,36 @@ def stones_of(state: pyspiel.State) -> Stones:
     return black, white
 
 
+def ends_by_repetition(state: pyspiel.State) -> bool:
+    """Whether this is a game of Go that OpenSpiel ended as a draw because a position recurred."""
+    game = state.get_game()
+    if game.get_type().short_name != "go" or not state.is_terminal() or any(state.returns()):
+        return False
+    *earlier, last = state.history()
+    if last == game.num_distinct_actions() - 1:  # a pass repeats nothing
+        return False
+    if len(earlier) + 1 < game.max_game_length():
+        return True
+    replayed = game.new_initial_state()  # at the move limit, a draw may also be a tie
+    positions = {stones_of(replayed)}
+    for action in earlier:
+        replayed.apply_action(action)
+        positions.add(stones_of(replayed))
+    return stones_of(state) in positions
+
+
+def area_result(state: pyspiel.State, dead: Collection[int] = ()) -> float:
+    """Returns Black's result (1, 0 or -1) by area and komi, after removing `dead`."""
+    game = state.get_game()
+    area = area_difference(stones_of(state), game.get_parameters()["board_size"], dead)
+    return float(np.sign(area - effective_komi(game)))
+
+
+def effective_komi(game: pyspiel.Game) -> float:
+    """Returns the komi plus the point per handicap stone with which OpenSpiel compensates White."""
+    return float(game.get_parameters()["komi"] + len(stones_of(game.new_initial_state())[BLACK]))
+
+
 def area_difference(stones: Stones, size: int, dead: Collection[int] = ()) -> int:
     """Returns Black's area minus White's under Tromp-Taylor rules, after removing `dead`.
 

@@ -3,11 +3,10 @@
 import logging
 from collections.abc import Sequence
 
-import numpy as np
 import pyspiel
 
 from muzero.evaluation.base import RESIGN, ExternalPlayer
-from muzero.evaluation.gtp.go_board import area_difference, stones_of
+from muzero.evaluation.gtp.go_board import area_result, effective_komi, stones_of
 from muzero.evaluation.gtp.notation import Notation
 from muzero.evaluation.gtp.process import EngineProcess
 from muzero.evaluation.gtp.protocol import BLACK, COLOURS
@@ -26,7 +25,7 @@ class GtpPlayer(ExternalPlayer):
 
     OpenSpiel scores Go with every stone alive, whereas engines pass as soon as the remaining
     stones are dead. A pass is therefore replaced by the engine's cleanup move, which captures
-    them. Where that was not possible, `adjudicate` removes them.
+    them. Where that was not possible, as after a repeated position, `adjudicate` removes them.
 
     Args:
         name: `gtp:<command line>`.
@@ -45,8 +44,6 @@ class GtpPlayer(ExternalPlayer):
         self.num_frames = game.max_game_length()
         self._is_go = self._notation.game_name == "Go"
         self._handicap = sorted(stones_of(game.new_initial_state())[BLACK]) if self._is_go else []
-        # OpenSpiel compensates White with one point per handicap stone.
-        self._komi = game.get_parameters().get("komi", 0.0) + len(self._handicap)
         self._process: EngineProcess | None = None
         self._commands: set[str] = set()
         try:
@@ -76,18 +73,14 @@ class GtpPlayer(ExternalPlayer):
         """Scores a Go game without the dead stones, if the engine could not capture them."""
         if not self._is_go or _STATUS not in self._commands:
             return None
-        history = state.history()
-        if history[-2:] == [self._notation.num_points] * 2:
-            if _CLEANUP in self._commands:
-                return None
-        elif len(history) < self._game.max_game_length():
-            return None  # a repeated position, which is a draw
+        if state.history()[-2:] == [self._notation.num_points] * 2 and _CLEANUP in self._commands:
+            return None
         engine = self._set_up(state, seed)
         stones, listed = stones_of(state), engine.require(f"{_STATUS} dead").split()
         dead = {action for move in listed if (action := self._notation.action(move)) is not None}
         if len(dead) < len(set(listed)) or not dead <= stones[0] | stones[1]:
             engine.fail(f"listed dead stones that are not on the board: {' '.join(listed)}")
-        return float(np.sign(area_difference(stones, self._notation.num_rows, dead) - self._komi))
+        return area_result(state, dead)
 
     def close(self) -> None:
         """Stops the engine. The next move starts it again."""
@@ -103,7 +96,7 @@ class GtpPlayer(ExternalPlayer):
                 engine.require(f"set_game {self._notation.game_name}")
             engine.require(f"boardsize {self._notation.size}")
             if self._is_go:
-                engine.require(f"komi {self._komi:g}")
+                engine.require(f"komi {effective_komi(self._game):g}")
         return self._process
 
     def _move(self, state: pyspiel.State, seed: int) -> int:

@@ -14,7 +14,7 @@ from muzero.config.compose import compose
 from muzero.config.downloaded import MARKER
 from muzero.config.store import load_config, save_config
 from muzero.config.validate import check
-from muzero.evaluation.arena import Setup, draw_setups, play_games, read_records
+from muzero.evaluation.arena import GameRecord, Setup, draw_setups, play_games, read_records
 from muzero.evaluation.evaluator import evaluate_opponents, make_opponent
 from muzero.evaluation.gtp.go_board import area_difference, stones_of
 from muzero.evaluation.gtp.notation import Notation
@@ -47,6 +47,16 @@ class Passing:
 
     def select(self, states, seeds):
         return [state.legal_actions()[-1] for state in states]
+
+
+class Playing:
+    num_frames = 1
+
+    def __init__(self, action):
+        self.action = action
+
+    def select(self, states, seeds):
+        return [self.action] * len(states)
 
 
 @pytest.fixture
@@ -120,6 +130,46 @@ def test_dead_stones_are_removed_at_the_move_limit(log):
     name = scripted(log, "genmove=d1", "kgs-genmove_cleanup=", "final_status_list=E3")
     record = play_as_white(name, DEAD_STONE, game)
     assert record.score == 2 and record.adjudicated
+
+
+# White holds the top. Black sends two stones, White captures them, and Black takes one back.
+BEFORE_REPETITION = "c2 a2 d2 b2 e2 b3 d1 c3 b1 d3 pass e3 a1"
+
+
+@pytest.mark.parametrize("limit", [15, 50])
+@pytest.mark.parametrize(
+    ("script", "score", "adjudicated"),
+    [
+        ([], 2, False),
+        (["final_status_list="], 2, False),
+        (["final_status_list=A2 B2 B3 C3 D3 E3"], -2, True),
+    ],
+)
+def test_a_repeated_position_is_scored_by_area(log, limit, script, score, adjudicated):
+    game = pyspiel.load_game(f"go(board_size=5,komi=0.5,max_game_length={limit})")
+    opening = tuple(map(Notation(game).action, BEFORE_REPETITION.split()))
+    engine = make_opponent(scripted(log, "genmove=c1", *script), game)
+    setup = Setup(opening=opening, first_seat=1, seed=0)
+    (record,) = play_games(engine, Playing(1), game, [setup])
+    assert (record.score, record.adjudicated, record.repeated) == (score, adjudicated, True)
+    assert GameRecord.from_json(record.to_json()) == record
+    (between_agents,) = play_games(Playing(2), Playing(1), game, [setup])
+    assert between_agents.score == 0 and between_agents.repeated
+
+
+def test_ties_are_not_repetitions():
+    for limit, moves in ((2, [0, 24]), (50, [25, 25])):
+        game = pyspiel.load_game(f"go(board_size=5,komi=0.0,max_game_length={limit})")
+        setup = Setup(opening=(), first_seat=0, seed=0)
+        (record,) = play_games(*map(Playing, moves), game, [setup])
+        assert record.score == 0 and not record.repeated
+
+
+def test_reports_count_repetitions():
+    game = pyspiel.load_game("go(board_size=2,komi=0.5,max_game_length=50)")
+    options = dict(games=60, max_opening_moves=0, seed=0)
+    (report,) = evaluate_opponents(RandomPlayer(), {"random": RandomPlayer()}, game, **options)
+    assert report["repetition_games"] == report["draws"] > 0
 
 
 def test_an_engine_that_cannot_report_dead_stones_gets_a_warning(log, caplog):
