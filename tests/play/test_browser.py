@@ -52,6 +52,18 @@ def page(browser, *game, moves=(), address="", **options):
             browser.page.goto("about:blank")
 
 
+def test_othello_shows_legal_moves_and_the_disc_count(browser):
+    with page(browser, "env=othello", "network=mlp", moves=[37, 43, 18, 19]):
+        dots = "[...document.querySelectorAll('.dot')].map((dot) => +dot.parentNode.dataset.cell)"
+        assert browser.value(dots) == browser.value("game.legal.map((move) => move.action)") != []
+        assert browser.texts("#discs > span") == ["Black 4", "White 4"]
+        browser.press("[")
+        browser.wait("game.shown === 3")
+        assert browser.texts("#discs > span") == ["Black 5", "White 2"]
+    with page(browser, *TIC_TAC_TOE):
+        assert not browser.page.is_visible("#discs") and browser.texts(".dot") == []
+
+
 def test_play_with_mouse_and_analysis_hidden(browser):
     with page(browser, *TIC_TAC_TOE) as session:
         assert browser.text("#headline") == "Your turn (X)"

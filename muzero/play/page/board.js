@@ -16,6 +16,7 @@ function drawBoard() {
   const hadFocus = place.contains(document.activeElement);
   place.replaceChildren();
   fillList();
+  drawDiscCount(board);
   if (!board.cells.length) { place.append(make("pre", {"aria-label": "Position", tabindex: "0"}, board.text)); return; }
   const size = geometry(board), count = board.rows * board.columns;
   ui.cursor = Math.min(ui.cursor, count - 1);
@@ -36,6 +37,13 @@ function drawBoard() {
   }
   drawLineSteps(svg, size);
   if (hadFocus) focusCell();
+}
+function drawDiscCount(board) {
+  $("discs").hidden = board.style !== "discs";
+  $("discs").replaceChildren(...($("discs").hidden ? [] : game.game.players).map((name, player) => {
+    const count = board.cells.filter((piece) => piece && piece[1] === player).length;
+    return make("span", {}, make("span", {class: "chip " + name}), `${capital(name)} ${count}`);
+  }));
 }
 function drawLines(svg, board, size, area) {
   draw(svg, "rect", {...area, rx: 6, class: "base wood"});
@@ -90,7 +98,7 @@ function drawCell(parent, size, i, {isLegal, isLanding, isHinted, number}) {
     const down = piece ? 31 : 0;
     draw(cell, "rect", {x: x - 38, y: y - 17 + down, width: 76, height: 34, rx: 8, class: "tag", "fill-opacity": 0.85});
     draw(cell, "text", {x, y: y + down, class: "number"}, number.text);
-  } else if (isLegal && !piece && ui.picked.length) draw(cell, "circle", {cx: x, cy: y, r: 12, class: "dot"});
+  } else if (isLegal && !piece && (ui.picked.length || style === "discs")) draw(cell, "circle", {cx: x, cy: y, r: 12, class: "dot"});
   if (isWinner) for (const name of ["wonrim", "won"]) draw(cell, "circle", {cx: x, cy: y, r: 36, class: name});
   else if (isLast && piece && style !== "chess" && !isWord(piece)) draw(cell, "circle", {cx: x, cy: y, r: 10, class: "lastdot"});
   if (isHinted) draw(cell, "circle", {cx: x, cy: y, r: 40, class: "hint"});
