@@ -52,9 +52,11 @@ def facts(newest: Row, num_steps: int | None) -> str:
     """Returns one line on the run's progress."""
     step = _value(newest, "learner_step")
     of = "" if num_steps is None else f" of {num_steps:,} ({step / max(num_steps, 1):.0%})"
+    num_opening = _value(newest, "selfplay/opening_steps")
+    openings = f" plus {num_opening:,.0f} opening moves without a search" if num_opening else ""
     parts = [
         f"{step:,.0f}{of} learner steps",
-        f"{_value(newest, 'env_steps'):,.0f} moves",
+        f"{_value(newest, 'env_steps'):,.0f} moves{openings}",
         f"{_value(newest, 'selfplay/games'):,.0f} games",
         f"{timedelta(seconds=round(_value(newest, 'time/elapsed_seconds')))} of training",
     ]

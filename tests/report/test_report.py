@@ -205,3 +205,9 @@ def test_time_limited_run_shows_no_step_total(tmp_path: Path) -> None:
         summaries.append(facts({"learner_step": 50.0}, found.num_steps).partition(",")[0])
     assert summaries[0].startswith("<p>50 of ")
     assert summaries[1] == "<p>50 learner steps"
+
+
+def test_the_count_of_moves_names_the_opening_moves() -> None:
+    assert "1,200 moves, " in facts({"env_steps": 1200}, None)
+    row = {"env_steps": 1200, "selfplay/opening_steps": 300}
+    assert "1,200 moves plus 300 opening moves" in facts(row, None)
