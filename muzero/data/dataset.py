@@ -2,14 +2,17 @@
 
 import logging
 import time
-from collections.abc import Iterator
+from collections.abc import Hashable, Iterator
 from functools import cached_property
+from itertools import islice
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from muzero.config.environments import GymConfig, OpenSpielConfig
 from muzero.config.schema import Config
-from muzero.data.episode import Episode, InvalidRecord
+from muzero.data import checked
+from muzero.data.accounting import Cause, InvalidRecord, Tally
+from muzero.data.episode import Episode
 from muzero.data.sources import Source, find_sources
 from muzero.envs.base import EnvSpec
 from muzero.replay.episode import Segment
@@ -22,49 +25,59 @@ logger = logging.getLogger(__name__)
 
 SEGMENT_LENGTH = 1_000
 """Longer episodes are split. Self-play's shorter segments would only repeat more context."""
-_MAX_WARNINGS = 20
+_NUM_AHEAD = 50
+"""Records that are read after an invalid one, to see whether skipping would help."""
 _PROGRESS_SECONDS = 10.0
 
 
 class Dataset:
-    """The data that `data.paths` names. Each iteration reads the files again, in the same order.
+    """The data that `data.paths` names. Each iteration yields the same episodes in the same order.
 
     Args:
-        reports: Whether to log skipped records and other warnings. Only one pass should.
+        reports: Whether this is a new run's check of its data. It logs warnings, and later passes
+            reuse its games.
     """
 
     def __init__(self, config: Config, spec: EnvSpec, *, reports: bool = False) -> None:
         self._config, self._spec, self._reports = config, spec, reports
-        self.num_skipped = 0
-        """Invalid records in the latest pass."""
+        self.tally = Tally()
+        """The records of the latest pass over the files."""
+        self.ignored_files: list[Path] = []
+        """Files in listed directories that are not among `sources`."""
 
     @cached_property
     def sources(self) -> list[Source]:
         """The files, datasets and runs. They are found on first use: a resumed run needs none."""
-        return find_sources(self._config.data.paths, Path(self._config.run_dir))
+        return find_sources(self._config.data.paths, Path(self._config.run_dir), self.ignored_files)
 
-    def episodes(self) -> Iterator[Episode]:
+    def episodes(self, activity: str = "loading") -> Iterator[Episode]:
         """Yields the valid episodes, up to `data.max_steps`.
+
+        Args:
+            activity: Names the pass in progress messages.
 
         Raises:
             ValueError: A source does not fit the run, a record is invalid and `data.skip_invalid`
                 is off, or there is no valid episode.
         """
-        num_steps = self.num_skipped = 0
-        limit, logged = self._config.data.max_steps, time.monotonic()
-        for record in (each for source in self.sources for each in self._read(source)):
-            if isinstance(record, InvalidRecord):
-                self._skip(record)
-                continue
-            yield record
-            num_steps += record.segment.count
-            if limit is not None and num_steps >= limit:
-                return
+        files, conversion = self._file_key(), self._conversion_key()
+        earlier = None if self._reports else checked.kept(files)
+        is_kept = (
+            earlier is not None and conversion is not None and earlier.conversion == conversion
+        )
+        this = checked.CheckedData(files, conversion if self._reports else None)
+        logged = time.monotonic()
+        for episode in earlier.episodes() if earlier and is_kept else self._read_all():
+            this.add(episode)
+            yield episode
             if time.monotonic() - logged > _PROGRESS_SECONDS:
-                logger.info("recorded data: read %s steps so far", f"{num_steps:,}")
+                total = (
+                    f"of {earlier.num_steps:,} steps" if earlier else f"steps, at {episode.where}"
+                )
+                logger.info("%s recorded data: %s %s", activity, f"{this.num_steps:,}", total)
                 logged = time.monotonic()
-        if num_steps == 0:
-            raise ValueError(f"data.paths={self._config.data.paths} holds no valid episode")
+        if self._reports:
+            checked.keep(this)
 
     def split(self, episode: Episode) -> Iterator[Segment]:
         """Yields the segments in which the replay buffer stores an episode."""
@@ -92,14 +105,58 @@ class Dataset:
                     )
                 if index == shard:
                     yield segment
+        if shard == num_shards - 1:
+            checked.keep(None)
 
-    def _skip(self, record: InvalidRecord) -> None:
-        if not self._config.data.skip_invalid:
-            raise ValueError(f"{record}\n(data.skip_invalid=true skips such records)")
-        self.num_skipped += 1
-        if self._reports and self.num_skipped <= _MAX_WARNINGS:
-            is_last = self.num_skipped == _MAX_WARNINGS
-            logger.warning("skipped %s%s", record, "; further ones are only counted" * is_last)
+    def _file_key(self) -> Hashable:
+        stats = [(source, source.path.stat()) for source in self.sources if source.path.exists()]
+        versions = tuple((source, stat.st_size, stat.st_mtime_ns) for source, stat in stats)
+        return versions, repr(self._config.data)
+
+    def _conversion_key(self) -> Hashable | None:
+        """Returns what the episodes depend on; None unless they are games that must be replayed."""
+        if any(source.format in ("minari", "run") for source in self.sources):
+            return None
+        return repr(self._config.env), self._config.targets.gamma, self._spec.actions
+
+    def _read_all(self) -> Iterator[Episode]:
+        data, num_steps = self._config.data, 0
+        self.tally = tally = Tally()
+        records = (each for source in self.sources for each in self._read(source))
+        for record in records:
+            if isinstance(record, InvalidRecord):
+                tally.skip(record)
+                # A replay buffer evicts parts of episodes, so fragments are no fault of the data.
+                if not data.skip_invalid and record.cause is not Cause.FRAGMENT:
+                    raise ValueError(f"{record}\n{self._advice(record, records)}")
+                continue
+            tally.use(record.where, record.changes)
+            yield record
+            num_steps += record.segment.count
+            if data.max_steps is not None and num_steps >= data.max_steps:
+                return
+        if num_steps == 0:
+            heading = f"data.paths={data.paths} holds no valid episode"
+            raise ValueError("\n".join([heading, *tally.lines()]))
+
+    def _advice(self, record: InvalidRecord, rest: Iterator[Episode | InvalidRecord]) -> str:
+        """Says how common invalid records are, and suggests skipping them only if that helps."""
+        tally = self.tally
+        for other in islice(rest, _NUM_AHEAD):
+            if isinstance(other, InvalidRecord):
+                tally.skip(other)
+            else:
+                tally.use(other.where, other.changes)
+        num_invalid = tally.skipped.total()
+        count = f"Invalid: {num_invalid:,} of the first {num_invalid + tally.num_used:,} record(s)."
+        if record.cause is Cause.DAMAGED and num_invalid > max(tally.num_used, 1):
+            return (
+                f"{count} Check that the data were recorded in the run's environment, and that "
+                "games are SGF, PGN or one game per line."
+            )
+        if record.cause.suits_skipping and tally.num_used:
+            return f"{count} To use only the others, set data.skip_invalid=true."
+        return count
 
     def _read(self, source: Source) -> Iterator[Episode | InvalidRecord]:
         # Each reader imports its own environment library.
@@ -116,7 +173,14 @@ class Dataset:
                 )
             from muzero.data.minari_datasets import read_minari
 
-            return read_minari(path, env, self._spec, config.targets.gamma, warns=self._reports)
+            return read_minari(
+                path,
+                env,
+                self._spec,
+                config.targets.gamma,
+                warns=self._reports,
+                clips_actions=config.data.clip_actions,
+            )
         if not isinstance(env, OpenSpielConfig):
             raise ValueError(
                 f"{path} is read as game records, which need an OpenSpiel game, but env.kind is "
@@ -126,6 +190,10 @@ class Dataset:
             from muzero.data.sgf import read_sgf
 
             return read_sgf(path, self._board_game, config.data.komi_tolerance)
+        if source.format == "pgn":
+            from muzero.data.pgn import read_pgn
+
+            return read_pgn(path, self._board_game, config.data.notation)
         from muzero.data.move_lists import read_move_lists
 
         return read_move_lists(path, self._board_game, config.data.notation)

@@ -1,14 +1,16 @@
-"""What the readers of all formats produce: whole episodes, and reports of invalid records.
+"""What the readers of all formats produce: whole episodes.
 
 Shapes: `T` steps, `D` action dimensions, `*F` frame shape.
 """
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 
+from muzero.data.accounting import Change
 from muzero.envs.base import EnvSpec
 from muzero.replay.episode import TURN_OTHER, TURN_SAME, TURN_TERMINAL, UNKNOWN, Segment
 
@@ -20,24 +22,18 @@ class Episode:
     segment: Segment
     lacks_final_value: bool
     """Whether it is truncated, and the record has no value to bootstrap from."""
-
-
-@dataclass(frozen=True, slots=True)
-class InvalidRecord:
-    """A record that cannot be used. The records after it may still be valid."""
-
     where: str
     """The file and the position in it."""
-    reason: str
-
-    def __str__(self) -> str:
-        return f"{self.where}: {self.reason}"
+    changes: frozenset[Change]
+    """How it differs from the record."""
 
 
 def make_episode(
     spec: EnvSpec,
     discount: float,
     *,
+    where: str,
+    changes: Iterable[Change],
     frame: npt.NDArray[Any],
     to_play: npt.NDArray[np.integer],
     legal: npt.NDArray[np.bool_],
@@ -85,7 +81,7 @@ def make_episode(
         count=num_steps,
         starts_episode=True,
     )
-    return Episode(segment, lacks_final_value=length > num_steps)
+    return Episode(segment, length > num_steps, where, frozenset(changes))
 
 
 def imitation_targets(spec: EnvSpec, action: npt.NDArray[Any]) -> npt.NDArray[np.float32]:

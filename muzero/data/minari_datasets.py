@@ -14,7 +14,8 @@ import numpy.typing as npt
 from gymnasium import spaces
 
 from muzero.config.environments import GymConfig
-from muzero.data.episode import Episode, InvalidRecord, make_episode
+from muzero.data.accounting import Cause, Change, InvalidRecord, RecordError
+from muzero.data.episode import Episode, make_episode
 from muzero.data.recorded_actions import trainer_actions
 from muzero.envs.base import EnvSpec
 from muzero.envs.gym_frames import MASK
@@ -29,12 +30,19 @@ _READ_ERRORS = (OSError, LookupError, TypeError, ValueError, AssertionError)
 
 
 def read_minari(
-    path: Path, config: GymConfig, spec: EnvSpec, discount: float, *, warns: bool
+    path: Path,
+    config: GymConfig,
+    spec: EnvSpec,
+    discount: float,
+    *,
+    warns: bool,
+    clips_actions: bool = False,
 ) -> Iterator[Episode | InvalidRecord]:
     """Yields the episodes of the dataset whose `data` directory is `path`, one at a time.
 
     Args:
         warns: Whether to log differences that need not be mistakes.
+        clips_actions: Whether to clip continuous actions to the space, instead of rejecting them.
 
     Raises:
         ValueError: The dataset cannot be opened, or was recorded in a different environment.
@@ -44,7 +52,7 @@ def read_minari(
         for warning in _check_environment(path, dataset, row, config):
             if warns:
                 logger.warning("%s: %s", path, warning)
-        converter = _Converter(row, config, spec, discount)
+        converter = _Converter(row, config, spec, discount, clips_actions)
         for index in range(dataset.total_episodes):
             where = f"{path}, episode {index}"
             try:
@@ -53,9 +61,9 @@ def read_minari(
                 yield InvalidRecord(where, f"it cannot be read: {type(error).__name__}: {error}")
                 continue
             try:
-                yield converter.episode(recorded)
+                yield converter.episode(recorded, where)
             except ValueError as error:
-                yield InvalidRecord(where, str(error))
+                yield InvalidRecord.from_error(where, error)
 
 
 def _open(path: Path) -> Any:
@@ -97,6 +105,11 @@ def _check_environment(path: Path, dataset: Any, row: Row, config: GymConfig) ->
             "dataset's arguments with env.kwargs, or its wrappers with env.factory"
         )
     warnings = []
+    if getattr(dataset.storage, "jpeg_encoding", True) and _has_image(dataset.observation_space):
+        warnings.append(
+            "its images are stored as lossy JPEG, so the agent trains on other pixels than it acts "
+            "on; record them with DataCollector(env, jpeg_encoding=False)"
+        )
     if changes.warnings:
         warnings.append("the bounds of its spaces differ from the environment's, which are used")
     if is_comparable:
@@ -118,6 +131,19 @@ def _check_environment(path: Path, dataset: Any, row: Row, config: GymConfig) ->
     return warnings
 
 
+def _has_image(space: spaces.Space[Any]) -> bool:
+    """Whether Minari treats any part of the space as an image."""
+    if isinstance(space, spaces.Dict | spaces.Tuple):
+        return any(map(_has_image, space.values() if isinstance(space, spaces.Dict) else space))
+    return (
+        isinstance(space, spaces.Box)
+        and len(space.shape) in (2, 3)
+        and min(space.shape[:2]) >= 32
+        and space.dtype == np.uint8
+        and bool((space.low == 0).all() and (space.high == 255).all())
+    )
+
+
 def _as_json(value: Any) -> str:
     return json.dumps(value, sort_keys=True, default=str)
 
@@ -135,11 +161,14 @@ def _same_keys(recorded: spaces.Space[Any], own: spaces.Space[Any]) -> bool:
 class _Converter:
     """Converts episodes with the frames, actions and masks of the run's environment."""
 
-    def __init__(self, row: Row, config: GymConfig, spec: EnvSpec, discount: float) -> None:
+    def __init__(
+        self, row: Row, config: GymConfig, spec: EnvSpec, discount: float, clips_actions: bool
+    ) -> None:
         self._row, self._config, self._spec, self._discount = row, config, spec, discount
+        self._clips_actions = clips_actions
         self._needs_masks = MASK in row.reset(seed=0)[1]
 
-    def episode(self, recorded: Any) -> Episode:
+    def episode(self, recorded: Any, where: str) -> Episode:
         """Raises ValueError, with the step, if the episode is invalid."""
         config, spec = self._config, self._spec
         reward = np.asarray(recorded.rewards, np.float64).reshape(-1)
@@ -152,7 +181,9 @@ class _Converter:
         _require(np.abs(reward) <= np.finfo(np.float32).max, "the reward is not finite")
         ended = np.logical_or(recorded.terminations, recorded.truncations)
         _require(~ended[:-1], "the episode continues after its end")
-        action = trainer_actions(self._row.actions, recorded.actions, num_steps)
+        action, is_clipped = trainer_actions(
+            self._row.actions, recorded.actions, num_steps, clips=self._clips_actions
+        )
         starts = self._decisions(action)
         ends = [*starts[1:], num_steps]
         steps = starts if recorded.terminations[-1] else [*starts, num_steps]
@@ -175,6 +206,8 @@ class _Converter:
         return make_episode(
             spec,
             self._discount,
+            where=where,
+            changes=[Change.CLIPPED] if is_clipped else [],
             frame=frame,
             to_play=to_play,
             legal=legal,
@@ -190,6 +223,7 @@ class _Converter:
             (action == action[steps // repeat * repeat]).reshape(len(action), -1).all(axis=1),
             f"the action changes, but env.action_repeat={repeat} would hold it for {repeat} "
             "steps; set env.action_repeat=1",
+            Cause.SETTING,
         )
         return list(range(0, len(action), repeat))
 
@@ -197,9 +231,10 @@ class _Converter:
         if self._config.num_players == 1:
             return np.zeros(num_steps + 1, np.int8)
         if "to_play" not in infos:
-            raise ValueError(
+            raise RecordError(
+                Cause.MISSING_INFO,
                 'env.num_players=2 needs info["to_play"]; record it with '
-                "DataCollector(env, record_infos=True)"
+                "DataCollector(env, record_infos=True)",
             )
         _check_length('infos["to_play"]', infos["to_play"], num_steps + 1)
         to_play = np.asarray(infos["to_play"])
@@ -225,9 +260,10 @@ class _Converter:
         elif isinstance(observation, dict) and MASK in observation:
             out[:] = self._row.actions.legal(observation[MASK], f'observation["{MASK}"]')
         elif self._needs_masks:
-            raise ValueError(
+            raise RecordError(
+                Cause.MISSING_INFO,
                 f'the environment masks actions, but the dataset has no info["{MASK}"]; record it '
-                "with DataCollector(env, record_infos=True)"
+                "with DataCollector(env, record_infos=True)",
             )
 
     def _info(
@@ -238,9 +274,10 @@ class _Converter:
             return None
         for key in self._config.info_keys:
             if key not in infos:
-                raise ValueError(
+                raise RecordError(
+                    Cause.MISSING_INFO,
                     f"env.info_keys needs info[{key!r}]; record it with "
-                    "DataCollector(env, record_infos=True)"
+                    "DataCollector(env, record_infos=True)",
                 )
             _check_length(f"infos[{key!r}]", infos[key], num_steps + 1)
         kept = {key: infos[key] for key in self._config.info_keys}
@@ -266,7 +303,7 @@ def _check_length(name: str, values: Any, expected: int) -> None:
         raise ValueError(f"it has {len(values)} {name}, but its rewards call for {expected}")
 
 
-def _require(holds: npt.NDArray[np.bool_], reason: str) -> None:
+def _require(holds: npt.NDArray[np.bool_], reason: str, cause: Cause = Cause.DAMAGED) -> None:
     """Raises ValueError with the first step at which `holds` `[T]` is False."""
     if not holds.all():
-        raise ValueError(f"step {int(holds.argmin())}: {reason}")
+        raise RecordError(cause, f"step {int(holds.argmin())}: {reason}")

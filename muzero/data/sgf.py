@@ -1,15 +1,16 @@
 """Reads SGF records of Go, Othello and Hex."""
 
-import math
 import re
 from collections.abc import Iterator
 from itertools import product, zip_longest
 from pathlib import Path
 from typing import Any
 
+from muzero.data.accounting import Cause, Change, InvalidRecord, RecordError
 from muzero.data.board_game import BoardGame, Playthrough
-from muzero.data.episode import Episode, InvalidRecord
-from muzero.data.sgf_collection import Node, read_collection
+from muzero.data.episode import Episode
+from muzero.data.go_scores import parse_komi, parse_result
+from muzero.data.sgf_collection import Node, SgfGame, read_collection
 from muzero.evaluation.gtp.go_board import stones_of
 
 _GAMES = {"1": "go", "2": "othello", "11": "hex"}
@@ -17,6 +18,8 @@ _DEFAULT_SIZES = {"go": "19", "othello": "8", "hex": "11"}
 _OTHELLO_START = [{28, 35}, {27, 36}]
 _COLOURS = ("B", "W")
 _SETUP = ("AB", "AW", "AE")
+_PLAUSIBLE_KOMI_CHANGE = 15.0
+"""A larger difference suggests an unknown unit, for which a tolerance would reverse results."""
 
 
 def read_sgf(
@@ -37,36 +40,10 @@ def read_sgf(
         if isinstance(record, InvalidRecord):
             yield record
             continue
-        where, nodes = record
         try:
-            yield reader.episode(nodes)
+            yield reader.episode(record)
         except ValueError as error:
-            yield InvalidRecord(where, str(error))
-
-
-def parse_result(text: str, komi_change: float = 0.0) -> int | None:
-    """Returns Black's outcome (1, 0 or -1) of a result such as `W+2.5`; None if it has none.
-
-    Args:
-        komi_change: Added to White's points, if the result gives a score.
-
-    Raises:
-        ValueError: `text` is not a result.
-    """
-    result = text.strip().lower()
-    if result in ("", "?", "void", "unknown", "unfinished"):
-        return None
-    if result in ("0", "draw", "jigo", "d"):
-        lead = 0.0
-    elif found := re.fullmatch(r"(b|black|w|white)\s*(?:\+\s*(\d+(?:[.,]\d+)?)?.*)?", result, re.S):
-        sign = 1 if found[1][0] == "b" else -1
-        margin = float(found[2].replace(",", ".")) if found[2] else 0.0
-        if margin == 0.0:  # resignation, time or forfeit
-            return sign
-        lead = sign * margin
-    else:
-        raise ValueError(f"the result {text!r} is not valid; write B+R, W+2.5, 0 or ?")
-    return (lead > komi_change) - (lead < komi_change)
+            yield InvalidRecord.from_error(record.where, error)
 
 
 class _Reader:
@@ -76,62 +53,86 @@ class _Reader:
         assert game.notation is not None
         self._game, self._notation, self._komi_tolerance = game, game.notation, komi_tolerance
 
-    def episode(self, nodes: list[Node]) -> Episode:
-        name = self._game.name
+    def episode(self, record: SgfGame) -> Episode:
+        nodes = record.nodes
         self._check_board(nodes)
-        outcome = parse_result(_text(nodes, "RE") or "", self._komi_change(nodes))
         stones, moves = self._split(nodes)
         played = Playthrough(self._game, self._position(stones, moves))
+        outcome = self._outcome(nodes, any(stones), played.changes)
+        if record.has_variations:
+            played.changes.add(Change.VARIATIONS)
         for number, (colour, move) in enumerate(moves, 1):
             if move in ("resign", "forfeit"):
+                if outcome not in (None, (-1, 1)[colour]):
+                    played.changes.add(Change.RESULT_OVERRULED)
+                if number < len(moves):
+                    played.changes.add(Change.AFTER_RESIGNATION)
                 outcome = (-1, 1)[colour]
                 break
-            if name == "go" and played.state.is_terminal():
-                break  # after two passes or a repeated position, OpenSpiel cannot continue
             try:
                 if move != "swap-sides":  # the players change, and the board does not
                     played.play_point(self._action(move), colour)
             except ValueError as error:
                 raise ValueError(f"move {number}, {_COLOURS[colour]}[{move}]: {error}") from error
-        return played.episode(outcome)
+        return played.episode(record.where, outcome)
 
     def _check_board(self, nodes: list[Node]) -> None:
         name, notation = self._game.name, self._notation
         number = _text(nodes, "GM")
         if number and _GAMES.get(number) != name:
             recorded = _GAMES.get(number, "another game")
-            raise ValueError(f"GM[{number}] is {recorded}, but the run's game is {name}")
+            raise RecordError(
+                Cause.OTHER_GAME,
+                f"GM[{number}] is {recorded}, but the run's game is {name}"
+                + (f"; set env={recorded}" if number in _GAMES else ""),
+            )
         size = _text(nodes, "SZ") or _DEFAULT_SIZES[name]
         if not (found := re.fullmatch(r"(\d{1,4})(?:\s*:\s*(\d{1,4}))?", size)):
             raise ValueError(f"SZ[{size}] is not a board size")
         columns, rows = int(found[1]), int(found[2] or found[1])
         if (columns, rows) != (notation.num_columns, notation.num_rows):
             can_change = columns == rows and name != "othello"
-            raise ValueError(
+            raise RecordError(
+                Cause.OTHER_GAME,
                 f"the board is {columns}x{rows}, but the run's is "
                 f"{notation.num_columns}x{notation.num_rows}"
-                + (f"; set env.parameters.board_size={rows}" if can_change else "")
+                + (f"; set env.parameters.board_size={rows}" if can_change else ""),
             )
 
-    def _komi_change(self, nodes: list[Node]) -> float:
-        """Returns the run's komi minus the record's."""
-        text = _text(nodes, "KM")
+    def _outcome(self, nodes: list[Node], has_setup: bool, changes: set[Change]) -> int | None:
+        """Returns Black's result with the run's komi, and adds any correction to `changes`."""
+        result, text = _text(nodes, "RE") or "", _text(nodes, "KM")
+        recorded = parse_result(result)
         if self._game.name != "go" or not text:
-            return 0.0
-        try:
-            komi = float(text.replace(",", "."))
-        except ValueError:
-            komi = math.nan
-        if not math.isfinite(komi):
-            raise ValueError(f"KM[{text}] is not a number")
+            return recorded
         own: float = self._game.parameters["komi"]
-        if abs(own - komi) > self._komi_tolerance:
-            raise ValueError(
-                f"the komi is {komi:g}, but the run's is {own:g}; set "
-                f"env.parameters.komi={komi:g}, or accept the difference with "
-                f"data.komi_tolerance={abs(own - komi):g}"
-            )
-        return own - komi
+        komi = parse_komi(
+            text,
+            is_fox=any(b"foxwq" in value.lower() for value in nodes[0].get("AP", ())),
+            is_even=not has_setup and _text(nodes, "HA") in (None, "", "0"),
+            rules=_text(nodes, "RU") or "",
+        )
+        difference = abs(own - komi.points)
+        if difference > self._komi_tolerance:
+            source = f" (KM[{text}])" if komi.change else ""
+            advice = f"set env.parameters.komi={komi.points:g}"
+            if difference <= _PLAUSIBLE_KOMI_CHANGE:
+                advice += (
+                    f", or accept the difference with data.komi_tolerance={difference:g}, which "
+                    "can change the winner of a close game"
+                )
+            else:
+                advice = f"correct KM if it is not in points, and otherwise {advice}"
+            reason = f"the komi is {komi.points:g}{source}, but the run's is {own:g}; {advice}"
+            raise RecordError(Cause.KOMI, reason)
+        outcome = parse_result(result, own - komi.points)
+        if komi.change:
+            changes.add(komi.change)
+        if difference:
+            changes.add(Change.KOMI_DIFFERS)
+        if outcome != recorded:
+            changes.add(Change.KOMI_RESULT)
+        return outcome
 
     def _split(self, nodes: list[Node]) -> tuple[list[set[int]], list[tuple[int, str]]]:
         """Returns the black and white setup stones, and the colour and text of each move."""
@@ -164,12 +165,15 @@ class _Reader:
         name, state = self._game.name, self._game.game.new_initial_state()
         if name == "othello":
             if any(stones) and stones != _OTHELLO_START:
-                raise ValueError("Othello must start with Black on d5 and e4, White on d4 and e5")
+                reason = "Othello must start with Black on d5 and e4, White on d4 and e5"
+                raise RecordError(Cause.OTHER_GAME, reason)
             return state
         if name == "go" and any(stones_of(state)):
             if list(stones_of(state)) != stones:
-                raise ValueError(
-                    "the setup stones differ from the run's handicap; set env.parameters.handicap=0"
+                raise RecordError(
+                    Cause.OTHER_GAME,
+                    "the setup stones differ from the run's handicap; set "
+                    "env.parameters.handicap=0",
                 )
             return state
         first = moves[0][0] if moves else 0

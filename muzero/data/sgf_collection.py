@@ -4,10 +4,11 @@ import codecs
 import re
 from collections.abc import Iterator
 from pathlib import Path
+from typing import NamedTuple
 
 from sgfmill import sgf_grammar
 
-from muzero.data.episode import InvalidRecord
+from muzero.data.accounting import InvalidRecord
 from muzero.data.text import read_chunks
 
 Node = dict[str, list[bytes]]
@@ -30,8 +31,16 @@ _DOUBLE_BYTES = {
 }
 
 
-def read_collection(path: Path) -> Iterator[tuple[str, list[Node]] | InvalidRecord]:
-    """Yields the location and the main line of each game. Text between games is ignored."""
+class SgfGame(NamedTuple):
+    """The main line of a game."""
+
+    where: str
+    nodes: list[Node]
+    has_variations: bool
+
+
+def read_collection(path: Path) -> Iterator[SgfGame | InvalidRecord]:
+    """Yields each game. Text between games is ignored."""
     stream, number = _Stream(path), 0
     while True:
         skipped_moves = stream.skip_to(_START)
@@ -42,8 +51,8 @@ def read_collection(path: Path) -> Iterator[tuple[str, list[Node]] | InvalidReco
         number += 1
         where = f"{path}, game {number} (line {stream.line})"
         try:
-            text = _next_game(stream)
-            nodes = list(sgf_grammar.main_sequence_iter(sgf_grammar.parse_sgf_game(text)))
+            tree = sgf_grammar.parse_sgf_game(_next_game(stream))
+            nodes = list(sgf_grammar.main_sequence_iter(tree))
         except _SyntaxError as error:
             yield InvalidRecord(where, str(error))
             stream.advance(1)
@@ -53,7 +62,9 @@ def read_collection(path: Path) -> Iterator[tuple[str, list[Node]] | InvalidReco
                 raise
             yield InvalidRecord(where, f"invalid SGF: {error}")
         else:
-            yield where, nodes
+            while len(tree.children) == 1:  # some servers nest every move
+                tree = tree.children[0]
+            yield SgfGame(where, nodes, has_variations=bool(tree.children))
     if number == 0:
         yield InvalidRecord(str(path), "the file has no SGF game, which would start with '(;'")
 

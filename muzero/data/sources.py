@@ -11,11 +11,20 @@ from muzero.config.store import CONFIG_FILE
 from muzero.data.text import read_chunks
 from muzero.storage.runs import LATEST, run_folder
 
-Format = Literal["sgf", "moves", "minari", "run"]
+Format = Literal["sgf", "pgn", "moves", "minari", "run"]
 
-_SUFFIXES: dict[str, Format] = {".sgf": "sgf", ".sgfs": "sgf", ".txt": "moves", ".moves": "moves"}
+_SUFFIXES: dict[str, Format] = {
+    ".sgf": "sgf",
+    ".sgfs": "sgf",
+    ".pgn": "pgn",
+    ".txt": "moves",
+    ".moves": "moves",
+}
 _ARCHIVES = (".zip", ".tar", ".tgz", ".7z", ".rar", ".bz2", ".xz", ".zst")
 _MINARI_METADATA = "metadata.json"
+_SGF_START = re.compile(rb"\(\s*;\s*[A-Za-z]+\s*\[")
+_PGN_TAG = re.compile(rb'^(?:\xef\xbb\xbf)?[ \t]*\[\s*[A-Za-z]\w*\s*".*"\s*\]', re.MULTILINE)
+_DESCRIPTIONS = ("readme", "license", "licence")
 
 
 class Source(NamedTuple):
@@ -34,20 +43,24 @@ def absolute_paths(entries: Sequence[str]) -> list[str]:
     return [str(_absolute(entry)) for entry in entries]
 
 
-def find_sources(entries: Sequence[str], own_run: Path | None = None) -> list[Source]:
+def find_sources(
+    entries: Sequence[str], own_run: Path | None = None, ignored: list[Path] | None = None
+) -> list[Source]:
     """Returns each source once, in the order of the entries and then by name.
 
     Args:
         own_run: The run that reads the data. It is no source, even if it is in a listed directory.
+        ignored: Receives the files in listed directories that are not read.
 
     Raises:
         ValueError: An entry names nothing, or a directory without recorded data.
     """
     found: dict[Path, Source] = {}
+    others: list[Path] = []
     for entry in entries:
         path = _absolute(entry)
         matches = [path] if path.exists() else map(Path, _matches(path))
-        sources = [source for match in matches for source in _sources_at(match)]
+        sources = [source for match in matches for source in _sources_at(match, others)]
         if not sources:
             raise ValueError(
                 f"data.paths: {entry} holds no recorded data: no Minari dataset, no run, and no "
@@ -58,6 +71,8 @@ def find_sources(entries: Sequence[str], own_run: Path | None = None) -> list[So
             found.setdefault(source.path.resolve(), source)
     if own_run is not None:
         found.pop(own_run.resolve(), None)
+    if ignored is not None:
+        ignored += [path for path in dict.fromkeys(others) if path.resolve() not in found]
     return list(found.values())
 
 
@@ -81,16 +96,24 @@ def _matches(pattern: Path) -> list[str]:
     return sorted(glob.glob(str(pattern), recursive=True))
 
 
-def _sources_at(path: Path) -> list[Source]:
+def _sources_at(path: Path, ignored: list[Path]) -> list[Source]:
     if not path.is_dir():
         return [_file_source(path)]
-    sources = list(_walk(path, set()))
+    found = list(_walk(path, set(), ignored))
     # Text files that come with SGF archives and datasets are their descriptions.
-    others = [source for source in sources if source.format != "moves"]
-    return others or sources
+    has_lists = all(source.format in ("moves", "pgn") for source in found)
+    sources = []
+    for source in found:
+        if source.format != "moves":
+            sources.append(source)
+        elif has_lists and not source.path.name.lower().startswith(_DESCRIPTIONS):
+            sources.append(_file_source(source.path))
+        else:
+            ignored.append(source.path)
+    return sources
 
 
-def _walk(directory: Path, visited: set[Path]) -> Iterator[Source]:
+def _walk(directory: Path, visited: set[Path], ignored: list[Path]) -> Iterator[Source]:
     if directory.resolve() in visited:  # a cycle of links
         return
     visited.add(directory.resolve())
@@ -109,9 +132,11 @@ def _walk(directory: Path, visited: set[Path]) -> Iterator[Source]:
         if child.name.startswith("."):
             continue
         if child.is_dir():
-            yield from _walk(child, visited)
+            yield from _walk(child, visited, ignored)
         elif _suffix(child) in _SUFFIXES:
             yield Source(_SUFFIXES[_suffix(child)], child)
+        else:
+            ignored.append(child)
 
 
 def _is_minari(directory: Path) -> bool:
@@ -129,10 +154,12 @@ def _file_source(path: Path) -> Source:
         raise ValueError(f"data.paths: {path} is an archive; extract it and name the directory")
     if not path.is_file():
         raise ValueError(f"data.paths: {path} is not a regular file; save the data to one")
-    if _SUFFIXES.get(suffix) == "sgf":
-        return Source("sgf", path)
+    if _SUFFIXES.get(suffix, "moves") != "moves":
+        return Source(_SUFFIXES[suffix], path)
     start = next(read_chunks(path), b"")
-    return Source("sgf" if re.search(rb"\(\s*;\s*[A-Za-z]+\s*\[", start) else "moves", path)
+    if _SGF_START.search(start):
+        return Source("sgf", path)
+    return Source("pgn" if _PGN_TAG.search(start) else "moves", path)
 
 
 def _suffix(path: Path) -> str:

@@ -13,6 +13,7 @@ import numpy.typing as npt
 from muzero.checkpoint import CheckpointError, CheckpointManager
 from muzero.config.environments import EnvConfig, OpenSpielConfig
 from muzero.config.store import load_config
+from muzero.data.accounting import Cause, Change, InvalidRecord
 from muzero.data.episode import Episode, imitation_targets
 from muzero.envs.base import EnvSpec
 from muzero.envs.interface import saved_interface
@@ -61,7 +62,9 @@ class _Stored(NamedTuple):
         return bool(self.column("turn", self.length - 1, self.length)[0] == 0)
 
 
-def read_stored_games(path: Path, config: EnvConfig, spec: EnvSpec) -> Iterator[Episode]:
+def read_stored_games(
+    path: Path, config: EnvConfig, spec: EnvSpec
+) -> Iterator[Episode | InvalidRecord]:
     """Yields the stored episodes with their search targets, in this run's reward scale.
 
     Raises:
@@ -74,9 +77,8 @@ def read_stored_games(path: Path, config: EnvConfig, spec: EnvSpec) -> Iterator[
     for arrays in _saved_buffers(path):
         _check_columns(path, arrays, spec)
         segments += [_Stored(arrays, *row) for row in arrays["segments"].tolist()]
-    for chain in _chains(segments):
-        if (segment := _joined(chain, spec, scale)) is not None:
-            yield Episode(segment, lacks_final_value=False)
+    for number, chain in enumerate(_chains(segments), 1):
+        yield _joined(chain, spec, scale, f"{path}, stored episode {number}")
 
 
 def _reward_scale(config: EnvConfig) -> float:
@@ -182,8 +184,11 @@ def _chains(segments: list[_Stored]) -> Iterator[list[_Stored]]:
             yield chain
 
 
-def _joined(chain: list[_Stored], spec: EnvSpec, scale: np.float32) -> Segment | None:
-    """Returns the episode as one segment; None if no position has the context that it needs."""
+def _joined(
+    chain: list[_Stored], spec: EnvSpec, scale: np.float32, where: str
+) -> Episode | InvalidRecord:
+    """Returns the episode as one segment, unless no position has the context that it needs."""
+    changes = set()
     head, last = chain[0], chain[-1]
 
     def column(name: str) -> npt.NDArray[Any]:
@@ -211,13 +216,20 @@ def _joined(chain: list[_Stored], spec: EnvSpec, scale: np.float32) -> Segment |
     if columns["policy"].shape[1] != spec.actions.target_size(spec.num_actions):
         columns["policy"] = imitation_targets(spec, columns["action"])  # other sample count
         columns["policy"][~columns["has_policy"]] = 0.0
+        changes.add(Change.POLICY_REPLACED)
     # An episode that was still running is truncated, and bootstraps from its last search value.
     if not (last.ends_episode and columns["has_action"][-1]):
         for name in ("action", "reward", "turn", "policy", "has_policy", "has_action"):
             columns[name][-1] = 0
+    if not last.ends_episode:
+        changes.add(Change.END_MISSING)
     starts_episode = bool(head.column("starts_episode", 0, 1)[0])
     first = head.first if starts_episode else max(head.first, head_length(spec.num_stacked_frames))
     count = int(columns["has_action"].sum()) - first
     if count < 1:
-        return None
-    return Segment(**columns, first=first, count=count, starts_episode=starts_episode)
+        reason = "no position has both its history (env.num_stacked_frames) and a successor"
+        return InvalidRecord(where, reason, Cause.FRAGMENT)
+    if first > head.first:
+        changes.add(Change.START_DROPPED)
+    segment = Segment(**columns, first=first, count=count, starts_episode=starts_episode)
+    return Episode(segment, lacks_final_value=False, where=where, changes=frozenset(changes))

@@ -31,7 +31,7 @@ class Summary:
 def summarize(dataset: Dataset, discount: float) -> Summary:
     """Reads all episodes. Raises ValueError as `Dataset.episodes` does."""
     summary = Summary()
-    for episode in dataset.episodes():
+    for episode in dataset.episodes("checking"):
         whole = episode.segment
         lengths = [len(segment) for segment in dataset.split(episode)]
         returns = discounted_returns(whole.reward, whole.turn, discount)

@@ -30,7 +30,8 @@ def read_chunks(path: Path) -> Iterator[bytes]:
             if b"\0" in chunk:
                 raise ValueError(
                     f"{path} is not a text file, or is UTF-16 without a byte order mark. Recorded "
-                    "data must be SGF, move lists, Minari datasets or runs; save text as UTF-8"
+                    "data must be SGF, PGN, move lists, Minari datasets or runs; save text as "
+                    "UTF-8"
                 )
             rest = chunk.removeprefix(b"\n") if after_return else chunk
             after_return = chunk.endswith(b"\r")

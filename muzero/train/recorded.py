@@ -103,7 +103,7 @@ def fit_normalization(config: Config) -> Config | None:
     if not frames.normalizable.any():
         return config
     spec, moments = _spec(config), None
-    for episode in Dataset(config, spec).episodes():
+    for episode in Dataset(config, spec).episodes("measuring"):
         values = frame_values(spec.layout, episode.segment.frame)
         moments = moments or Moments(values.shape[1:])
         moments.add(values)
@@ -159,15 +159,21 @@ def _with_recorded_timing(config: Config) -> Config:
 
 def _log_summary(config: Config, dataset: Dataset, summary: Summary) -> None:
     mean = summary.total_reward / summary.num_episodes / _reward_scale(config)
-    logger.info(
-        "recorded data: %s steps in %s episodes from %s source(s), mean return %.4g",
-        f"{summary.num_steps:,}",
-        f"{summary.num_episodes:,}",
-        f"{len(dataset.sources):,}",
-        mean,
-    )
-    if dataset.num_skipped:
-        logger.warning("recorded data: skipped %s invalid record(s)", f"{dataset.num_skipped:,}")
+    lines = [
+        f"recorded data: {summary.num_steps:,} steps in {summary.num_episodes:,} episodes from "
+        f"{len(dataset.sources):,} source(s), mean return {mean:.4g}"
+    ]
+    if count := summary.num_without_final_value:
+        lines.append(f"  {count:,} episode(s) are truncated, or unfinished and without a result")
+    if config.data.max_steps is not None and summary.num_steps >= config.data.max_steps:
+        lines.append(f"  stopped at data.max_steps={config.data.max_steps}")
+    if ignored := dataset.ignored_files:
+        lines.append(
+            f"  ignored {len(ignored):,} other file(s) (first: {ignored[0]}); to read one, name it "
+            "in data.paths"
+        )
+    differences = dataset.tally.lines()
+    logger.log(logging.WARNING if differences else logging.INFO, "\n".join(lines + differences))
     network = config.network
     if network.value_support_max is not None:
         value, _ = fit_supports(network, None)

@@ -8,11 +8,14 @@ import numpy as np
 import pytest
 from gymnasium import spaces
 
+from muzero.data.accounting import Change
+from muzero.data.dataset import Dataset
 from muzero.data.recorded_actions import trainer_actions
 from muzero.envs.gym import episode_seed
 from muzero.envs.gym_actions import GymActions
 from muzero.envs.interface import with_interface
-from muzero.envs.registry import make_env
+from muzero.envs.registry import make_env, make_spec
+from muzero.runtime.build.samples import with_samples
 from tests.data.records import collect, configure, read
 
 SEED = episode_seed(0, 0, 0)
@@ -140,7 +143,7 @@ def test_action_conversion_inverts_the_environment_adapter(space, bins) -> None:
     own = adapter.form.random(adapter.num_actions, (20,), np.random.default_rng(0))
     recorded = gymnasium.vector.utils.create_empty_array(space, 20)
     recorded = gymnasium.vector.utils.concatenate(space, list(map(adapter.to_env, own)), recorded)
-    np.testing.assert_allclose(trainer_actions(adapter, recorded, 20), own, atol=1e-6)
+    np.testing.assert_allclose(trainer_actions(adapter, recorded, 20)[0], own, atol=1e-6)
 
 
 @pytest.mark.parametrize(
@@ -150,3 +153,51 @@ def test_unrepresentable_action_is_rejected(action: float, reason: str) -> None:
     adapter = GymActions("test", spaces.Box(-1.0, 1.0, (1,)), 3)
     with pytest.raises(ValueError, match=f"step 1: the action .*{reason}"):
         trainer_actions(adapter, np.array([[0.0], [action]]), 2)
+
+
+@pytest.mark.filterwarnings("ignore:Action is not in action space")
+def test_actions_outside_the_space_are_clipped_on_request() -> None:
+    path = collect(
+        gymnasium.make("Pendulum-v1", max_episode_steps=3),
+        [0],
+        lambda step: np.float32([[-3, 1, 5][step]]),
+    )
+    settings = ("env=gym", "env.id=Pendulum-v1", "targets.discount=0.5")
+    with pytest.raises(ValueError, match=r"set data\.clip_actions=true") as caught:
+        read(configure(path, *settings))
+    assert "skip_invalid" not in str(caught.value)
+    config = configure(path, *settings, "data.clip_actions=true")
+    (episode,) = Dataset(config, with_samples(make_spec(config.env), config.search)).episodes()
+    assert episode.segment.action[:3, 0].tolist() == [-1.0, 0.5, 1.0]
+    assert episode.changes == {Change.CLIPPED}
+
+
+@pytest.mark.parametrize(
+    ("space", "action"), [(spaces.Discrete(3), 3), (spaces.Box(-1.0, 1.0, (1,)), np.inf)]
+)
+def test_discrete_and_infinite_actions_are_never_clipped(space, action: float) -> None:
+    with pytest.raises(ValueError, match="outside"):
+        trainer_actions(GymActions("test", space, None), np.array([[action]]), 1, clips=True)
+
+
+class Camera(gymnasium.Env):
+    """The smallest image that Minari compresses."""
+
+    observation_space = spaces.Dict(image=spaces.Box(0, 255, (32, 32, 3), np.uint8))
+    action_space = spaces.Discrete(2)
+
+    def reset(self, *, seed=None, options=None):
+        return {"image": np.zeros((32, 32, 3), np.uint8)}, {}
+
+    def step(self, action):
+        return self.reset()[0], 0.0, True, False, {}
+
+
+@pytest.mark.parametrize("is_lossy", [True, False])
+def test_jpeg_images_give_a_warning(is_lossy: bool, caplog: pytest.LogCaptureFixture) -> None:
+    path = collect(Camera(), [0], jpeg_encoding=is_lossy)
+    config = configure(
+        path, "env=gym", "env.id=Camera", f"env.factory={__name__}:Camera", "targets.discount=0.5"
+    )
+    list(Dataset(config, make_spec(config.env), reports=True).episodes())
+    assert ("jpeg_encoding=False" in caplog.text) == is_lossy

@@ -12,7 +12,8 @@ from hypothesis import strategies as st
 
 from muzero.config.compose import compose
 from muzero.data import text
-from muzero.data.episode import Episode, InvalidRecord
+from muzero.data.accounting import Change, InvalidRecord
+from muzero.data.episode import Episode
 from muzero.data.move_lists import read_move_lists
 from muzero.envs.registry import make_env
 from tests.data.records import board_game, random_history
@@ -96,6 +97,49 @@ def test_result_ends_an_unfinished_game(ending: str, values: list[int]) -> None:
     (record,) = parse("othello", f"f5d6c3 {ending}")
     assert record.segment.root_value.tolist() == values
     assert record.lacks_final_value == (len(values) == 4)
+
+
+@pytest.mark.parametrize(
+    ("line", "expected", "value"),
+    [
+        ("a2 a1 pass pass b1 pass pass", [5, 0, 1, 25, 25], 1),
+        ("a2 pass pass pass b1 resign", [5, 25, 1], 1),
+    ],
+)
+def test_go_resumes_after_two_passes(line: str, expected: list[int], value: int) -> None:
+    (record,) = parse(GO, line)
+    assert actions(record) == expected and record.segment.root_value[0] == value
+    assert Change.RESUMED in record.changes
+
+
+@pytest.mark.parametrize(
+    ("name", "line", "change"),
+    [
+        ("connect_four", "1212121 0-1", Change.RESULT_OVERRULED),
+        ("pig", "1 0", Change.BEFORE_CHANCE),
+    ],
+)
+def test_differences_from_the_record_are_counted(name: str, line: str, change: Change) -> None:
+    assert parse(name, line)[0].changes == {change}
+
+
+@pytest.mark.parametrize(
+    ("name", "content", "lines"),
+    [
+        ("othello", "1. F5 F6\n2. E6 D6\n3. G7 E3\n", "1 to 3"),
+        ("othello", "f5d6\nf5f6e6d6\ng7e3c6c7\n", "2 to 3"),
+        (GO, "a1\nb2\nc3\nd4\ne5\n", "1 to 4"),
+        (GO, "1. a1 b2 2. c3 d4\n3. e5 a2\n", "1 to 2"),
+    ],
+)
+def test_parts_of_a_game_are_not_taken_for_games(name: str, content: str, lines: str) -> None:
+    with pytest.raises(ValueError, match=f"lines {lines} .* one game per line, or .* PGN"):
+        parse(name, content)
+
+
+def test_numbered_openings_are_separate_games() -> None:
+    content = "".join(f"{number}. f5 d6\n" for number in range(1, 13))
+    assert list(map(actions, parse("othello", content))) == [[37, 43]] * 12
 
 
 def test_othello_transcripts_omit_passes() -> None:

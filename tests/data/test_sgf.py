@@ -10,6 +10,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 from sgfmill import boards, sgf
 
+from muzero.data.accounting import Cause, Change
 from muzero.data.episode import Episode
 from muzero.data.sgf import read_sgf
 from tests.data.records import board_game, random_history
@@ -70,6 +71,80 @@ def test_recorded_score_overrides_a_count_with_dead_stones() -> None:
     counted, recorded = parse(f"(;SZ[5]{moves})(;SZ[5]RE[B+18.5]{moves})")
     assert actions(counted) == actions(recorded) == [12, 20, 25, 25]
     assert (counted.segment.root_value[0], recorded.segment.root_value[0]) == (-1, 1)
+    assert (counted.changes, recorded.changes) == ({Change.SCORED_BY_AREA}, set())
+
+
+FOX = "AP[GNU Go:3.8]AP[foxwq]"
+
+
+@pytest.mark.parametrize(
+    ("root", "komi", "change"),
+    [
+        (f"KM[375]RU[Chinese]{FOX}", 7.5, Change.KOMI_UNITS),
+        ("KM[375]", 7.5, Change.KOMI_UNITS),  # saved again by another program
+        ("KM[3.75]", 7.5, Change.KOMI_UNITS),
+        ("KM[750]", 7.5, Change.KOMI_UNITS),
+        ("KM[325]", 6.5, Change.KOMI_UNITS),
+        ("KM[650]", 6.5, Change.KOMI_UNITS),
+        ("KM[350]", 7.0, Change.KOMI_UNITS),
+        (f"KM[50]{FOX}", 0.5, Change.KOMI_UNITS),
+        (f"KM[0]HA[0]RU[Chinese]{FOX}", 7.5, Change.KOMI_IMPLIED),
+        (f"KM[0]HA[0]RU[Japanese]{FOX}", 6.5, Change.KOMI_IMPLIED),
+        (f"KM[0]HA[1]{FOX}", 0.0, None),
+        ("KM[0]", 0.0, None),
+    ],
+)
+def test_reads_the_komi_conventions_of_servers(root: str, komi: float, change) -> None:
+    (episode,) = parse(f"(;SZ[5]{root}RE[W+0.75];B[cc])", f"go(board_size=5,komi={komi})")
+    assert episode.segment.root_value[0] == -1 and episode.changes == {change} - {None}
+
+
+@pytest.mark.parametrize(
+    ("root", "value", "changes"),
+    [
+        ("KM[375]RE[W+0.75]", -1, {Change.KOMI_UNITS}),  # 1.5 points, of which one is komi
+        ("KM[375]RE[W+0.25]", 1, {Change.KOMI_UNITS, Change.KOMI_RESULT}),
+        ("KM[5.5]RE[B+1]", 0, {Change.KOMI_RESULT}),
+        ("KM[5.5]RE[B+R]", 1, set()),
+    ],
+)
+def test_results_that_the_komi_changes_are_counted(root: str, value: int, changes: set) -> None:
+    (episode,) = parse(f"(;SZ[5]{root};B[cc])", tolerance=1.0)
+    assert episode.segment.root_value[0] == value
+    assert episode.changes == changes | {Change.KOMI_DIFFERS}
+
+
+@pytest.mark.parametrize("komi", ["65", "400", "1234"])
+def test_no_tolerance_is_advised_for_a_komi_in_unknown_units(komi: str) -> None:
+    (record,) = parse(f"(;SZ[5]KM[{komi}]RE[W+1.5];B[cc])")
+    assert record.cause is Cause.KOMI and "in points" in record.reason
+    assert "tolerance" not in record.reason
+
+
+@pytest.mark.parametrize("passes", [";B[];W[]", ";B[];W[];B[];W[]", ";B[]", ";W[]"])
+def test_play_resumes_after_two_passes(passes: str) -> None:
+    # Black captures the dead stone, without which White would win by the komi.
+    (episode,) = parse(f"(;SZ[5];B[ab];W[aa]{passes};B[ba];W[];B[])")
+    assert actions(episode) == [15, 20, 21, 25, 25] and episode.segment.root_value[0] == 1
+    assert Change.RESUMED in episode.changes
+
+
+@pytest.mark.parametrize(("result", "values"), [("RE[B+R]", [1, -1, 1]), ("", [0, 0, 0])])
+def test_moves_after_the_move_limit_are_counted_and_invent_no_result(result, values) -> None:
+    name = "go(board_size=5,komi=6.5,max_game_length=3)"
+    (episode,) = parse(f"(;SZ[5]{result};B[aa];W[bb];B[cc];W[dd];B[ee])", name)
+    assert episode.segment.root_value.tolist() == values and episode.changes == {Change.ENDED_EARLY}
+    assert episode.lacks_final_value == (not result)
+
+
+def test_moves_around_a_resignation_are_counted() -> None:
+    (episode,) = parse("(;GM[11]SZ[5]RE[W+];B[a1];W[resign];B[b2])", "hex(board_size=5)")
+    assert episode.changes == {Change.RESULT_OVERRULED, Change.AFTER_RESIGNATION}
+
+
+def test_white_moves_first_in_the_runs_own_handicap() -> None:
+    (episode,) = parse("(;HA[2]AB[dp][pd];W[aa];B[bb])", "go(board_size=19,handicap=2)")
+    assert actions(episode) == [342, 324] and not episode.changes
 
 
 @pytest.mark.parametrize(
@@ -93,6 +168,8 @@ def test_setup_stones_are_the_first_position(setup, black, white, player) -> Non
 def test_follows_the_main_line_and_inserts_omitted_passes() -> None:
     (episode,) = parse("(;SZ[5];B[cc](;W[ae](;W[ea])(;B[bb]))(;W[dd]))")
     assert actions(episode) == [12, 0, 25, 24]
+    assert episode.changes == {Change.VARIATIONS, Change.PASS_INSERTED}
+    assert not parse("(;SZ[5](;B[cc](;W[ae])))")[0].changes
 
 
 @pytest.mark.parametrize(

@@ -59,6 +59,17 @@ def test_paths_need_no_quotes_for_hydra(value: str, paths: list[str]) -> None:
     assert compose(["env=tictactoe", f"data.paths={value}"]).data.paths == paths
 
 
+def test_pgn_is_recognized_and_unread_files_are_listed(tmp_path: Path) -> None:
+    tagged = '[Event "?"]\n1. f5'
+    write(
+        tmp_path, {"a.pgn": "1. f5", "b.txt": tagged, "c.txt": "f5", "d.gib": "", "README.txt": ""}
+    )
+    ignored: list[Path] = []
+    found = find_sources([str(tmp_path)], ignored=ignored)
+    assert [source.format for source in found] == ["pgn", "pgn", "moves"]
+    assert {path.name for path in ignored} == {"d.gib", "README.txt"}
+
+
 def test_shards_share_all_positions_and_never_overflow(tmp_path, monkeypatch) -> None:
     monkeypatch.setattr(dataset, "SEGMENT_LENGTH", 4)
     write(tmp_path, {"games.txt": "1212121\n1234567123\n445 1-0\n"})

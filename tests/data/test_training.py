@@ -13,10 +13,13 @@ import muzero
 from muzero.config.compose import compose, compose_unchecked
 from muzero.config.downloaded import MARKER
 from muzero.config.store import load_config, save_config
+from muzero.data.accounting import Cause, Change
+from muzero.data.dataset import Dataset
 from muzero.data.episode import make_episode
 from muzero.envs.actions import ActionSpec
 from muzero.envs.base import EnvSpec
 from muzero.envs.interface import saved_interface
+from muzero.envs.registry import make_spec
 from muzero.metrics import read_rows
 from muzero.runtime.build.replays import make_replay
 from muzero.runtime.players import open_checkpoint
@@ -189,6 +192,16 @@ def test_stored_segments_are_joined_into_episodes(tmp_path: Path) -> None:
         np.testing.assert_allclose(np.diff(position), 0.02 * velocity[:-1], atol=1e-6)
         np.testing.assert_allclose(episode.reward[episode.has_action], 0.05)
     assert any((episode.policy.max(axis=1) < 1.0).all() for episode in episodes)
+    # Episodes whose beginning was evicted lack the history for stacked frames.
+    stacked = configure(
+        tmp_path / "source", "env=cartpole", "env.previous_action=false", "env.num_stacked_frames=4"
+    )
+    data = Dataset(stacked, make_spec(stacked.env))
+    counts = [episode.segment.count for episode in data.episodes()]
+    num_affected = data.tally.changed[Change.START_DROPPED] + data.tally.skipped[Cause.FRAGMENT]
+    assert len(counts) + data.tally.skipped.total() == len(episodes)
+    assert data.tally.changed[Change.END_MISSING] > 0  # the games that were still running
+    assert num_affected == sum(not episode.starts_episode for episode in episodes) > 0
     with pytest.raises(ValueError, match=r"env\.action_repeat is 1 there and 2 here"):
         read(configure(tmp_path / "source", "env=cartpole", "env.action_repeat=2"))
     with pytest.raises(ValueError, match=r"env\.kind is gym there and open_spiel here"):
@@ -226,6 +239,8 @@ def test_imitation_weight_mixes_the_played_action_into_the_target(form, action, 
     segment = make_episode(
         spec,
         1.0,
+        where="test",
+        changes=(),
         frame=np.zeros((1, 1), np.float32),
         to_play=np.zeros(1, int),
         legal=np.ones((1, 2), bool),
