@@ -236,6 +236,8 @@ class DeviceTensor(Tensor):
         # In inference mode, composite operators such as `linear` arrive undecomposed.
         if op is aten.lstm_cell.default:
             return _lstm_cell(*args)
+        if op is aten.gru_cell.default:
+            return _gru_cell(*args)
         if torch._C._dispatch_has_kernel_for_dispatch_key(op.name(), "CompositeImplicitAutograd"):
             key = torch._C.DispatchKey.CompositeImplicitAutograd
             return op._op_dk(key, *args, **(kwargs or {}))
@@ -379,6 +381,17 @@ def _lstm_cell(x: Tensor, state: Any, *weights: Tensor) -> tuple[Tensor, Tensor]
     return output.sigmoid() * cell.tanh(), cell
 
 
+def _gru_cell(x: Tensor, state: Tensor, *weights: Tensor) -> Tensor:
+    """Replaces CUDA's fused GRU cell."""
+    input_weight, hidden_weight, input_bias, hidden_bias = weights
+    linear = torch.nn.functional.linear
+    from_input = linear(x, input_weight, input_bias).chunk(3, 1)
+    from_state = linear(state, hidden_weight, hidden_bias).chunk(3, 1)
+    reset, update = ((from_input[gate] + from_state[gate]).sigmoid() for gate in (0, 1))
+    candidate = (from_input[2] + reset * from_state[2]).tanh()
+    return candidate + update * (state - candidate)
+
+
 def _register_operators() -> None:
     library = torch.library.Library("aten", "IMPL")
     factories = (
@@ -393,8 +406,9 @@ def _register_operators() -> None:
         return _transfer(target, source, non_blocking)
 
     library.impl("_copy_from", copy_from, "PrivateUse1")
-    library.impl("lstm_cell", _lstm_cell, "AutogradPrivateUse1")
-    library.impl("lstm_cell", _lstm_cell, "PrivateUse1")
+    for key in ("AutogradPrivateUse1", "PrivateUse1"):
+        library.impl("lstm_cell", _lstm_cell, key)
+        library.impl("gru_cell", _gru_cell, key)
     _libraries.append(library)
 
 
