@@ -121,7 +121,7 @@ class AECAdapter(gymnasium.Env[Any, Any]):
         self.metadata = dict(getattr(game, "metadata", {}))
         self.render_mode = getattr(game, "render_mode", None)
         self._mask: Any = None
-        self._record = RewardRecord()
+        self._record = RewardRecord().updated(game, self._players)  # it may be in progress
 
     def reset(
         self, *, seed: int | None = None, options: dict[str, Any] | None = None

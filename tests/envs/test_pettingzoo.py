@@ -79,6 +79,14 @@ def test_rewards_are_seen_with_any_bookkeeping(style):
         assert tuple(env.step(0)[1] for _ in aec_games.SCRIPT) == aec_games.SCRIPT
 
 
+def test_game_in_progress_does_not_pay_earlier_rewards_again():
+    game = aec_games.Scripted("zero set add clear")
+    game.reset()
+    game.step(0)
+    game.step(0)
+    assert muzero.make_env(game).step(0)[1] == aec_games.SCRIPT[2]
+
+
 @pytest.mark.parametrize(
     ("name", "is_random"),
     [("connect_four_v3", False), ("wrapped_four", False), ("wrapped_dice", True)],
