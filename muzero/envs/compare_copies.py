@@ -29,12 +29,14 @@ def spot_checked_step(rules: GymRules, real: Row, action: Any) -> StepResult:
     running = real.running()
     if derived_key(*running.position) % SPOT_CHECK_INTERVAL:
         return real.step(action)
-    _ = real.unwrapped.action_space.np_random  # or the copy and the original would each create one
     state = rules.copy(running)
+    num_generators = len(rules.copier.generators(real.env))
     with global_generators_restored():
         copied = rules.step(state, action, state.key, like=real.env)
     result = real.step(action)
-    if found := difference(rules.outcome(state, result), copied, SPOT_CHECK_TOLERANCE):
+    found = difference(rules.outcome(state, result), copied, SPOT_CHECK_TOLERANCE)
+    # A generator that is created on its first use, like a space's, has no counterpart in the copy.
+    if found and len(rules.copier.generators(real.env)) == num_generators:
         seed, step = running.position
         raise unlike_original(rules, f"{found} at step {step} of the episode with seed {seed}")
     return result

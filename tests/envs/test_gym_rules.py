@@ -114,6 +114,29 @@ def test_spot_checks_pass_and_leave_random_events_unchanged(name, source, monkey
     assert rewards[0] == rewards[1]
 
 
+def test_spot_checks_leave_the_outcomes_of_the_search_unchanged(monkeypatch):
+    monkeypatch.setattr("muzero.envs.compare_copies.SPOT_CHECK_INTERVAL", 1)
+    cells = {False: [], True: []}
+    for is_checked, found in cells.items():
+        env, rules, _ = started(GymConfig(id="FrozenLake-v1", name="f"))
+        if is_checked:
+            env.spot_check(rules)
+        for _ in range(30):
+            env.step(np.array([3]))  # stays in the top row, which has no holes
+            moves = rules.play([rules.copy(env.states([0])[0])], [3])
+            found.append(rules.frames(moves.states).argmax())
+    assert cells[False] == cells[True]
+
+
+def test_spot_check_accepts_a_generator_that_the_step_creates(monkeypatch):
+    monkeypatch.setattr("muzero.envs.compare_copies.SPOT_CHECK_INTERVAL", 1)
+    env, rules, _ = started(config("Coin", kwargs={"source": "space"}))
+    env.spot_check(rules)
+    for _ in range(20):
+        env.states([0])[0].env.unwrapped.action_space._np_random = None
+        env.step(np.array([0]))
+
+
 def test_mujoco_is_copied_exactly():
     pytest.importorskip("mujoco")
     assert check_copies(GymConfig(id="InvertedPendulum-v5", name="m"), quick=True) is False
