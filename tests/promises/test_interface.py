@@ -1,6 +1,7 @@
-"""The functions, commands, settings and metrics of releases ef90e79 and 18f48a9 keep working.
+"""The functions, commands, settings and metrics of all releases keep working.
 
-The text files in this directory list them. Lines are added for each release and never removed.
+The text files in this directory list those of ef90e79, 18f48a9 and 7aa07f9. Lines are added for
+each release and never removed.
 """
 
 import inspect

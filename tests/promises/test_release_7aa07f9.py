@@ -1,0 +1,56 @@
+"""Runs saved by release 7aa07f9, one for each family of models, open and resume.
+
+Each stopped at learner step 10. The first line of its `config.yaml` is the command that made it.
+"""
+
+import json
+import math
+import tarfile
+from pathlib import Path
+
+import pytest
+
+import muzero
+from muzero.config.store import load_config
+from muzero.metrics import read_rows
+from muzero.runtime.build.components import Builder
+from tests.promises.outputs import outputs
+
+CLASSES = {
+    "resnet": "ResNetNetwork",
+    "chance_mlp": "StochasticMLP",
+    "chance_resnet": "StochasticResNet",
+    "value_prefix": "ValuePrefixResNet",
+    "frames": "FrameModel",
+    "board_rays": "BoardModel",
+    "board_regions": "BoardModel",
+    "memory": "EncoderNetwork",
+}
+
+
+@pytest.fixture
+def runs(tmp_path: Path) -> Path:
+    with tarfile.open(Path(__file__).with_name("format_1_7aa07f9.tar.xz")) as archive:
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # Python 3.11.4 and newer
+        archive.extractall(tmp_path)
+    return tmp_path
+
+
+@pytest.mark.parametrize("name", CLASSES)
+def test_network_computes_what_it_did(runs: Path, name: str) -> None:
+    assert type(Builder.of(load_config(runs / name)).network()).__name__ == CLASSES[name]
+    found, recorded = outputs(runs / name), json.loads((runs / "outputs.json").read_text())[name]
+    for key, values in recorded.items():
+        assert found[key] == pytest.approx(values, rel=1e-4, abs=1e-5), key
+
+
+@pytest.mark.parametrize("name", CLASSES)
+def test_run_resumes_with_its_loss_terms(runs: Path, name: str) -> None:
+    before = read_rows(runs / name / "metrics.jsonl")
+    muzero.train(f"resume={runs / name}", "learner.num_steps=15")
+    *kept, added = read_rows(runs / name / "metrics.jsonl")
+    assert kept == before and added["learner_step"] == 15
+    assert added["learner/skipped_steps"] == 0
+    terms = {key for row in before for key in row if "loss" in key}
+    assert terms == {key for key in added if "loss" in key}
+    assert all(math.isfinite(added[key]) for key in terms)
