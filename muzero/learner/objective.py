@@ -122,7 +122,7 @@ class Objective(ABC, Generic[Outputs]):
             metrics |= {f"{name}_{key}": x.detach() for key, x in (output.metrics or {}).items()}
         parts |= self.model_terms(unrolled, inputs, scale)
         total = reduce(add, (weights[name] * part.total for name, part in parts.items()))
-        return Loss(total, parts, _map_tensors(unrolled, Tensor.detach), metrics)
+        return Loss(total, parts, _map_tensors(unrolled, _detach), metrics)
 
     @abstractmethod
     def priorities(self, loss: Loss, inputs: Inputs) -> Tensor:
@@ -149,6 +149,12 @@ class Objective(ABC, Generic[Outputs]):
 
 def _to_float32(tensor: Tensor) -> Tensor:
     return tensor.float() if tensor.is_floating_point() else tensor
+
+
+def _detach(tensor: Tensor) -> Tensor:
+    # Not `Tensor.detach`: after a graph break, torch.compile reuses code that it compiled for that
+    # argument of `_map_tensors` for other functions too.
+    return tensor.detach()
 
 
 def _map_tensors(outputs: Any, change: Callable[[Tensor], Tensor]) -> Any:

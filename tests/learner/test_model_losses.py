@@ -1,6 +1,7 @@
 """The latent prediction loss and the action gradient loss, on models with known answers."""
 
 import dataclasses
+from functools import partial
 from types import SimpleNamespace
 
 import numpy as np
@@ -91,6 +92,18 @@ def test_action_gradient_is_logged_and_added_without_the_root_weight(make_batch)
     term = metrics["action_gradient_loss"]
     assert abs(term) > 0.05 and "action_gradient_loss" not in plain
     assert metrics["loss"] - plain["loss"] == pytest.approx(3.0 * 0.5 * term, rel=1e-4)
+
+
+def test_compiled_step_trains_through_the_graph_break_of_the_action_gradient(
+    make_batch, monkeypatch
+):
+    monkeypatch.setattr(torch, "compile", partial(torch.compile, backend="eager"))
+    settings = {"action_gradient_weight": 1.0, "target_network_interval": 1, "backend": "torch"}
+    compiled, plain = (learner_of(MLP, BOX, compile=on, **settings) for on in (True, False))
+    for step in range(3):
+        for learner in (compiled, plain):
+            learner.step(continuous_batch(make_batch, step))
+    torch.testing.assert_close(weights_of(compiled), weights_of(plain))
 
 
 def test_action_gradient_is_rejected_for_discrete_actions():
