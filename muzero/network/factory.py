@@ -16,12 +16,14 @@ from muzero.network.chance.mlp import StochasticMLP
 from muzero.network.chance.resnet import StochasticResNet
 from muzero.network.custom import make_custom
 from muzero.network.encoder import EncoderNetwork
+from muzero.network.encoders.memory import NUM_HEADS, MemoryEncoder
+from muzero.network.encoders.parts import PartsEncoder
 from muzero.network.frames.board_model import BoardModel
 from muzero.network.frames.board_transition import BoardTransition
 from muzero.network.frames.frame_model import FrameModel
 from muzero.network.mlp import MLPNetwork
 from muzero.network.resnet import ResNetNetwork
-from muzero.network.structured import NUM_HEADS, MemoryEncoder, PartsEncoder, StructuredSpec
+from muzero.network.structured import StructuredSpec
 from muzero.network.support import Support
 from muzero.network.towers import LEAN_STRIDE, Towers
 from muzero.network.value_prefix import ValuePrefixResNet
