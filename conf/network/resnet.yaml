@@ -3,4 +3,5 @@ defaults:
   - /schema/network/resnet@_here_
   - _self_
 
+encoder: auto
 projection_norm: batch

@@ -16,13 +16,50 @@ from muzero.config.limits import (
 )
 from muzero.host import user_code
 
+NUM_CHANCE_CODES = 32
+"""Default number of chance codes (Stochastic MuZero, appendix)."""
+
+SIZES: dict[str, dict[str, dict[str, Any]]] = {
+    "small": {
+        "mlp": {"latent_size": 64, "hidden_sizes": [128]},
+        "resnet": {"num_channels": 32, "num_blocks": 2, "num_dynamics_blocks": 1},
+    },
+    "medium": {
+        "mlp": {"latent_size": 64, "hidden_sizes": [256]},
+        "resnet": {"num_channels": 48, "num_blocks": 3, "num_dynamics_blocks": 1},
+    },
+    "large": {
+        "mlp": {"latent_size": 128, "hidden_sizes": [256]},
+        "resnet": {"num_channels": 64, "num_blocks": 4, "num_dynamics_blocks": None},
+    },
+}
+"""The widths that `network.size` stands for, by backbone."""
+
 
 @dataclass(kw_only=True, slots=True)
 class NetworkConfig:
     """Settings shared by all networks."""
 
     kind: str = MISSING
-    """`mlp`, `resnet` or `custom`."""
+    """The [backbone](models.md): `mlp`, `resnet` or `custom`."""
+    encoder: str | None = field(
+        default=None, metadata={"choices": ("auto", "flat", "conv", "motion", "grid")}
+    )
+    """The [encoder](models.md#encoder) of observations. `auto`, which the presets set, chooses it
+    from their shape. Null derives it from `num_channels`, `global_pooling` and `frame_differences`,
+    as in older runs.
+    """
+    transition: str | None = field(
+        default=None, metadata={"choices": ("latent", "codes", "frames")}
+    )
+    """What the [dynamics](models.md#transition) predict: the next `latent` state, an afterstate and
+    chance `codes`, or the next `frames`. Null selects `frames` if `transition_size` is above 0,
+    else `codes` if `num_chance_codes` is, and else `latent`.
+    """
+    size: str | None = field(default=None, metadata={"choices": tuple(SIZES)})
+    """Sets the [widths and depths](models.md#size) when the config is composed. Explicit widths
+    win. Null keeps those of the preset.
+    """
     value_support_max: float | None = limited(None, POSITIVE)
     """The value support spans [-max, max], in transformed units if `support_transform` is on. Null
     fits the environment's return bounds (300 if they are unknown).
@@ -54,8 +91,12 @@ class NetworkConfig:
     num_chance_codes: int = limited(0, AT_LEAST_0)
     """Number of chance codes (Stochastic MuZero), at least 2; the paper uses 32. The chance outcome
     of a move is learned as one of these codes, and the search gets chance nodes. 0 uses
-    deterministic dynamics.
+    deterministic dynamics, or 32 codes with `transition=codes`.
     """
+
+    def __post_init__(self) -> None:
+        if self.transition == "codes" and self.num_chance_codes == 0:
+            self.num_chance_codes = NUM_CHANCE_CODES
 
 
 @dataclass(kw_only=True, slots=True)
@@ -69,37 +110,37 @@ class MLPConfig(NetworkConfig):
     """Widths of the hidden layers of each function."""
     norm: str = one_of("batch", "none", default="none")
     """`batch` adds BatchNorm after each hidden layer (folded for inference); `none` adds nothing.
-    The `network=mlp*` presets set `batch`, although the schema's default is `none`.
+    `network=mlp` sets `batch`, although the schema's default is `none`.
     """
     num_channels: int = limited(0, AT_LEAST_0)
-    """For images: channels of the strided convolutions before the representation. 0 flattens the
-    observation instead, except that image parts of a structured observation, and images read by
-    `memory`, then get 32 channels.
+    """Channels of the `conv`, `motion` and `grid` encoders; 0 uses 32. Unless `encoder` names one,
+    a value above 0 selects `conv`.
     """
     downsample: int = limited(16, Range(4, 16))
-    """Factor by which those convolutions downsample the image: 4, 8 or 16."""
+    """Factor by which the `conv` and `motion` encoders downsample the image: 4, 8 or 16."""
     global_pooling: bool = False
-    """For small grids of objects: instead of strided convolutions, one 3x3 convolution with
-    `num_channels` channels over the grid and its coordinates, followed by a global maximum.
-    """
+    """Older form of `encoder=grid`."""
     view_radius: int = limited(0, Range(0, 16))
-    """With `global_pooling`: also encode the cells within this distance of each object that is
+    """With `encoder=grid`: also encode the cells within this distance of each object that is
     alone on its plane, such as the player (an egocentric view). 0 disables it.
     """
     frame_differences: bool = False
-    """For stacked images: the first strided convolution reads the differences between consecutive
-    frames, and a faint copy of the newest one, which emphasizes small moving objects.
-    """
+    """Older form of `encoder=motion`, for an encoder that would otherwise be `conv`."""
     residual_dynamics: bool = False
     """Add the previous latent state to the output of the dynamics before it is scaled."""
     transition_size: int = limited(0, AT_LEAST_0)
-    """If above 0, the model [predicts frames](simulators.md#learning-the-rules) instead of latent
-    states, with networks of this width. Needs `env.afterstates`.
+    """Width of the networks that [predict frames](simulators.md#learning-the-rules). With
+    `transition=frames`, 0 uses 64.
     """
     memory: str = one_of("none", "gru", "attention", default="none")
     """[Memory encoder](extending.md#memory) that reads the `env.num_stacked_frames` frames as a
     sequence: `gru` or `attention`. With `none` the frames are concatenated.
     """
+
+    def __post_init__(self) -> None:
+        NetworkConfig.__post_init__(self)
+        if self.transition == "frames" and self.transition_size == 0:
+            self.transition_size = 64
 
 
 @dataclass(kw_only=True, slots=True)
@@ -131,16 +172,16 @@ class ResNetConfig(NetworkConfig):
     square's own features to its logit ([spatial policy head](board_games.md#spatial-policy-head)).
     """
     transition_size: int = limited(0, AT_LEAST_0)
-    """If above 0, the model [predicts frames](board_games.md#learning-the-rules) instead of latent
-    states, with convolutions of this width. `num_dynamics_blocks` is then the number of additional
-    convolutions in each of its two stages.
+    """Width of the convolutions that [predict frames](board_games.md#learning-the-rules). With
+    `transition=frames`, 0 uses 24. `num_dynamics_blocks` is then the number of additional
+    convolutions in each of the two stages.
     """
     scan_size: int = limited(0, AT_LEAST_0)
-    """With `transition_size`: channels of a recurrence along the rows, columns and diagonals, for
+    """With predicted frames: channels of a recurrence along the rows, columns and diagonals, for
     rules that depend on whole lines. It must be even, and 0 leaves it out.
     """
     region_planes: int = limited(0, AT_LEAST_0)
-    """With `transition_size`: connected squares that agree in this many leading planes form a
+    """With predicted frames: connected squares that agree in this many leading planes form a
     region, and the transition counts what each region contains and touches. Use it for rules that
     depend on groups of pieces, as in Go. 0 leaves it out.
     """
@@ -153,6 +194,11 @@ class ResNetConfig(NetworkConfig):
     """Steps after which the value prefix is reset."""
     norm: str = one_of("batch", "group", "none", default="batch")
     """`batch` (folded for inference), `group` (no batch statistics) or `none`."""
+
+    def __post_init__(self) -> None:
+        NetworkConfig.__post_init__(self)
+        if self.transition == "frames" and self.transition_size == 0:
+            self.transition_size = 24
 
 
 @dataclass(kw_only=True, slots=True)

@@ -1,7 +1,7 @@
 """Validates a whole config and reports all of its problems together.
 
 Whether the network's settings fit each other and the environment is checked when the network is
-built, in `muzero.network.factory`.
+built, in `muzero.network.checks`.
 """
 
 import math
@@ -14,6 +14,7 @@ from muzero.config.checks.learning import learning_problems
 from muzero.config.checks.runtime import runtime_problems
 from muzero.config.checks.selfplay import league_problems, selfplay_problems
 from muzero.config.checks.single import single_problems
+from muzero.config.legacy import transition_of
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.config.supports import fit_supports, transform
@@ -87,9 +88,18 @@ def _consistency(config: Config, facts: Facts) -> Iterator[str]:
         )
 
 
+def _chance_model(config: Config) -> str | None:
+    """Describes the setting that gives the learned model chance nodes; None if it has none."""
+    network, transition = config.network, transition_of(config.network)
+    if transition == "codes" and network.transition is None:
+        return f"network.num_chance_codes is {network.num_chance_codes}"
+    if transition == "codes" or (network.kind, transition) == ("mlp", "frames"):
+        return f"network.transition is {transition!r}"
+    return None
+
+
 def _chance_codes(config: Config, facts: Facts) -> Iterator[str]:
-    number = config.network.num_chance_codes
-    if number == 0:
+    if (model := _chance_model(config)) is None:
         return
     conflicts = [
         (
@@ -112,10 +122,7 @@ def _chance_codes(config: Config, facts: Facts) -> Iterator[str]:
     ]
     for is_set, reason, fix in conflicts:
         if is_set:
-            yield (
-                f"network.num_chance_codes is {number}, and {reason}; set {fix}, or "
-                "num_chance_codes to 0"
-            )
+            yield f"{model}, and {reason}; set {fix}, or network.transition=latent"
 
 
 def _afterstates(config: Config, facts: Facts) -> Iterator[str]:
@@ -128,14 +135,15 @@ def _afterstates(config: Config, facts: Facts) -> Iterator[str]:
         "learner.consistency_loss_weight": (learner.consistency_loss_weight, 0),
         "learner.latent_loss_weight": (learner.latent_loss_weight, 0),
     }
-    if not getattr(config.network, "transition_size", 0):  # latent dynamics would stay untrained
+    if (transition := transition_of(config.network)) != "frames":
+        # Latent dynamics would stay untrained.
         required["search.dynamics"] = config.search.dynamics, "rules"
-        required["network.num_chance_codes"] = config.network.num_chance_codes, 0
+        required["network.transition"] = transition, "latent"
     for name, (value, needed) in required.items():
         if value != needed:
             yield (
                 f"env.afterstates is true, which is not supported when {name} is {value}; set it "
-                f"to {needed}, or use env.afterstates=false with a network such as mlp_large"
+                f"to {needed}, or use env.afterstates=false with network=mlp"
             )
 
 
@@ -240,8 +248,5 @@ def _sampling(config: Config, facts: Facts) -> Iterator[str]:
         yield f"search.pipelined is true, but {reason}; set pipelined to false{fix}"
     if selfplay.reuse_subtree:
         yield f"selfplay.reuse_subtree is true, but {reason}; set reuse_subtree to false{fix}"
-    if config.network.num_chance_codes > 0:
-        yield (
-            f"network.num_chance_codes is {config.network.num_chance_codes}, but {reason}; set "
-            f"num_chance_codes to 0{fix}"
-        )
+    if model := _chance_model(config):
+        yield f"{model}, but {reason}; set network.transition=latent{fix}"

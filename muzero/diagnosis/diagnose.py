@@ -85,7 +85,8 @@ def diagnose(
             notes.append("The search uses the rules of the game, so no dynamics were measured.")
     max_depth = max(config.learner.num_unroll_steps, MIN_DEPTH) if is_learned else 0
     # With chance codes, each step of the environment is two edges of the tree.
-    trained_edges = config.learner.num_unroll_steps * (2 if config.network.num_chance_codes else 1)
+    has_chance = isinstance(network, StochasticNetwork)
+    trained_edges = config.learner.num_unroll_steps * (2 if has_chance else 1)
     policy = policy_statistics(network, data)
     chance = None
     if is_learned and isinstance(network, StochasticNetwork):

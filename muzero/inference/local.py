@@ -4,7 +4,7 @@ Shapes: `B` batch size, `*O` observation shape.
 """
 
 import logging
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 import numpy as np
@@ -32,6 +32,12 @@ _logger = logging.getLogger(__name__)
 
 MAX_CPU_PARAMETERS = 1_000_000
 """Size of the largest MLP that `search.device=auto` keeps on the CPU."""
+
+_COMPILED_MLPS: dict[type, Callable[..., Evaluator]] = {
+    MLPNetwork: FusedMLP,
+    StochasticMLP: FusedStochasticMLP,
+}
+"""By exact type: the kernels read the layers directly and would bypass a subclass's methods."""
 
 
 class LocalModel(NetworkModel):
@@ -214,16 +220,15 @@ def make_evaluator(
         if bfloat16:
             _logger.info("search.bfloat16: %s", _describe_bfloat16(unit, compiled is not None))
     uses_graphs = device.type == "cuda" and cuda_graph
-    if isinstance(network, StochasticNetwork) and not uses_graphs:
-        way = "as PyTorch modules" if compiled is None else "compiled"
-        _logger.info("network.num_chance_codes: search networks run %s", way)
+    if isinstance(network, StochasticNetwork):
+        if not uses_graphs:
+            way = "as PyTorch modules" if compiled is None else "compiled"
+            _logger.info("network.num_chance_codes: search networks run %s", way)
+            return compiled or StochasticEvaluator(network, device, dtype)
+        chance = StochasticEvaluator(network, device, dtype)
+        return ChanceGraphEvaluator(chance, device, batch_size=batch_size)
     if compiled is not None:
         return compiled
-    if isinstance(network, StochasticNetwork):
-        chance = StochasticEvaluator(network, device, dtype)
-        return (
-            ChanceGraphEvaluator(chance, device, batch_size=batch_size) if uses_graphs else chance
-        )
     modules = ModuleEvaluator(network, device, dtype)
     return GraphEvaluator(modules, device, batch_size=batch_size) if uses_graphs else modules
 
@@ -236,7 +241,7 @@ def choose_search_device(
     Every simulation on a GPU costs a round trip, in which the compiled CPU kernels would have
     finished a small MLP.
     """
-    is_mlp = type(network) in (MLPNetwork, StochasticMLP)
+    is_mlp = type(network) in _COMPILED_MLPS
     is_compiled = backend == "auto" and is_mlp and has_builtin_layers(network)
     prefers_cpu = is_compiled and network.num_parameters() <= MAX_CPU_PARAMETERS
     if setting == "cpu" or (setting == "auto" and prefers_cpu):
@@ -255,11 +260,8 @@ def _compiled(
     }
     if not has_builtin_layers(network):
         return None
-    # Exact types: the kernels read the layers directly and would bypass the methods of a subclass.
-    if type(network) is MLPNetwork:
-        return FusedMLP(network, **options)
-    if type(network) is StochasticMLP:
-        return FusedStochasticMLP(network, **options)
+    if type(network) in _COMPILED_MLPS:
+        return _COMPILED_MLPS[type(network)](network, **options)
     if type(network) is ResNetNetwork and is_fusable(network):
         return FusedResNet(network, **options)
     return None

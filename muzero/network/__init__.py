@@ -1,8 +1,9 @@
 """Representation, dynamics and prediction networks, in plain PyTorch.
 
 Start with `base.py`, which defines MuZero's three functions and the training unroll, and then read
-`mlp.py` or `resnet.py`. This package also exports the parts that custom networks need. The optional
-kernels in `muzero.accel` are applied to these modules from outside.
+`mlp.py` or `resnet.py`. `models.py` lists all built-in networks. This package also exports the
+parts that custom networks need. The optional kernels in `muzero.accel` are applied to these modules
+from outside.
 """
 
 from muzero.network.base import MuZeroNetwork, NetworkOutput, NetworkSpec, Unrolled

@@ -10,7 +10,7 @@ from muzero.network.chance.base import StochasticNetwork
 from muzero.network.support import Support
 
 
-def make_custom(
+def build(
     config: CustomNetworkConfig, spec: NetworkSpec, value_support: Support, reward_support: Support
 ) -> MuZeroNetwork:
     """Returns `Class(spec, value_support=..., reward_support=..., **config.kwargs)`.

@@ -6,8 +6,10 @@ from dataclasses import replace
 import torch
 from torch import Tensor, nn
 
+from muzero.config.networks import MLPConfig
 from muzero.network.base import NetworkSpec
-from muzero.network.mlp import MLPNetwork
+from muzero.network.encoders.observation import make_parts_encoder
+from muzero.network.mlp import MLPNetwork, mlp_options
 from muzero.network.structured import StructuredSpec
 from muzero.network.support import Support
 
@@ -69,3 +71,10 @@ class EncoderNetwork(MLPNetwork):
                 f"[{len(observation)}, {self.representation.num_inputs}] (batch, num_features)"
             )
         return features
+
+
+def build(config: MLPConfig, spec: NetworkSpec, **supports: Support) -> EncoderNetwork:
+    """Builds the network with the built-in encoder of parts or of memory."""
+    encoder = make_parts_encoder(config, spec)
+    options = mlp_options(config) | supports
+    return EncoderNetwork(spec, encoder=encoder, num_features=encoder.num_features, **options)

@@ -11,14 +11,15 @@ from typing import Any
 import torch
 from torch import Tensor, nn
 
+from muzero.config.networks import MLPConfig
 from muzero.network.base import MuZeroNetwork, NetworkSpec
-from muzero.network.encoders.pooled_stem import PooledStem
+from muzero.network.encoders.images import ImageStem, encode_images
+from muzero.network.encoders.observation import make_stem
 from muzero.network.factored import FactoredRows, action_outputs, action_rows, init_rows, scale_rows
 from muzero.network.layers import LatentScaling, folded, norm_scale, zero_init
 from muzero.network.row_actions import RowInput, read_policy
 from muzero.network.step_norm import StepNorm1d, norm_relu
 from muzero.network.support import Support
-from muzero.network.towers import LeanStem
 
 ACTION_SCALE = 0.5
 """Initial standard deviation of action embeddings, to match a latent of 64 units in [0, 1]."""
@@ -80,11 +81,7 @@ class MLPFunctions(MuZeroNetwork):
     because it determines which initial weights a seed gives.
 
     Args:
-        num_channels: Channels of a convolutional encoder before h, or 0 for none.
-        downsample: Factor by which that encoder shrinks images.
-        global_pooling: Whether the encoder is a `PooledStem` instead of a `LeanStem`.
-        view_radius: Argument of the `PooledStem`.
-        frame_differences: Whether the `LeanStem` reads the differences between stacked frames.
+        stem: A convolutional encoder before h, or None to flatten observations.
     """
 
     def __init__(
@@ -97,27 +94,11 @@ class MLPFunctions(MuZeroNetwork):
         hidden_sizes: Sequence[int],
         residual_dynamics: bool = False,
         norm: str = "none",
-        num_channels: int = 0,
-        downsample: int = 16,
-        global_pooling: bool = False,
-        view_radius: int = 0,
-        frame_differences: bool = False,
+        stem: ImageStem | None = None,
     ):
         super().__init__()
         self.spec = spec
-        self.stem: LeanStem | PooledStem | None = None
-        num_inputs = prod(spec.observation_shape)
-        if num_channels > 0:
-            num_planes, *shape = spec.observation_shape
-            if global_pooling:
-                self.stem = PooledStem(num_planes, num_channels, shape, view_radius)
-                num_inputs = self.stem.num_outputs
-            else:
-                num_frames = spec.num_stacked_frames if frame_differences else 1
-                self.stem = LeanStem(num_planes, num_channels, shape, downsample, norm, num_frames)
-                num_inputs = num_channels * prod(-(-side // downsample) for side in shape)
-            # Channels-last convolutions are twice as fast on a CPU.
-            self.stem.to(memory_format=torch.channels_last)  # type: ignore[call-overload]
+        self.stem, num_inputs = stem or (None, prod(spec.observation_shape))
         self.value_support = value_support
         self.reward_support = reward_support
         self.latent_shape = (latent_size,)
@@ -181,11 +162,7 @@ class MLPFunctions(MuZeroNetwork):
         dtype = self.dynamics_output.weight.dtype
         if self.stem is None:
             return self.scaled(observation.flatten(1), dtype)
-        # This is memory-bound, so reorder the pixels while they are bytes and scale in place.
-        pixels = observation.to(memory_format=torch.channels_last)
-        x = pixels.to(dtype, copy=True).mul_(self.spec.observation_scale)
-        # Flattening in channels-last order needs no copy.
-        return self.stem(x).permute(0, 2, 3, 1).flatten(1)
+        return encode_images(self.stem, observation, self.spec.observation_scale, dtype)
 
 
 class MLPNetwork(MLPFunctions):
@@ -215,3 +192,18 @@ class MLPNetwork(MLPFunctions):
         """Folds BatchNorm into the layers and the action embedding, in place."""
         self.dynamics.fold(self.action)
         super().prepare_inference()
+
+
+def mlp_options(config: MLPConfig) -> dict[str, Any]:
+    """Returns the arguments of `MLPFunctions` that are plain settings."""
+    return {
+        "latent_size": config.latent_size,
+        "hidden_sizes": list(config.hidden_sizes),
+        "residual_dynamics": config.residual_dynamics,
+        "norm": config.norm,
+    }
+
+
+def build(config: MLPConfig, spec: NetworkSpec, **supports: Support) -> MLPNetwork:
+    """Builds the network from its settings."""
+    return MLPNetwork(spec, stem=make_stem(config, spec), **mlp_options(config), **supports)

@@ -11,6 +11,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from muzero.config.networks import ResNetConfig
 from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.layers import ActionPlanes, LatentScaling
 from muzero.network.row_actions import read_policy
@@ -19,6 +20,9 @@ from muzero.network.towers import Towers
 
 MAX_TABLE_SIZE = 2**22
 """Largest number of floats in the action table that `prepare_inference` precomputes."""
+SQUARE_ACTIONS = (
+    "network.downsample=1 and one discrete action per square of the board, with or without a pass"
+)
 
 
 class ResNetFunctions(MuZeroNetwork):
@@ -148,3 +152,30 @@ class ResNetNetwork(ResNetFunctions):
         self.action_table = table.flatten(2).mT.contiguous()
         conv.weight = nn.Parameter(latent_weight.contiguous(), requires_grad=False)
         conv.bias = None
+
+
+def acts_on_squares(config: ResNetConfig, spec: NetworkSpec) -> bool:
+    """Whether the requirement `SQUARE_ACTIONS` is met."""
+    num_passes = spec.num_actions - math.prod(spec.observation_shape[1:])
+    return not spec.actions.is_row and config.downsample == 1 and num_passes in (0, 1)
+
+
+def resnet_options(config: ResNetConfig, spec: NetworkSpec) -> dict[str, Any]:
+    """Returns the arguments of `ResNetNetwork`, except for the supports."""
+    towers = Towers(
+        spec=spec,
+        num_channels=config.num_channels,
+        downsample=config.downsample,
+        head_channels=config.head_channels,
+        head_hidden_size=config.head_hidden_size,
+        norm=config.norm,
+        stem=config.stem,
+        spatial_policy=config.spatial_policy,
+    )
+    depth = config.num_blocks if config.num_dynamics_blocks is None else config.num_dynamics_blocks
+    return {"towers": towers, "num_blocks": config.num_blocks, "num_dynamics_blocks": depth}
+
+
+def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> ResNetNetwork:
+    """Builds the network from its settings."""
+    return ResNetNetwork(spec, **resnet_options(config, spec) | supports)

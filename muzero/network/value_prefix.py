@@ -9,16 +9,19 @@ whole latent shape, `*O` observation shape.
 """
 
 import math
+from collections.abc import Iterator
 from typing import Any
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from muzero.config.networks import ResNetConfig
 from muzero.network.base import NetworkSpec
 from muzero.network.layers import ConvNorm, halve_gradient, zero_init
-from muzero.network.resnet import ResNetNetwork
+from muzero.network.resnet import ResNetNetwork, resnet_options
 from muzero.network.step_norm import StepNorm1d
+from muzero.network.support import Support
 from muzero.network.towers import Towers
 
 
@@ -137,3 +140,20 @@ class ValuePrefixResNet(ResNetNetwork):
         num_spare = num_channels - self.image_shape[0]
         path = F.pad(path, (0, num_spare * height * width - path.shape[1]))
         return torch.cat([image, path.to(image.dtype).view(-1, num_spare, height, width)], 1)
+
+
+def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> ValuePrefixResNet:
+    """Builds the network from its settings."""
+    options = resnet_options(config, spec) | supports
+    return ValuePrefixResNet(
+        spec, num_units=config.value_prefix_size, interval=config.value_prefix_steps, **options
+    )
+
+
+def problems(config: ResNetConfig, spec: NetworkSpec) -> Iterator[str]:
+    """Yields a message if the environment does not suit a value prefix."""
+    if spec.num_players > 1:
+        yield (
+            f"network.value_prefix_size is {config.value_prefix_size}; it adds up the rewards of "
+            "one player, and this game has several: use 0"
+        )

@@ -19,8 +19,6 @@ MIN_RATIO, MAX_RATIO = 4.0, 96.0
 FINAL_PHASE = 0.15
 """Extra learner steps after the last data arrive, as a fraction of those before."""
 NUM_EVALUATIONS = 4
-LARGEST_GRID = 16
-"""Images with a longer side are downsampled."""
 MOST_VIEWED_PLANES = 16
 """The size of an egocentric view grows with the square of the number of planes."""
 
@@ -83,16 +81,17 @@ def fit_to_budget(
 
 def preset_groups(spec: EnvSpec) -> dict[str, object]:
     """Returns the preset for the environment's family of tasks, and a network for images."""
+    from muzero.network.encoders.choice import suited_encoder  # imports torch, which is slow
+
     is_image = len(spec.frame_shape) == 3
     family = "image" if is_image else "vector"
     groups: dict[str, object] = {
         "data_efficient": "continuous" if spec.actions.num_coordinates else family
     }
     if is_image:
-        is_grid = max(spec.frame_shape[1:]) <= LARGEST_GRID
+        encoder = suited_encoder(spec.observation_shape, spec.num_stacked_frames, has_budget=True)
         grid = "mlp_egocentric" if spec.observation_shape[0] <= MOST_VIEWED_PLANES else "mlp_grid"
-        image = "mlp_motion" if spec.num_stacked_frames > 1 else "mlp_pictures"
-        groups["network"] = grid if is_grid else image
+        groups["network"] = {"conv": "mlp_pictures", "motion": "mlp_motion", "grid": grid}[encoder]
     return groups
 
 

@@ -112,7 +112,7 @@ def test_choose_sees_what_training_saw(tmp_path, monkeypatch):
     ("setting", "message"),
     [
         ("env.num_stacked_frames=1", "set env.num_stacked_frames"),
-        ("env.stochastic=true", "does not support chance codes"),
+        ("env.stochastic=true", "transition=codes, .* network.memory"),
         ("network.latent_size=30", "multiple of 4"),
     ],
 )

@@ -191,7 +191,7 @@ def test_changed_part_and_nan_are_named():
 
 @pytest.mark.parametrize(
     ("setting", "advice"),
-    [("network=resnet", "use network=mlp"), ("env.stochastic=true", "observations=false")],
+    [("network=resnet", "set network=mlp"), ("env.stochastic=true", "observations=false")],
 )
 def test_unsupported_network_is_explained(setting, advice):
     with pytest.raises(ValueError, match=advice):

@@ -99,6 +99,7 @@ def watch(section: Any, seen: set[str]) -> None:
             checks = caller.startswith("muzero.config.") and caller not in (
                 "muzero.config.supports",
                 "muzero.config.league",
+                "muzero.config.legacy",
             )
             if caller.startswith(("muzero.", "mcts.", "reanalyze.")) and not checks:
                 seen.add(f"{schema.__name__}.{name}")

@@ -71,7 +71,6 @@ def test_last_code_leads_to_an_absorbing_state():
     assert not network.value_support.decode(network.predict(latent)[1]).any()
 
 
-@pytest.mark.parametrize("override", ["env.afterstates=false", "network.num_chance_codes=0"])
-def test_unfit_settings_are_rejected_with_a_fix(override):
-    with pytest.raises(ValueError, match=r"needs env\.afterstates=true and network\.num_chance"):
-        Builder.of(compose(["experiment=2048", override])).network()
+def test_unfit_settings_are_rejected_with_a_fix():
+    with pytest.raises(ValueError, match=r"needs env\.afterstates=true.*network\.transition=codes"):
+        Builder.of(compose(["experiment=2048", "env.afterstates=false"])).network()

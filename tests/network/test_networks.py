@@ -193,9 +193,13 @@ def test_missing_projection_is_explained(config):
         (mlp(turn_head=True), FLAT, "network.turn_head"),
         (mlp(num_channels=-1), FLAT, "network.num_channels is -1; it must be at least 0"),
         (mlp(projection_norm="group"), FLAT, "network.projection_norm is 'group'; it must be auto"),
-        (mlp(num_channels=4), FLAT, "network.num_channels is 4; convolutions need"),
+        (mlp(num_channels=4), FLAT, "network.encoder is 'conv'; convolutions need"),
         (mlp(num_channels=4, downsample=5), IMAGE, "network.downsample is 5"),
-        (mlp(num_channels=4, num_chance_codes=2), IMAGE, "network.num_channels is 4; with num"),
+        (
+            mlp(num_channels=4, num_chance_codes=2),
+            IMAGE,
+            "or network.encoder=flat, or network=resnet",
+        ),
         (
             mlp(turn_head=False),
             dataclasses.replace(BOARD, has_turn_head=True),

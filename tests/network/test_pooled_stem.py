@@ -36,9 +36,8 @@ def test_search_computes_what_the_network_does_after_a_weight_update():
     np.testing.assert_allclose(model.roots(observation).prior_logits, expected, atol=1e-4)
 
 
-def test_pooling_without_channels_is_rejected():
-    with pytest.raises(ValueError, match=r"set network\.num_channels above 0"):
-        make_network(MLPConfig(global_pooling=True), GRID, 0)
+def test_pooling_without_channels_gets_the_default():
+    assert make_network(MLPConfig(global_pooling=True), GRID, 0).stem.num_outputs == 32
 
 
 def test_egocentric_view_is_the_window_around_each_unique_object():

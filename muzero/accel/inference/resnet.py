@@ -15,14 +15,12 @@ from muzero.accel.inference.resnet_layers import ResNetLayers
 from muzero.accel.interface import Answer, Rows, RowsOfActions, read_answer
 from muzero.network.folding import copy_weights, fold_state, folded, unfolded
 from muzero.network.resnet import MAX_TABLE_SIZE, ResNetNetwork
-from muzero.network.value_prefix import ValuePrefixResNet
 
 
 def is_fusable(network: ResNetNetwork) -> bool:
-    """Return whether a network has no LSTM, no GroupNorm, and actions that fit in a table."""
+    """Return whether a network has no GroupNorm, and actions that fit in a table."""
     return (
-        not isinstance(network, ValuePrefixResNet)
-        and not isinstance(network.dynamics_input.norm, nn.GroupNorm)
+        not isinstance(network.dynamics_input.norm, nn.GroupNorm)
         and network.spec.num_actions * math.prod(network.latent_shape) <= MAX_TABLE_SIZE
     )
 

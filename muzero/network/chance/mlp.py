@@ -6,11 +6,13 @@ from typing import Any
 import torch
 from torch import Tensor, nn
 
+from muzero.config.networks import MLPConfig
 from muzero.network.base import NetworkSpec
 from muzero.network.chance.base import StochasticNetwork, num_encoder_channels
 from muzero.network.factored import action_rows, init_rows
 from muzero.network.layers import zero_init
-from muzero.network.mlp import ACTION_SCALE, MLPFunctions, Trunk
+from muzero.network.mlp import ACTION_SCALE, MLPFunctions, Trunk, mlp_options
+from muzero.network.support import Support
 
 
 class StochasticMLP(MLPFunctions, StochasticNetwork):
@@ -74,3 +76,9 @@ class StochasticMLP(MLPFunctions, StochasticNetwork):
         self.afterstate_dynamics.fold(self.action)
         self.dynamics.fold(self.code)
         super().prepare_inference()
+
+
+def build(config: MLPConfig, spec: NetworkSpec, **supports: Support) -> StochasticMLP:
+    """Builds the network from its settings."""
+    options = mlp_options(config) | supports
+    return StochasticMLP(spec, num_chance_codes=config.num_chance_codes, **options)

@@ -5,9 +5,11 @@ from typing import Any
 import torch
 from torch import Tensor, nn
 
+from muzero.config.networks import ResNetConfig
 from muzero.network.base import NetworkSpec
 from muzero.network.chance.base import StochasticNetwork, num_encoder_channels
-from muzero.network.resnet import ResNetFunctions
+from muzero.network.resnet import ResNetFunctions, resnet_options
+from muzero.network.support import Support
 from muzero.network.towers import Towers
 
 
@@ -59,3 +61,9 @@ class StochasticResNet(ResNetFunctions, StochasticNetwork):
         """Applies the chance encoder's layers."""
         x = self.scaled(seen, self.dynamics_input.conv.weight.dtype)
         return self.encoder_head(self.encoder(x))
+
+
+def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> StochasticResNet:
+    """Builds the network from its settings."""
+    options = resnet_options(config, spec) | supports
+    return StochasticResNet(spec, num_chance_codes=config.num_chance_codes, **options)

@@ -20,15 +20,18 @@ class MemoryEncoder(nn.Module):
 
     The reader is a GRU, or one transformer layer with learned positions. No state is carried from
     one observation to the next, so replayed and reanalyzed positions need no burn-in.
+
+    Args:
+        encoder: Argument of the `PartsEncoder` of each frame.
     """
 
-    def __init__(self, spec: StructuredSpec, config: MLPConfig) -> None:
+    def __init__(self, spec: StructuredSpec, config: MLPConfig, encoder: str) -> None:
         super().__init__()
         self.num_frames, self.num_features = spec.num_stacked_frames, config.latent_size
         self.shapes = {part.name: part.shape for part in spec.layout.parts}
         width = self.num_features
         # BatchNorm would see `S` correlated frames per sample, so the tokens use LayerNorm.
-        self.frame = PartsEncoder(self.shapes, config, "none")
+        self.frame = PartsEncoder(self.shapes, config, encoder, "none")
         self.token = nn.Sequential(nn.Linear(self.frame.num_features, width), nn.LayerNorm(width))
         self.reader = (
             _Recurrent(width) if config.memory == "gru" else _Attention(width, self.num_frames)

@@ -7,13 +7,8 @@ import torch
 from torch import Tensor, nn
 
 from muzero.config.networks import MLPConfig
-from muzero.network.encoders.pooled_stem import PooledStem
-from muzero.network.towers import LeanStem
-
-DEFAULT_CHANNELS = 32
-"""Channels of an image encoder if `network.num_channels` is 0."""
-LARGEST_GRID = 16
-"""Images with no longer side are grids of objects, in which striding would lose single cells."""
+from muzero.network.encoders.choice import is_grid
+from muzero.network.encoders.images import IMAGE_ENCODERS, Images, ImageStem, stem_channels
 
 Shapes = Mapping[str, tuple[int, ...]]
 
@@ -25,17 +20,21 @@ class PartsEncoder(nn.Module):
     by a large image.
 
     Args:
+        encoder: The key in `IMAGE_ENCODERS` of the images' encoder.
         num_frames: Number of frames that are stacked in each part.
     """
 
-    def __init__(self, shapes: Shapes, config: MLPConfig, norm: str, num_frames: int = 1) -> None:
+    def __init__(
+        self, shapes: Shapes, config: MLPConfig, encoder: str, norm: str, num_frames: int = 1
+    ) -> None:
         super().__init__()
         width = config.latent_size
         # Lists, because nn.ModuleDict rejects names with dots.
         self.image_names = [name for name, shape in shapes.items() if len(shape) == 3]
         self.vector_names = [name for name in shapes if name not in self.image_names]
         self.images = nn.ModuleList(
-            _image_encoder(shapes[name], config, norm, num_frames) for name in self.image_names
+            _image_encoder(encoder, config, Images(shapes[name], num_frames, norm))
+            for name in self.image_names
         )
         size = sum(prod(shapes[name]) for name in self.vector_names)
         self.vectors = nn.Sequential(nn.Linear(size, width), nn.ReLU()) if size else None
@@ -53,20 +52,13 @@ class PartsEncoder(nn.Module):
         return torch.cat(features, 1)
 
 
-def _image_encoder(
-    shape: tuple[int, ...], config: MLPConfig, norm: str, num_frames: int
-) -> nn.Module:
-    planes, *sides = shape
-    channels = config.num_channels or DEFAULT_CHANNELS
-    stem: nn.Module
-    if config.global_pooling:
-        stem = PooledStem(planes, channels, sides, config.view_radius)
-        channels, cells = stem.num_outputs, 1
-    elif max(sides) <= LARGEST_GRID:
-        stem = nn.Sequential(nn.Conv2d(planes, channels, 3, padding=1), nn.ReLU())
-        cells = prod(sides)
+def _image_encoder(name: str, config: MLPConfig, images: Images) -> nn.Module:
+    if name in ("conv", "motion") and is_grid(images.shape):
+        # One setting serves all parts, and strides that suit the others would erase this one.
+        (planes, *sides), channels = images.shape, stem_channels(config)
+        layers = nn.Sequential(nn.Conv2d(planes, channels, 3, padding=1), nn.ReLU())
+        stem = ImageStem(layers, channels * prod(sides))
     else:
-        differenced = num_frames if config.frame_differences else 1
-        stem = LeanStem(planes, channels, sides, config.downsample, norm, differenced)
-        cells = prod(-(-side // config.downsample) for side in sides)
-    return nn.Sequential(stem, nn.Flatten(), nn.Linear(channels * cells, config.latent_size))
+        stem = IMAGE_ENCODERS[name](config, images)
+    output = nn.Linear(stem.num_features, config.latent_size)
+    return nn.Sequential(stem.layers, nn.Flatten(), output)

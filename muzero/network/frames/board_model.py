@@ -3,16 +3,19 @@
 Shapes: `B` batch size, `A` actions, `P` planes of a frame, `C` channels, `H, W` board size.
 """
 
+from collections.abc import Iterator
 from dataclasses import replace
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from muzero.config.networks import ResNetConfig
 from muzero.network.base import MuZeroNetwork, NetworkOutput, NetworkSpec
 from muzero.network.frames.board_transition import BoardTransition
 from muzero.network.frames.squares import to_image, to_squares
 from muzero.network.layers import scale_latent, zero_init
+from muzero.network.resnet import SQUARE_ACTIONS, acts_on_squares, resnet_options
 from muzero.network.support import Support
 from muzero.network.towers import Towers
 
@@ -127,3 +130,38 @@ class BoardModel(MuZeroNetwork):
         parts = features, frame, torch.zeros_like(frame[:, :1])
         # Concatenating along the channel axis would return a channels-first tensor.
         return to_image(torch.cat([to_squares(part) for part in parts], 2), frame.shape[2:])
+
+
+def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> BoardModel:
+    """Builds the network from its settings."""
+    options = resnet_options(config, spec) | supports
+    transition = BoardTransition(
+        spec.observation_shape,
+        config.transition_size,
+        options.pop("num_dynamics_blocks"),
+        config.scan_size,
+        config.region_planes,
+    )
+    return BoardModel(spec, transition=transition, **options)
+
+
+def problems(config: ResNetConfig, spec: NetworkSpec) -> Iterator[str]:
+    """Yields a message for each requirement of predicted boards that is not met."""
+    requirements = {
+        SQUARE_ACTIONS: acts_on_squares(config, spec),
+        "observations whose entries are booleans": spec.is_binary,
+        "env.num_stacked_frames=1": spec.num_stacked_frames == 1,
+        "network.num_chance_codes=0": config.num_chance_codes == 0,
+    }
+    if missing := [name for name, is_met in requirements.items() if not is_met]:
+        yield (
+            f"network.transition is 'frames'; predicting frames needs {' and '.join(missing)}; "
+            "change that, or set network.transition=latent"
+        )
+    if config.scan_size % 2:
+        yield f"network.scan_size is {config.scan_size}; it must be even"
+    if config.region_planes > (num_planes := spec.observation_shape[0]):
+        yield (
+            f"network.region_planes is {config.region_planes}; use at most a frame's {num_planes} "
+            "planes"
+        )

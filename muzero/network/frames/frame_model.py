@@ -3,13 +3,14 @@
 Shapes: `B` batch size, `F` size of a frame, `M` chance codes, `*O` frame shape.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from math import prod
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from muzero.config.networks import MLPConfig
 from muzero.network.base import NetworkSpec, Unrolled
 from muzero.network.chance.base import StochasticNetwork
 from muzero.network.factored import action_outputs, choices_of
@@ -185,3 +186,24 @@ def _head(num_inputs: int, num_outputs: int) -> nn.Sequential:
     return nn.Sequential(
         nn.Linear(num_inputs, HEAD_SIZE), nn.ReLU(), zero_init(nn.Linear(HEAD_SIZE, num_outputs))
     )
+
+
+def build(config: MLPConfig, spec: NetworkSpec, **supports: Support) -> FrameModel:
+    """Builds the network from its settings."""
+    return FrameModel(
+        spec,
+        hidden_sizes=config.hidden_sizes,
+        transition_size=config.transition_size,
+        norm=config.norm,
+        **supports,
+    )
+
+
+def problems(config: MLPConfig, spec: NetworkSpec) -> Iterator[str]:
+    """Yields a message if the environment does not show the frames that supervise the model."""
+    if not spec.shows_afterstates:
+        yield (
+            "network.transition is 'frames'; with network=mlp, predicting frames needs "
+            "env.afterstates=true, which only 2048 and backgammon support. For another game, set "
+            "network.transition=codes if it has chance, or else network.transition=latent"
+        )

@@ -15,7 +15,7 @@ from muzero.config.validate import problems
 from muzero.envs.interface import with_interface
 from muzero.envs.random_play import RandomPlay
 from muzero.envs.registry import make_spec
-from muzero.network.factory import network_problems
+from muzero.network.checks import network_problems
 from muzero.runtime.build.networks import network_spec
 from muzero.runtime.build.probe import Probe
 
