@@ -18,6 +18,7 @@ defaults:
   - env: tictactoe
   - data_efficient: "off"
   - experiment: null
+  - network/size: null # selected by network.size=...
   - debug: null
   - override hydra/help: muzero
   - override hydra/job_logging: rich

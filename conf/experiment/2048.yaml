@@ -10,8 +10,7 @@ defaults:
   - override /evaluation: episodes
 
 env:
-  # True unless another network is chosen.
-  afterstates: ${oc.select:network.transition_size,0}
+  afterstates: ${model_is:frames}
 
 network:
   value_support_size: 129
@@ -35,6 +34,7 @@ targets:
   discount: 0.999
   td_steps: 20
   td_lambda: 0.8
+  bootstrap: search
 
 replay:
   # Returns end in stored values, so old positions would hold the values back.

@@ -24,6 +24,7 @@ targets:
   # Blunders decide the outcome for much of training, so intermediate search values are mixed in.
   td_steps: 40
   td_lambda: 0.95
+  bootstrap: search
   discount: 0.99
 
 replay:

@@ -10,8 +10,7 @@ defaults:
   - override /evaluation: board
 
 env:
-  # True unless another network is chosen.
-  afterstates: ${oc.select:network.transition_size,0}
+  afterstates: ${model_is:frames}
 
 search:
   num_simulations: 64
@@ -33,6 +32,7 @@ selfplay:
 targets:
   td_steps: 24
   td_lambda: 0.9
+  bootstrap: search
 
 replay:
   # Returns end in stored values, so old positions would hold the values back.

@@ -27,6 +27,7 @@ targets:
   td_steps: 42
   # Outcomes are noisy while both sides blunder, so intermediate search values are mixed in.
   td_lambda: 0.97
+  bootstrap: search
   # An early win is worth more than a late one, so the agent finishes won games.
   discount: 0.99
 

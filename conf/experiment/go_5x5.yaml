@@ -27,6 +27,7 @@ selfplay:
 targets:
   td_steps: 50
   td_lambda: 0.97
+  bootstrap: search
 
 replay:
   capacity: 600_000

@@ -33,6 +33,7 @@ selfplay:
 targets:
   td_steps: 98
   td_lambda: 0.95
+  bootstrap: search
 
 replay:
   capacity: 60_000

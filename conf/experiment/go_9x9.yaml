@@ -26,6 +26,7 @@ selfplay:
 targets:
   td_steps: 162
   td_lambda: 0.97
+  bootstrap: search
 
 replay:
   capacity: 2_000_000

@@ -27,6 +27,7 @@ selfplay:
 targets:
   td_steps: 49
   td_lambda: 0.97
+  bootstrap: search
   discount: 0.99
 
 replay:

@@ -23,6 +23,7 @@ selfplay:
 targets:
   td_steps: 100
   td_lambda: 0.97
+  bootstrap: search
   discount: 0.99
 
 replay:

@@ -11,8 +11,8 @@ defaults:
 
 env:
   encoding: features
-  # True for residual networks; the others have no board to predict it on.
-  ownership: ${oc.select:network.num_blocks,0}
+  # Other backbones have no board to predict it on.
+  ownership: ${model_is:resnet}
 
 search:
   num_simulations: 6
@@ -31,6 +31,7 @@ selfplay:
 targets:
   td_steps: 64
   td_lambda: 0.95
+  bootstrap: search
 
 replay:
   capacity: 60_000

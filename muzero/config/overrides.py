@@ -5,13 +5,18 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
-from muzero.config.schema import Config
-from muzero.config.store import config_groups, explain_value
+from muzero.config.dependent import SCHEMA
+from muzero.config.legacy import listed
+from muzero.config.networks import SIZES
+from muzero.config.schema import ENVS, Config
+from muzero.config.sources import read_yaml
+from muzero.config.store import config_dir, config_groups, explain_value
 from muzero.config.suggest import explain_unknown, free_form_parent, setting_names
 from muzero.host.literal import quote_folder
 
 RECIPE = "experiment=tictactoe"
 """The recipe that is used if no environment is named."""
+_SIZE_GROUP = "network/size"
 _WITH_VALUE = {
     *("--cfg", "-c", "--package", "-p", "--info", "-i"),
     *("--config-path", "-cp", "--config-name", "-cn", "--config-dir", "-cd"),
@@ -38,9 +43,10 @@ def check_overrides(
     arguments = with_adapter(list(map(quote_folder, arguments)))
     groups = config_groups()
     if message := (
-        explain_unknown(arguments, groups=groups)
+        explain_unknown(arguments, groups=[*groups, _SIZE_GROUP])
         or explain_choice(arguments, groups, is_run)
         or explain_value(arguments)
+        or explain_adapter(arguments)
     ):
         raise ValueError(message)
     return arguments
@@ -53,6 +59,10 @@ def for_hydra(argument: str) -> str:
     if argument.partition("=")[0] in config_groups():
         # Hydra would parse an option such as 2048 as a number, but options must be strings.
         return _NUMBER.sub(r"'\g<0>'", argument)
+    key, _, value = argument.lstrip("+").partition("=")
+    if key == "network.size" and (value in SIZES or not re.fullmatch(r"\w*", value)):
+        # A file turns the size into widths. Other words are left for the validation to report.
+        return f"{_SIZE_GROUP}={value}"
     if game := _GAME.fullmatch(argument):
         return f"env.game='{game[1]}'"
     return f"++{argument}" if free_form_parent(argument) else argument
@@ -87,13 +97,60 @@ def with_recipe(settings: Sequence[str]) -> list[str]:
 
 
 def with_adapter(arguments: Sequence[str]) -> list[str]:
-    """Prepends `env=gym` for `env.id`, or `env=open_spiel` for `env.game`, if `env` is not set."""
-    if any(re.match(r"[~+]*(env|experiment|resume)=", argument) for argument in arguments):
+    """Prepends `env=gym` for `env.id`, or `env=open_spiel` for `env.game`, if `env` is not set.
+
+    A recipe keeps its own environment, unless that has no `env.id`.
+    """
+    given = _given(arguments)
+    if "env" in given or "resume" in given:
         return list(arguments)
+    if "experiment" in given:
+        is_other = _adapter(f"experiment/{given['experiment']}") not in ("gym", None)
+        return ["env=gym", *arguments] if is_other and "env.id" in given else list(arguments)
     for setting, adapter in (("env.id=", "env=gym"), ("env.game=", "env=open_spiel")):
         if any(argument.startswith(setting) for argument in arguments):
             return [adapter, *arguments]
     return list(arguments)
+
+
+def _given(arguments: Sequence[str]) -> dict[str, str]:
+    """Returns the value of each key that the arguments set."""
+    pairs = (argument.lstrip("+~").partition("=") for argument in arguments)
+    return {key: value.strip("'\"") for key, equals, value in pairs if equals}
+
+
+def _adapter(name: str) -> str | None:
+    """Returns the `env.kind` of a built-in file such as `experiment/pong`; None for other files."""
+    group, _, option = name.partition("/")
+    if option not in config_groups().get(group, ()):
+        return None
+    defaults = read_yaml(Path(config_dir(), f"{name}.yaml")).get("defaults", [])
+    for entry in reversed(defaults):  # overrides come after the files that this one extends
+        if not isinstance(entry, str):
+            kind = _adapter(f"env/{entry.get('override /env')}")
+        else:
+            kind = found[2] if (found := SCHEMA.match(entry)) else _adapter(f"{group}/{entry}")
+        if kind:
+            return kind
+    return None
+
+
+def explain_adapter(arguments: Sequence[str]) -> str | None:
+    """Returns an error message for the first setting of another adapter than the chosen one."""
+    given = _given(arguments)
+    group = "env" if "env" in given else "experiment"
+    names = [key.split(".")[1] for key in given if key.startswith("env.")]
+    if not names or "resume" in given or not (kind := _adapter(f"{group}/{given.get(group)}")):
+        return None
+    for name in names:
+        kinds = [each for each, schema in ENVS.items() if name in schema.__dataclass_fields__]
+        if kinds and kind not in kinds:
+            return (
+                f"env.{name} is a setting of {' and '.join(f'env={each}' for each in kinds)}, but "
+                f"{group}={given[group]} uses the {kind} adapter; select env={kinds[0]}, or leave "
+                f"env.{name} out"
+            )
+    return None
 
 
 def explain_choice(
@@ -137,7 +194,7 @@ def atari_setting(environment_id: str) -> str | None:
 
 
 def _suggestion(group: str, option: str, groups: Mapping[str, Sequence[str]]) -> str:
-    known = ", ".join(groups[group])
+    known = ", ".join(listed(groups)[group])
     if option.endswith((".yaml", ".yml")) and (name := Path(option).stem) not in groups[group]:
         return (
             f"a custom file belongs in a directory such as my_conf/{group}/; select it with: -cd "

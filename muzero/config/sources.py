@@ -19,6 +19,8 @@ from hydra.plugins.config_source import ConfigLoadError, ConfigResult
 from omegaconf import DictConfig, ListConfig, OmegaConf
 from omegaconf.errors import OmegaConfBaseException
 
+from muzero.config.dependent import PendingFiles
+from muzero.config.legacy import transition_of
 from muzero.config.schema import Config
 from muzero.host.text_files import read_text
 
@@ -84,6 +86,9 @@ class _Files(FileConfigSource):
 class _Recipes(_Files):
     """The trainer's config files, which may end in `.yml` and omit `# @package _global_`."""
 
+    pending = PendingFiles()
+    """Shared by all directories, since a file may depend on one in another directory."""
+
     def _normalize_file_name(self, filename: str) -> str:  # type: ignore[override]
         usual = _Files._normalize_file_name(filename)
         other = filename if filename.endswith(".yml") else f"{filename}.yml"
@@ -92,6 +97,17 @@ class _Recipes(_Files):
         return usual
 
     def load_config(self, config_path: str) -> ConfigResult:
+        """Loads a file, and completes the files that depend on it."""
+        result = self._load_with_package(config_path)
+        assert isinstance(result.config, DictConfig)
+        try:
+            self.pending.read(config_path, result.config)
+        except ValueError as error:
+            path = Path(self.path, self._normalize_file_name(config_path))
+            raise ConfigCompositionException(f"{path}: {error}") from error
+        return result
+
+    def _load_with_package(self, config_path: str) -> ConfigResult:
         """Loads a file; one that holds whole sections applies to the root of the config."""
         result = super().load_config(config_path)
         group, is_in_group, _ = config_path.partition("/")
@@ -124,14 +140,21 @@ def recipe_sources() -> Iterator[None]:
     """Makes Hydra read files as recipes, without affecting other Hydra programs."""
     types, scheme = SourcesRegistry.instance().types, _Files.scheme()
     before, types[scheme] = types[scheme], _Recipes
+    _Recipes.pending = PendingFiles()  # a failed composition may have left files
     try:
         yield
     finally:
         types[scheme] = before
 
 
+def _model_is(name: str, *, _root_: DictConfig) -> bool:
+    """Whether the network has this backbone or transition: `${model_is:frames}`."""
+    return name in (_root_.network.kind, transition_of(_root_.network))
+
+
 def register_sources() -> None:
-    """Makes Hydra read files with `_Files`. Safe to call repeatedly."""
+    """Makes Hydra read files with `_Files` and resolve `model_is`. Safe to call repeatedly."""
+    OmegaConf.register_new_resolver("model_is", _model_is, replace=True)
     Plugins.instance()  # registers Hydra's sources, which `register` cannot replace
     SourcesRegistry.instance().types[_Files.scheme()] = _Files
 

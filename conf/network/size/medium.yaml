@@ -1,0 +1,3 @@
+# @package network
+# Selected by network.size=medium. The widths are in muzero/config/networks.py.
+size: medium

@@ -1,0 +1,102 @@
+"""Completes the config files whose content depends on the kind of environment or network.
+
+- `network.size` stands for different settings in each backbone.
+- A recipe's settings for its own task do not apply to an environment of another adapter.
+
+Hydra reads all files of a composition, from the last to the first, before it merges any. The files
+that depend on a kind are therefore read before the file that selects its schema, and are completed
+in place when that file is read.
+"""
+
+import re
+from dataclasses import dataclass, field, fields
+from typing import Any
+
+from omegaconf import DictConfig, OmegaConf
+
+from muzero.config.networks import SIZES
+from muzero.config.schema import ENVS
+
+SUPPORTS = (
+    "value_support_max",
+    "value_support_size",
+    "reward_support_max",
+    "reward_support_size",
+    "support_transform",
+)
+"""The settings of `network` that describe the scale of a task's rewards."""
+
+SCHEMA = re.compile(r"/schema/(env|network)/(\w+)")
+"""An entry of a defaults list that selects the kind of a section."""
+
+
+@dataclass
+class PendingFiles:
+    """The files that Hydra has read so far, and that wait for a kind."""
+
+    sized: list[DictConfig] = field(default_factory=list)
+    """`network` sections that name a size."""
+    recipes: list[DictConfig] = field(default_factory=list)
+    own_env: str | None = None
+    """The file of the environment that the recipe selects."""
+    keeps_own_env: bool = False
+
+    def read(self, name: str, settings: DictConfig) -> None:
+        """Notes a file such as `env/gym`, and completes earlier ones if it selects a schema.
+
+        Raises:
+            ValueError: The file names a size that does not exist.
+        """
+        defaults = _plain(settings).get("defaults") or []
+        is_preset = name.startswith("network/") and "network" not in _plain(settings)
+        network = settings if is_preset else _section(settings, "network")
+        if (size := _plain(network).get("size")) is not None:
+            if size not in SIZES:
+                raise ValueError(f"network.size is {size!r}; it must be one of {', '.join(SIZES)}")
+            self.sized.append(network)
+        if name.startswith("experiment/"):
+            self.recipes.append(settings)
+            for entry in defaults:
+                if isinstance(entry, dict) and "override /env" in entry:
+                    self.own_env = self.own_env or f"env/{entry['override /env']}"
+        self.keeps_own_env |= name == self.own_env
+        for found in filter(None, (SCHEMA.match(str(entry)) for entry in defaults)):
+            if found[1] == "network":
+                self._add_widths(found[2])
+                self.sized = []
+            else:
+                if self.own_env and not self.keeps_own_env:
+                    self._drop_foreign_task(found[2])
+                self.recipes, self.own_env, self.keeps_own_env = [], None, False
+
+    def _add_widths(self, backbone: str) -> None:
+        for network in self.sized:
+            for name, width in SIZES[network.size].get(backbone, {}).items():
+                if name not in _plain(network):
+                    network[name] = width
+
+    def _drop_foreign_task(self, adapter: str) -> None:
+        """Leaves only the recipe's method, if its task has settings of another adapter."""
+        known = {kind: {each.name for each in fields(schema)} for kind, schema in ENVS.items()}
+        foreign = set().union(*known.values()) - known.get(adapter, set())
+        sections = [(_section(each, "env"), _section(each, "network")) for each in self.recipes]
+        if all(foreign.isdisjoint(_plain(env)) for env, _ in sections):
+            return
+        for env, network in sections:
+            # Encoders of motion or memory need their frames.
+            for name in _plain(env).keys() - {"num_stacked_frames"}:
+                del env[name]
+            for name in _plain(network).keys() & SUPPORTS:
+                del network[name]
+
+
+def _plain(settings: DictConfig) -> dict[str, Any]:
+    """Converts settings to a dict, without resolving interpolations."""
+    plain: Any = OmegaConf.to_container(settings, resolve=False)
+    return dict(plain)
+
+
+def _section(settings: DictConfig, name: str) -> DictConfig:
+    """Returns a section of a file; an empty one if the file has none."""
+    section = dict(settings.items_ex(resolve=False)).get(name)
+    return section if isinstance(section, DictConfig) else DictConfig({})
