@@ -97,6 +97,7 @@ nav:
       - Search API: api_search.md
       - Component API: api_components.md
       - Run directory and checkpoints: run_directory.md
+      - Models: models.md
       - Feature compatibility: compatibility.md
       - Symbols of the papers: symbols.md
       - Glossary: glossary.md

@@ -1,5 +1,7 @@
 """Generates docs/configuration.md: every setting with its tier, type, default and description.
 
+It also updates the tables of docs/models.md.
+
 Run: make config-docs, or python scripts/make_config_docs.py [--check]
 """
 
@@ -14,12 +16,16 @@ from omegaconf import MISSING
 
 from muzero.cli.arguments import default_of, show, type_name
 from muzero.config.describe import field_sentences
+from muzero.config.legacy import listed
 from muzero.config.limits import choices_of, range_of
+from muzero.config.networks import SIZES
 from muzero.config.schema import VARIANTS, Config
 from muzero.config.store import config_groups
 from muzero.config.tiers import TIERS, all_settings, tier_of
+from muzero.network.models import MODELS, Option
 
 TARGET = Path(__file__).resolve().parents[1] / "docs" / "configuration.md"
+MODELS_PAGE = TARGET.with_name("models.md")
 
 HEADER = """# Configuration
 
@@ -55,12 +61,48 @@ value, so use `--cfg job` to see what a command uses.
 
 
 def main() -> None:
-    """Writes the page, or with `--check` verifies that it is up to date."""
-    text = page()
-    if "--check" not in sys.argv[1:]:
-        TARGET.write_text(text, encoding="utf-8")
-    elif not TARGET.is_file() or TARGET.read_text(encoding="utf-8") != text:
-        raise SystemExit(f"{TARGET} is out of date; run: make config-docs")
+    """Writes the pages, or with `--check` verifies that they are up to date."""
+    for target, text in ((TARGET, page()), (MODELS_PAGE, models_page())):
+        if "--check" not in sys.argv[1:]:
+            target.write_text(text, encoding="utf-8")
+        elif not target.is_file() or target.read_text(encoding="utf-8") != text:
+            raise SystemExit(f"{target} is out of date; run: make config-docs")
+
+
+def models_page() -> str:
+    """Returns docs/models.md with the tables after its `<!-- generated: ... -->` lines updated."""
+    models = [
+        "| `network` | `network.transition` | `network.encoder` | Also supports | Class |",
+        "| --- | --- | --- | --- | --- |",
+        *(
+            f"| `{model.backbone}` | `{model.transition}` | "
+            f"{', '.join(f'`{name}`' for name in model.encoders)} | "
+            f"{', '.join(map(_option, model.options))} | `{model.name}` |"
+            for model in MODELS
+        ),
+    ]
+    sizes = [
+        "| `network.size` | `network=mlp` | `network=resnet` |",
+        "| --- | --- | --- |",
+        *(
+            f"| `{size}` | {_widths(widths['mlp'])} | {_widths(widths['resnet'])} |"
+            for size, widths in SIZES.items()
+        ),
+    ]
+    text = MODELS_PAGE.read_text(encoding="utf-8")
+    for name, rows in (("models", models), ("sizes", sizes)):
+        marker = f"<!-- generated: {name} -->\n\n"
+        before, after = text.split(marker)
+        text = before + marker + "\n".join(rows) + after[after.index("\n\n") :]
+    return text
+
+
+def _option(option: Option) -> str:
+    return option.label if " " in option.label else f"`{option.label}`"
+
+
+def _widths(widths: dict[str, Any]) -> str:
+    return ", ".join(f"`{name}={show(value)}`" for name, value in widths.items())
 
 
 def page() -> str:
@@ -121,9 +163,10 @@ def _tiers() -> str:
 def _groups() -> str:
     rows = [
         f"| `{group}` | {', '.join(f'`{o}`' for o in options)} |"
-        for group, options in config_groups().items()
+        for group, options in listed(config_groups()).items()
     ]
-    return "\n".join(["## Groups\n", "| group | options |", "| --- | --- |", *rows, ""])
+    note = "\nRecipes use further network presets; see [Models](models.md#other-presets).\n"
+    return "\n".join(["## Groups\n", "| group | options |", "| --- | --- |", *rows, note])
 
 
 def _table(section: str, schema: type[Any], skip: set[str] | None = None) -> str:

@@ -11,34 +11,37 @@ from muzero.config.schema import Config
 from muzero.config.suggest import setting_names
 
 TIERS = {
-    "core": "enough for most runs",
+    "core": "enough for most runs; includes what a third of the recipes or more change",
     "advanced": "paper constants, special environments and operations; the defaults usually fit",
-    "experimental": "tested for correctness, but with little or no measured benefit so far",
+    "experimental": "tested for correctness, but with little measured benefit, or on one game only",
 }
 """The meaning of each tier."""
 
 CORE = {
     "": "seed run_dir resume init_from",
     "env": "id game kwargs parameters num_players num_stacked_frames max_episode_steps "
-    "action_repeat reward_scale structured_observations",
-    "network": "latent_size hidden_sizes num_channels num_blocks memory target kwargs",
-    "search": "num_simulations dynamics max_num_considered_actions num_sampled_actions",
-    "selfplay": "num_games exploration",
+    "action_repeat reward_scale",
+    "network": "encoder transition size memory target kwargs",
+    "search": "num_simulations dynamics max_num_considered_actions num_sampled_actions "
+    "normalization value_scale",
+    "selfplay": "num_games exploration opening_fraction max_opening_moves",
     "replay": "capacity min_size samples_per_insert max_env_steps prioritized",
-    "targets": "discount td_steps",
-    "learner": "num_steps batch_size num_unroll_steps learning_rate weight_decay value_loss_weight",
+    "targets": "discount td_steps td_lambda bootstrap",
+    "learner": "num_steps batch_size num_unroll_steps learning_rate weight_decay value_loss_weight "
+    "warmup_steps average_decay",
     "reanalyze": "fresh_fraction",
     "data": "paths offline",
-    "runtime": "device minutes overlap checkpoint_interval address num_workers",
+    "runtime": "device minutes overlap address num_workers",
     "evaluation": "interval games num_simulations opponents",
     "logger": "tensorboard wandb",
 }
 """Space-separated names by section."""
 
 EXPERIMENTAL = {
+    "network": "scan_size region_planes",
     "search": "forced_playouts pipelined",
     "selfplay": "progressive_* full_search_fraction fast_simulations reuse_subtree epsilon",
-    "targets": "correction",
+    "targets": "correction td_lambda_warmup",
     "learner": "contrastive_loss_weight sync max_gradient_lag",
     "runtime": "inference num_inference_servers on_lost_server max_workers controller_seconds",
     "gatekeeping": "*",

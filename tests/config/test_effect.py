@@ -7,6 +7,7 @@ import pytest
 from muzero.config.checks.effect import warnings
 from muzero.config.compose import compose
 from muzero.config.environments import GymConfig
+from muzero.config.overrides import for_hydra
 from muzero.config.runtime import RayRuntimeConfig
 from tests.config.test_validate import make_config
 
@@ -45,9 +46,9 @@ def test_the_defaults_warn_of_nothing() -> None:
             {"learner": {"replicas": 2, "max_gradient_lag": 3}},
             "learner.sync is allreduce",
         ),
-        ({"learner": {"afterstate_value_loss_weight": 1.0}}, "network.num_chance_codes is 0"),
-        ({"learner": {"chance_loss_weight": 2.0}}, "network.num_chance_codes is 0"),
-        ({"learner": {"commitment_loss_weight": 1.0}}, "network.num_chance_codes is 0"),
+        ({"learner": {"afterstate_value_loss_weight": 1.0}}, "network.transition is latent"),
+        ({"learner": {"chance_loss_weight": 2.0}}, "network.transition is latent"),
+        ({"learner": {"commitment_loss_weight": 1.0}}, "network.transition is latent"),
         ({"reanalyze": {"prefetch": 2}}, "sampled batches are not reanalyzed"),
         ({"reanalyze": {"max_lag": 7}}, "sampled batches are not reanalyzed"),
         ({"reanalyze": {"max_target_age": 7}}, "reanalyze.fresh_fraction is 0"),
@@ -168,3 +169,28 @@ def test_only_settings_that_the_user_gave_are_reported(overrides: list[str], war
     config = compose(["experiment=othello", "runtime=ray"])
     found = warnings(config, overrides=overrides)
     assert any("weights_interval=10 has no effect" in line for line in found) == warns
+
+
+@pytest.mark.parametrize(
+    ("model", "setting"),
+    [
+        ("experiment=2048", "network.num_chance_codes=2"),
+        ("experiment=2048", "learner.commitment_loss_weight=2.0"),
+        ("experiment=2048", "learner.afterstate_value_loss_weight=2.0"),
+        ("experiment=2048", "network.latent_size=8"),
+        ("network.transition=latent", "network.num_chance_codes=8"),
+        ("network.transition=codes", "network.transition_size=8"),
+        ("network.encoder=flat", "network.num_channels=8"),
+        ("network.encoder=grid", "network.downsample=4"),
+        ("network.encoder=conv", "network.view_radius=2"),
+        ("network.encoder=conv", "network.global_pooling=True"),
+        ("network=mlp", "network.encoder=motion"),
+        ("network=resnet", "network.scan_size=2"),
+        ("network=resnet", "network.value_prefix_steps=2"),
+        ("network=custom network.target=my:Net", "network.size=small"),
+    ],
+)
+def test_setting_that_the_model_ignores_is_reported(model: str, setting: str) -> None:
+    overrides = [*model.split(), setting]
+    (warning,) = warnings(compose(overrides), overrides=list(map(for_hydra, overrides)))
+    assert warning.startswith(f"{setting} has no effect")

@@ -1,10 +1,14 @@
 """The core, advanced and experimental tiers of the settings."""
 
+from collections import Counter
 from fnmatch import filter as matching
+from pathlib import Path
 
 import pytest
 
 from muzero.cli.hydra_main import hydra_main
+from muzero.config.sources import read_yaml
+from muzero.config.store import config_dir
 from muzero.config.tiers import CORE, EXPERIMENTAL, all_settings, tier_of
 
 
@@ -19,6 +23,19 @@ def test_every_listed_name_exists_and_is_in_one_tier() -> None:
 
 def test_core_tier_stays_small() -> None:
     assert 40 <= sum(tier_of(name) == "core" for name in all_settings()) <= 60
+
+
+def test_what_a_third_of_the_recipes_change_is_core() -> None:
+    recipes = [read_yaml(path) for path in Path(config_dir(), "experiment").glob("*.yaml")]
+    counts = Counter(
+        f"{section}.{name}"
+        for recipe in recipes
+        for section in recipe.keys() - {"defaults"}
+        for name in recipe[section]
+    )
+    common = [name for name, count in counts.items() if 3 * count >= len(recipes)]
+    assert len(common) > 10
+    assert [name for name in common if tier_of(name) != "core"] == []
 
 
 def test_unlisted_setting_is_advanced() -> None:

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from typing import Any
 
 from muzero.config.checks.facts import Facts
-from muzero.config.networks import MLPConfig, ResNetConfig
+from muzero.config.checks.model import unused_by_model
 from muzero.config.schema import Config
 from muzero.config.store import config_groups
 
@@ -41,11 +41,6 @@ _REANALYZE_ONLY = (
 )
 _GATE_ONLY = tuple(
     f"gatekeeping.{name}" for name in ("games", "threshold", "num_simulations", "max_opening_moves")
-)
-_CODES_ONLY = (
-    "learner.afterstate_value_loss_weight",
-    "learner.chance_loss_weight",
-    "learner.commitment_loss_weight",
 )
 _OPENINGS = (
     ("selfplay.opening_fraction", "selfplay.max_opening_moves"),
@@ -112,15 +107,7 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
         yield ("search.cuda_graph",), "runtime.device is cpu"
     elif search.backend == "torch":
         yield ("search.cuda_graph",), "search.backend is torch"
-    if isinstance(config.network, MLPConfig) and config.network.global_pooling:
-        yield ("network.downsample",), "network.global_pooling is true"
-    if isinstance(config.network, MLPConfig) and config.network.transition_size > 0:
-        latent_only = ("network.latent_size", "network.residual_dynamics")
-        yield latent_only, "network.transition_size is above 0, so there are no latent states"
-    if isinstance(config.network, ResNetConfig) and config.network.transition_size == 0:
-        yield ("network.scan_size", "network.region_planes"), "network.transition_size is 0"
-    if isinstance(config.network, MLPConfig) and not config.network.global_pooling:
-        yield ("network.view_radius",), "network.global_pooling is false"
+    yield from unused_by_model(config)
     if getattr(config.env, "afterstates", False) and learner.num_unroll_steps > 1:
         yield ("learner.num_unroll_steps",), "env.afterstates is true, which trains on one step"
     if not config.replay.prioritized:
@@ -149,8 +136,6 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
         )
     if not getattr(config.env, "ownership", False):
         yield ("learner.ownership_loss_weight",), "env.ownership is not set"
-    if config.network.num_chance_codes == 0:
-        yield _CODES_ONLY, "network.num_chance_codes is 0"
     if config.reanalyze.fresh_fraction == 0:
         yield _REANALYZE_ONLY, "reanalyze.fresh_fraction is 0"
         if config.selfplay.epsilon == 0 and config.selfplay.exploration == 0:
@@ -327,8 +312,8 @@ def _may_set(overrides: Sequence[str], name: str) -> bool:
     for override in overrides:
         key, _, value = override.lstrip("+~").partition("=")
         if key in groups:
-            if value not in groups[key]:
+            if value.strip("'") not in groups[key]:  # `for_hydra` quotes numbers
                 return True
-        elif key in (name, name.partition(".")[0]):
+        elif key.replace("/", ".") in (name, name.partition(".")[0]):
             return True
     return False

@@ -1,0 +1,64 @@
+"""The settings that the chosen model ignores."""
+
+from collections.abc import Iterator
+
+from muzero.config.legacy import encoder_of, transition_of
+from muzero.config.networks import NUM_CHANCE_CODES, MLPConfig, ResNetConfig
+from muzero.config.schema import Config
+
+Unused = Iterator[tuple[tuple[str, ...], str]]
+
+_LEARNED_CODES = ("learner.afterstate_value_loss_weight", "learner.commitment_loss_weight")
+_CHANCE = ("network.num_chance_codes", "learner.chance_loss_weight", *_LEARNED_CODES)
+_FRAMES = ("network.transition_size", "network.scan_size", "network.region_planes")
+_READ_BY = {
+    "network.num_channels": ("conv", "motion", "grid"),
+    "network.downsample": ("conv", "motion"),
+    "network.global_pooling": ("grid",),
+    "network.view_radius": ("grid",),
+}
+"""The encoders that use each setting."""
+
+
+def unused_by_model(config: Config) -> Unused:
+    """Yields the settings that the backbone, encoder and transition do not use, with the reason."""
+    network = config.network
+    for names, reason in _unused(config):
+        prefix = "network."
+        own = (
+            name for name in names if prefix not in name or hasattr(network, name[len(prefix) :])
+        )
+        yield tuple(own), reason
+
+
+def _unused(config: Config) -> Unused:
+    network, transition = config.network, transition_of(config.network)
+    if transition != "frames":
+        yield _FRAMES, f"network.transition is {transition}"
+    if (network.kind, transition) == ("mlp", "frames"):
+        reason = "network.transition is frames"
+        yield ("network.latent_size", "network.residual_dynamics"), f"{reason}, not latent"
+        # The presets of games with chance set the default number, whatever the model.
+        codes = () if network.num_chance_codes == NUM_CHANCE_CODES else _CHANCE[:1]
+        yield (*codes, *_LEARNED_CODES), f"{reason}, whose chance codes are the game's outcomes"
+    elif transition != "codes":
+        yield _CHANCE, f"network.transition is {transition}, without chance codes"
+    if isinstance(network, MLPConfig):
+        yield from _unused_by_encoder(network, config.env.num_stacked_frames)
+    if isinstance(network, ResNetConfig) and network.value_prefix_size == 0:
+        yield ("network.value_prefix_steps",), "network.value_prefix_size is 0"
+    if network.kind == "custom":
+        yield ("network.size",), "a custom network takes its widths from network.kwargs"
+
+
+def _unused_by_encoder(network: MLPConfig, num_frames: int) -> Unused:
+    # Without the observation, `flat` and `conv` may both be possible.
+    possible = {encoder_of(network, default) for default in ("flat", "conv")}
+    for name, encoders in _READ_BY.items():
+        if possible.isdisjoint(encoders):
+            yield (name,), f"network.encoder is {' or '.join(sorted(possible))}"
+    if network.encoder == "motion" and (num_frames == 1 or network.memory != "none"):
+        yield (
+            ("network.encoder",),
+            "it equals conv unless env.num_stacked_frames is above 1 and network.memory is none",
+        )
