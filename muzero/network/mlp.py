@@ -98,7 +98,8 @@ class MLPFunctions(MuZeroNetwork):
     ):
         super().__init__()
         self.spec = spec
-        self.stem, num_inputs = stem or (None, prod(spec.observation_shape))
+        self.stem: nn.Module | None = stem.layers if stem else None
+        num_inputs = stem.num_features if stem else prod(spec.observation_shape)
         self.value_support = value_support
         self.reward_support = reward_support
         self.latent_shape = (latent_size,)
