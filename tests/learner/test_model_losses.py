@@ -94,6 +94,8 @@ def test_action_gradient_is_logged_and_added_without_the_root_weight(make_batch)
     assert metrics["loss"] - plain["loss"] == pytest.approx(3.0 * 0.5 * term, rel=1e-4)
 
 
+# torch.compile hides this warning of its own, unless warnings are errors.
+@pytest.mark.filterwarnings("ignore:The .grad attribute of a Tensor that is not a leaf")
 def test_compiled_step_trains_through_the_graph_break_of_the_action_gradient(
     make_batch, monkeypatch
 ):
