@@ -27,10 +27,10 @@ class EnvConfig:
     phases.
     """
     interface: str | None = None
-    """Written by a new run; do not set it. JSON with the spaces, bounds, key order, channel layout
-    and normalization statistics that the network was built for. A loaded agent uses them and
-    reports how the environment has changed. Null in older runs, which derive them from the
-    environment.
+    """Written by a new run: JSON with the spaces, bounds, key order, channel layout, normalization
+    statistics, reward scale and supports that the network was built for. A loaded agent uses them
+    and reports how the environment has changed. `init_from` takes them from its source, unless the
+    command has `env.interface=null`. Null in older runs, which derive them from the environment.
     """
 
 

@@ -30,8 +30,8 @@ def describe_space(space: Space[Any]) -> dict[str, Any]:
             "type": "Box",
             "shape": list(map(int, space.shape)),
             "dtype": np.dtype(space.dtype).name,
-            "low": _compact(space.low),
-            "high": _compact(space.high),
+            "low": compact(space.low),
+            "high": compact(space.high),
         }
     return {"type": type(space).__name__}
 
@@ -44,6 +44,8 @@ class SpaceChanges:
     """Changes that make the agent unusable."""
     warnings: list[str] = field(default_factory=list)
     """Changes that the saved spaces compensate for."""
+    hides_parts: bool = False
+    """Whether an observation has new parts, which the saved space omits."""
 
     def restore(self, saved: dict[str, Any], current: Space[Any], where: str) -> Space[Any]:
         """Returns the space that `saved` describes; it is meaningless if `errors` has grown.
@@ -82,6 +84,7 @@ class SpaceChanges:
             if where.startswith("action"):
                 self.errors.append(f"{where}[{label!r}] is new")
             else:
+                self.hides_parts = True
                 self.warnings.append(f"{where}[{label!r}] is new; the agent does not see it")
         return spaces.Dict(
             [  # a list keeps its order, a dict would be sorted
@@ -139,8 +142,8 @@ def _label(key: Any) -> str:
     return key if isinstance(key, str) else repr(key)
 
 
-def _compact(bound: npt.NDArray[Any]) -> Any:
-    """`bound` as a number or nested lists that broadcast to it, so that images stay small."""
+def compact(bound: npt.NDArray[Any]) -> Any:
+    """Returns `bound` as a number or nested lists that broadcast to it, to keep images small."""
     for axis in range(bound.ndim):
         first = bound[(slice(None),) * axis + (slice(1),)]
         if (bound == first).all():
@@ -149,6 +152,6 @@ def _compact(bound: npt.NDArray[Any]) -> Any:
 
 
 def _shown(bound: npt.NDArray[Any]) -> str:
-    values = np.ravel(_compact(bound))
+    values = np.ravel(compact(bound))
     text = ", ".join(f"{value:g}" for value in values[:_SHOWN_VALUES].tolist())
     return text if len(values) == 1 else f"[{text}{', ...' * (len(values) > _SHOWN_VALUES)}]"

@@ -1,8 +1,9 @@
 """The saved description of a network's inputs and outputs, `env.interface`.
 
 A new run records it in its config, so it reaches every process, checkpoint and exported agent.
-It is one JSON object. The entry `spec` is the same for all adapters; the Gymnasium adapter adds
-its spaces (`gym_spaces`), the channel layout and the normalization statistics.
+It is one JSON object with all that lies between the environment and the network. The entries `spec`
+and `settings` are the same for all adapters; the Gymnasium adapter adds its spaces (`gym_spaces`),
+the channel layout and the normalization statistics.
 """
 
 import json
@@ -13,9 +14,25 @@ from functools import lru_cache
 from typing import Any, TypeVar
 
 from muzero.config.environments import EnvConfig, GymConfig
+from muzero.config.schema import Config
+from muzero.config.supports import fit_supports
 from muzero.envs.base import EnvSpec
 
 AnyConfig = TypeVar("AnyConfig", bound=EnvConfig)
+
+ENV_SETTINGS = (
+    *("num_stacked_frames", "encoding", "frame_shape", "screen_size", "grayscale", "channels"),
+    *("preprocessing", "structured_observations", "previous_action", "normalize_observations"),
+    *("action_bins", "action_repeat", "frame_skip", "full_action_space", "mask_layout"),
+    *("reward_scale", "clip_reward"),
+)
+"""The settings of `env` that change what the network's inputs and outputs mean."""
+SUPPORT_SETTINGS = (
+    *("network.value_support_max", "network.value_support_size"),
+    *("network.reward_support_max", "network.reward_support_size", "network.support_transform"),
+)
+INHERITED = "inherited"
+"""Until a new run's config is complete: the entries that it takes from `init_from`."""
 
 
 def saved_interface(config: EnvConfig) -> dict[str, Any]:
@@ -26,7 +43,42 @@ def saved_interface(config: EnvConfig) -> dict[str, Any]:
 
 def with_interface(config: AnyConfig, **entries: Any) -> AnyConfig:
     """Returns `config` with `entries` added to its description."""
-    text = json.dumps(saved_interface(config) | entries)
+    return _with_entries(config, saved_interface(config) | entries)
+
+
+def interface_settings(config: Config, return_bounds: tuple[float, float] | None) -> dict[str, Any]:
+    """Returns the settings that belong to the interface by name, with the supports resolved."""
+    env, (value, reward) = config.env, fit_supports(config.network, return_bounds)
+    supports = value.max, value.size, reward.max, reward.size, value.transform
+    settings = {f"env.{name}": getattr(env, name) for name in ENV_SETTINGS if hasattr(env, name)}
+    return settings | dict(zip(SUPPORT_SETTINGS, supports, strict=True))
+
+
+def with_settings(config: Config, spec: EnvSpec) -> Config:
+    """Finishes a new run's description by recording its `interface_settings`."""
+    entries = {key: each for key, each in saved_interface(config.env).items() if key != INHERITED}
+    entries["settings"] = interface_settings(config, spec.return_bounds)
+    return replace(config, env=_with_entries(config.env, entries))
+
+
+def check_settings(config: Config, spec: EnvSpec) -> None:
+    """Raises ValueError if a saved run's settings are not those that it was trained with."""
+    now, saved = interface_settings(config, spec.return_bounds), saved_interface(config.env)
+    with reading_interface():
+        changes = [
+            f"{key} was {value} and is now {now[key]}"
+            for key, value in saved.get("settings", {}).items()
+            if now[key] != value
+        ]
+    if changes:
+        raise ValueError(
+            f"the run's config.yaml has changed since the agent was trained: {'; '.join(changes)}. "
+            "Restore it; to train with other values, start a new run with init_from="
+        )
+
+
+def _with_entries(config: AnyConfig, entries: dict[str, Any]) -> AnyConfig:
+    text = json.dumps(entries)
     # Key names are user text, and OmegaConf would resolve `${...}` in them.
     return replace(config, interface=text.replace("$", "\\u0024"))
 

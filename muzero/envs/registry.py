@@ -7,7 +7,14 @@ from typing import TYPE_CHECKING, Any, overload
 from muzero.config.checks.single import field_problems
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.base import BatchedEnv, EnvSpec
-from muzero.envs.interface import AnyConfig, as_trained, describe_spec, with_interface
+from muzero.envs.interface import (
+    INHERITED,
+    AnyConfig,
+    as_trained,
+    describe_spec,
+    saved_interface,
+    with_interface,
+)
 from muzero.envs.states import ChanceRules
 
 if TYPE_CHECKING:
@@ -43,13 +50,18 @@ def make_spec(config: EnvConfig) -> EnvSpec:
 def describe_env(config: AnyConfig) -> AnyConfig:
     """Returns `config` for a new run, with `env.interface` describing the environment as it is now.
 
+    Only the entries that the run takes from `init_from` are kept.
+
     Raises:
         ValueError: As `make_env` does, and for an environment that a new run must not train on.
     """
+    inherited = saved_interface(config).get(INHERITED)
     config = replace(config, interface=None)
     module, _ = _adapter(config)
     if isinstance(config, GymConfig):
         config = module.describe_env(config)
+    if inherited:
+        config = with_interface(config, **inherited, **{INHERITED: inherited})
     return with_interface(config, spec=describe_spec(config, module.make_spec(config)))
 
 

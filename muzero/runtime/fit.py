@@ -7,6 +7,7 @@ from muzero.checkpoint import Checkpoint
 from muzero.config.checks.facts import Facts
 from muzero.config.checks.learning import steps_to_fill
 from muzero.config.networks import CustomNetworkConfig
+from muzero.envs.interface import check_settings
 from muzero.runtime.build.components import Builder
 
 logger = logging.getLogger(__name__)
@@ -21,6 +22,7 @@ def check_fit(checkpoint: Checkpoint, builder: Builder) -> None:
     Raises:
         ValueError: They do not fit; the message gives the saved and the current sizes.
     """
+    check_settings(builder.config, builder.spec)
     for warning in builder.spec.warnings:
         logger.warning("%s: %s", builder.spec.name, warning)
     saved = checkpoint.tensors("acting")

@@ -25,12 +25,17 @@ logger = logging.getLogger(__name__)
 def adapt(
     config: Config, overrides: Sequence[str], recompose: Callable[[list[str]], Config]
 ) -> Config:
-    """Returns a new run's config with the settings that suit its step budget and recorded data.
+    """Returns a new run's config with the settings that suit its source, budget and data.
 
     Args:
         config: Composed from `overrides`, which take precedence.
         recompose: Composes the config from additional overrides followed by `overrides`.
     """
+    if config.init_from is not None:
+        from muzero.train.inheritance import inherit
+
+        overrides, recompose = inherit(config, overrides, recompose)
+        config = recompose([])
     config = fit_to_budget(config, overrides, recompose)
     if not config.data.paths:
         return config
@@ -41,6 +46,7 @@ def adapt(
 
 def complete(config: Config) -> Config:
     """Returns a new run's config, with unset settings chosen by probing the environment."""
+    from muzero.envs.interface import saved_interface, with_settings
     from muzero.envs.registry import describe_env, make_spec
     from muzero.runtime.build import scales
     from muzero.runtime.build.probe import Probe
@@ -60,15 +66,20 @@ def complete(config: Config) -> Config:
         config = scales.fit_discount(config, make_spec(config.env).max_episode_steps)
         logger.info("%s: targets.discount=%g", config.env.name, config.targets.gamma)
     config = fitted(*scales.fit_scales(config, probe))
-    normalized = fit_normalization(config)
-    config = normalized or fitted(*scales.fit_normalization(config, probe))
-    if not config.data.offline:
-        probe.report(config.env)
+    if "normalization" in saved_interface(config.env):
+        logger.info("init_from: observations are normalized with the source's statistics")
+    else:
+        config = fit_normalization(config) or fitted(*scales.fit_normalization(config, probe))
+    config = with_settings(config, make_spec(config.env))
     if config.init_from is not None:
         # Before the config is saved, so that `init_from=latest` does not find this run.
+        from muzero.train.inheritance import report_differences
         from muzero.train.warm_start import read_initial_weights
 
+        report_differences(config, probe)
         config = read_initial_weights(config)
+    if not config.data.offline:
+        probe.report(config.env)
     return config
 
 

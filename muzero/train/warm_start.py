@@ -10,7 +10,7 @@ from muzero.config.schema import Config
 from muzero.runtime.build.components import Builder
 from muzero.runtime.build.initial_weights import InitialWeights
 from muzero.runtime.players import acting_weights, open_checkpoint
-from muzero.storage.runs import run_folder
+from muzero.train.inheritance import source_folder
 
 logger = logging.getLogger(__name__)
 
@@ -21,13 +21,9 @@ def read_initial_weights(config: Config) -> Config:
     Raises:
         ValueError: The source has no usable checkpoint, or none of its weights fit.
     """
-    name = config.init_from
-    if not name:
-        raise ValueError("init_from= names no run; give its directory, or omit init_from=")
+    name = config.init_from or ""
+    source = source_folder(name)
     try:
-        source = run_folder(name)
-        if not source.is_dir():
-            raise ValueError("there is no such run directory")
         saved, step = acting_weights(open_checkpoint(source))
     except ValueError as error:
         raise ValueError(f"init_from={name}: {error}") from error

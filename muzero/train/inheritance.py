@@ -1,0 +1,252 @@
+"""Gives a run with `init_from` the interface that the source's weights were trained for."""
+
+import json
+import logging
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import closing
+from dataclasses import fields, replace
+from pathlib import Path
+from typing import Any
+
+from muzero.config.environments import AtariConfig, GymConfig
+from muzero.config.schema import Config
+from muzero.config.store import CONFIG_FILE, load_config
+from muzero.config.supports import fit_supports
+from muzero.envs.interface import (
+    INHERITED,
+    SUPPORT_SETTINGS,
+    interface_settings,
+    reading_interface,
+    saved_interface,
+    with_interface,
+)
+from muzero.envs.registry import describe_env, make_spec
+from muzero.runtime.build.probe import Probe
+from muzero.storage.runs import run_folder
+
+logger = logging.getLogger(__name__)
+
+Recompose = Callable[[list[str]], Config]
+
+_OBSERVATION_ENTRIES = ("observation_space", "channels_last", "normalization")
+_FRAME_SETTINGS = ("channels", "preprocessing", "structured_observations", "previous_action")
+"""Settings of `env` that define the frames to which the saved layout and statistics apply."""
+_PROBED_SETTINGS = ("targets.discount", "search.min_value_range")
+"""Not part of the interface, but values and moves depend on them, so they are not chosen again."""
+_OPT_OUT = "env.interface=null derives everything from the environment instead"
+
+
+def source_folder(name: str) -> Path:
+    """Returns the directory that `init_from` names. Raises ValueError if there is none."""
+    if not name:
+        raise ValueError("init_from= names no run; give its directory, or omit init_from=")
+    try:
+        folder = run_folder(name)
+    except ValueError as error:
+        raise ValueError(f"init_from={name}: {error}") from error
+    if not folder.is_dir():
+        raise ValueError(f"init_from={name}: there is no such run directory")
+    return folder
+
+
+def inherit(
+    config: Config, overrides: Sequence[str], recompose: Recompose
+) -> tuple[list[str], Recompose]:
+    """Adds the source's interface to a command, except for what the command itself states.
+
+    Args:
+        config: Composed from `overrides`.
+        recompose: Composes the config from additional overrides followed by `overrides`.
+
+    Returns:
+        The new `overrides` and `recompose`.
+
+    Raises:
+        ValueError: The source or its config cannot be read.
+    """
+    assert config.init_from is not None
+    folder = source_folder(config.init_from)
+    given = {each.partition("=")[0].lstrip("+~") for each in overrides}
+    source = None if "env.interface" in given else _source_config(folder)
+    added: list[str] = []
+    interface = None
+    if source is not None and _is_related(source, config):
+        settings = _settings_to_take(source, config, given)
+        if not _supports_fit(source, recompose(_as_overrides(settings))):
+            settings = {key: each for key, each in settings.items() if key not in SUPPORT_SETTINGS}
+        if added := _as_overrides(settings):
+            logger.info("init_from: using the source's %s (%s)", " ".join(added), _OPT_OUT)
+        interface = _interface_to_take(source, recompose(added))
+
+    def with_source(further: list[str]) -> Config:
+        composed = recompose([*further, *added])
+        # By its directory, since `latest` may be another run when the weights are read.
+        return replace(
+            composed, env=replace(composed.env, interface=interface), init_from=str(folder)
+        )
+
+    return [*added, *overrides], with_source
+
+
+def report_differences(config: Config, probe: Probe) -> None:
+    """Warns of each way in which a completed config's interface differs from the source's."""
+    assert config.init_from is not None
+    source = _source_config(source_folder(config.init_from))
+    if source is None:
+        differences = [f"it has no {CONFIG_FILE}, so its preprocessing is unknown"]
+    elif not _is_related(source, config):
+        differences = [f"it was trained on {source.env.name}, so none of its settings are used"]
+    else:
+        differences = _differences(source, config)
+    if differences:
+        listed = "".join(f"\n- {difference}" for difference in differences)
+        logger.warning("init_from: the agent may not play as its source does:%s", listed)
+    for warning in make_spec(config.env).warnings:
+        logger.warning("init_from: %s (%s)", warning, _OPT_OUT)
+    if isinstance(config.env, GymConfig) and not config.data.offline:
+        largest = probe.result(config.env, config.targets.gamma).largest_return
+        largest *= config.env.reward_scale or 1.0
+        reach = fit_supports(config.network, _return_bounds(config))[0].reach
+        if largest > reach:
+            logger.warning(
+                "init_from: random play reaches returns of %.3g after scaling, but values are "
+                "clipped at %.3g; env.reward_scale=null chooses the scale and supports again",
+                largest,
+                reach,
+            )
+
+
+def _source_config(folder: Path) -> Config | None:
+    return load_config(folder) if (folder / CONFIG_FILE).is_file() else None
+
+
+def _is_related(source: Config, config: Config) -> bool:
+    """Whether the source's settings suit this environment, which may be a variant of its own."""
+    theirs, ours = source.env, config.env
+    if theirs.kind != ours.kind:
+        return False
+    if isinstance(theirs, GymConfig) and isinstance(ours, GymConfig):
+        is_same = (theirs.id, theirs.factory) == (ours.id, ours.factory)
+        return is_same or len(_fitting_spaces(source, ours)) == 2
+    return isinstance(ours, AtariConfig) or _get(source, "env.game") == _get(config, "env.game")
+
+
+def _fitting_spaces(source: Config, env: GymConfig) -> list[str]:
+    """Returns the sides, `observation` and `action`, whose saved spaces can describe `env`."""
+    from muzero.envs.gym_row import make_gym  # other environments need no Gymnasium
+    from muzero.envs.gym_spaces import SpaceChanges
+
+    saved, sides = saved_interface(source.env), []
+    if not saved:
+        return []
+    with closing(make_gym(env)) as made, reading_interface():
+        for side in ("observation", "action"):
+            changes, space = SpaceChanges(), getattr(made, f"{side}_space", None)
+            if space is not None:
+                changes.restore(saved[f"{side}_space"], space, side)
+                # A saved space would hide a new key from the new run for good.
+                if not changes.errors and not changes.hides_parts:
+                    sides.append(side)
+    return sides
+
+
+def _settings_to_take(source: Config, config: Config, given: set[str]) -> dict[str, Any]:
+    """Returns the source's settings that differ, and that neither command nor recipe states."""
+    settings = _settings(source)
+    skipped = set(given)
+    if "env.reward_scale" in given and _get(config, "env.reward_scale") is None:
+        skipped.update(SUPPORT_SETTINGS)  # they are chosen together with the scale
+    if _get(source, "env.parameters") != _get(config, "env.parameters"):
+        skipped.add("env.frame_shape")
+    if (_get(source, "network.memory") or "none") != (_get(config, "network.memory") or "none"):
+        skipped.add("env.previous_action")
+    if "experiment" in given:
+        skipped.update(key for key in settings if not _is_default(config, key))
+    settings |= {key: _get(source, key) for key in _PROBED_SETTINGS if _get(config, key) is None}
+    if not isinstance(config.env, GymConfig):  # its supports follow from the game
+        ours = _settings(config)
+        if all(ours[key] == settings[key] for key in SUPPORT_SETTINGS):
+            skipped.update(SUPPORT_SETTINGS)
+    return {
+        key: value
+        for key, value in settings.items()
+        if key not in skipped and value != _get(config, key)
+    }
+
+
+def _supports_fit(source: Config, config: Config) -> bool:
+    """Whether the supports of `config` cover its return bounds, if these are new."""
+    bounds = _return_bounds(config)
+    if bounds is None or bounds == _return_bounds(source):
+        return True
+    return max(map(abs, bounds)) <= fit_supports(config.network, bounds)[0].reach
+
+
+def _interface_to_take(source: Config, config: Config) -> str | None:
+    """Returns a provisional `env.interface` with the saved entries that fit the environment."""
+    env, saved = config.env, saved_interface(source.env)
+    if not isinstance(env, GymConfig):
+        return None
+    sides = _fitting_spaces(source, env)
+    names = ["action_space"] if "action" in sides else []
+    if "observation" in sides:
+        has_same_frames = all(
+            (getattr(env, name) or False) == (getattr(source.env, name) or False)
+            for name in _FRAME_SETTINGS
+        ) and ("action" in sides or not env.previous_action)
+        names += _OBSERVATION_ENTRIES if has_same_frames else ["observation_space"]
+    if not env.normalize_observations and "normalization" in names:
+        names.remove("normalization")
+    entries = {name: saved[name] for name in names if name in saved}
+    described = describe_env(with_interface(replace(env, interface=None), **{INHERITED: entries}))
+    return with_interface(described, spec=None).interface  # a preset may still change the spec
+
+
+def _differences(source: Config, config: Config) -> list[str]:
+    before, now = _settings(source), _settings(config)
+    differences = [
+        f"{key} is {_as_text(now[key])} here and {_as_text(value)} in the source"
+        for key, value in before.items()
+        if now[key] != value
+    ]
+    before, now = saved_interface(source.env), saved_interface(config.env)
+    for name in (*_OBSERVATION_ENTRIES, "action_space", "action_meanings"):
+        if before.get(name) is not None and before[name] != now.get(name):
+            differences.append(f"its {name} (env.interface) differs, and is not used")
+    return differences
+
+
+def _settings(config: Config) -> dict[str, Any]:
+    return interface_settings(config, _return_bounds(config))
+
+
+def _return_bounds(config: Config) -> tuple[float, float] | None:
+    """Returns them in training units, without creating a Gymnasium environment."""
+    env = config.env
+    if not isinstance(env, GymConfig):
+        saved = saved_interface(env).get("spec")
+        bounds = saved.get("return_bounds") if saved else make_spec(env).return_bounds
+        return None if bounds is None else (bounds[0], bounds[1])
+    if env.return_bounds is None:
+        return None
+    scale = env.reward_scale or 1.0
+    return min(env.return_bounds) * scale, max(env.return_bounds) * scale
+
+
+def _get(config: Config, key: str) -> Any:
+    section, _, name = key.partition(".")
+    return getattr(getattr(config, section), name, None)
+
+
+def _is_default(config: Config, key: str) -> bool:
+    section, _, name = key.partition(".")
+    defaults = {each.name: each.default for each in fields(getattr(config, section))}
+    return _get(config, key) in (None, defaults[name])
+
+
+def _as_overrides(settings: Mapping[str, Any]) -> list[str]:
+    return [f"{key}={_as_text(value)}" for key, value in settings.items()]
+
+
+def _as_text(value: Any) -> str:
+    return json.dumps(value, separators=(",", ":"))
