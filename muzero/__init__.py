@@ -5,9 +5,19 @@ from typing import TYPE_CHECKING, Any
 from muzero.api import Callback, Run, make_env, train
 from muzero.host.version import __version__
 
-__all__ = ["Callback", "Run", "__version__", "check_network", "load_agent", "make_env", "train"]
+__all__ = [
+    "Callback",
+    "Run",
+    "__version__",
+    "check_network",
+    "export_agent",
+    "load_agent",
+    "make_env",
+    "train",
+]
 
 if TYPE_CHECKING:
+    from muzero.deploy.export import export_agent
     from muzero.inference.network_check import check_network
     from muzero.runtime.players import load_agent
 
@@ -18,6 +28,10 @@ def __getattr__(name: str) -> Any:
         from muzero.runtime.players import load_agent
 
         return load_agent
+    if name == "export_agent":
+        from muzero.deploy.export import export_agent
+
+        return export_agent
     if name == "check_network":
         from muzero.inference.network_check import check_network
 

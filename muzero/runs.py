@@ -4,6 +4,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    from muzero.deploy.export import Export
     from muzero.evaluation.agent import Agent
     from muzero.metrics.table import MetricsTable
     from muzero.report.charts import Picture
@@ -66,6 +67,12 @@ class Run:
         from muzero.runtime.players import load_agent
 
         return load_agent(self.folder, **options)
+
+    def export(self, to: str | Path | None = None, **options: Any) -> "Export":
+        """Exports the agent. `to` and `options` are passed to `muzero.export_agent`."""
+        from muzero.deploy.export import export_agent
+
+        return export_agent(self.folder, to, **options)
 
     def __repr__(self) -> str:
         from muzero.metrics.file import newest_row

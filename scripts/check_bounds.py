@@ -21,7 +21,7 @@ from typing import Any
 
 ROOT = Path(__file__).resolve().parents[1]
 ENDS = ("lowest", "newest")
-EXTRA = "hub"
+EXTRAS = ("hub", "onnx")
 CORE_TESTS = (
     "tests/mcts/test_closed_forms.py",
     "tests/replay/test_targets.py",
@@ -30,6 +30,7 @@ CORE_TESTS = (
     "tests/checkpoint/test_parts.py",
     "tests/envs/test_gym.py",
     "tests/storage/test_hub.py",
+    "tests/deploy/test_policy.py",
     "tests/config/test_sources.py",
     "tests/cli/test_hydra_main.py::test_a_run_and_its_resumption",
     "tests/cli/test_hydra_main.py::test_sweep_continues_after_failed_runs_and_lists_them_at_the_end",
@@ -43,9 +44,10 @@ _CPU_WHEELS = "https://download.pytorch.org/whl/cpu"
 
 
 def lower_bounds(project: dict[str, Any]) -> dict[str, str]:
-    """Returns the lowest allowed version of each core dependency and of those of `EXTRA`."""
+    """Returns the lowest allowed version of each core dependency and of those of `EXTRAS`."""
     bounds = {}
-    for requirement in project["dependencies"] + project["optional-dependencies"][EXTRA]:
+    optional = [each for extra in EXTRAS for each in project["optional-dependencies"][extra]]
+    for requirement in project["dependencies"] + optional:
         found = re.match(r"([\w-]+)>=([\d.]+)", requirement)
         if found is None:
             raise ValueError(f"pyproject.toml: {requirement} has no lower bound")
@@ -77,7 +79,7 @@ def check(end: str, folder: Path) -> tuple[bool, str]:
     python = create_environment(folder / "env", project["requires-python"], pins.get("torch"), end)
     # Torch is left out: upgrading it from PyPI would bring a CUDA build.
     wanted = [f"{name}=={pins[name]}" if pins else name for name in bounds if name != "torch"]
-    wanted += ["-e", f"{ROOT}[{EXTRA}]", "pytest", "hypothesis", "scipy"]
+    wanted += ["-e", f"{ROOT}[{','.join(EXTRAS)}]", "pytest", "hypothesis", "scipy"]
     _run(python, "-m", "pip", "install", "-q", "--upgrade", "--prefer-binary", *wanted)
     report = (
         "import importlib.metadata as m, platform, sys; "

@@ -94,14 +94,3 @@ def shows_traceback(error: ValueError) -> bool:
     """
     is_unexpected = type(error) not in (ValueError, EngineError) or passed_through_user_code(error)
     return is_unexpected or os.environ.get("HYDRA_FULL_ERROR") == "1"
-
-
-def check_checkpoint(checkpoint: str, step: int | None) -> None:
-    """Rejects an invalid `checkpoint`, or one that conflicts with `step`."""
-    if checkpoint not in ("newest", "best"):
-        raise ValueError(
-            f"checkpoint={checkpoint!r} must be newest or best; step=... selects one by its "
-            "learner step"
-        )
-    if step is not None and checkpoint == "best":
-        raise ValueError(f"step={step} and checkpoint=best name two checkpoints; give one")

@@ -4,9 +4,9 @@ import sys
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, TextIO
 
-from muzero.cli.command import REQUIRED, check_checkpoint, run_command
+from muzero.cli.command import REQUIRED, run_command
 from muzero.play.gtp.stdout import reserved_stdout
-from muzero.storage.runs import run_folder
+from muzero.storage.runs import check_checkpoint, run_folder
 
 if TYPE_CHECKING:
     from muzero.play.analyst import Analyst

@@ -95,7 +95,9 @@ def restrict(settings: dict[str, Any], run_dir: Path) -> dict[str, Any]:
     """
     settings = _without_authors_own(settings)
     allowed = {name.strip() for name in os.environ.get(ALLOW_VARIABLE, "").split(",")} - {""}
-    needed = {name: reason for name, reason in _permissions(settings) if name not in allowed}
+    needed = {
+        name: reason for name, reason in _permissions(settings, loads=True) if name not in allowed
+    }
     if needed:
         permission = shlex.quote(",".join(sorted(allowed | needed.keys())))
         raise ValueError(
@@ -103,6 +105,11 @@ def restrict(settings: dict[str, Any], run_dir: Path) -> dict[str, Any]:
             f"If you trust this, allow it with: export {ALLOW_VARIABLE}={permission}"
         )
     return settings
+
+
+def needed_permissions(settings: dict[str, Any]) -> list[str]:
+    """Returns what a user has to list in `ALLOW_VARIABLE` to load these settings as a download."""
+    return sorted({name for name, _ in _permissions(_without_authors_own(settings), loads=False)})
 
 
 def _without_authors_own(settings: dict[str, Any]) -> dict[str, Any]:
@@ -122,12 +129,17 @@ def _without_authors_own(settings: dict[str, Any]) -> dict[str, Any]:
     return kept
 
 
-def _permissions(settings: dict[str, Any]) -> Iterator[tuple[str, str]]:
-    """Yields each name that the user has to allow, with the reason."""
+def _permissions(settings: dict[str, Any], *, loads: bool) -> Iterator[tuple[str, str]]:
+    """Yields each name that the user has to allow, with the reason.
+
+    Args:
+        loads: The agent is loaded in this process, so its installed packages and registered
+            environments count.
+    """
     for path, text in _texts(settings):
         key = ".".join(path)
         if path in (("env", "id"), ("env", "game")):
-            yield from _environment_permissions(key, text)
+            yield from _environment_permissions(key, text, loads=loads)
         elif path in _NAMES_CODE:
             module = re.sub(
                 r"[^\w.]", "_", text.partition(":")[0]
@@ -146,7 +158,7 @@ def _text_permissions(key: str, text: str) -> Iterator[tuple[str, str]]:
         yield key, f"{key}={text!r} may name a file, a module or an address"
 
 
-def _environment_permissions(key: str, text: str) -> Iterator[tuple[str, str]]:
+def _environment_permissions(key: str, text: str, *, loads: bool) -> Iterator[tuple[str, str]]:
     """Checks `[module:][namespace/]name[(parameter=value,...)]`."""
     head, _, parameters = text.partition("(")
     module, _, name = head.rpartition(":")
@@ -158,8 +170,13 @@ def _environment_permissions(key: str, text: str) -> Iterator[tuple[str, str]]:
     elif found is None:
         yield key, f"{key}={text!r} is not a plain name"
     elif module:
-        _check_installed(module, f"{key}={text!r}")
-    elif found[1] and found[1].lower() not in _KNOWN_NAMESPACES and not _is_registered(name):
+        if loads:
+            _check_installed(module, f"{key}={text!r}")
+    elif (
+        found[1]
+        and found[1].lower() not in _KNOWN_NAMESPACES
+        and not (loads and _is_registered(name))
+    ):
         yield found[1], f"{key}={text!r} would import the Gymnasium plugin {found[1]}"
     if not re.fullmatch(r"[\w=,() .+-]*", parameters):
         yield key, f"{key}={text!r} may name a file, a module or an address"

@@ -4,10 +4,16 @@ Values and rewards are decoded, so that the outputs are those that `mcts` takes.
 size, `*O` observation shape, `*L` latent shape.
 """
 
+from typing import Any
+
 import torch
 from torch import Tensor, nn
 
+from muzero.envs.layout import FrameLayout
 from muzero.network.base import MuZeroNetwork
+from muzero.network.step_norm import StepNorm1d, StepNorm2d
+
+_BATCH_NORMS = (nn.BatchNorm1d, nn.BatchNorm2d, nn.BatchNorm3d, StepNorm1d, StepNorm2d)
 
 
 class InitialInference(nn.Module):
@@ -19,12 +25,49 @@ class InitialInference(nn.Module):
     def __init__(self, network: MuZeroNetwork) -> None:
         super().__init__()
         self.network = network
+        layout: FrameLayout | None = getattr(network.spec, "layout", None)
+        self.unpack = _Unpack(layout) if layout is not None and layout.is_packed else None
 
     def forward(self, observation: Tensor) -> tuple[Tensor, ...]:
-        """Returns the `outputs` for observations `[B, *O]`."""
+        """Returns the `outputs` for observations `[B, *O]`, or for the values of packed parts."""
+        if self.unpack is not None and observation.dtype == torch.uint8:
+            observation = self.unpack(observation)
         output = self.network.initial_inference(observation)
         value = self.network.value_support.decode(output.value_logits)
         return output.latent, output.policy_logits, value
+
+
+class _Unpack(nn.Module):
+    """Maps packed bytes to the float32 values that `StructuredSpec.unpack` also accepts.
+
+    ONNX cannot reinterpret bytes, so little-endian floats are assembled from their fields, which
+    is exact.
+    """
+
+    powers: Tensor
+
+    def __init__(self, layout: FrameLayout) -> None:
+        super().__init__()
+        self._size = layout.size
+        self._parts = [(at.start, at.stop, part.dtype) for part, at in layout.slices()]
+        self.register_buffer("powers", torch.tensor([2.0 ** (max(e, 1) - 127) for e in range(255)]))
+
+    def forward(self, observation: Tensor) -> Tensor:
+        frames = observation.unflatten(1, (-1, self._size))
+        parts = [
+            frames[:, :, start:stop].float()
+            if dtype == "uint8"
+            else self._floats(frames[:, :, start:stop].long())
+            for start, stop, dtype in self._parts
+        ]
+        return torch.cat(parts, 2)
+
+    def _floats(self, data: Tensor) -> Tensor:
+        low, middle, high, top = (data[:, :, i::4] for i in range(4))
+        exponent = (top % 128 * 2 + high // 128).clamp(max=254)  # 255 is not finite
+        fraction = (high % 128 * 65536 + middle * 256 + low).float() / 2**23
+        size = (fraction + (exponent > 0).float()) * self.powers[exponent]
+        return torch.where(top >= 128, -size, size)
 
 
 class RecurrentInference(nn.Module):
@@ -50,3 +93,31 @@ class RecurrentInference(nn.Module):
             discount = -discount
         reward = network.reward(latent, output.reward_logits)
         return output.latent, reward, discount, output.policy_logits, value
+
+
+def make_exportable(network: MuZeroNetwork) -> None:
+    """Prepares a network for inference, and replaces the BatchNorm layers that were not folded."""
+    network.eval().requires_grad_(False).prepare_inference()
+    for parent in list(network.modules()):
+        for name, child in list(parent.named_children()):
+            if type(child) in _BATCH_NORMS and child.running_var is not None:
+                setattr(parent, name, _FixedNorm(child))
+
+
+class _FixedNorm(nn.Module):
+    """BatchNorm in evaluation mode, of elementary operators; torch 2.6 cannot convert its own."""
+
+    mean: Tensor
+    scale: Tensor
+    bias: Tensor
+
+    def __init__(self, norm: Any) -> None:
+        super().__init__()
+        scale = (norm.running_var + norm.eps).rsqrt()
+        self.register_buffer("mean", norm.running_mean)
+        self.register_buffer("scale", scale if norm.weight is None else scale * norm.weight)
+        self.register_buffer("bias", 0.0 * scale if norm.bias is None else norm.bias.detach())
+
+    def forward(self, x: Tensor) -> Tensor:
+        shape = (-1, *[1] * (x.dim() - 2))
+        return (x - self.mean.view(shape)) * self.scale.view(shape) + self.bias.view(shape)

@@ -1,4 +1,4 @@
-"""Converts an agent's network to ONNX, and verifies the result with ONNX Runtime.
+"""Converts an agent's network to ONNX, and verifies the result against the agent itself.
 
 The ONNX packages are an extra, and are imported only when they are used.
 """
@@ -7,31 +7,40 @@ import importlib.util
 import json
 import logging
 import warnings
-from collections.abc import Iterator, Mapping
-from contextlib import contextmanager
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import closing, contextmanager
+from dataclasses import replace
 from functools import partial
 from typing import Any
 
 import numpy as np
+import numpy.typing as npt
 import torch
 from torch import Tensor
 
-from muzero.deploy.description import MEANINGS, describe
-from muzero.deploy.graphs import InitialInference, RecurrentInference
+from muzero.deploy.description import describe, meaning
+from muzero.deploy.graphs import InitialInference, RecurrentInference, make_exportable
+from muzero.deploy.playthrough import Playthrough, play_through
+from muzero.deploy.policy import Policy
+from muzero.deploy.preprocessing import Preprocessing
 from muzero.network.chance.base import StochasticNetwork
 from muzero.runtime.build.components import Builder
-from muzero.runtime.custom_network import sample_observations
+from muzero.runtime.players import make_agent
 
 DESCRIPTION = "agent.json"
 OPSET = 18
 _PACKAGES = ("onnx", "onnxscript", "onnxruntime")
 _TRACED_BATCH = 2  # PyTorch treats a dimension of 1 as fixed
-_CHECKED_BATCHES = (1, 3)
+_LARGEST_BATCH = 2**20  # torch 2.6 needs a bound to trace; the models have none
 _TOLERANCE = 2e-3  # relative to an output's largest entry, or to 1
 
 
+Graph = InitialInference | RecurrentInference | Policy
+Arrays = Mapping[str, npt.NDArray[Any]]
+
+
 def onnx_files(builder: Builder, weights: Mapping[str, Tensor], step: int) -> dict[str, bytes]:
-    """Returns the two models and their description, by file name.
+    """Returns the verified models and their description, by file name.
 
     Raises:
         ValueError: The extra is not installed, or the network cannot be exported.
@@ -47,26 +56,49 @@ def onnx_files(builder: Builder, weights: Mapping[str, Tensor], step: int) -> di
             f"{network.num_chance_codes}), whose search also needs afterstates; use format=agent"
         )
     network.load_state_dict(weights)
-    network.eval().requires_grad_(False).prepare_inference()
-    observation, action = _sample_inputs(builder)
-    initial = InitialInference(network)
+    make_exportable(network)
+    steps, played = _play(builder, weights, step)
+    observation, action = _network_inputs(builder, played)
+    initial, policy = InitialInference(network), Policy(network, steps, played.mask_layout)
     recurrent = RecurrentInference(network, builder.config.targets.gamma)
+    latent = initial(observation)[0].contiguous()
+    graphs: dict[str, tuple[Graph, tuple[Tensor, ...]]] = {
+        "initial_inference": (initial, (observation,)),
+        "recurrent_inference": (recurrent, (latent, action)),
+        "policy": (policy, tuple(torch.tensor(played.inputs[name]) for name in policy.inputs)),
+    }
     files, models = {}, {}
-    for name, module, inputs in (
-        ("initial_inference", initial, (observation,)),
-        ("recurrent_inference", recurrent, (initial(observation)[0].contiguous(), action)),
-    ):
-        files[f"{name}.onnx"], signature = _export(name, module, inputs)
-        models[name] = {"file": f"{name}.onnx", **signature}
-    description = describe(builder, step) | {"models": models}
+    for name, (module, inputs) in graphs.items():
+        with _explained(name, module, builder):
+            files[f"{name}.onnx"], outputs = _export(module.eval(), inputs)
+            if module is policy:
+                _compare_with_agent(policy, outputs, played, latent)
+        models[name] = {
+            "file": f"{name}.onnx",
+            "inputs": _signature(name, _arrays(module.inputs, inputs)),
+            "outputs": _signature(name, outputs),
+        }
+    description = describe(builder, step, steps, played.mask_layout) | {"models": models}
     return files | {DESCRIPTION: (json.dumps(description, indent=2) + "\n").encode()}
 
 
-def _sample_inputs(builder: Builder) -> tuple[Tensor, Tensor]:
-    """Returns observations and actions for the largest checked batch."""
-    size, spec = max(_CHECKED_BATCHES), builder.spec
-    observation = torch.tensor(sample_observations(builder)[-size:])
-    legal = np.ones((size, spec.num_actions), np.bool_)
+def _play(
+    builder: Builder, weights: Mapping[str, Tensor], step: int
+) -> tuple[Preprocessing, Playthrough]:
+    """Plays with the agent as `load_agent` builds it, in float32 and without a search."""
+    search = replace(builder.config.search, backend="torch", bfloat16=False, device="cpu")
+    builder = replace(builder, config=replace(builder.config, search=search))
+    agent = make_agent(builder, weights, step, batch_size=1, num_simulations=0)
+    with closing(agent.make_env()) as env:
+        steps = Preprocessing.of(builder.config.env, builder.spec, env)
+        return steps, play_through(agent, env, steps)
+
+
+def _network_inputs(builder: Builder, played: Playthrough) -> tuple[Tensor, Tensor]:
+    """Returns the played observations as `initial_inference` takes them, and random actions."""
+    spec = builder.spec
+    observation = torch.tensor(played.observation.astype(spec.frame_dtype))
+    legal = np.ones((len(observation), spec.num_actions), np.bool_)
     action = torch.tensor(spec.actions.random_moves(legal, np.random.default_rng(0)))
     return (
         observation if observation.dtype == torch.uint8 else observation.float(),
@@ -74,56 +106,99 @@ def _sample_inputs(builder: Builder) -> tuple[Tensor, Tensor]:
     )
 
 
-def _export(
-    name: str, module: InitialInference | RecurrentInference, inputs: tuple[Tensor, ...]
-) -> tuple[bytes, dict[str, Any]]:
-    """Returns a verified model, and the description of its inputs and outputs."""
-    import onnxruntime
-
+@contextmanager
+def _explained(name: str, module: Graph, builder: Builder) -> Iterator[None]:
+    """Turns a failure into a ValueError that says whose code has to change."""
     try:
-        with _quiet():
-            program = torch.onnx.export(
-                _trace(module.eval(), inputs),
-                input_names=module.inputs,
-                output_names=module.outputs,
-                opset_version=OPSET,
-                dynamo=True,
-                verbose=False,
-            )
-        assert program is not None
-        model = program.model_proto
-        _finish(model)
-        serialized: bytes = model.SerializeToString()
-        session = onnxruntime.InferenceSession(serialized, providers=["CPUExecutionProvider"])
-        for size in _CHECKED_BATCHES:
-            _compare(session, module, [tensor[:size] for tensor in inputs])
+        yield
     except Exception as error:  # the exporter and the runtime share no base class
+        # The network has passed in the other graphs before `Policy` is exported.
+        if builder.config.network.kind == "custom" and not isinstance(module, Policy):
+            advice = (
+                "A custom network must be traceable by torch.export for any batch size (it must "
+                "not branch on tensor values), and may only use operators that ONNX has."
+            )
+        else:
+            advice = (
+                f"This is a fault of muzero-trainer or of the exporter (torch {torch.__version__}),"
+                " not of your code or settings. Please report it; a newer torch may avoid it."
+            )
         raise ValueError(
             f"format=onnx: {name} of {type(module.network).__name__} cannot be exported: "
-            f"{_root_cause(error)}\nA network must be traceable by torch.export for any batch size "
-            "(it must not branch on tensor values), and may only use operators that ONNX has. "
-            "format=agent works for every network."
+            f"{_root_cause(error)}\n{advice} format=agent works for every network."
         ) from error
-    return serialized, {
-        "inputs": _signature(module.inputs, inputs),
-        "outputs": _signature(module.outputs, module(*inputs)),
-    }
 
 
-def _trace(module: torch.nn.Module, inputs: tuple[Tensor, ...]) -> torch.export.ExportedProgram:
+def _export(module: Graph, inputs: tuple[Tensor, ...]) -> tuple[bytes, Arrays]:
+    """Returns a model that reproduces the module, and its outputs for all of `inputs`."""
+    import onnxruntime
+
+    with _quiet():
+        program = torch.onnx.export(
+            _with_copies(_trace(module, inputs)),
+            input_names=module.inputs,
+            output_names=module.outputs,
+            opset_version=OPSET,
+            dynamo=True,
+            verbose=False,
+        )
+    assert program is not None
+    model = program.model_proto
+    _finish(model)
+    serialized: bytes = model.SerializeToString()
+    session = onnxruntime.InferenceSession(serialized, providers=["CPUExecutionProvider"])
+    for batch in ([tensor[:1] for tensor in inputs], inputs):
+        results = session.run(None, _arrays(module.inputs, batch))
+        outputs = dict(zip(module.outputs, results, strict=True))
+        expected = _arrays(module.outputs, module(*batch))
+        if isinstance(module, Policy):  # rounding may decide between two nearly equal actions
+            expected |= _actions(module, outputs["policy_logits"], _arrays(module.inputs, batch))
+        _compare(outputs, expected, "PyTorch")
+    return serialized, outputs
+
+
+class _ListInput(torch.nn.Module):
+    """Takes a module's inputs as one argument, whatever its signature."""
+
+    def __init__(self, module: Graph) -> None:
+        super().__init__()
+        self.wrapped = module
+
+    def forward(self, inputs: list[Tensor]) -> Any:
+        return self.wrapped(*inputs)
+
+
+def _trace(module: Graph, inputs: tuple[Tensor, ...]) -> torch.export.ExportedProgram:
     """Traces a module for any batch size. `torch.onnx.export` might fix the size silently."""
-    batch = torch.export.Dim("batch")
+    batch = torch.export.Dim("batch", max=_LARGEST_BATCH)
     trace = partial(
         torch.export.export,
-        module,
-        tuple(tensor[:_TRACED_BATCH].clone() for tensor in inputs),
-        dynamic_shapes=tuple({0: batch} for _ in inputs),
+        _ListInput(module).eval(),
+        ([tensor[:_TRACED_BATCH].clone() for tensor in inputs],),
+        dynamic_shapes=([{0: batch} for _ in inputs],),
     )
     try:
         return trace(strict=False)
     except Exception:
         # Strict tracing supports less of Python, but keeps `len(tensor)` symbolic.
         return trace(strict=True)
+
+
+def _with_copies(program: torch.export.ExportedProgram) -> torch.export.ExportedProgram:
+    """Clones the results of `Tensor.to` that are then modified, which torch 2.6 rejects."""
+    graph, aten = program.graph, torch.ops.aten
+    for node in list(graph.nodes):
+        if getattr(node.target, "overloadpacket", None) is aten.to and any(
+            user.op == "call_function" and user.target.__name__.partition(".")[0].endswith("_")
+            for user in node.users
+        ):
+            with graph.inserting_after(node):
+                clone = graph.call_function(aten.clone.default, (node,))
+            clone.meta.update(node.meta)
+            node.replace_all_uses_with(clone)
+            clone.args = (node,)
+    program.graph_module.recompile()
+    return program
 
 
 def _finish(model: Any) -> None:
@@ -136,29 +211,43 @@ def _finish(model: Any) -> None:
         del part.metadata_props[:]
 
 
-def _compare(
-    session: Any, module: InitialInference | RecurrentInference, inputs: list[Tensor]
+def _compare_with_agent(
+    policy: Policy, outputs: Arrays, played: Playthrough, latent: Tensor
 ) -> None:
-    """Raises ValueError unless ONNX Runtime reproduces PyTorch's outputs."""
-    feed = {name: tensor.numpy() for name, tensor in zip(module.inputs, inputs, strict=True)}
-    results = zip(module.outputs, session.run(None, feed), module(*inputs), strict=True)
-    for name, actual, tensor in results:
-        expected = tensor.numpy()
-        scale = np.abs(expected).max(initial=1.0, where=np.isfinite(expected))
-        if actual.shape != expected.shape or not np.allclose(
-            actual, expected, rtol=0.0, atol=_TOLERANCE * scale
-        ):
-            raise ValueError(f"its output {name!r} differs between ONNX Runtime and PyTorch")
+    """Raises ValueError unless the model's `outputs` are the results of `agent.choose`."""
+    # Given the agent's logits, so that only the choice and its mapping can differ.
+    actions = _actions(policy, played.outputs["policy_logits"], played.inputs)
+    _compare({**outputs, **actions}, {**played.outputs, "latent": latent.numpy()}, "agent.choose")
 
 
-def _signature(names: tuple[str, ...], tensors: tuple[Tensor, ...]) -> dict[str, Any]:
+def _actions(policy: Policy, logits: npt.NDArray[Any], inputs: Arrays) -> dict[str, Any]:
+    given = {name: torch.tensor(array) for name, array in inputs.items()}
+    actions = policy.actions(torch.tensor(logits), given)
+    return _arrays(policy.outputs[: len(actions)], actions)
+
+
+def _compare(outputs: Arrays, expected: Arrays, reference: str) -> None:
+    """Raises ValueError unless floats are close to those of the reference, and the rest equal."""
+    for name, actual in outputs.items():
+        wanted = expected[name]
+        scale = np.abs(wanted.astype(np.float64)).max(initial=1.0, where=np.isfinite(wanted))
+        tolerance = _TOLERANCE * scale if wanted.dtype.kind == "f" else 0.0
+        if actual.shape != wanted.shape or not np.allclose(actual, wanted, 0.0, tolerance):
+            raise ValueError(f"its output {name!r} differs between ONNX Runtime and {reference}")
+
+
+def _arrays(names: Sequence[str], tensors: Sequence[Tensor]) -> dict[str, npt.NDArray[Any]]:
+    return {name: tensor.numpy() for name, tensor in zip(names, tensors, strict=True)}
+
+
+def _signature(model: str, arrays: Arrays) -> dict[str, Any]:
     return {
         name: {
-            "dtype": str(tensor.dtype).removeprefix("torch."),
-            "shape": ["batch", *tensor.shape[1:]],
-            "description": MEANINGS[name],
+            "dtype": array.dtype.name,
+            "shape": ["batch", *array.shape[1:]],
+            "description": meaning(model, name),
         }
-        for name, tensor in zip(names, tensors, strict=True)
+        for name, array in arrays.items()
     }
 
 
@@ -171,11 +260,14 @@ def _root_cause(error: BaseException) -> str:
 @contextmanager
 def _quiet() -> Iterator[None]:
     """Hides the exporter's notes about its own internals, such as a missing torchvision."""
-    logger = logging.getLogger("torch.onnx")
-    level = logger.level
-    logger.setLevel(logging.ERROR)
+    # The others report on a first attempt at tracing, even if the second succeeds.
+    names = "torch.onnx", "torch._guards", "torch.fx.experimental.symbolic_shapes"
+    levels = {each: each.level for each in map(logging.getLogger, names)}
+    for logger in levels:
+        logger.setLevel(logging.CRITICAL)
     try:
         with warnings.catch_warnings(action="ignore"):
             yield
     finally:
-        logger.setLevel(level)
+        for logger, level in levels.items():
+            logger.setLevel(level)

@@ -62,14 +62,14 @@ class GymFrames:
         if leaves is None:
             assert space is not None
             leaves = list(leaves_of(config.id, space))
-        self._parts = leaves
-        if not sum(spaces.flatdim(part) for _, part in self._parts):
+        self.leaves = leaves
+        if not sum(spaces.flatdim(part) for _, part in self.leaves):
             raise ValueError(
                 f"env.id={config.id} has the observation space {space}, which holds no number; "
                 "give the agent at least one, such as a constant 0"
             )
-        only = self._parts[0][1] if len(self._parts) == 1 else None
-        boxes: list[Any] = [spaces.flatten_space(part) for _, part in self._parts]
+        only = self.leaves[0][1] if len(self.leaves) == 1 else None
+        boxes: list[Any] = [spaces.flatten_space(part) for _, part in self.leaves]
         low = np.concatenate([box.low.astype(np.float64) for box in boxes])
         high = np.concatenate([box.high.astype(np.float64) for box in boxes])
         self.box_shape = only.shape if isinstance(only, spaces.Box) else None
@@ -87,7 +87,7 @@ class GymFrames:
         # Runs saved without `env.interface` stored boolean Boxes as floats.
         byte_types = (np.uint8, np.bool_) if saved_interface(config) else (np.uint8,)
         saved = saved_interface(config) if saved is None else saved
-        are_bytes = all(_is_discrete(part, byte_types) for _, part in self._parts)
+        are_bytes = all(_is_discrete(part, byte_types) for _, part in self.leaves)
         offset, divisor = _scaling(low, high)
         if config.preprocessing == "dtype" and self.box_shape is not None:
             offset, divisor = np.zeros_like(low), np.full_like(low, 255.0 if are_bytes else 1.0)
@@ -96,10 +96,12 @@ class GymFrames:
         self.frame_dtype: np.dtype[Any] = np.dtype(np.uint8 if stay else np.float32)
         self.observation_scale = float(1.0 / divisor[0]) if stay else 1.0
         """The value of `EnvSpec.observation_scale`."""
-        self._player_value = divisor[0] if stay else 1.0
-        self._scaling: tuple[_Numbers, _Numbers] | None = None
+        self.player_value = divisor[0] if stay else 1.0
+        """What the channel of the player to move holds for player 1."""
+        self.scaling: tuple[_Numbers, _Numbers] | None = None
+        """Offset and divisor, in the shape of the observation; None if values are not scaled."""
         if not stay and (offset.any() or (divisor != 1.0).any()):
-            self._scaling = offset.reshape(shape), divisor.reshape(shape)
+            self.scaling = offset.reshape(shape), divisor.reshape(shape)
         self._bounds = low.reshape(shape), high.reshape(shape)
         self.channels_last = len(shape) == 3 and self._has_channels_last(
             shape, config, are_bytes=are_bytes, is_known=channels_last
@@ -109,12 +111,13 @@ class GymFrames:
             shape = (shape[2], shape[0], shape[1])
         elif len(shape) == 2:
             shape = (1, *shape)
-        self._shape = shape
+        self.shape = shape
+        """Shape of a frame without the player to move."""
         self.frame_shape: tuple[int, ...] = (shape[0] + self._two_players, *shape[1:])
-        self._normalizer: Normalizer | None = None
+        self.normalizer: Normalizer | None = None
         if "normalization" in saved:
             with reading_interface():
-                self._normalizer = Normalizer(saved["normalization"], shape)
+                self.normalizer = Normalizer(saved["normalization"], shape)
         self.layout: FrameLayout | None = None
         """The value of `EnvSpec.layout`."""
         if len(leaves) > 1 and (config.structured_observations or config.previous_action):
@@ -123,9 +126,9 @@ class GymFrames:
     def _named_parts(self) -> FrameLayout:
         shapes = [
             part.shape if isinstance(part, spaces.Box) and part.shape else (spaces.flatdim(part),)
-            for _, part in self._parts
+            for _, part in self.leaves
         ] + [(1,)] * self._two_players
-        names = part_names(self._parts, with_player=self._two_players)
+        names = part_names(self.leaves, with_player=self._two_players)
         dtype, scale = self.frame_dtype.name, self.observation_scale
         return FrameLayout(
             tuple(
@@ -135,19 +138,24 @@ class GymFrames:
         )
 
     @property
+    def converters(self) -> list["GymFrames"]:
+        """The converters whose results make up a frame, as in `PackedFrames`: only this one."""
+        return [self]
+
+    @property
     def is_plain(self) -> bool:
         """Whether an observation with the frame's shape can be used as the frame unchanged."""
-        return self._scaling is None and self._normalizer is None and not self.channels_last
+        return self.scaling is None and self.normalizer is None and not self.channels_last
 
     @property
     def normalizable(self) -> npt.NDArray[np.bool_]:
         """`[*F]` mask of the elements `env.normalize_observations` affects, without the player."""
         flags = [
             path != ACTION_PATH and not _is_discrete(part, (np.uint8, np.bool_))
-            for path, part in self._parts
+            for path, part in self.leaves
         ]
-        sizes = [spaces.flatdim(part) for _, part in self._parts]
-        return np.repeat(flags, sizes).reshape(self._shape)
+        sizes = [spaces.flatdim(part) for _, part in self.leaves]
+        return np.repeat(flags, sizes).reshape(self.shape)
 
     def normalization(self, moments: Moments) -> dict[str, Any]:
         """Returns the statistics to save in `env.interface`, given the moments of the frames."""
@@ -159,11 +167,11 @@ class GymFrames:
 
     def non_finite(self, frame: npt.NDArray[Any]) -> str:
         """Names the first NaN or infinite entry of `frame` as the environment indexes it."""
-        values = frame[: self._shape[0]]
+        values = frame[: self.shape[0]]
         values = (values.transpose(1, 2, 0) if self.channels_last else values).ravel()
         indices = np.flatnonzero(~np.isfinite(values))
         offset, value = int(indices[0]), values[indices[0]]
-        parts = iter(self._parts)
+        parts = iter(self.leaves)
         path, part = next(parts)
         while offset >= spaces.flatdim(part):
             offset -= spaces.flatdim(part)
@@ -179,7 +187,7 @@ class GymFrames:
     def bounds(self) -> tuple[_Numbers, _Numbers]:
         """`[*F]` lowest and highest frame that the space allows, without the player to move."""
         low, high = map(self._scaled, self._bounds)
-        return low.reshape(self._shape), high.reshape(self._shape)
+        return low.reshape(self.shape), high.reshape(self.shape)
 
     def frame(
         self, observation: Any, to_play: int = 0, previous_action: npt.NDArray[Any] | None = None
@@ -197,23 +205,23 @@ class GymFrames:
                 _action_values(previous_action, part)
                 if path == ACTION_PATH
                 else self._values(observation, path, part)
-                for path, part in self._parts
+                for path, part in self.leaves
             ]
             array = np.concatenate(values) if self.box_shape is None else values[0]
-        array = self._scaled(array).reshape(self._shape)
-        if self._normalizer is not None:
-            array = self._normalizer(array)
+        array = self._scaled(array).reshape(self.shape)
+        if self.normalizer is not None:
+            array = self.normalizer(array)
         if not self._two_players:
             return array
         frame = np.empty(self.frame_shape, self.frame_dtype)
         frame[:-1] = array
-        frame[-1] = to_play * self._player_value
+        frame[-1] = to_play * self.player_value
         return frame
 
     def _scaled(self, array: npt.NDArray[Any]) -> npt.NDArray[Any]:
         """Returns the values as the network sees them, channels first."""
-        if self._scaling is not None:
-            offset, divisor = self._scaling
+        if self.scaling is not None:
+            offset, divisor = self.scaling
             array = (array - offset) / divisor
         return array.transpose(2, 0, 1) if self.channels_last else array
 

@@ -46,6 +46,11 @@ class MaskReader:
         Raises:
             ValueError: The mask does not fit the action space; `source` says where it was found.
         """
+        layout, flat = self.flattened(mask, source)
+        return flat if layout == "joint" else self._from_choices(flat)
+
+    def flattened(self, mask: Any, source: str) -> tuple[str, BoolArray]:
+        """Returns a mask's layout, `joint` or `per_choice`, and its entries. Raises as `legal`."""
         sizes = self._sizes
         if self._form.num_coordinates:
             raise ValueError(
@@ -67,19 +72,19 @@ class MaskReader:
             lengths = tuple(map(len, parts))
             if len(flat) != sum(sizes) or (len(parts) == len(sizes) and lengths != sizes):
                 raise self._unfit(source, f"parts of the lengths {list(lengths)}")
-            return self._from_choices(flat)
+            return "per_choice", flat
         array = self._booleans(mask, source)
         if len(sizes) == 1 and array.shape == sizes:
-            return array
+            return "joint", array
         one_row_each = array.shape == (len(sizes), sizes[0]) and len(set(sizes)) == 1
         per_choice = array.shape == (sum(sizes),) or one_row_each
         joint = array.shape == (math.prod(sizes),) and not self._form.is_row
         if per_choice and joint:
             per_choice = self._resolve(source) == "per_choice"
         if per_choice and self.layout != "joint":
-            return self._from_choices(array.ravel())
+            return "per_choice", array.ravel()
         if joint and self.layout != "per_choice":
-            return array
+            return "joint", array
         raise self._unfit(source, f"the shape {array.shape}")
 
     def _resolve(self, source: str) -> str:

@@ -75,6 +75,7 @@ class PackedFrames:
     observation_scale = 1.0
     box_shape = None
     is_plain = False
+    player_value = 1.0
 
     def __init__(self, leaves: Sequence[Leaf], config: GymConfig, *, channels_last: bool) -> None:
         self._two_players = config.num_players == 2
@@ -108,6 +109,11 @@ class PackedFrames:
         self.channels_last = {name: each.channels_last for name, each in self._converters.items()}
         listed = ", ".join(f"{part.name} {part.dtype}{list(part.shape)}" for part in parts)
         self.notes.append(f"observations are stored in {self.layout.size:,} bytes, as {listed}")
+
+    @property
+    def converters(self) -> list[GymFrames]:
+        """The converter of each part, without the player to move."""
+        return list(self._converters.values())
 
     def frame(
         self, observation: Any, to_play: int = 0, previous_action: npt.NDArray[Any] | None = None

@@ -74,8 +74,8 @@ def _imported(name: str, setting: str) -> Any:
         raise ValueError(
             f"{setting} was defined in a notebook, or in a script without a main guard. Define "
             f"{attribute} "
-            "again before loading the run, or move it to a module and put its module:name into "
-            "the run's config.yaml"
+            "again before loading the run in Python (muzero.load_agent, muzero.export_agent). For "
+            "the commands, move it to a module and put its module:name into the run's config.yaml"
         )
     if target is None:
         raise ValueError(f"{setting}: the module {module} has no {attribute}")

@@ -76,14 +76,14 @@ class Normalizer:
 
     def __init__(self, saved: dict[str, Any], shape: tuple[int, ...]) -> None:
         """Raises ValueError if the statistics do not fit the shape or are invalid."""
-        self._mean = np.broadcast_to(np.array(saved["mean"], np.float64), shape)
-        self._std = np.broadcast_to(np.array(saved["std"], np.float64), shape)
-        if not (np.isfinite([self._mean, self._std]).all() and (self._std > 0).all()):
+        self.mean = np.broadcast_to(np.array(saved["mean"], np.float64), shape)
+        self.std = np.broadcast_to(np.array(saved["std"], np.float64), shape)
+        if not (np.isfinite([self.mean, self.std]).all() and (self.std > 0).all()):
             raise ValueError("the statistics must be finite, with positive standard deviations")
 
     def __call__(self, frame: npt.NDArray[Any]) -> _Numbers:
         """Returns the normalized frame."""
-        score: _Numbers = (frame - self._mean) / self._std
+        score: _Numbers = (frame - self.mean) / self.std
         size = np.abs(score)
         if size.max() <= LINEAR_RANGE:
             return score

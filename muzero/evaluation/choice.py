@@ -37,13 +37,14 @@ class Frames:
     """Frame stack for a single episode."""
 
     def __init__(self, num_stacked_frames: int = 1):
+        self.num_stacked_frames = num_stacked_frames
         self._frames: deque[npt.NDArray[Any]] = deque(maxlen=num_stacked_frames)
 
     def see(self, frame: npt.NDArray[Any]) -> npt.NDArray[Any]:
         """Add a frame `[*F]` and return the observation `[1, *O]`, padded with the first frame."""
         frame = frame.copy()  # many environments reuse their observation array
         if not self._frames:
-            self._frames.extend([frame] * (self._frames.maxlen or 1))
+            self._frames.extend([frame] * self.num_stacked_frames)
         else:
             self._frames.append(frame)
         return np.concatenate(self._frames)[None]

@@ -4,14 +4,17 @@ The format is that of the Hugging Face Hub: Markdown with YAML front matter.
 """
 
 import re
+import shlex
 import sys
 from collections.abc import Iterator
 from pathlib import Path
 
 import yaml
 
+from muzero.config.downloaded import ALLOW_VARIABLE, needed_permissions
 from muzero.config.schema import Config
-from muzero.config.store import history, load_config
+from muzero.config.store import history, load_config, plain_settings
+from muzero.envs.named_objects import is_anonymous
 from muzero.metrics.file import Row, iterate_rows
 from muzero.report.results import result_tables
 
@@ -57,6 +60,7 @@ def make_card(run_dir: Path, learner_step: int, *, licence: str) -> str:
             "agent.choose(observation, info)",
             "```",
             "",
+            *_requirements(config),
             "## Strength",
             "",
             *strength,
@@ -76,6 +80,37 @@ def make_card(run_dir: Path, learner_step: int, *, licence: str) -> str:
 _NOT_EVALUATED = """\
 No evaluation of these weights was recorded. To evaluate them, run \
 `muzero-evaluate run=DIRECTORY`."""
+
+
+def _requirements(config: Config) -> Iterator[str]:
+    """Yields a section on the custom code and the permissions that the agent needs, if any."""
+    if not (permissions := needed_permissions(plain_settings(config))):
+        return
+    yield from ("## Requirements", "")
+    named = {
+        "network": getattr(config.network, "target", None),
+        "environment": getattr(config.env, "factory", None)
+        or getattr(config.env, "id", None)
+        or getattr(config.env, "game", None),
+    }
+    for role, name in named.items():
+        module, _, attribute = (name or "").rpartition(":")
+        if name and (module == "__main__" or is_anonymous(name)):
+            yield (
+                f"The {role} {_escaped(attribute)} was defined in a notebook or script, and is not "
+                "included. Before sharing the agent, move it to a module and put its module:name "
+                "into `config.yaml`."
+            )
+            yield ""
+        elif module in permissions:
+            yield (
+                f"The {role} {_escaped(attribute)} needs the module {_escaped(module)}, which is "
+                "not included. Install it, or put it in the working directory."
+            )
+            yield ""
+    yield "A downloaded agent uses custom code and file names only with your permission:"
+    allowed = shlex.quote(_one_line(",".join(permissions)))
+    yield from ("", "```", f"export {ALLOW_VARIABLE}={allowed}", "```", "")
 
 
 def _evaluation(run_dir: Path, learner_step: int) -> Row | None:

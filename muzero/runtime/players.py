@@ -1,7 +1,7 @@
 """Loads trained agents from run directories, as evaluation opponents and for the Python API."""
 
 import logging
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from torch import Tensor
@@ -16,6 +16,7 @@ from muzero.evaluation.players import AgentPlayer, StatesTranslator
 from muzero.runtime.build.components import Builder
 from muzero.runtime.build.devices import choose_device
 from muzero.runtime.fit import check_fit
+from muzero.storage.exported import exported_step
 from muzero.storage.runs import run_folder
 
 logger = logging.getLogger(__name__)
@@ -49,6 +50,8 @@ def load_config_for_inference(run_dir: str | Path, overrides: Sequence[str] = ()
 def open_checkpoint(run_dir: Path, step: int | None = None, *, best: bool = False) -> Checkpoint:
     """Opens a run's checkpoint read-only: that of `step`, the best one, or the newest intact one.
 
+    The newest of an exported agent is the one that was exported last.
+
     Raises:
         ValueError: There is no such checkpoint, or it is damaged or has an unknown format.
     """
@@ -61,6 +64,8 @@ def open_checkpoint(run_dir: Path, step: int | None = None, *, best: bool = Fals
                 "evaluation improves on all earlier ones; use the newest, or one of the steps "
                 f"{manager.steps()}"
             )
+    if step is None:
+        step = exported_step(run_dir)
     if step is not None:
         if step not in manager.steps():
             raise ValueError(
@@ -131,7 +136,18 @@ def load_agent(
     config.runtime.device = device
     builder = Builder.of(config)
     weights, version = acting_weights(open_checkpoint(folder, step), builder)
-    agent = builder.agent(batch_size, num_simulations)
+    return make_agent(builder, weights, version, batch_size, num_simulations)
+
+
+def make_agent(
+    builder: Builder,
+    weights: Mapping[str, Tensor],
+    version: int,
+    batch_size: int,
+    num_simulations: int | None,
+) -> Agent:
+    """Returns an agent with these weights that takes its environment's own observations."""
+    config, agent = builder.config, builder.agent(batch_size, num_simulations)
     agent.model.load(weights, version)
     agent.env_config = config.env
     if isinstance(config.env, GymConfig):

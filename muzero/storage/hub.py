@@ -16,6 +16,7 @@ from typing import Any
 from urllib.parse import quote
 
 from muzero.host.durable import digest_of, replace_file
+from muzero.storage.exported import RECORD, exported_step
 
 logger = logging.getLogger(__name__)
 
@@ -112,9 +113,13 @@ def _download(api: Any, name: str, repository: str, files: set[str], target: Pat
         try:
             get(_CONFIG)
             check_literal(folder / _CONFIG)
-            for file in sorted(files):
-                if file == _BEST or _MANIFEST.fullmatch(file):
-                    get(file)
+            if RECORD in files:  # any other checkpoint is left over from an earlier upload
+                get(RECORD)
+                get(f"checkpoints/step_{exported_step(folder):08d}/MANIFEST.json")
+            else:
+                for file in sorted(files):
+                    if file == _BEST or _MANIFEST.fullmatch(file):
+                        get(file)
             for file, _ in _listed_files(folder):
                 get(file)
             _verify(folder)

@@ -71,6 +71,17 @@ def run_exists(name: str) -> bool:
         return False
 
 
+def check_checkpoint(checkpoint: str, step: int | None) -> None:
+    """Rejects an invalid `checkpoint`, or one that conflicts with `step`."""
+    if checkpoint not in ("newest", "best"):
+        raise ValueError(
+            f"checkpoint={checkpoint!r} must be newest or best; step=... selects one by its "
+            "learner step"
+        )
+    if step is not None and checkpoint == "best":
+        raise ValueError(f"step={step} and checkpoint=best name two checkpoints; give one")
+
+
 def results_folder(run: str | Path) -> Path:
     """Returns the directory for a command's results on a run; never one inside the package."""
     name = str(run)

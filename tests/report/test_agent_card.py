@@ -71,3 +71,13 @@ def test_user_text_stays_text(tmp_path: Path, text: str) -> None:
     assert sum(each.type == "text" and each.content.startswith(shown) for each in inline) == 3
     assert {each.type for each in inline} == {"text", "code_inline"}
     assert [t.content for t in tokens if t.type == "fence"][-1] == f"muzero-train {text}\n"
+
+
+def test_card_names_the_modules_and_permissions_of_custom_code(tmp_path: Path) -> None:
+    assert "MUZERO_ALLOW" not in card(tmp_path / "a", "experiment=hex")
+    custom = "network=custom", "network.target=nets:Net", "env.kwargs.xml_file=arm"
+    text = card(tmp_path / "b", "env=gym", "env.id=games:Key-v0", *custom)
+    assert "export MUZERO_ALLOW=env.kwargs.xml_file,games,nets\n" in text
+    assert "network Net needs the module nets" in text and "needs the module games" in text
+    text = card(tmp_path / "c", "experiment=hex", "network=custom", "network.target=__main__:Net")
+    assert "Net was defined in a notebook" in text

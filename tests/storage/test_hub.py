@@ -1,6 +1,7 @@
 """Agents from the Hugging Face Hub, downloaded by the real client from a local mock."""
 
 import json
+import shutil
 import socket
 import sys
 import time
@@ -11,7 +12,7 @@ import pytest
 from pyspiel import load_game
 from safetensors.torch import load
 
-from muzero import load_agent
+from muzero import export_agent, load_agent
 from muzero.checkpoint import CheckpointManager
 from muzero.storage.runs import results_folder, run_folder, saved_run
 from tests.storage.mock_hub import Files, MockHub, commit_of
@@ -91,6 +92,23 @@ def test_updated_agent_plays_even_with_a_lower_step(hub: MockHub, tmp_path: Path
         manager.save(45_000, {"acting": load(old[WEIGHTS])})
     hub.repositories["ann/four"] = files_of(tmp_path / "new") | {"config.yaml": old["config.yaml"]}
     assert load_agent("hf://ann/four", num_simulations=0, device="cpu").model.version == 45_000
+
+
+def test_second_upload_plays_although_the_first_remains(hub: MockHub, tmp_path: Path) -> None:
+    old, run = hub.repositories["ann/four"], tmp_path / "run"
+    with CheckpointManager(run / "checkpoints") as manager:
+        manager.save(45_000, {"acting": load(old[WEIGHTS])})
+    (run / "config.yaml").write_bytes(old["config.yaml"])
+    folder = export_agent(run, tmp_path / "agent").folder
+    hub.repositories["ann/four"] = old | files_of(folder)
+    assert load_agent("hf://ann/four", num_simulations=0, device="cpu").model.version == 45_000
+    assert WEIGHTS not in hub.downloads
+    # As after `hf download --local-dir`, or a Git clone.
+    shutil.copytree(run_folder("builtin:connect_four") / CHECKPOINT, folder / CHECKPOINT)
+    assert load_agent(folder, num_simulations=0, device="cpu").model.version == 45_000
+    shutil.rmtree(folder / "checkpoints" / "step_00045000")
+    with pytest.raises(ValueError, match="no checkpoint of learner step 45000"):
+        load_agent(folder)
 
 
 def test_hub_agent_cannot_import_a_module_or_interpolate(hub, tmp_path, monkeypatch) -> None:

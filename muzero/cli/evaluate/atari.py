@@ -7,7 +7,6 @@ from typing import Any
 
 import numpy as np
 
-from muzero.cli.command import check_checkpoint
 from muzero.cli.evaluate.arguments import AtariArguments
 from muzero.config.environments import AtariConfig
 from muzero.config.validate import check_for_playing
@@ -20,7 +19,7 @@ from muzero.runtime.build.components import Builder
 from muzero.runtime.build.devices import configure_torch
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator
 from muzero.runtime.players import acting_weights, load_config_for_inference, open_checkpoint
-from muzero.storage.runs import saved_run
+from muzero.storage.runs import check_checkpoint, saved_run
 
 _SEED = 1  # not used by evaluations during training
 _STATISTIC_NAMES = {"iqm": "IQM", "optimality_gap": "optimality gap"}

@@ -7,10 +7,10 @@ from pathlib import Path
 from statistics import fmean
 from typing import TYPE_CHECKING, Any
 
-from muzero.cli.command import check_checkpoint, run_command
+from muzero.cli.command import run_command
 from muzero.cli.evaluate.arguments import AtariArguments, EvaluateArguments, LadderArguments
 from muzero.host import engine_command
-from muzero.storage.runs import results_folder, run_folder
+from muzero.storage.runs import check_checkpoint, results_folder, run_folder
 
 if TYPE_CHECKING:
     from torch import Tensor
