@@ -7,7 +7,7 @@ from contextlib import ExitStack
 from pathlib import Path
 
 import ray
-from ray._raylet import AuthenticationTokenLoader
+from ray._raylet import AuthenticationTokenLoader  # type: ignore[attr-defined]
 
 from muzero.runtime.fleet.private_start import environment
 
