@@ -10,7 +10,7 @@ from pathlib import Path
 from muzero.cli.arguments import parse_arguments
 from muzero.config.compose import compose
 from muzero.config.schema import Config
-from muzero.config.store import load_config, save_config
+from muzero.config.store import load_config, parse_override, save_config
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs").glob("*.md"))]
@@ -59,6 +59,16 @@ def _recipe() -> Config:
     return compose()
 
 
+def _first_run(text: str) -> str:
+    """Returns a sweep's override with its first value only."""
+    override = parse_override(text)
+    if not override.is_sweep_override():
+        return text
+    is_interval = override.is_interval_sweep()
+    value = override.value().start if is_interval else next(override.sweep_string_iterator())
+    return f"{override.get_key_element()}={value}"
+
+
 def check_command(line: str, folder: Path) -> None:
     """Parses a command as its program does, with runs in `folder`. Raises ValueError if invalid."""
     program, *arguments = (word for word in shlex.split(line) if word != "...")  # more settings
@@ -73,7 +83,7 @@ def check_command(line: str, folder: Path) -> None:
         if len(overrides) < len(own):
             load_config(run, overrides)
         elif {"-m", "--multirun"} & set(arguments):
-            compose([each if "[" in each else each.partition(",")[0] for each in overrides])
+            compose([_first_run(each) for each in overrides if not each.startswith("hydra")])
         elif not {"--cfg", "--info", "--help", "-cd"} & set(arguments):
             compose(overrides)
     elif program == "muzero-check-env":

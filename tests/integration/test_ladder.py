@@ -95,7 +95,7 @@ def test_a_checkpoint_as_the_anchor_and_another_run_as_a_player(
 
 def test_damaged_checkpoints_are_left_out_by_name(run_dir, steps, capsys, monkeypatch, caplog):
     damaged = sorted((run_dir / "checkpoints").glob("step_*"))[1]
-    weights = next(damaged.glob("*.safetensors"))
+    weights = damaged / "acting.safetensors"
     weights.write_bytes(weights.read_bytes()[:-1])
     arguments = (f"run={run_dir}", "games=4", "players=[random]", "simulations=0")
     result, _ = ladder(capsys, monkeypatch, *arguments)
