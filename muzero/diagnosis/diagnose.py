@@ -84,13 +84,11 @@ def diagnose(
         else:
             notes.append("The search uses the rules of the game, so no dynamics were measured.")
     max_depth = max(config.learner.num_unroll_steps, MIN_DEPTH) if is_learned else 0
-    # With chance codes, each step of the environment is two edges of the tree.
-    has_chance = isinstance(network, StochasticNetwork)
-    trained_edges = config.learner.num_unroll_steps * (2 if has_chance else 1)
+    trained_edges, chance = config.learner.num_unroll_steps, None
     policy = policy_statistics(network, data)
-    chance = None
-    if is_learned and isinstance(network, StochasticNetwork):
-        chance = chance_statistics(network, data)
+    if isinstance(network, StochasticNetwork):
+        trained_edges *= 2  # each step of the environment is two edges of the tree
+        chance = chance_statistics(network, data) if is_learned else None
     diagnosis = Diagnosis(
         step=version,
         reward_std=float(data.reward.std()),

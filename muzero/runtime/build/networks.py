@@ -60,7 +60,7 @@ def fit_encoder(config: Config) -> tuple[Config, str | None]:
     if name != encoder_of(network, "flat"):
         reason = f"observations of shape {shape} hold an image: network.encoder={name}"
         wants_codes = getattr(config.env, "stochastic", False) and network.transition is None
-        has_codes = transition_of(network) != "latent" or (
+        has_codes = transition_of(network) == "codes" or (
             wants_codes and config.search.dynamics == "learned"
         )
         if has_codes and not reads_parts(network, spec):
