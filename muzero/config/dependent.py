@@ -1,7 +1,7 @@
 """Completes the config files whose content depends on the kind of environment or network.
 
 - `network.size` stands for different settings in each backbone.
-- A recipe's settings for its own task do not apply to an environment of another adapter.
+- A recipe's settings for its own task do not apply to another game or adapter.
 
 Hydra reads all files of a composition, from the last to the first, before it merges any. The files
 that depend on a kind are therefore read before the file that selects its schema, and are completed
@@ -9,6 +9,7 @@ in place when that file is read.
 """
 
 import re
+from collections.abc import Iterable
 from dataclasses import dataclass, field, fields
 from typing import Any
 
@@ -25,6 +26,8 @@ SUPPORTS = (
     "support_transform",
 )
 """The settings of `network` that describe the scale of a task's rewards."""
+_IDENTITY = ("id", "game", "name", "kwargs", "parameters")
+"""The settings of `env` that say which game is played."""
 
 SCHEMA = re.compile(r"/schema/(env|network)/(\w+)")
 """An entry of a defaults list that selects the kind of a section."""
@@ -40,6 +43,8 @@ class PendingFiles:
     own_env: str | None = None
     """The file of the environment that the recipe selects."""
     keeps_own_env: bool = False
+    names_game: bool = False
+    """Whether the chosen environment is a preset for one game, instead of only an adapter."""
 
     def read(self, name: str, settings: DictConfig) -> None:
         """Notes a file such as `env/gym`, and completes earlier ones if it selects a schema.
@@ -60,6 +65,8 @@ class PendingFiles:
                 if isinstance(entry, dict) and "override /env" in entry:
                     self.own_env = self.own_env or f"env/{entry['override /env']}"
         self.keeps_own_env |= name == self.own_env
+        if name.startswith("env/"):
+            self.names_game |= not _plain(_section(settings, "env")).keys().isdisjoint(_IDENTITY)
         for found in filter(None, (SCHEMA.match(str(entry)) for entry in defaults)):
             if found[1] == "network":
                 self._add_widths(found[2])
@@ -67,7 +74,8 @@ class PendingFiles:
             else:
                 if self.own_env and not self.keeps_own_env:
                     self._drop_foreign_task(found[2])
-                self.recipes, self.own_env, self.keeps_own_env = [], None, False
+                self.recipes, self.own_env = [], None
+                self.keeps_own_env = self.names_game = False
 
     def _add_widths(self, backbone: str) -> None:
         for network in self.sized:
@@ -76,18 +84,23 @@ class PendingFiles:
                     network[name] = width
 
     def _drop_foreign_task(self, adapter: str) -> None:
-        """Leaves only the recipe's method, if its task has settings of another adapter."""
+        """Removes the recipe's game, and all of its task if that has another adapter's settings."""
         known = {kind: {each.name for each in fields(schema)} for kind, schema in ENVS.items()}
         foreign = set().union(*known.values()) - known.get(adapter, set())
         sections = [(_section(each, "env"), _section(each, "network")) for each in self.recipes]
-        if all(foreign.isdisjoint(_plain(env)) for env, _ in sections):
-            return
+        is_foreign = any(foreign & _plain(env).keys() for env, _ in sections)
         for env, network in sections:
-            # Encoders of motion or memory need their frames.
-            for name in _plain(env).keys() - {"num_stacked_frames"}:
-                del env[name]
-            for name in _plain(network).keys() & SUPPORTS:
-                del network[name]
+            if is_foreign:
+                # Encoders of motion or memory need their frames.
+                _remove(env, _plain(env).keys() - {"num_stacked_frames"})
+                _remove(network, SUPPORTS)
+            elif self.names_game:
+                _remove(env, _IDENTITY)
+
+
+def _remove(section: DictConfig, names: Iterable[str]) -> None:
+    for name in _plain(section).keys() & names:
+        del section[name]
 
 
 def _plain(settings: DictConfig) -> dict[str, Any]:

@@ -53,6 +53,12 @@ def test_recipe_keeps_its_method_with_another_adapter(recipe):
     assert config.targets.td_lambda == own.targets.td_lambda
 
 
+def test_preset_of_another_game_replaces_the_recipes_game():
+    assert compose(["experiment=gomoku", "env=hex"]).env.parameters == {"board_size": 5}
+    assert compose(["experiment=repeat_previous", "env=cartpole"]).env.id == "CartPole-v1"
+    assert compose(["experiment=go_7x7", "env=go"]).env.parameters["board_size"] == 7
+
+
 def test_id_selects_the_gym_adapter_in_a_recipe_of_another():
     config = compose(["experiment=pong", "env.id=Mine-v0"])
     assert (config.env.kind, config.env.num_stacked_frames) == ("gym", 2)
