@@ -64,9 +64,11 @@ class PendingFiles:
             for entry in defaults:
                 if isinstance(entry, dict) and "override /env" in entry:
                     self.own_env = self.own_env or f"env/{entry['override /env']}"
-        self.keeps_own_env |= name == self.own_env
+        self.keeps_own_env |= name == self.own_env and not self.names_game
         if name.startswith("env/"):
-            self.names_game |= not _plain(_section(settings, "env")).keys().isdisjoint(_IDENTITY)
+            self.names_game |= (
+                not _plain(_section(settings, "env")).keys().isdisjoint(("id", "game"))
+            )
         for found in filter(None, (SCHEMA.match(str(entry)) for entry in defaults)):
             if found[1] == "network":
                 self._add_widths(found[2])

@@ -44,7 +44,8 @@ def test_data_efficient_presets_compose_with_every_adapter(preset: str, env: str
 def test_every_option_composes(number: int) -> None:
     """Covers each option at least once, combining groups because composition is slow."""
     chosen = {group: options[number % len(options)] for group, options in PARTS.items()}
-    if chosen["env"] in ("2048", "backgammon") and chosen["search"] == "sampled":
+    has_chance = chosen["env"] in ("2048", "backgammon") or "mlp_frames" in chosen["network"]
+    if has_chance and chosen["search"] == "sampled":
         chosen["search"] = "gumbel"  # chance codes do not support sampled actions
     if chosen["reanalyze"] == "sampled":
         chosen["runtime"] = "local"  # a fleet builds batches in a process without a network

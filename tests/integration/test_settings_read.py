@@ -49,6 +49,8 @@ RUNS = [
     ),
 ]
 ELSEWHERE = {
+    "MLPConfig.size",  # while the config is composed: test_dependent
+    "ResNetConfig.size",
     "LearnerConfig.sync",  # with several learners: tests/runtime/replicas
     "LearnerConfig.max_gradient_lag",
     "ReanalyzeConfig.prefetch",  # with a search process: tests/reanalyze/test_prefetch.py
