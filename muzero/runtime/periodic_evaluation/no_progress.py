@@ -20,6 +20,13 @@ START_DIVISOR = 3
 """Warnings start after 1 / `START_DIVISOR` of the run."""
 MIN_STEPS = 500
 """No warning is given before this learner step."""
+SAME_SCORE = 0.01
+"""Scores count as equal if their standard deviation is below this fraction of their size."""
+_EXPLORATION = (
+    "The likely cause is exploration: no reward guides the agent to a goal. Train for longer, add "
+    "intermediate rewards, or raise env.action_repeat; see 'If the agent does not learn' in "
+    "docs/tuning.md"
+)
 _ADVICE = (
     "it is no better than random moves. First check the environment with muzero-check-env and the "
     "env settings of this run; then try learner.learning_rate=1e-3, and see 'If the agent does "
@@ -40,10 +47,15 @@ class ProgressCheck:
         for report in reports:
             if "episodes" in report:
                 mean, error = self._random_score
+                scores = f"learner step {step} scores {report['mean']:.4g}, random moves {mean:.4g}"
+                is_stuck = _is_stuck(report, mean)
                 if report["mean"] <= mean + error:
+                    advice = f"it is no better than random moves. {_EXPLORATION}"
+                    return f"{scores}: {advice if is_stuck else _ADVICE}"
+                if is_stuck:
                     return (
-                        f"learner step {step} scores {report['mean']:.4g}, "
-                        f"random moves {mean:.4g}: {_ADVICE}"
+                        f"{scores}: every episode reaches the time limit with the same score, so "
+                        f"if the task has a goal, the agent only avoids penalties. {_EXPLORATION}"
                     )
             elif report["opponent"] == "random" and report["wins"] <= report["losses"]:
                 return (
@@ -64,6 +76,13 @@ class ProgressCheck:
         finally:
             env.close()
         return report["mean"], report["std"] / sqrt(episodes)
+
+
+def _is_stuck(report: Mapping[str, Any], random_score: float) -> bool:
+    """Whether all episodes were truncated with the same score, which is not positive."""
+    if report["mean"] > 0.0 or report["truncated"] < report["episodes"]:
+        return False
+    return bool(report["std"] <= SAME_SCORE * max(abs(report["mean"]), abs(random_score)))
 
 
 class _RandomAgent:

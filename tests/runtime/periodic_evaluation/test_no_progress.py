@@ -29,6 +29,18 @@ def test_losing_to_random_moves_warns(cartpole, wins, warns):
     assert cartpole.warning(2_000, [{"opponent": "perfect", **report}]) is None
 
 
+@pytest.mark.parametrize(
+    ("mean", "std", "truncated", "warns"),
+    [(-200.0, 0.0, 5, True), (-13.0, 0.0, 0, False), (-150.0, 40.0, 5, False)],
+)
+def test_agent_that_only_avoids_the_cliff_warns(mean, std, truncated, warns):
+    cliff = "env=gym env.id=CliffWalking-v1 env.max_episode_steps=200 evaluation.games=5"
+    scales = "env.action_repeat=1 env.reward_scale=1 search.min_value_range=0.01"
+    check = ProgressCheck(Builder.of(compose([*cliff.split(), *scales.split()])))
+    report = {"episodes": 5, "mean": mean, "std": std, "truncated": truncated}
+    assert ("cause is exploration" in (check.warning(5_000, [report]) or "")) is warns
+
+
 def test_short_run_does_not_warn():
     short = ProgressCheck(Builder.of(compose(["experiment=cartpole", "learner.num_steps=20"])))
     assert short.warning(20, [{"episodes": 20, "mean": 9.4}]) is None
