@@ -108,6 +108,10 @@ class SearchConfig:
     """Fraction of the candidate actions that are sampled from a wider distribution than the
     network's policy, for exploration.
     """
+    evaluates_mode: bool = False
+    """For continuous actions in evaluation and play: make the policy's most likely action one of
+    the candidates, so that the search deviates from it only for a higher value.
+    """
     num_threads: int = limited(1, AT_LEAST_1)
     """Number of threads that the batch of trees is split across. Results do not depend on it."""
     pipelined: bool = False
@@ -185,6 +189,11 @@ class SelfPlayConfig:
     epsilon: float = limited(0.0, Range(0, 1, high_open=True))
     """Probability of a random action in the first environment. The other environments use lower
     values, down to epsilon^8 in the last (Ape-X uses 0.4).
+    """
+    held_action_rate: float = limited(0.0, FRACTION)
+    """Initial probability that a step starts a [random action that is
+    held](action_values.md#exploration) for a random duration. It falls during training, and all
+    actions before the first learner step are random. 0 disables both.
     """
     segment_length: int = limited(200, AT_LEAST_1)
     """Number of positions after which a running episode is sent to the replay buffer as a segment.

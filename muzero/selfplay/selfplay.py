@@ -26,6 +26,7 @@ from muzero.replay.ownership import with_final_ownership
 from muzero.replay.recorder import Recorder
 from muzero.selfplay.epsilon_ladder import EpsilonLadder
 from muzero.selfplay.exploration import Exploration
+from muzero.selfplay.held_actions import HeldActions
 from muzero.selfplay.openings import Openings
 from muzero.selfplay.opponents import NoOpponents
 from muzero.selfplay.searching import Decision, MoveSearcher
@@ -109,6 +110,7 @@ class SelfPlay:
         """Tracks which games are still in their opening and need no search."""
         self._exploration = Exploration(env.batch_size, config.exploration, actions)
         self._ladder = EpsilonLadder(env.batch_size, config.epsilon, actions)
+        self._held = HeldActions(env.batch_size, config.held_action_rate, spec)
         self.moves = np.zeros(env.batch_size, np.int64)
         """`[B]` moves played in the current episodes."""
         self._scores = np.zeros(env.batch_size, np.float64)  # for player 0
@@ -146,6 +148,11 @@ class SelfPlay:
             action[rows], behaviour[rows] = self._explore(rows, decision)
             policy[rows] = decision.policy
             has_policy[rows], root_value[rows] = decision.has_policy, decision.root_value
+        is_held = self._held.replace(
+            action, step, learner_step, self.totals.rewarded_steps, self._rng
+        )
+        if is_held.any():  # without a policy target, so that returns can stop before them
+            policy[is_held], has_policy[is_held], behaviour[is_held] = 0.0, False, UNKNOWN
         self._recorder.record(
             frame=step.frame,
             legal=step.legal,
@@ -232,7 +239,7 @@ class SelfPlay:
             "scores": self._scores.copy(),
         }
         seats, league = self._opponents.state()
-        arrays |= self.openings.state() | self._exploration.state() | seats
+        arrays |= self.openings.state() | self._exploration.state() | self._held.state() | seats
         meta = {
             "env": self.env.state(),
             "rng": self._rng.bit_generator.state,
@@ -277,6 +284,7 @@ class SelfPlay:
         self._stack.restore(arrays["observation"])
         self.openings.restore(arrays)
         self._exploration.restore(arrays)
+        self._held.restore(arrays)
         self.moves[:] = arrays["moves"]
         self._scores[:] = arrays["scores"]
         self._opponents.restore_games(arrays, meta)
@@ -306,6 +314,7 @@ class SelfPlay:
         if OWNERSHIP in dict(self.env.spec.info_shapes):
             segments = [with_final_ownership(segment) for segment in segments]
         self.openings.advance(action, self.moves, ended)
+        self._held.release(before, after)
         self.moves += 1
         self._scores += np.where(before.to_play == 0, after.score, -after.score)
         self._stack.push(after.frame)

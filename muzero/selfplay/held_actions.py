@@ -1,0 +1,92 @@
+"""Random actions that are held for heavy-tailed durations (ez-greedy; Dabney et al., 2021).
+
+Shapes: `B` games, `A` actions, `D` action dimensions.
+"""
+
+from typing import Any
+
+import numpy as np
+import numpy.typing as npt
+
+from muzero.envs.actions import ActionArray, BoolArray
+from muzero.envs.base import EnvSpec, TimeStep
+
+DURATION_EXPONENT, LONGEST = 1.6, 64
+"""Durations follow a Zipf distribution, of which 44 % are one step and 7 % are `LONGEST`."""
+DECAY_STEPS, FINAL_FRACTION = 1_000, 0.05
+"""The rate falls as `1 / (1 + learner step / DECAY_STEPS)`, down to this fraction."""
+OVERSHOOT = 1.5
+"""Continuous actions are scaled by this and clipped, so that a third are at their bounds."""
+
+
+class HeldActions:
+    """Interrupts the policy with held random actions, since independent ones would cancel out.
+
+    Before the first learner step, all actions are random. So are most actions of every other game
+    while rewards are rare. An action is released early if it changes nothing or leads back to where
+    it began, as when walking into a wall or turning on the spot.
+
+    Random numbers come from the caller's generator, and none are used if `rate` is 0.
+
+    Args:
+        rate: Initial probability that a random action starts at a step.
+    """
+
+    def __init__(self, num_games: int, rate: float, spec: EnvSpec) -> None:
+        self._rate, self._actions, limit = rate, spec.actions, spec.max_episode_steps
+        self._longest = LONGEST if limit is None else min(LONGEST, -(-limit // 4))
+        self._seeks_rewards = np.arange(num_games) % 2 == 0
+        self._left = np.zeros(num_games, np.int64)
+        self._held = spec.actions.zeros(num_games)
+        self._origin = np.zeros((num_games if rate else 0, *spec.frame_shape), spec.frame_dtype)
+
+    def replace(
+        self,
+        action: ActionArray,
+        step: TimeStep,
+        learner_step: int,
+        num_rewards: int,
+        rng: np.random.Generator,
+    ) -> BoolArray:
+        """Overwrites some of the actions `[B]` or `[B, D]`, and returns `[B]` which.
+
+        Args:
+            num_rewards: Number of steps so far whose reward was not 0.
+        """
+        if self._rate == 0.0:
+            return np.zeros(len(action), np.bool_)
+        rate = self._rate * max(1.0 / (1.0 + learner_step / DECAY_STEPS), FINAL_FRACTION)
+        rates = np.maximum(rate if learner_step else 1.0, self._seeks_rewards / (1.0 + num_rewards))
+        self._left[~self._actions.is_valid(step.legal, self._held)] = 0
+        starts = (self._left == 0) & (rng.random(len(action)) < rates)
+        if starts.any():
+            fresh = self._actions.random_moves(step.legal[starts], rng)
+            if self._actions.num_coordinates:
+                fresh = np.clip(OVERSHOOT * fresh, -1.0, 1.0)
+            self._held[starts], self._origin[starts] = fresh, step.frame[starts]
+            self._left[starts] = np.minimum(rng.zipf(DURATION_EXPONENT, len(fresh)), self._longest)
+        is_held = self._left > 0
+        action[is_held] = self._held[is_held]
+        self._left -= is_held
+        return is_held
+
+    def release(self, before: TimeStep, after: TimeStep) -> None:
+        """Ends the held actions whose episodes ended with this step, or that lead nowhere."""
+        if not self._left.any():
+            return
+        is_over = after.terminated | after.truncated
+        for frame in (before.frame, self._origin):
+            is_over |= (after.frame == frame).reshape(len(frame), -1).all(1)
+        self._left[is_over] = 0
+
+    def state(self) -> dict[str, npt.NDArray[Any]]:
+        """Returns the arrays for `restore`."""
+        return {name: x.copy() for name, x in self._arrays().items()} if self._rate else {}
+
+    def restore(self, arrays: dict[str, npt.NDArray[Any]]) -> None:
+        """Restores the result of `state`. If it was empty, no action is held."""
+        for name, array in self._arrays().items() if self._rate else ():
+            array[:] = arrays.get(name, 0)
+
+    def _arrays(self) -> dict[str, npt.NDArray[Any]]:
+        return {"held_left": self._left, "held_action": self._held, "held_origin": self._origin}

@@ -1,0 +1,59 @@
+"""Random actions are held, stay legal, and end where holding them would be useless."""
+
+from dataclasses import replace
+
+import numpy as np
+
+from muzero.config.compose import compose
+from muzero.envs.base import TimeStep
+from muzero.envs.registry import make_spec
+from muzero.selfplay.held_actions import HeldActions
+
+GAMES, GREEDY = 400, 2
+SPEC = make_spec(compose(["env=gym", "env.id=MountainCar-v0"]).env)
+
+
+def position(time, legal=(True, True, True)):
+    frame = np.full((GAMES, 2), time, np.float32)
+    return TimeStep.standing(frame, np.tile(legal, (GAMES, 1)), np.zeros(GAMES, np.int32))
+
+
+def play(steps, *, learner_step=0, num_rewards=1_000, rate=0.1):
+    """Returns the actions and whether they were random, both `[T, B]`."""
+    held, rng = HeldActions(GAMES, rate, SPEC), np.random.default_rng(0)
+    actions, flags = np.full((len(steps) - 1, GAMES), GREEDY), []
+    for action, before, after in zip(actions, steps, steps[1:], strict=False):
+        flags.append(held.replace(action, before, learner_step, num_rewards, rng))
+        held.release(before, after)
+    return actions, np.array(flags)
+
+
+def repeats(actions):
+    return (actions[1:] == actions[:-1]).mean()
+
+
+def test_actions_are_held_while_the_state_changes():
+    actions, is_random = play([position(time) for time in range(60)])
+    assert is_random.all() and repeats(actions) > 0.85
+
+
+def test_actions_that_lead_nowhere_are_released():
+    assert repeats(play([position(0)] * 20)[0]) < 0.37
+    ended = [replace(position(time), truncated=np.ones(GAMES, bool)) for time in range(20)]
+    assert repeats(play(ended)[0]) < 0.37
+    assert 0.4 < repeats(play([position(time % 2) for time in range(40)])[0]) < 0.65
+
+
+def test_held_actions_stay_legal():
+    masks = [(time % 2 == 0, True, time % 2 == 1) for time in range(20)]
+    actions, _ = play([position(time, mask) for time, mask in enumerate(masks)])
+    assert np.take_along_axis(np.array(masks[:-1]), actions, 1).all()
+
+
+def test_rate_falls_with_training_and_rewards():
+    still = [position(0)] * 50  # every action lasts one step
+    assert abs(play(still, learner_step=1_000)[1].mean() - 0.05) < 0.01
+    actions, is_random = play(still, learner_step=10**6, num_rewards=0)
+    assert is_random[:, ::2].all() and abs(is_random[:, 1::2].mean() - 0.005) < 0.003
+    assert (actions[~is_random] == GREEDY).all()
+    assert not play(still, rate=0.0, num_rewards=0)[1].any()
