@@ -35,6 +35,8 @@ class Answer(NamedTuple):
     """`[n]` reward of the incoming edge. None at a root."""
     turn_logit: FloatArray | None
     """`[n]` logit that the same player moves again. None at a root or without a turn head."""
+    continuation: FloatArray | None = None
+    """`[n]` factor of the edge's discount. None at a root, or if the network predicts none."""
 
 
 class Rows:

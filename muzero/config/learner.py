@@ -64,6 +64,15 @@ class LearnerConfig:
     """Continuous actions: weight of a second policy loss, which follows the gradient of the target
     network's one-step Q-value with respect to the action, with `network.entropy_bonus`.
     """
+    imagination_weight: float = limited(1.0, AT_LEAST_0)
+    """With `network.action_values`: weight of the model's [imagined
+    transitions](action_values.md#imagination) relative to real ones, if the model is fully trusted.
+    0 trains no model, which leaves a model-free agent.
+    """
+    novelty_bonus: float = limited(1.0, AT_LEAST_0)
+    """With `network.action_values`: initial [bonus for unusual
+    states](action_values.md#exploration), in standard deviations of the returns. 0 disables it.
+    """
     contrastive_loss_weight: float = limited(0.0, AT_LEAST_0)
     """Weight of CURL's contrastive loss, which matches two augmented views of each image within the
     batch. Requires `max_shift`, `average_decay` and `network.projection_size`.

@@ -126,6 +126,10 @@ class MLPConfig(NetworkConfig):
     """
     frame_differences: bool = False
     """Older form of `encoder=motion`, for an encoder that would otherwise be `conv`."""
+    action_values: bool = False
+    """Take values and the policy from an [ensemble of action values](action_values.md) instead of a
+    latent model. `algorithm=action_values` sets this with suitable other settings.
+    """
     residual_dynamics: bool = False
     """Add the previous latent state to the output of the dynamics before it is scaled."""
     transition_size: int = limited(0, AT_LEAST_0)

@@ -91,7 +91,9 @@ class RecurrentInference(nn.Module):
             discount = torch.where(output.turn_logit > 0.0, discount, -discount)
         elif network.spec.num_players == 2:
             discount = -discount
-        reward = network.reward(latent, output.reward_logits)
+        reward, continuation = network.edge(latent, output.reward_logits)
+        if continuation is not None:
+            discount = discount * continuation
         return output.latent, reward, discount, output.policy_logits, value
 
 

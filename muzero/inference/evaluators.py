@@ -67,16 +67,17 @@ class ModuleEvaluator:
         assert output.reward_logits is not None
         slab.index_copy_(0, target, self._to_memory(output.latent))
         value = network.value_support.decode(output.value_logits)
-        reward = network.reward(latent, output.reward_logits)
-        return _pack(output.policy_logits, value, reward, output.turn_logit)
+        reward, continuation = network.edge(latent, output.reward_logits)
+        return _pack(output.policy_logits, value, reward, output.turn_logit, continuation)
 
     def read(self, outputs: FloatArray, num_rows: int, num_wanted: int) -> Answer:
         """Unpack the first `num_wanted` of the `num_rows` results of `step` on the host."""
         spec = self._network.spec
         logits, others = np.split(outputs, [num_rows * spec.num_actions])
-        value, reward, *turn = others.reshape(2 + spec.has_turn_head, num_rows)[:, :num_wanted]
+        value, reward, *further = others.reshape(-1, num_rows)[:, :num_wanted]
         logits = logits.reshape(num_rows, spec.num_actions)[:num_wanted]
-        return Answer(logits, value, reward, turn[0] if turn else None)
+        turn_logit = further.pop(0) if spec.has_turn_head else None
+        return Answer(logits, value, reward, turn_logit, *further)
 
     def _from_memory(self, slab: Tensor, source: Tensor) -> Tensor:
         memory = slab.index_select(0, source)

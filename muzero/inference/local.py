@@ -140,6 +140,8 @@ class LocalModel(NetworkModel):
         if answer.turn_logit is not None:
             stays = self.discount
             known[1].discount[:] = np.where(answer.turn_logit > 0.0, stays, -stays)
+        if answer.continuation is not None:
+            np.multiply(answer.continuation, self.discount, out=known[1].discount)
         return known[1]
 
     @property

@@ -88,6 +88,10 @@ class SampledActions(Slots):
 
     For multi-discrete and continuous actions, the policy target is `K` weights followed by their
     `K` actions. For discrete actions it has one probability per action, as in any other search.
+
+    Args:
+        with_mode: Whether the first candidate of a root is the policy's most likely continuous
+            action, so that the search deviates from it only for a higher value.
     """
 
     model: SampledModel
@@ -103,7 +107,9 @@ class SampledActions(Slots):
         num_simulations: int,
         num_threads: int = 1,
         max_depth: int | None = None,
+        with_mode: bool = False,
     ) -> None:
+        self._with_mode = with_mode and actions.num_coordinates > 0
         self._spec, self._num_actions = actions, num_actions
         self.model = (_RootSampledModel if max_depth == 1 else SampledModel)(
             model,
@@ -122,7 +128,10 @@ class SampledActions(Slots):
             keys = np.repeat(draw_keys(np.random.default_rng(0), 1), num_rows)
         else:
             keys = draw_keys(rng, num_rows)
-        return self.model.roots(root, keys, None if self._spec.num_coordinates else legal)
+        roots = self.model.roots(root, keys, None if self._spec.num_coordinates else legal)
+        if self._with_mode:
+            self.model.actions[:, ROOT_INDEX, 0] = self._spec.most_likely(root.prior_logits, legal)
+        return roots
 
     def actions(self, slots: npt.NDArray[np.integer]) -> ActionArray:
         """Returns the sampled actions of the root candidates `slots` `[B]`."""

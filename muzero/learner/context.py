@@ -11,6 +11,8 @@ NEXT_OBSERVATION = "next_observation"
 """Batches hold the observations of the unrolled steps, and the legal actions at the roots."""
 TARGET_NETWORK = "target_network"
 """`Context.target` exists, whether or not the value targets bootstrap from it."""
+AVERAGED_TARGET = "averaged_target"
+"""The target network copies the averaged weights, if there are any."""
 ORIGINAL_IMAGES = "original_images"
 """Observations are not shifted or scaled, so settings that would do so are rejected."""
 

@@ -16,7 +16,13 @@ from muzero.config.checks.single import field_problems
 from muzero.config.learner import LearnerConfig
 from muzero.learner.augment import make_augmentation
 from muzero.learner.averaging import WeightAverage
-from muzero.learner.context import NEXT_OBSERVATION, ORIGINAL_IMAGES, TARGET_NETWORK, Context
+from muzero.learner.context import (
+    AVERAGED_TARGET,
+    NEXT_OBSERVATION,
+    ORIGINAL_IMAGES,
+    TARGET_NETWORK,
+    Context,
+)
 from muzero.learner.device.asynchronous import DeviceStep, can_capture
 from muzero.learner.device.memory import keep_freed_memory
 from muzero.learner.device.transfer import FrameMirror, make_mirror, to_host
@@ -90,7 +96,7 @@ class Learner(TrainingStep):
             target = TargetNetwork(
                 network,
                 config.target_network_interval,
-                average if averages_target else None,
+                average if averages_target or AVERAGED_TARGET in requires else None,
                 bfloat16=bool(config.bfloat16),
             )
             delayed = target.network
@@ -212,6 +218,7 @@ class Learner(TrainingStep):
             self.target.use_graph(self.config.batch_size)
         return DeviceStep(
             partial(self._backward, all_metrics=True),
+            self._objective.finish_step,
             self._gradients,
             self._optimizer,
             self._buffers,
@@ -275,6 +282,7 @@ class Learner(TrainingStep):
         parts: dict[str, Mapping[str, Tensor]] = {
             "network": self.network.state_dict(),
             "optimizer": optimizer_tensors(self._optimizer, self.network),
+            "objective": self._objective.state,
         }
         if self.target is not None:
             parts["target"] = self.target.network.state_dict()
@@ -314,6 +322,10 @@ class Learner(TrainingStep):
         self._device_step = self._pending = None
         self.network.load_state_dict(parts["network"])
         restore_optimizer(self._optimizer, self.network, parts.get("optimizer", {}))
+        for name, saved in parts.get("objective", {}).items():
+            # Another batch size or other losses start this state again.
+            if (own := self._objective.state.get(name)) is not None and own.shape == saved.shape:
+                own.copy_(saved)
         # A resumed run may turn these on. They then start from the saved weights.
         if self._average is not None:
             self._average.restore(parts.get("average", parts["network"]))

@@ -67,6 +67,8 @@ class Objective(ABC, Generic[Outputs]):
         self._optional = [loss for loss in auxiliary.values() if isinstance(loss, OptionalLoss)]
         self.reads_batches = any(loss.reads_batches for loss in self._optional)
         """Whether each step has to call `read_batch`, which rules out a CUDA graph."""
+        self.state: dict[str, Tensor] = {}
+        """Tensors that last from step to step, updated in place. Only checkpoints save them."""
 
     @abstractmethod
     def weights(self) -> dict[str, float]:
@@ -132,6 +134,9 @@ class Objective(ABC, Generic[Outputs]):
         """Returns scalars on the device: masked means, without importance weights."""
         means = {f"{name}_loss": masked_mean(p.each, p.mask) for name, p in loss.parts.items()}
         return means | loss.metrics
+
+    def finish_step(self) -> None:
+        """Adjusts the weights after the optimizer step. A GPU also calls it for a skipped step."""
 
     def warn(self, metrics: Mapping[str, float]) -> None:
         """Logs the problems that the values of `metrics` show."""

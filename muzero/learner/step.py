@@ -159,6 +159,7 @@ class TrainingStep:
             for group in self._optimizer.param_groups:
                 group["lr"] = rate
             self._optimizer.step()
+            self._objective.finish_step()
             self.synchronization.mix(self.shared)
             if self._average is not None:
                 self._average.update(self.num_steps_done)

@@ -165,6 +165,10 @@ class MuZeroNetwork(nn.Module, ABC):
         """Decodes the rewards `[B]` from the logits that `step` returned for `latent`."""
         return self.reward_support.decode(reward_logits)
 
+    def edge(self, latent: Tensor, reward_logits: Tensor) -> tuple[Tensor, Tensor | None]:
+        """Returns the rewards `[B]` that a search backs up, and any factors of their discounts."""
+        return self.reward(latent, reward_logits), None
+
     def reward_targets(self, reward: Tensor) -> Tensor:
         """Converts the rewards `[K, B]` of an unroll into the targets of the reward head."""
         return reward

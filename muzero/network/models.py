@@ -7,6 +7,7 @@ from typing import Any
 from muzero.config.legacy import transition_of
 from muzero.config.networks import MLPConfig, NetworkConfig
 from muzero.network import custom, encoder, mlp, resnet, value_prefix
+from muzero.network.action_values import network as action_values
 from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.chance import mlp as chance_mlp
 from muzero.network.chance import resnet as chance_resnet
@@ -35,6 +36,11 @@ PARTS = Option(
     lambda config, spec: is_packed(spec),
     "env.structured_observations=false",
 )
+ACTION_VALUES = Option(
+    "network.action_values",
+    lambda config, spec: getattr(config, "action_values", False),
+    "network.action_values=false",
+)
 VALUE_PREFIX = Option(
     "network.value_prefix_size",
     lambda config, spec: getattr(config, "value_prefix_size", 0) > 0,
@@ -62,6 +68,15 @@ _ALL = ("flat", *IMAGE_ENCODERS)
 MODELS = (
     Model("MLPNetwork", "mlp", "latent", _ALL, mlp.build),
     Model("EncoderNetwork", "mlp", "latent", _ALL, encoder.build, (MEMORY, PARTS)),
+    Model(
+        "ActionValueNetwork",
+        "mlp",
+        "latent",
+        _ALL,
+        action_values.build,
+        (ACTION_VALUES, MEMORY, PARTS),
+        action_values.problems,
+    ),
     Model("StochasticMLP", "mlp", "codes", ("flat",), chance_mlp.build),
     Model("FrameModel", "mlp", "frames", ("flat",), frame_model.build, (), frame_model.problems),
     Model("ResNetNetwork", "resnet", "latent", ("conv",), resnet.build),

@@ -82,5 +82,5 @@ class Batch:
     legal: FloatArray | None = None
     """`[B, A]` 1.0 for the legal actions at step 0.
 
-    None without `next_observation`, and if actions are continuous or multi-discrete.
+    None without `next_observation`, and if actions are continuous.
     """

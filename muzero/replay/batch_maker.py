@@ -169,7 +169,7 @@ class BatchMaker:
             info, is_known = storage.info(unrolled.row[:, :-1])
             info_mask = (is_known & unrolled.real_action).astype(np.float32)
         legal = None
-        if self._with_next_observation and stored_action.ndim == 2:
+        if self._with_next_observation and stored_action.dtype.kind != "f":
             legal = storage.legal(slot).astype(np.float32)
         return Batch(
             **self._observations(slot, unrolled),

@@ -11,6 +11,14 @@ Unused = Iterator[tuple[tuple[str, ...], str]]
 _LEARNED_CODES = ("learner.afterstate_value_loss_weight", "learner.commitment_loss_weight")
 _CHANCE = ("network.num_chance_codes", "learner.chance_loss_weight", *_LEARNED_CODES)
 _FRAMES = ("network.transition_size", "network.scan_size", "network.region_planes")
+LATENT_ONLY = (
+    *("network.residual_dynamics", "network.entropy_bonus", "network.projection_size"),
+    *("learner.value_loss", "learner.root_loss_weight", "learner.next_observations"),
+    *("targets.bootstrap", "targets.td_lambda", "targets.correction", "targets.td_step_age"),
+    *("targets.search_value_age", "targets.imitation_weight", "search.root_value"),
+)
+"""Settings that action values ignore."""
+_ACTION_VALUES_ONLY = ("learner.imagination_weight", "learner.novelty_bonus")
 _READ_BY = {
     "network.num_channels": ("conv", "motion", "grid"),
     "network.downsample": ("conv", "motion"),
@@ -33,6 +41,10 @@ def unused_by_model(config: Config) -> Unused:
 
 def _unused(config: Config) -> Unused:
     network, transition = config.network, transition_of(config.network)
+    if getattr(network, "action_values", False):
+        yield LATENT_ONLY, "network.action_values is true"
+    else:
+        yield _ACTION_VALUES_ONLY, "network.action_values is not set"
     if transition != "frames":
         yield _FRAMES, f"network.transition is {transition}"
     if (network.kind, transition) == ("mlp", "frames"):

@@ -48,6 +48,7 @@ class DeviceStep:
     """Computes, clips and applies the gradients and updates the weight average, all on the device.
 
     Args:
+        finish: Called after the optimizer step.
         gradients: Returns the gradients that `backward` has computed.
         buffers: The network's buffers, which a skipped step restores.
         is_captured: Whether to replay the step as a CUDA graph.
@@ -56,6 +57,7 @@ class DeviceStep:
     def __init__(
         self,
         backward: Backward,
+        finish: Callable[[], None],
         gradients: Callable[[], list[Tensor]],
         optimizer: torch.optim.Optimizer,
         buffers: Sequence[Tensor],
@@ -65,7 +67,7 @@ class DeviceStep:
         device: torch.device,
         is_captured: bool,
     ) -> None:
-        self._backward, self._gradients = backward, gradients
+        self._backward, self._finish, self._gradients = backward, finish, gradients
         self._optimizer, self._buffers = optimizer, buffers
         self._average, self._max_norm, self._device = average, max_gradient_norm, device
         self._metric_names: list[str] = []
@@ -94,6 +96,7 @@ class DeviceStep:
             if self._max_norm > 0.0:
                 torch._foreach_mul_(self._gradients(), (self._max_norm / norm).clamp(max=1.0))
             step_on_device(self._optimizer, rate, is_finite)
+            self._finish()
         finally:  # a failed capture leaves gradients that were never computed
             self._optimizer.zero_grad(set_to_none=True)
         if self._average is not None:

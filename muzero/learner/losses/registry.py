@@ -6,6 +6,7 @@ from muzero.config.learner import LearnerConfig
 from muzero.learner.auxiliary import AuxiliaryLoss, registered_losses
 from muzero.learner.context import NEXT_OBSERVATION, Context
 from muzero.learner.losses.action_gradient import ActionGradient
+from muzero.learner.losses.action_values import ActionValueObjective
 from muzero.learner.losses.afterstates import AfterstateObjective
 from muzero.learner.losses.board import BoardObjective
 from muzero.learner.losses.chance import ChanceObjective
@@ -15,6 +16,7 @@ from muzero.learner.losses.latent import Consistency, LatentPrediction
 from muzero.learner.losses.optional import OptionalLoss
 from muzero.learner.losses.standard import MuZeroObjective
 from muzero.learner.objective import Objective
+from muzero.network.action_values.network import ActionValueNetwork
 from muzero.network.base import MuZeroNetwork
 from muzero.network.chance.base import StochasticNetwork
 from muzero.network.frames.board_model import BoardModel
@@ -26,6 +28,7 @@ OBJECTIVES: dict[tuple[type, bool], type[Objective[Any]]] = {
     (StochasticNetwork, False): ChanceObjective,
     (FrameModel, True): FrameObjective,
     (BoardModel, False): BoardObjective,
+    (ActionValueNetwork, False): ActionValueObjective,
 }
 """By a network's nearest base class, and by whether its environment shows afterstates."""
 

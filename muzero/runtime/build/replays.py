@@ -22,6 +22,7 @@ def make_replay(
         num_unroll_steps=config.learner.num_unroll_steps,
         with_next_observation=config.learner.uses_next_observation
         or config.network.num_chance_codes > 0
+        or getattr(config.network, "action_values", False)
         or getattr(config.network, "transition_size", 0) > 0,
         batch_size=config.learner.batch_size,
         insert_quantum=insert_quantum,

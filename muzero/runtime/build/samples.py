@@ -37,7 +37,12 @@ def with_known_depth(settings: SearchSettings, spec: EnvSpec) -> SearchSettings:
 
 
 def slots_maker(
-    spec: EnvSpec, search: SearchConfig, settings: SearchSettings, batch_size: int, *, trains: bool
+    spec: EnvSpec,
+    search: SearchConfig,
+    settings: SearchSettings,
+    batch_size: int,
+    *,
+    trains: bool,
 ) -> Callable[[Model], Slots]:
     """Returns a function that builds the candidate-to-action mapping for a model."""
     if num_samples(spec, trains=trains) == 0:
@@ -53,6 +58,7 @@ def slots_maker(
             num_simulations=settings.num_simulations,
             num_threads=search.num_threads,
             max_depth=settings.max_depth,
+            with_mode=search.evaluates_mode and not trains,
         )
 
     return make_slots

@@ -147,7 +147,12 @@ def fit_scales(config: Config, probe: Probe | None = None) -> tuple[Config, str 
     elif env.stochastic:
         number = config.network.num_chance_codes
         chosen.append(f"chance outcomes are learned as network.num_chance_codes={number}")
-    if scale is None:
+    if scale is None and getattr(config.network, "action_values", False):
+        # Running statistics follow the returns, so their scale only has to start out reasonable.
+        scale = _round(1.0 / (played.largest_return or 1.0))
+        config = replace(config, env=replace(env, reward_scale=scale))
+        chosen.append(f"rewards are multiplied by env.reward_scale={scale:g}")
+    elif scale is None:
         if played.finished == 0.0:
             logger.warning(
                 "%s: no episode ended within %s random moves, so the reward scale and the "

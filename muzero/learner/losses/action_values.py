@@ -1,0 +1,292 @@
+"""The objective of `ActionValueNetwork`: temporal-difference learning on real and imagined steps.
+
+Each batch trains the critics on `B` real n-step returns and on `B` imagined transitions. Those come
+from rollouts of the model that branch off replayed states and advance by one step per batch. Their
+weight is the model's measured trust, so an inaccurate model leaves a model-free learner.
+
+Shapes: `B` batch size, `K` steps of a return, `E` ensemble size, `L` latent size, `A` size of an
+encoded action, `P` real transitions on which the model is measured.
+"""
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+import torch
+from torch import Tensor
+from torch.nn import functional as F
+
+from muzero.learner.auxiliary import AuxiliaryLoss
+from muzero.learner.context import AVERAGED_TARGET, NEXT_OBSERVATION, TARGET_NETWORK, Context
+from muzero.learner.inputs import Inputs
+from muzero.learner.losses.cross_entropy import Part
+from muzero.learner.losses.policy_iteration import make_policy_iteration
+from muzero.learner.objective import Loss, Objective
+from muzero.network.action_values.network import ActionValueNetwork
+from muzero.network.row_actions import entropy
+
+ROLLOUT_LENGTH = 5
+"""Mean length of an imagined rollout, unless the model ends it."""
+NUM_PROBES = 16
+INPUT_RATE, RETURN_RATE, ERROR_RATE = 0.002, 0.006, 0.004
+"""Rates of the running statistics, per batch."""
+NOVELTY_BATCHES = 1_000
+"""The novelty bonus decays by a factor of e over this many batches with differing outcomes."""
+TYPICAL_NOVELTY = 0.6
+"""Subtracted from the novelty, so that the bonus does not reward mere survival."""
+
+
+class Targets(NamedTuple):
+    """What `prepare` computes without gradients. Imagined steps follow the real ones."""
+
+    imagined: Tensor | None
+    """`[B, L]` latent states of the imagined steps."""
+    action: Tensor
+    """`[B, A]` or `[2 B, A]`."""
+    value: Tensor
+    """`[B]` or `[2 B]` returns."""
+    change: Tensor | None
+    """`[B, L + 1]` standardized change of the latent state, and reward."""
+    one_step: Tensor | None
+    """`[2, P]` real one-step returns, and the model's predictions of them."""
+
+
+class Predictions(NamedTuple):
+    """The outputs of the network."""
+
+    latents: Tensor
+    """`[1, B, L]`."""
+    values: Tensor
+    """`[E, B]` or `[E, 2 B]` standardized action values."""
+    policy_loss: Tensor
+    model: Tensor | None
+    """`[B, L + 2]`."""
+
+
+class ActionValueObjective(Objective[Predictions]):
+    """Trains the critics, the policy and the model, and updates the running statistics."""
+
+    requires = frozenset({NEXT_OBSERVATION, TARGET_NETWORK, AVERAGED_TARGET})
+    network: ActionValueNetwork
+
+    def __init__(self, context: Context, auxiliary: Mapping[str, AuxiliaryLoss]) -> None:
+        super().__init__(context, auxiliary)
+        if auxiliary:
+            raise ValueError(
+                f"network.action_values=true cannot train the losses {', '.join(auxiliary)}, which "
+                "need an unrolled model; remove them, or set network.action_values=false"
+            )
+        assert isinstance(context.target, ActionValueNetwork)
+        self._target, network, config = context.target, self.network, self.config
+        self._iteration = make_policy_iteration(network.critic, self._target.critic)
+        self._imagines = config.imagination_weight > 0.0
+        self._sizes = [*network.latent_shape, network.critic.action_size]
+        if self._imagines:
+            shape = config.batch_size, sum(self._sizes)
+            self.state["rollouts"] = torch.zeros(shape, device=network.device)
+        steps = torch.arange(config.num_unroll_steps + 1, device=network.device)
+        self._discounts = context.discount**steps
+        self._targets: Targets
+
+    def weights(self) -> dict[str, float]:
+        """Returns the weight of each term."""
+        config = self.config
+        return {
+            "value": config.value_loss_weight,
+            "policy": config.policy_loss_weight,
+            "reward": config.reward_loss_weight,
+            "transition": 1.0,
+        }
+
+    def draw(self, inputs: Inputs, rng: torch.Generator) -> dict[str, Tensor]:
+        """Samples the noise of the actions, and the numbers that end rollouts."""
+        size = len(inputs.weight)
+        return {
+            "noise": torch.randn(3, 2 * size, self._sizes[1], generator=rng),
+            "end": torch.rand(size, generator=rng) / (1.0 - 1.0 / ROLLOUT_LENGTH),
+        }
+
+    @torch.no_grad()
+    def prepare(self, inputs: Inputs) -> Inputs:
+        """Computes the targets with the target network, and updates the running statistics."""
+        network, target, size = self.network, self._target, len(inputs.weight)
+        has_outcomes = (inputs.reward[0] != inputs.reward[0, 0]) | (inputs.observation_mask[0] == 0)
+        network.num_updates.add_(
+            torch.stack([torch.ones_like(has_outcomes[0]), has_outcomes.any()])
+        )
+        first_rate = 1.0 / network.num_updates[0]
+        rate = first_rate.clamp(min=INPUT_RATE)
+        reward, discount, last_observation = self._n_step(inputs)
+        assert inputs.next_observation is not None
+        following = inputs.next_observation[:size]
+        features = target.encoder(torch.cat([inputs.observation, following, last_observation]))
+        network.features.update(features[:size], rate)
+        latent, following, last = network.standardized(features).split(size)
+        action = network.critic.encode(inputs.action[0], latent)
+        if self._imagines:
+            change = (following - latent) * inputs.observation_mask[0, :, None]
+            change = torch.cat([change, inputs.reward[0, :, None]], 1)
+            network.changes.update(change, rate)
+            self._targets = self._with_imagined(
+                inputs, latent, action, following, (reward, discount, last), network.changes(change)
+            )
+        else:
+            value = self._iteration.evaluate(last, inputs.draws["noise"][:2, :size]).value
+            self._targets = Targets(
+                None, action, self._return(reward, discount, last, value), None, None
+            )
+        network.returns.update(self._targets.value[:size, None], first_rate.clamp(min=RETURN_RATE))
+        return inputs
+
+    def _n_step(self, inputs: Inputs) -> tuple[Tensor, Tensor, Tensor]:
+        """Returns the rewards and discounts `[B]` of the returns, and their last observations.
+
+        A return stops before a step without a policy target: a random action or the episode's end.
+        """
+        size, following = len(inputs.weight), inputs.next_observation
+        assert following is not None
+        is_included = F.pad(inputs.policy_mask[1:-1].cumprod(0), (0, 0, 1, 0), value=1.0)
+        reward = self._discounts[:-1] @ (inputs.reward * is_included)
+        length = is_included.sum(0).long()
+        last = (length - 1) * size + torch.arange(size, device=length.device)
+        return reward, self._discounts[length] * inputs.observation_mask.take(last), following[last]
+
+    def _return(self, reward: Tensor, discount: Tensor, latent: Tensor, value: Tensor) -> Tensor:
+        """Returns `reward + discount * value`, with a bonus for bootstrapping from unusual states.
+
+        The bonus is proportional to the spread of the returns, so it guides the agent only as long
+        as the rewards do not.
+        """
+        network, value = self.network, self._target.unscaled(value)
+        if self.config.novelty_bonus > 0.0:
+            decay = (network.num_updates[1] / -NOVELTY_BATCHES).exp()
+            novelty = latent.square().mean(1).log1p() - TYPICAL_NOVELTY
+            # In proportion to the steps taken, whose discount also includes any chance of ending.
+            span = (1.0 - discount).clamp(
+                max=1.0 - self.context.discount**self.config.num_unroll_steps
+            )
+            scale = decay * network.value_scale[1]
+            value = value.addcmul(novelty * span, scale, value=self.config.novelty_bonus)
+        return torch.addcmul(reward, discount, value)
+
+    def _with_imagined(
+        self,
+        inputs: Inputs,
+        latent: Tensor,
+        action: Tensor,
+        following: Tensor,
+        n_step: tuple[Tensor, Tensor, Tensor],
+        change: Tensor,
+    ) -> Targets:
+        """Advances the rollouts by one step, and returns the targets of real and imagined steps.
+
+        The model also predicts the first `P` real transitions, in the same calls.
+        """
+        (reward, discount, last), gamma, size = n_step, self.context.discount, len(latent)
+        rollouts, count = self.state["rollouts"][:size], min(NUM_PROBES, size)
+        start, move = rollouts.clone().split(self._sizes, 1)
+        reached, gained, continues = self._target.imagine(
+            torch.cat([start, latent[:count]]), torch.cat([move, action[:count]])
+        )
+        ends = torch.cat([last, reached, following[:count]])
+        noise = inputs.draws["noise"][:2]
+        # A probe and its prediction share their noise, so that it is not taken for model error.
+        evaluation = self._iteration.evaluate(ends, torch.cat([noise, *[noise[:, :count]] * 2], 1))
+        returns = self._return(
+            torch.cat([reward, gained, inputs.reward[0, :count]]),
+            torch.cat([discount, gamma * continues, gamma * inputs.observation_mask[0, :count]]),
+            ends,
+            evaluation.value,
+        )
+        real, imagined = torch.cat([ends, evaluation.action], 1)[: 2 * size].split(size)
+        goes_on = inputs.draws["end"] < continues[:size]
+        rollouts.copy_(torch.where(goes_on[:, None], imagined, real).nan_to_num_(0.0))
+        value, one_step = returns.split([2 * size, 2 * count])
+        return Targets(start, torch.cat([action, move]), value, change, one_step.view(2, count))
+
+    def unroll(self, inputs: Inputs) -> Predictions:
+        """Runs the critics and the policy on all steps, and the model on the real ones."""
+        network, targets, model = self.network, self._targets, None
+        states = latent = network.represent(inputs.observation)
+        if targets.imagined is not None:
+            states = torch.cat([latent, targets.imagined])
+            model = network.model_outputs(latent.detach(), targets.action[: len(latent)])
+        noise = inputs.draws["noise"][2:, : len(states)]
+        values, policy_loss = self._iteration.improve(states, targets.action, inputs.legal, noise)
+        return Predictions(latent[None], values, policy_loss, model)
+
+    def terms(self, unrolled: Predictions, inputs: Inputs, scale: Tensor) -> dict[str, Part]:
+        """Returns the losses of the critics, the policy and the model."""
+        network, targets, weight = self.network, self._targets, inputs.weight
+        mean, std = network.value_scale.unbind()
+        error = (unrolled.values - (targets.value - mean) / std).square().mean(0)
+        parts = {"policy": _part(unrolled.policy_loss)}
+        if unrolled.model is None:
+            return parts | {"value": _part(error, weight)}
+        assert targets.change is not None
+        self._measure_model(unrolled.values.detach())
+        trust = (self.config.imagination_weight * network.model_trust()).expand_as(weight)
+        parts["value"] = _part(error, torch.cat([weight, trust]))
+        change, reward, logit = unrolled.model.split([self._sizes[0], 1, 1], 1)
+        continues = inputs.observation_mask[0]
+        parts["reward"] = _part((reward - targets.change[:, -1:]).square().squeeze(1))
+        # Contacts and resets of parts of the state give outliers, hence the Huber loss.
+        loss = F.huber_loss(change, targets.change[:, :-1], reduction="none").mean(1) * continues
+        ending = F.binary_cross_entropy_with_logits(logit.squeeze(1), continues, reduction="none")
+        return parts | {"transition": _part(loss.add(ending, alpha=0.3))}
+
+    @torch.no_grad()
+    def _measure_model(self, values: Tensor) -> None:
+        """Updates the errors with which the model and the critics predict one-step returns."""
+        assert self._targets.one_step is not None
+        network, (predicted, real) = self.network, self._targets.one_step
+        critics = network.unscaled(values[:, : len(real)].mean(0))
+        errors = ((torch.stack([predicted, critics]) - real) / network.value_scale[1]).square()
+        # Limited, so that one outlier does not decide the trust for thousands of batches.
+        network.errors.lerp_(errors.clamp(max=4.0).mean(1), ERROR_RATE)
+
+    def finish_step(self) -> None:
+        """Standardizes the critics' outputs by the updated moments of the returns."""
+        self.network.rescale_values()
+
+    def priorities(self, loss: Loss, inputs: Inputs) -> Tensor:
+        """Returns the absolute temporal-difference errors `[B]`."""
+        value, target = self._real_values(loss)
+        return (value - target).abs()
+
+    def _real_values(self, loss: Loss) -> tuple[Tensor, Tensor]:
+        size = loss.unrolled.latents.shape[1]
+        value = self.network.unscaled(loss.unrolled.values[:, :size].mean(0))
+        return value, self._targets.value[:size]
+
+    def metrics(self, loss: Loss, inputs: Inputs) -> dict[str, Tensor]:
+        """Returns the losses, the accuracy of the values and of the model, and the entropy."""
+        network, (value, target) = self.network, self._real_values(loss)
+        variance = target.var(correction=0)
+        unexplained = (target - value).var(correction=0) / variance.clamp(min=1e-12)
+        policy = network.critic.predict(loss.unrolled.latents[0])[0]
+        metrics = {f"{name}_loss": part.each.mean() for name, part in loss.parts.items()}
+        if loss.unrolled.model is not None:
+            reward = network.changes.invert(loss.unrolled.model[:, :-1])[:, -1]
+            metrics["reward_error"] = (reward - inputs.reward[0]).abs().mean()
+        return metrics | {
+            "value_error": (target - value).abs().mean(),
+            "value_mean": value.mean(),
+            "value_target_mean": target.mean(),
+            "value_target_std": variance.sqrt(),
+            "explained_variance": torch.where(variance > 1e-12, 1.0 - unexplained, 0.0),
+            "policy_entropy": entropy(network.spec.actions, policy).mean(),
+            "model_trust": network.model_trust(),
+        }
+
+    def unused_parameters(self, inputs: Inputs) -> set[str]:
+        """Without imagination, the model is not trained."""
+        names = (f"dynamics.{name}" for name, _ in self.network.dynamics.named_parameters())
+        return super().unused_parameters(inputs) | (set() if self._imagines else set(names))
+
+
+def _part(losses: Tensor, weight: Tensor | None = None) -> Part:
+    """Returns the weighted mean of `losses` as a term."""
+    each = losses.detach()
+    if weight is None:
+        return Part(losses.mean(), each, torch.ones_like(each))
+    return Part(losses @ (weight / weight.sum()), each, weight)

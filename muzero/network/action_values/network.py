@@ -1,0 +1,168 @@
+"""A network whose values come from an ensemble of action values, which a model may correct.
+
+Shapes: `B` batch size, `L` latent size, `A` policy outputs, `*O` observation shape.
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+import torch
+from torch import Tensor, nn
+
+from muzero.config.networks import MLPConfig
+from muzero.network.action_values.critics import ContinuousCritic, Critic, DiscreteCritic
+from muzero.network.action_values.ensemble import EnsembleMLP
+from muzero.network.action_values.moments import RunningMoments
+from muzero.network.base import MuZeroNetwork, NetworkSpec
+from muzero.network.encoders.observation import make_encoder
+from muzero.network.support import Support
+
+LARGEST_FEATURE = 10.0
+"""Standardized features are clamped to this, since a rare one has almost no variance."""
+MIN_STD = 1e-3
+SEARCH_TRUST = 0.5
+"""Weight of a perfect model in the search. Its one-step value is as noisy as the action value."""
+
+
+@dataclass(frozen=True, slots=True)
+class Scalar(Support):
+    """Stands in for a support where a network predicts the scalar itself, as its first output."""
+
+    max: float = float("inf")
+    size: int = 1
+    transform: bool = False
+
+    def __post_init__(self) -> None:
+        """Accepts any size."""
+
+    def decode(self, logits: Tensor) -> Tensor:
+        """Returns the scalars `[...]` of outputs `[..., size]`."""
+        return logits[..., 0].float()
+
+
+class ActionValueNetwork(MuZeroNetwork):
+    """An ensemble of action values, a policy and a one-step model, for one player.
+
+    The latent state holds the encoder's features, standardized by running statistics. The model
+    predicts their change, the reward and whether the episode continues. In the search, an action is
+    worth `(1 - w) Q + w (reward + discount * next value)`, where `w` grows with the model's
+    measured accuracy.
+
+    Args:
+        encoder: Maps observations `[B, *O]`, as they are stored, to features `[B, num_features]`.
+        hidden_sizes: Widths of the hidden layers of the critics, the policy and the model.
+    """
+
+    value_scale: Tensor
+    """The mean and standard deviation by which the critics' outputs are standardized."""
+    errors: Tensor
+    """Running mean squared errors of the model and of the critics, against one-step returns."""
+    num_updates: Tensor
+    """Batches that the statistics have seen, and those of them in which the outcomes differed."""
+
+    def __init__(
+        self,
+        spec: NetworkSpec,
+        *,
+        encoder: nn.Module,
+        num_features: int,
+        hidden_sizes: Sequence[int] = (128, 128),
+    ) -> None:
+        super().__init__()
+        self.spec, self.encoder, self.latent_shape = spec, encoder, (num_features,)
+        self.value_support, self.reward_support = Scalar(), Scalar(size=3)
+        self.critic: Critic = (
+            ContinuousCritic(num_features, hidden_sizes, spec.actions)
+            if spec.actions.num_coordinates
+            else DiscreteCritic(num_features, hidden_sizes, spec.actions, spec.num_actions)
+        )
+        inputs = num_features + self.critic.action_size
+        self.dynamics = EnsembleMLP(1, [inputs, *hidden_sizes, num_features + 2])
+        self.dynamics.zero_output()
+        self.features = RunningMoments(num_features, MIN_STD)
+        self.changes = RunningMoments(num_features + 1, MIN_STD)
+        """Moments of the change of the latent state, followed by the reward."""
+        self.returns = RunningMoments(1, MIN_STD)
+        self.register_buffer("value_scale", torch.tensor([0.0, 1.0]))
+        self.register_buffer("errors", torch.zeros(2))
+        self.register_buffer("num_updates", torch.zeros(2, dtype=torch.int64))
+
+    def represent(self, observation: Tensor) -> Tensor:
+        """Maps observations `[B, *O]` of any dtype to latent states `[B, L]`."""
+        return self.standardized(self.encoder(observation))
+
+    def standardized(self, features: Tensor) -> Tensor:
+        """Maps the encoder's features `[B, L]` to latent states."""
+        latent: Tensor = self.features(features)
+        return latent.clamp(-LARGEST_FEATURE, LARGEST_FEATURE)
+
+    def predict(self, latent: Tensor) -> tuple[Tensor, Tensor]:
+        """Returns the policy's parameters `[B, A]` and the values `[B, 1]` of latent states."""
+        policy, value = self.critic.predict(latent)
+        return policy, self.unscaled(value).unsqueeze(1)
+
+    def unscaled(self, value: Tensor) -> Tensor:
+        """Converts a critic's outputs to returns."""
+        mean, std = self.value_scale.unbind()
+        return torch.addcmul(mean, value, std)
+
+    def model_outputs(self, latent: Tensor, encoded: Tensor) -> Tensor:
+        """Returns `[B, L + 2]`: the standardized `changes`, then the logit of continuing."""
+        outputs: Tensor = self.dynamics(torch.cat([latent, encoded], 1))
+        return outputs.squeeze(0)
+
+    def imagine(self, latent: Tensor, encoded: Tensor) -> tuple[Tensor, Tensor, Tensor]:
+        """Returns the next latent states, and the rewards and probabilities of continuing `[B]`."""
+        outputs = self.model_outputs(latent, encoded)
+        change = self.changes.invert(outputs[:, :-1])
+        following = (latent + change[:, :-1]).clamp(-LARGEST_FEATURE, LARGEST_FEATURE)
+        return following, change[:, -1], outputs[:, -1].sigmoid()
+
+    def model_trust(self) -> Tensor:
+        """Returns the fraction of the critics' squared error that the model removes, or 0."""
+        model, critics = self.errors.unbind()
+        return (critics - model).clamp(min=0.0) / critics.clamp(min=1e-12)
+
+    def step(self, latent: Tensor, action: Tensor) -> tuple[Tensor, Tensor, None]:
+        """Returns the next latent states, and `[B, 3]` for `reward` and `edge`."""
+        encoded = self.critic.encode(action, latent)
+        following, reward, continues = self.imagine(latent, encoded)
+        value = self.unscaled(self.critic.action_values(latent, encoded).mean(0))
+        return following, torch.stack([reward, value, continues], 1), None
+
+    def edge(self, latent: Tensor, reward_logits: Tensor) -> tuple[Tensor, Tensor]:
+        """Returns the reward and continuation `[B]` whose backup mixes Q-value and model."""
+        reward, value, continues = reward_logits.float().unbind(1)
+        weight = SEARCH_TRUST * self.model_trust().float()
+        return value + weight * (reward - value), weight * continues
+
+    @torch.no_grad()
+    def rescale_values(self) -> None:
+        """Adopts the running moments of the returns without changing any value (PopArt)."""
+        old_mean, old_std = self.value_scale.unbind()
+        mean, std = self.returns.mean, self.returns.std()
+        # The initial values are arbitrary, and in units that may be far from those of the rewards.
+        is_first = self.num_updates[0] <= 1
+        self.critic.rescale(
+            (old_std / std).masked_fill(is_first, 1.0),
+            ((old_mean - mean) / std).masked_fill(is_first, 0.0),
+        )
+        self.value_scale.copy_(torch.cat([mean, std]))
+
+
+def build(config: MLPConfig, spec: NetworkSpec, **_: Any) -> ActionValueNetwork:
+    """Builds the network of a config. It needs no supports."""
+    encoder = make_encoder(config, spec)
+    return ActionValueNetwork(
+        spec, encoder=encoder, num_features=encoder.num_features, hidden_sizes=config.hidden_sizes
+    )
+
+
+def problems(config: MLPConfig, spec: NetworkSpec) -> Iterator[str]:
+    """Yields a message for each requirement that is not met."""
+    if spec.num_players > 1 or spec.shows_afterstates:
+        yield (
+            "network.action_values is True; it needs one player and no env.afterstates: set "
+            "network.action_values=false"
+        )
