@@ -74,6 +74,7 @@ nav:
       - Environments: environments.md
       - Action spaces: actions.md
       - Tuning and troubleshooting: tuning.md
+      - The default algorithm: action_values.md
       - Sample efficiency: sample_efficiency.md
       - Recorded data: recorded_data.md
       - Go and Othello: board_games.md

@@ -17,6 +17,7 @@ defaults:
   - network: mlp
   - env: tictactoe
   - data_efficient: "off"
+  - algorithm: null
   - experiment: null
   - network/size: null # selected by network.size=...
   - debug: null

@@ -23,6 +23,11 @@ MOST_VIEWED_PLANES = 16
 """The size of an egocentric view grows with the square of the number of planes."""
 
 
+def given_settings(overrides: Sequence[str]) -> dict[str, str]:
+    """Returns the text of each override's value, by group or setting."""
+    return {each.partition("=")[0].lstrip("+~"): each.partition("=")[2] for each in overrides}
+
+
 def fit_to_budget(
     config: Config, overrides: Sequence[str], recompose: Callable[[list[str]], Config]
 ) -> Config:
@@ -34,7 +39,7 @@ def fit_to_budget(
         config: Composed from `overrides`.
         recompose: Composes the config from additional overrides followed by `overrides`.
     """
-    given = {each.partition("=")[0].lstrip("+~"): each.partition("=")[2] for each in overrides}
+    given = given_settings(overrides)
     budget = config.replay.max_env_steps
     if (
         "replay.max_env_steps" not in given
@@ -55,7 +60,9 @@ def fit_to_budget(
     if config.env.stochastic is None and config.search.dynamics == "learned":
         no_chance = unless_given({"env.stochastic": "false"})
     chosen += no_chance
-    chosen += unless_given(_schedule(recompose(chosen), budget, given))
+    chosen += unless_given(
+        schedule(recompose(chosen), budget, given, (MIN_RATIO, MAX_RATIO), MAX_LEARNER_STEPS)
+    )
     candidate = recompose(chosen)
     conflicts = problems(candidate)
     if conflicts and not problems(config):
@@ -95,15 +102,24 @@ def preset_groups(spec: EnvSpec) -> dict[str, object]:
     return groups
 
 
-def _schedule(config: Config, budget: int, given: dict[str, str]) -> dict[str, object]:
-    """Returns the replay and learner settings that depend on the size of the budget."""
+def schedule(
+    config: Config,
+    budget: int,
+    given: dict[str, str],
+    ratios: tuple[float, float],
+    max_learner_steps: int,
+) -> dict[str, object]:
+    """Returns the replay and learner settings that depend on the size of the budget.
+
+    The replay ratio is the one within `ratios` that comes closest to `max_learner_steps`.
+    """
     batch_size, replay = config.learner.batch_size, config.replay
     min_size, ratio = replay.min_size, replay.samples_per_insert
     if "replay.min_size" not in given:
         min_size = min(min_size, max(budget // 10, batch_size))
     if "replay.samples_per_insert" not in given:
-        affordable = MAX_LEARNER_STEPS * batch_size / budget
-        ratio = round(min(max(affordable, MIN_RATIO), MAX_RATIO), 1)
+        affordable = max_learner_steps * batch_size / budget
+        ratio = round(min(max(affordable, ratios[0]), ratios[1]), 1)
     num_steps = config.learner.num_steps
     if "learner.num_steps" not in given:
         num_steps = max(round((budget - min_size) * ratio / batch_size * (1 + FINAL_PHASE)), 1)

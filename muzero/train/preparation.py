@@ -11,6 +11,7 @@ from muzero.config.schema import Config, OpenSpielConfig
 from muzero.host.engine_command import PREFIX as ENGINE_PREFIX
 from muzero.host.engine_command import is_gnubg
 from muzero.host.literal import command_line
+from muzero.train.algorithm import choose_algorithm
 from muzero.train.budget import fit_to_budget
 
 if TYPE_CHECKING:
@@ -36,7 +37,8 @@ def adapt(
 
         overrides, recompose = inherit(config, overrides, recompose)
         config = recompose([])
-    config = fit_to_budget(config, overrides, recompose)
+    chosen = choose_algorithm(config, overrides, recompose)
+    config = chosen or fit_to_budget(config, overrides, recompose)
     if not config.data.paths:
         return config
     from muzero.train.recorded import fit_to_data

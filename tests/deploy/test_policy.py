@@ -148,6 +148,9 @@ def test_policy_of_an_image_with_numbers_and_previous_actions():
         f"image env.num_stacked_frames=2 {PLAYERS} network=resnet network.num_blocks=0",
         "depth env.normalize_observations=true network=mlp_egocentric",
         "camera env.structured_observations=false",
+        "bounds algorithm=action_values",
+        "choices algorithm=action_values",
+        "camera algorithm=action_values",
     ],
 )
 def test_policy_of_gymnasium_spaces(settings):

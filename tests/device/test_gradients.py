@@ -37,6 +37,8 @@ FAMILIES = {
     "mlp_parts": f"{IMAGES}_and_vectors network=mlp_pictures",
     "memory_gru": "experiment=cartpole network.memory=gru env.num_stacked_frames=4",
     "memory_attention": "experiment=cartpole network.memory=attention env.num_stacked_frames=4",
+    "action_values": "env=cartpole algorithm=action_values",
+    "actor_critic": "env=pendulum algorithm=action_values",
     "resnet": "experiment=connect_four",
     "resnet_chance": "experiment=connect_four network.num_chance_codes=4",
     "resnet_frames": "experiment=othello",

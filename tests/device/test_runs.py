@@ -24,6 +24,8 @@ CAPTURED = {
     "pendulum": f"experiment=pendulum {ON_GPU} learner.action_gradient_weight=1",
     "memory": f"experiment=cartpole network.memory=attention {ON_GPU} "
     "env.num_stacked_frames=3 learner.cuda_graph=true",
+    "action_values": f"env=gym env.id=CartPole-v1 {ON_GPU}",
+    "actor_critic": f"env=gym env.id=Pendulum-v1 {ON_GPU}",
     "pong": f"experiment=pong {ATARI} learner.frames_on_device=false",
     "atari_100k": f"experiment=atari_100k {ATARI} network.projection_size=16 "
     "network.value_prefix_size=8 learner.target_network_interval=2 env.screen_size=32",
@@ -59,6 +61,8 @@ def test_recipe_trains_with_a_captured_step(name, tmp_path):
 def test_curl_trains_without_a_graph(tmp_path):
     curl = "learner.max_shift=4 network.projection_size=16 learner.contrastive_loss_weight=1"
     train(f"experiment=pong {ATARI} {curl}", tmp_path / "run")
+    log = "".join(path.read_text() for path in (tmp_path / "run").glob("*.log"))
+    assert "the learner step runs without a CUDA graph" in log
 
 
 def test_a_run_resumes_on_the_gpu_and_on_the_cpu(tmp_path):

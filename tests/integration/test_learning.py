@@ -67,6 +67,23 @@ def test_budget_alone_solves_pendulum(tmp_path):
     assert final_score(train(tmp_path, *overrides)) >= -300.0
 
 
+@pytest.mark.parametrize(
+    ("task", "least"),
+    [
+        # Random play never reaches the flag, and a greedy agent learns to stand still.
+        ("MountainCar-v0 replay.max_env_steps=6000", -140.0),
+        ("MountainCarContinuous-v0 replay.max_env_steps=3000", 80.0),
+        # Penalties of -100 next to steps of -1; the optimum is -13.
+        ("CliffWalking-v1 env.max_episode_steps=200 replay.max_env_steps=6000", -19.0),
+        ("Taxi-v4 learner.num_steps=12000", 5.0),
+        ("InvertedDoublePendulum-v5 replay.max_env_steps=5000", 7_000.0),
+    ],
+)
+def test_default_algorithm_learns_without_tuning(tmp_path, task, least):
+    rows = train(tmp_path, "env=gym", *f"env.id={task}".split(), "seed=1")
+    assert final_score(rows) >= least
+
+
 def test_reanalyze_with_a_convolutional_encoder_learns_minatar_breakout(tmp_path):
     pytest.importorskip("minatar")
     overrides = ("replay.max_env_steps=130_000", "learner.num_steps=3500", "seed=1")
