@@ -22,9 +22,11 @@ from muzero.inference.precision import choose_bfloat16
 from muzero.inference.rules import NetworkRulesModel, RulesModel, SearchModel
 from muzero.inference.slots import EveryAction, Slots
 from muzero.inference.stochastic import StochasticLocalModel
+from muzero.learner.context import NEXT_OBSERVATION
 from muzero.learner.importance import ImportanceSchedule
 from muzero.learner.learner import Learner
 from muzero.learner.losses.ownership import OwnershipLoss
+from muzero.learner.losses.registry import requirements
 from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.chance.base import StochasticNetwork
 from muzero.network.factory import make_network
@@ -122,11 +124,16 @@ class Builder:
             discount=self.config.targets.gamma,
         )
 
+    def needs_next_observation(self) -> bool:
+        """Returns whether the learner's objective or losses require next observations."""
+        return NEXT_OBSERVATION in requirements(self.network(), self.config.learner)
+
     def replay(self) -> ReplayBuffer:
         """Returns an empty replay buffer."""
         return make_replay(
             self.config,
             self.spec,
+            with_next_observation=self.needs_next_observation(),
             insert_quantum=self.config.selfplay.num_games,
             seed=role_seed(self.config, Role.REPLAY),
         )

@@ -8,11 +8,17 @@ from muzero.replay.buffer import ReplayBuffer
 
 
 def make_replay(
-    config: Config, spec: EnvSpec, *, insert_quantum: int, seed: np.random.SeedSequence
+    config: Config,
+    spec: EnvSpec,
+    *,
+    with_next_observation: bool = False,
+    insert_quantum: int,
+    seed: np.random.SeedSequence,
 ) -> ReplayBuffer:
     """Returns an empty replay buffer.
 
     Args:
+        with_next_observation: `Builder.needs_next_observation`.
         insert_quantum: Maximum number of positions inserted at once.
     """
     return ReplayBuffer(
@@ -20,10 +26,7 @@ def make_replay(
         config.replay,
         config.targets,
         num_unroll_steps=config.learner.num_unroll_steps,
-        with_next_observation=config.learner.uses_next_observation
-        or config.network.num_chance_codes > 0
-        or getattr(config.network, "action_values", False)
-        or getattr(config.network, "transition_size", 0) > 0,
+        with_next_observation=with_next_observation,
         batch_size=config.learner.batch_size,
         insert_quantum=insert_quantum,
         generator=np.random.default_rng(seed),

@@ -111,6 +111,9 @@ class ShardActor(ReplayShard, Actor):
         num_shards: int,
         incarnation: int,
         log_folder: Path | None,
+        with_next_observation: bool,
     ) -> None:
         signal.signal(signal.SIGINT, signal.SIG_IGN)  # the supervisor decides when to stop
-        super().__init__(config, spec, index, num_shards, incarnation, log_folder)
+        super().__init__(
+            config, spec, index, num_shards, incarnation, log_folder, with_next_observation
+        )

@@ -45,10 +45,18 @@ class Placement:
         ValueError: The cluster has fewer CPUs or GPUs than the config needs.
     """
 
-    def __init__(self, config: Config, spec: EnvSpec, run_dir: Path, cluster: Cluster) -> None:
+    def __init__(
+        self,
+        config: Config,
+        spec: EnvSpec,
+        run_dir: Path,
+        cluster: Cluster,
+        *,
+        with_next_observation: bool = False,
+    ) -> None:
         assert isinstance(config.runtime, RayRuntimeConfig)
         self._config, self._runtime, self._cluster = config, config.runtime, cluster
-        self._spec = spec
+        self._spec, self._with_next = spec, with_next_observation
         self._run_dir = run_dir.resolve()
         self.gpus = plan_gpus(config, int(cluster.num_gpus))
         node = ray.get_runtime_context().get_node_id()
@@ -122,7 +130,9 @@ class Placement:
             count = self._runtime.num_replay_shards
             log = directory if self._runtime.log_inserts else None
             actor_class = _remote(ShardActor, **options)
-            return actor_class.remote(config, self._spec, index, count, incarnation, log)
+            return actor_class.remote(
+                config, self._spec, index, count, incarnation, log, self._with_next
+            )
         if role == EVALUATOR:
             return _remote(EvaluatorActor, **options).remote(config)
         if role == GATEKEEPER:

@@ -39,6 +39,7 @@ class ReplayShard:
         num_shards: Number of shards that share `replay.capacity`.
         incarnation: Number of earlier starts of this shard.
         log_folder: Directory of the insert log; None disables the log.
+        with_next_observation: Whether the learner's objective requires next observations.
     """
 
     def __init__(
@@ -49,6 +50,7 @@ class ReplayShard:
         num_shards: int,
         incarnation: int,
         log_folder: Path | None = None,
+        with_next_observation: bool = False,
     ) -> None:
         capacity = config.replay.capacity // num_shards
         config = replace(
@@ -57,7 +59,13 @@ class ReplayShard:
             targets=config.targets.shared_by(num_shards),
         )
         seed = role_seed(config, Role.SHARD, index, incarnation)
-        self._replay = make_replay(config, spec, insert_quantum=capacity, seed=seed)
+        self._replay = make_replay(
+            config,
+            spec,
+            with_next_observation=with_next_observation,
+            insert_quantum=capacity,
+            seed=seed,
+        )
         self._replay.storage.frame_format = "distinct"
         self._config, self.index, self.incarnation = config, index, incarnation
         self._reanalyze = ReanalyzeWorker()

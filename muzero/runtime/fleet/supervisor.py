@@ -10,7 +10,6 @@ from muzero.checkpoint import Checkpoint
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.data.dataset import Dataset
-from muzero.envs.base import EnvSpec
 from muzero.host.machine import available_memory, usable_cores
 from muzero.runtime.base import Runtime
 from muzero.runtime.build.components import Builder
@@ -78,12 +77,12 @@ class FleetRuntime(Runtime):
         self._cluster = Cluster(runtime, f"muzero-{uuid.uuid4().hex[:12]}", size)
         try:
             super().__init__(config, run_dir)
-            self._build(builder.spec, checkpoint)
+            self._build(builder, checkpoint)
         except BaseException:
             self._cluster.close()
             raise
 
-    def _build(self, spec: EnvSpec, checkpoint: Checkpoint | None) -> None:
+    def _build(self, builder: Builder, checkpoint: Checkpoint | None) -> None:
         config, runtime = self.config, self._runtime
         reanalyzes = config.reanalyze.fresh_fraction > 0.0
         self.limiter = FleetLimiter(
@@ -101,14 +100,20 @@ class FleetRuntime(Runtime):
         self.scheduler = Scheduler(
             config, self.limiter, lease_seconds=runtime.lease_seconds, reanalyzes=reanalyzes
         )
-        placement = Placement(config, spec, self.run_dir, self._cluster)
+        placement = Placement(
+            config,
+            builder.spec,
+            self.run_dir,
+            self._cluster,
+            with_next_observation=builder.needs_next_observation(),
+        )
         self._roles = Roles(
             config,
             placement,
             checkpoint,
             self.checkpoints,
             self.scheduler,
-            dataset=Dataset(config, spec) if config.data.paths else None,
+            dataset=Dataset(config, builder.spec) if config.data.paths else None,
             log=self._log,
             on_learner_done=self._note_learner_done,
             on_learner_rewound=self._note_rewound,
