@@ -19,6 +19,7 @@ from omegaconf import MISSING, DictConfig, OmegaConf
 from omegaconf.errors import OmegaConfBaseException, ValidationError
 
 from muzero.config.downloaded import check_literal, is_downloaded, restrict
+from muzero.config.legacy import listed
 from muzero.config.schema import VARIANTS, Config
 from muzero.config.sources import maximize_in_optuna, read_yaml, register_sources
 from muzero.config.suggest import explain_unknown
@@ -71,7 +72,7 @@ def folder_name(key: str, *, _root_: DictConfig) -> str:
 
 def choices() -> str:
     """Formats the groups and their options, one group per line."""
-    groups = config_groups()
+    groups = listed(config_groups())
     width = max(map(len, groups))
     return "\n".join(
         f"  {group:<{width}}  {', '.join(options)}" for group, options in groups.items()

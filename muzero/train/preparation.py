@@ -7,6 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from muzero.config.inherited import inherited_scales
 from muzero.config.schema import Config, OpenSpielConfig
 from muzero.host.engine_command import PREFIX as ENGINE_PREFIX
 from muzero.host.engine_command import is_gnubg
@@ -37,6 +38,8 @@ def adapt(
 
         overrides, recompose = inherit(config, overrides, recompose)
         config = recompose([])
+    if warning := inherited_scales(config, overrides):
+        logger.warning(warning)
     chosen = choose_algorithm(config, overrides, recompose)
     config = chosen or fit_to_budget(config, overrides, recompose)
     if not config.data.paths:
@@ -51,6 +54,7 @@ def complete(config: Config) -> Config:
     from muzero.envs.interface import saved_interface, with_settings
     from muzero.envs.registry import describe_env, make_spec
     from muzero.runtime.build import scales
+    from muzero.runtime.build.networks import fit_encoder
     from muzero.runtime.build.probe import Probe
     from muzero.train.recorded import fit_normalization
 
@@ -64,6 +68,7 @@ def complete(config: Config) -> Config:
         return config
 
     config = fitted(*scales.fit_action_repeat(config, probe))
+    config = fitted(*fit_encoder(config))
     if config.targets.discount is None:
         config = scales.fit_discount(config, make_spec(config.env).max_episode_steps)
         logger.info("%s: targets.discount=%g", config.env.name, config.targets.gamma)

@@ -10,7 +10,6 @@ import torch
 
 from mcts import Model, Search, SearchSettings
 from mcts.pipeline import SearchPair, split_rows
-from muzero.config.networks import MLPConfig
 from muzero.config.schema import Config
 from muzero.envs.base import OWNERSHIP, EnvSpec
 from muzero.envs.registry import make_env, make_rules, make_spec
@@ -30,7 +29,7 @@ from muzero.learner.losses.registry import requirements
 from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.chance.base import StochasticNetwork
 from muzero.network.factory import make_network
-from muzero.network.frames.frame_model import num_true_codes
+from muzero.network.models import num_chance_codes
 from muzero.replay.augment import SymmetryAugmenter
 from muzero.replay.buffer import ReplayBuffer
 from muzero.replay.segments import head_length, tail_length
@@ -85,9 +84,7 @@ class Builder:
         """Outcomes of each chance node of the search; 0 if it has no chance nodes."""
         if self.config.search.dynamics == "rules":
             return self.num_rules_outcomes
-        if isinstance(self.config.network, MLPConfig) and self.config.network.transition_size > 0:
-            return num_true_codes(self.network_spec)
-        return self.config.network.num_chance_codes
+        return num_chance_codes(self.config.network, self.network_spec)
 
     def network(self) -> MuZeroNetwork:
         """Returns the initial network: that of this run's seed, or of `init_from`."""

@@ -9,6 +9,8 @@ import math
 from dataclasses import replace
 
 from muzero.config.environments import GymConfig
+from muzero.config.legacy import transition_of
+from muzero.config.networks import NUM_CHANCE_CODES
 from muzero.config.schema import Config
 from muzero.config.supports import LARGEST_PLAIN, transform
 from muzero.config.validate import problems
@@ -40,8 +42,6 @@ FINEST_RANGE, WIDEST_RANGE = 0.02, 0.2
 RANGE_SHARE = 0.25
 ATOMS_PER_UNIT = 8
 TRANSFORMED_ATOMS_PER_UNIT = 16
-NUM_CODES = 32
-"""Default number of chance codes (Stochastic MuZero, appendix)."""
 
 
 def fit_previous_action(config: Config) -> Config:
@@ -144,7 +144,7 @@ def fit_scales(config: Config, probe: Probe | None = None) -> tuple[Config, str 
         config = replace(learned if env.stochastic else config, env=env)
     if env.stochastic and not learns_model:
         chosen.append("the search samples chance outcomes (env.stochastic=true)")
-    elif env.stochastic:
+    elif env.stochastic and transition_of(config.network) == "codes":
         number = config.network.num_chance_codes
         chosen.append(f"chance outcomes are learned as network.num_chance_codes={number}")
     if scale is None and getattr(config.network, "action_values", False):
@@ -196,13 +196,17 @@ def _has_random_steps(env: GymConfig, played: RandomPlay) -> bool:
 
 
 def _with_codes(config: Config) -> Config:
-    """Returns `config` with the default number of chance codes, if it has none."""
-    number = config.network.num_chance_codes or NUM_CODES
+    """Returns `config` with the default number of chance codes, unless it chooses otherwise."""
+    if config.network.transition is not None:
+        return config
+    number = config.network.num_chance_codes or NUM_CHANCE_CODES
     return replace(config, network=replace(config.network, num_chance_codes=number))
 
 
 def _obstacles(config: Config) -> list[str]:
     """Returns the problems that would prevent a run with chance codes."""
+    if (transition := transition_of(config.network)) != "codes":
+        return [f"network.transition is {transition}"]
     spec = network_spec(config, make_spec(config.env))
     return [*problems(config), *network_problems(config.network, spec)]
 
