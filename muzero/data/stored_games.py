@@ -129,7 +129,8 @@ def _check_environment(path: Path, source: EnvConfig, config: EnvConfig) -> None
         if key in before and key in now and before[key] != now[key]:
             raise ValueError(
                 f"the games of {path} do not fit this run: they are stored with a different "
-                f"{key.replace('_', ' ')} (env.interface). Remove that run from data.paths"
+                f"{key.replace('_', ' ')} (env.interface). Remove that run from data.paths; if "
+                "init_from names another run, env.interface=null uses the data's interface instead"
             )
 
 

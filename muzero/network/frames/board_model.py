@@ -74,7 +74,7 @@ class BoardModel(MuZeroNetwork):
 
     def step(self, latent: Tensor, action: Tensor) -> tuple[Tensor, Tensor, Tensor | None]:
         """Predicts the next frame and encodes it. Rewards are 0 once the game has ended."""
-        with torch.no_grad():  # rounding has no gradient; `board_parts` trains the transition
+        with torch.no_grad():  # rounding has no gradient; `BoardObjective` trains the transition
             _, logits = self.transition(self.frame(latent), action)
         following = self._encode((logits > 0.0).to(latent.dtype))
         reward_logits, end_logit, turn_logit = self.outcome(latent, following)
