@@ -33,6 +33,7 @@ from muzero.runtime.fleet.tasks import ActorLost, begin
 from muzero.runtime.memory import memory_need
 from muzero.runtime.signals import GracefulStop
 from muzero.selfplay import Totals
+from muzero.selfplay.no_reward import NoRewardCheck
 
 _POLL_SECONDS = 0.05
 _LAST_LEASES_SECONDS = 60.0
@@ -122,6 +123,7 @@ class FleetRuntime(Runtime):
         self.actors = self._roles.actors
         self.scheduler.resize(self._roles.num_workers)
         self._reporter = FleetReporter(config, self.metrics, self.scheduler)
+        self._no_reward = NoRewardCheck(config.env)
         self.gatekeeping = FleetGatekeeping(config, self.actors, self.metrics, log=self._log)
         evaluates = config.evaluation.games > 0
         self.evaluations = self._make_evaluations(
@@ -304,6 +306,8 @@ class FleetRuntime(Runtime):
         evaluation = self.saver.take_evaluation()
         row = self._reporter.write(self.learner_step, extra, evaluation)
         self._show(row, force=evaluation is not None)
+        if self.learner_step > 0:
+            self._no_reward.update(self.totals)
 
     def _note_learner_done(self, step: int) -> None:
         self._learner_step, self._has_learned = step, True
@@ -353,6 +357,7 @@ class FleetRuntime(Runtime):
     def _restore(self, checkpoint: Checkpoint) -> None:
         state = checkpoint.json("state")
         self.scheduler.restore(state["leasing"])
+        self._no_reward.resume(self.totals)
         saved = {int(index): int(count) for index, count in state["confirmed"].items()}
         self.scheduler.saved_confirmed = saved
         self._reporter.restore(state["reporter"], checkpoint.step)
