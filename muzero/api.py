@@ -43,6 +43,10 @@ def make_env(env: "str | gymnasium.Env[Any, Any]", *settings: str) -> "gymnasium
     from muzero.envs.single import make_single
     from muzero.envs.wrappers import with_masks
 
+    if isinstance(env, type):
+        raise ValueError(
+            f"{env.__name__} is a class; give an instance, as in muzero.make_env({env.__name__}())"
+        )
     if not isinstance(env, str):
         if settings or not hasattr(env, "observation_space"):
             raise ValueError(

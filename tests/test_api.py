@@ -72,6 +72,8 @@ def test_make_env_accepts_settings_and_gymnasium_ids() -> None:
         muzero.make_env("CartPol-v1")
     with pytest.raises(ValueError, match="give the name of an environment"):
         muzero.make_env(3)  # type: ignore[arg-type]
+    with pytest.raises(ValueError, match=r"make_env\(Scripted\(\)\)"):
+        muzero.make_env(Scripted)  # type: ignore[arg-type]
 
 
 def test_action_masks_method_is_exposed_in_info() -> None:

@@ -69,7 +69,7 @@ def _check_is_new(config: GymConfig, earlier: Row) -> None:
             raise ValueError(
                 f"{config.id} returns the same environment at every call, but a run steps many of "
                 "them at once. Create it inside the function, as in "
-                "env=lambda: gymnasium.make('CartPole-v1')"
+                "muzero.train(env=lambda: gymnasium.make('CartPole-v1'))"
             )
 
 

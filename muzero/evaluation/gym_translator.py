@@ -19,6 +19,7 @@ from muzero.envs.base import BoolArray, EnvSpec
 from muzero.envs.gym_frames import MASK
 from muzero.envs.gym_parts import encode_action
 from muzero.envs.gym_row import make_row
+from muzero.envs.pettingzoo import adapted
 from muzero.envs.states import STATE, RunningEnv, State
 from muzero.envs.wrappers import RepeatedActions, layers, repeated
 from muzero.evaluation.agent import PREVIOUS_ACTION, Positions
@@ -135,6 +136,7 @@ class GymTranslator:
         """Converts `B` environments to roots for a search with the rules; states pass unchanged."""
         states = list(given)
         for row, env in enumerate(given):
+            env = adapted(env)
             if not isinstance(env, gymnasium.Env):
                 continue
             if self._two_players and to_play is None:

@@ -50,7 +50,7 @@ def train(
         run_dir = run_folder(given["resume"])
         config = load_config(run_dir, settings)
         bind_to_resumed_run(config, env=env, network=network)
-        return _resume(run_dir, config, listeners)
+        return _resume(run_dir, config, settings, listeners)
     named = [*env_settings(env, settings), *network_settings(network, settings)]
     settings = with_recipe([*named, *settings])
     config = compose_unchecked(settings)
@@ -67,21 +67,21 @@ def train(
             config = complete(config)
             start.clear()
             save_config(config, run_dir, header=shlex.join(["muzero-train", *settings]))
-            return _train(config, listeners)
+            return _train(config, settings, listeners)
     except BaseException:
         start.roll_back()
         raise
 
 
-def _resume(run_dir: Path, config: Config, callbacks: Callbacks) -> Run:
+def _resume(run_dir: Path, config: Config, settings: Sequence[str], callbacks: Callbacks) -> Run:
     with RunLock(run_dir), _log(run_dir):
         config.resume = str(run_dir)
         check(config)
-        return _train(config, callbacks)
+        return _train(config, settings, callbacks)
 
 
-def _train(config: Config, callbacks: Callbacks) -> Run:
-    for warning in warnings(config):
+def _train(config: Config, settings: Sequence[str], callbacks: Callbacks) -> Run:
+    for warning in warnings(config, overrides=settings):
         logger.warning(warning)
     prepare(config).train(callbacks)
     return Run(config.run_dir)

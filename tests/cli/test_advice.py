@@ -135,7 +135,8 @@ def test_settings_and_extras_in_all_messages_exist():
     sections = {name.partition(".")[0] for name in setting_names(Config) if "." in name}
     setting = re.compile(rf"(?<![\w./-])((?:{'|'.join(sections)})\.[a-z_0-9]+)=(\w[\w.-]*\w|\w)?")
     groups, wrong, num_checked = config_groups(), {}, 0
-    choice = re.compile(rf"(?<![\w./-])({'|'.join(groups)})=(\w+)")
+    # The arguments of `muzero.train(env=...)` are Python objects, not options.
+    choice = re.compile(rf"(?<![\w./-])(?<!train\()({'|'.join(groups)})=(\w+)")
     for place, text in messages():
         for key, value in setting.findall(text):
             num_checked += 1

@@ -99,6 +99,23 @@ def test_games_can_be_copied_for_the_search(name, is_random):
     assert check_copies(config, quick=True) is is_random
 
 
+def test_agent_searches_the_callers_own_game(tmp_path):
+    settings = (
+        "search.dynamics=rules",
+        "debug=smoke",
+        "runtime.overlap=false",
+        "env.num_players=2",
+    )
+    quick = ("learner.num_steps=2", "evaluation.games=0", f"run_dir={tmp_path / 'run'}")
+    agent = muzero.train(*settings, *quick, env=tictactoe.raw_env).agent(num_simulations=100)
+    game = tictactoe.raw_env()
+    game.reset()
+    for move in (0, 3, 1, 4):
+        game.step(move)
+    assert agent.choose(game.observe("player_1"), {"to_play": 0}, env=game).action == 2
+    assert game.agent_selection == "player_1" and not any(game.terminations.values())
+
+
 def test_general_sum_game_is_rejected():
     class Generous(tictactoe.raw_env):
         def step(self, action):
