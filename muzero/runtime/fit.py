@@ -71,10 +71,10 @@ def check_data(checkpoint: Checkpoint, builder: Builder) -> None:
     needed = played + steps_to_fill(config, facts)
     if needed > limit:
         raise ValueError(
-            f"{checkpoint.path} was saved without its replay (replay.save_with_checkpoint=false), "
-            f"and {played} of replay.max_env_steps={limit} steps have been played, which leaves "
-            f"too few to refill it; set max_env_steps to at least {needed}, or "
-            "start a new run"
+            f"{checkpoint.path} has no usable replay (damaged, or "
+            f"replay.save_with_checkpoint=false), and {played} of replay.max_env_steps={limit} "
+            "steps have been played, which leaves too few to refill it; set max_env_steps to at "
+            f"least {needed}, or start a new run"
         )
 
 

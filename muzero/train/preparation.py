@@ -241,9 +241,12 @@ def _newest(builder: "Builder", run_dir: Path) -> "Checkpoint":
 
     checkpoint = open_checkpoint(run_dir)
     if "learner" not in checkpoint.parts:
+        if checkpoint.damage:
+            raise ValueError(checkpoint.damage)
         raise ValueError(
             f"resume={run_dir} holds an agent from muzero-export, which has no training state; "
-            "resume the original run, or retrain with the command at the top of its config.yaml"
+            "resume the original run, or retrain with the command at the top of its config.yaml "
+            "(its recipe may have changed since)"
         )
     check_fit(checkpoint, builder)
     capacity, saved = (

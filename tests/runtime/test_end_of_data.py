@@ -54,7 +54,7 @@ def test_resume_without_enough_budget_to_refill_is_rejected(tmp_path: Path) -> N
     ]
     run = muzero.train(*settings, f"run_dir={tmp_path / 'run'}").folder
     muzero.train(f"resume={run}")  # a finished run needs no data
-    with pytest.raises(ValueError, match=r"saved without its replay") as caught:
+    with pytest.raises(ValueError, match=r"has no usable replay") as caught:
         muzero.train(f"resume={run}", "learner.num_steps=90")
     needed = re.search(r"set max_env_steps to at least (\d+)", str(caught.value))
     assert needed is not None
