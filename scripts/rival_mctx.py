@@ -35,7 +35,7 @@ def main() -> None:
         import mctx
     except ImportError as error:
         raise SystemExit(
-            f'--against mctx needs mctx and jax: {error}. pip install "muzero-trainer[oracle]"'
+            f'--against mctx needs mctx and jax: {error}. pip install ".[oracle]" in this clone'
         ) from error
     with np.load(arguments.table) as file:
         table = {name: jnp.asarray(file[name]) for name in file.files}

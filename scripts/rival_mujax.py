@@ -22,7 +22,7 @@ os.environ.setdefault("JAX_PLATFORMS", "cpu")
 
 MISSING = (
     "--against mujax needs mujax, jax and flax: {error}. Install them with\n"
-    '    pip install "muzero-trainer[rivals]"\n'
+    '    pip install ".[rivals]"\n'
     "or install them in a separate environment and pass its interpreter as --rival-python."
 )
 

@@ -15,6 +15,7 @@ from typing import Any
 
 import yaml
 
+from muzero.host.extras import install_extra
 from muzero.host.text_files import read_text
 
 ALLOW_VARIABLE = "MUZERO_ALLOW"
@@ -199,10 +200,8 @@ def _check_installed(module: str, setting: str) -> None:
     try:
         metadata.distribution(distribution)
     except metadata.PackageNotFoundError:
-        package = f"'muzero-trainer[{extra}]'" if extra else distribution
-        raise ValueError(
-            f"{setting} needs a package that is missing: pip install {package}"
-        ) from None
+        advice = install_extra(extra) if extra else f"pip install {distribution}"
+        raise ValueError(f"{setting} needs a package that is missing: {advice}") from None
 
 
 def _texts(node: Any, path: tuple[str, ...] = ()) -> Iterator[tuple[tuple[str, ...], str]]:

@@ -22,6 +22,7 @@ from muzero.envs.gym_frames import MASK
 from muzero.envs.gym_parts import encode_action
 from muzero.envs.gym_row import Row, make_row
 from muzero.envs.gym_spaces import SpaceChanges, describe_space
+from muzero.host.extras import install_extra
 
 logger = logging.getLogger(__name__)
 
@@ -77,8 +78,8 @@ def _open(path: Path) -> Any:
         return minari.MinariDataset(path)
     except ImportError as error:
         raise ValueError(
-            f"{path} is a Minari dataset, which needs a package that is missing: pip install "
-            f"'muzero-trainer[minari]' ({error})"
+            f"{path} is a Minari dataset, which needs a package that is missing: "
+            f"{install_extra('minari')} ({error})"
         ) from error
     except (*_READ_ERRORS, AttributeError) as error:
         raise ValueError(f"{path} cannot be read as a Minari dataset: {error}") from error

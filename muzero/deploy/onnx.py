@@ -23,6 +23,7 @@ from muzero.deploy.graphs import InitialInference, RecurrentInference, make_expo
 from muzero.deploy.playthrough import Playthrough, play_through
 from muzero.deploy.policy import Policy
 from muzero.deploy.preprocessing import Preprocessing
+from muzero.host.extras import install_extra
 from muzero.network.chance.base import StochasticNetwork
 from muzero.runtime.build.components import Builder
 from muzero.runtime.players import make_agent
@@ -46,9 +47,7 @@ def onnx_files(builder: Builder, weights: Mapping[str, Tensor], step: int) -> di
         ValueError: The extra is not installed, or the network cannot be exported.
     """
     if missing := [name for name in _PACKAGES if importlib.util.find_spec(name) is None]:
-        raise ValueError(
-            f"format=onnx needs {', '.join(missing)}: pip install 'muzero-trainer[onnx]'"
-        )
+        raise ValueError(f"format=onnx needs {', '.join(missing)}: {install_extra('onnx')}")
     network = builder.network()
     if isinstance(network, StochasticNetwork):
         raise ValueError(

@@ -39,6 +39,7 @@ from muzero.envs.running_statistics import running_statistics
 from muzero.envs.states import RunningEnv
 from muzero.envs.user_modules import import_user_module
 from muzero.envs.wrappers import repeated
+from muzero.host.extras import install_extra
 
 Observation = npt.NDArray[Any]
 Info = dict[str, Any]
@@ -90,7 +91,7 @@ def make_gym(config: GymConfig) -> gymnasium.Env[Any, Any]:
     except gymnasium.error.DependencyNotInstalled as error:
         message = str(error).lower()
         extra = next((name for name in ("box2d", "mujoco") if name in message), "")
-        extra = extra and f" (pip install 'muzero-trainer[{extra}]')"
+        extra = extra and f" ({install_extra(extra)})"
         raise ValueError(
             f"env.id={config.id} needs a package that is missing{extra}: {error}"
         ) from error
@@ -109,8 +110,7 @@ def _import_id(config: GymConfig) -> None:
     package = module.partition(".")[0]
     if package in _EXTRAS and importlib.util.find_spec(package) is None:
         raise ValueError(
-            f"env.id={config.id} needs a package that is missing: pip install "
-            f"'muzero-trainer[{_EXTRAS[package]}]'"
+            f"env.id={config.id} needs a package that is missing: {install_extra(_EXTRAS[package])}"
         )
     if module:
         import_user_module(module, f"env.id={config.id}")

@@ -9,6 +9,8 @@ from importlib.metadata import entry_points
 
 import gymnasium
 
+from muzero.host.extras import install_extra
+
 _EXTRAS = {"MinAtar": "minatar"}
 """Namespace of environment ids -> the extra that installs them."""
 
@@ -26,7 +28,7 @@ def register_plugin(environment_id: str) -> None:
     if not plugins and namespace in _EXTRAS:
         raise ValueError(
             f"env.id={environment_id} needs a package that is missing: "
-            f"pip install 'muzero-trainer[{_EXTRAS[namespace]}]'"
+            f"{install_extra(_EXTRAS[namespace])}"
         )
     for plugin in plugins:
         # Older Gymnasium versions added the entry point's name to ids that lack a namespace.

@@ -16,6 +16,7 @@ from muzero.envs.interface import (
     with_interface,
 )
 from muzero.envs.states import ChanceRules
+from muzero.host.extras import install_extra
 
 if TYPE_CHECKING:
     from muzero.envs.open_spiel_rules import OpenSpielRules
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
 _ADAPTERS = {
     "open_spiel": ("muzero.envs.open_spiel", "OpenSpielEnv", "pyspiel", "pip install open-spiel"),
     "gym": ("muzero.envs.gym", "GymEnv", "gymnasium", "pip install gymnasium"),
-    "atari": ("muzero.envs.atari", "AtariEnv", "ale_py", "pip install 'muzero-trainer[atari]'"),
+    "atari": ("muzero.envs.atari", "AtariEnv", "ale_py", install_extra("atari")),
 }
 
 

@@ -11,6 +11,8 @@ from collections.abc import Sequence
 
 import pyspiel
 
+from muzero.host.extras import install_extra
+
 COLUMNS, ROWS = 7, 6
 _STANDARD = {"rows": ROWS, "columns": COLUMNS, "x_in_row": 4}
 
@@ -48,7 +50,7 @@ class ConnectFourSolver:
         except ImportError as error:
             raise ValueError(
                 f"{setting}: exact Connect Four scores need the package bitbully (licence "
-                "AGPL-3.0), which is not installed. Run pip install 'muzero-trainer[solver]', or "
+                f"AGPL-3.0), which is not installed. Run {install_extra('solver')}, or "
                 "use the opponent rollout:<simulations>, such as rollout:1000"
             ) from error
         self._board, self._solver = bitbully.Board, bitbully.BitBully()

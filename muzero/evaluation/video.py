@@ -13,6 +13,7 @@ from muzero.envs.registry import make_spec
 from muzero.envs.stacking import FrameStack
 from muzero.envs.stage import Scene, make_stage
 from muzero.evaluation.agent import Agent
+from muzero.host.extras import install_extra
 from muzero.metrics.formatting import format_score
 
 if TYPE_CHECKING:
@@ -39,7 +40,7 @@ def check_video(path: Path, config: EnvConfig) -> None:
     if path.suffix not in FORMATS:
         raise ValueError(f"video={path} must end in {' or '.join(FORMATS)}")
     if importlib.util.find_spec("PIL") is None:
-        raise ValueError(f"video={path} needs pillow: pip install 'muzero-trainer[plots]'")
+        raise ValueError(f"video={path} needs pillow: {install_extra('plots')}")
     if isinstance(config, OpenSpielConfig):
         raise ValueError(
             f"video={path}: {config.name} is a board game; replay its games with muzero-inspect "

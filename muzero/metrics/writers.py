@@ -16,6 +16,7 @@ import numpy.typing as npt
 
 from muzero.config.schema import LoggerConfig
 from muzero.host.durable import replace_file
+from muzero.host.extras import install_extra
 from muzero.metrics.png import encode_png
 
 logger = logging.getLogger(__name__)
@@ -138,8 +139,8 @@ class Writers:
         for name in missing:
             if wanted[name]:
                 raise ValueError(
-                    f"logger.{name}=true, but {name} is not installed: pip install "
-                    f"'muzero-trainer[{name}]', or set logger.{name}=false"
+                    f"logger.{name}=true, but {name} is not installed: "
+                    f"{install_extra(name)}, or set logger.{name}=false"
                 )
         if config.wandb_mode not in ("offline", "online"):
             raise ValueError(f"logger.wandb_mode={config.wandb_mode}: use offline or online")

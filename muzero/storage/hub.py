@@ -16,6 +16,7 @@ from typing import Any
 from urllib.parse import quote
 
 from muzero.host.durable import digest_of, replace_file
+from muzero.host.extras import install_extra
 from muzero.storage.exported import RECORD, exported_step
 
 logger = logging.getLogger(__name__)
@@ -45,8 +46,8 @@ def fetch(name: str) -> Path:
         from huggingface_hub import HfApi, errors
     except ModuleNotFoundError as error:
         raise ValueError(
-            f"run={name} needs the package huggingface_hub, which is missing: pip install "
-            "'muzero-trainer[hub]'"
+            f"run={name} needs the package huggingface_hub, which is missing: "
+            f"{install_extra('hub')}"
         ) from error
     repository, revision = found[1], found[2] or "main"
     commits = _store() / repository / "commits"

@@ -146,7 +146,9 @@ def test_settings_and_extras_in_all_messages_exist():
         for group, option in choice.findall(text):
             if option not in groups[group] and not option.isupper():
                 wrong[place] = f"there is no {group}={option}"
-        for extra in re.findall(r"muzero-trainer\[(\w+)\]", text):
-            if extra not in project["optional-dependencies"]:
-                wrong[place] = f"there is no extra {extra}"
+        if "muzero-trainer[" in text:
+            wrong[place] = "the project is not on PyPI; use install_extra"
     assert num_checked > 100 and wrong == {}
+    source = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "muzero").rglob("*.py"))
+    extras = set(re.findall(r"install_extra\(.(\w+)['\"]\)", source))
+    assert "onnx" in extras and extras <= project["optional-dependencies"].keys()

@@ -97,7 +97,7 @@ def test_missing_well_known_package_is_not_taken_from_the_working_directory(tmp_
         raise metadata.PackageNotFoundError(name)
 
     monkeypatch.setattr(metadata, "distribution", missing)
-    with pytest.raises(ValueError, match=re.escape("pip install 'muzero-trainer[dmcontrol]'")):
+    with pytest.raises(ValueError, match=re.escape('pip install ".[dmcontrol]"')):
         load_config(downloaded(tmp_path, env=gym("shimmy:dm_control/cartpole-swingup-v0")))
 
 

@@ -159,7 +159,7 @@ def test_chance_codes_are_rejected():
 def test_a_missing_extra_is_named_and_nothing_is_written(tmp_path, monkeypatch):
     monkeypatch.setitem(sys.modules, "onnxscript", None)
     arguments = ExportArguments(run="builtin:connect_four", format="onnx", to=str(tmp_path / "a"))
-    with pytest.raises(ValueError, match=r"needs onnxscript: pip install 'muzero-trainer\[onnx\]'"):
+    with pytest.raises(ValueError, match=r'needs onnxscript: pip install "\.\[onnx\]"'):
         export(arguments, [])
     assert not (tmp_path / "a").exists()
 

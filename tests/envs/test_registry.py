@@ -69,7 +69,7 @@ def test_an_environment_imports_only_what_it_needs(config, unwanted):
         (
             AtariConfig(game="pong", name="x"),
             "ale_py",
-            r"ale_py, which is missing: pip install 'muzero-trainer\[atari\]",
+            r'ale_py, which is missing: pip install "\.\[atari\]" in a clone',
         ),
         (
             GymConfig(id="CartPole-v1", name="x"),
@@ -105,11 +105,11 @@ def test_a_missing_simulator_names_its_extra(monkeypatch, package, extra):
         )
 
     monkeypatch.setattr(gymnasium, "make", make)
-    with pytest.raises(ValueError, match=rf"pip install 'muzero-trainer\[{extra}\]"):
+    with pytest.raises(ValueError, match=rf'pip install "\.\[{extra}\]"'):
         make_env(GymConfig(id="LunarLander-v3", name="x"), 1)
 
 
 def test_a_missing_control_suite_names_its_extra(monkeypatch):
     monkeypatch.setattr("importlib.util.find_spec", lambda name: None)
-    with pytest.raises(ValueError, match=r"pip install 'muzero-trainer\[dmcontrol\]'"):
+    with pytest.raises(ValueError, match=r'pip install "\.\[dmcontrol\]"'):
         make_env(GymConfig(id="shimmy:dm_control/walker-walk-v0", name="x"), 1)

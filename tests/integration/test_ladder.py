@@ -78,7 +78,7 @@ def test_only_the_csv_is_written_without_matplotlib(run_dir, steps, capsys, monk
     arguments = (f"run={run_dir}", "games=4", "players=[random]", "checkpoints=2", "simulations=0")
     result, printed = ladder(capsys, monkeypatch, *arguments)
     assert result["png"] is None and not (run_dir / "evaluation" / "elo.png").exists()
-    assert "matplotlib is not installed: pip install 'muzero-trainer[plots]'" in printed
+    assert 'matplotlib is not installed: pip install ".[plots]"' in printed
     assert [player["player"] for player in result["players"]] == [steps[0], steps[2], "random"]
 
 

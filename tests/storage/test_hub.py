@@ -184,5 +184,5 @@ def test_wrong_name_is_reported(hub: MockHub, name: str, message: str) -> None:
 
 def test_missing_client_is_named_with_its_install_line(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "huggingface_hub", None)
-    with pytest.raises(ValueError, match=r"pip install 'muzero-trainer\[hub\]'"):
+    with pytest.raises(ValueError, match=r'pip install "\.\[hub\]"'):
         run_folder("hf://ann/hex")

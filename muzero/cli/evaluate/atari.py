@@ -15,6 +15,7 @@ from muzero.evaluation.atari_scores import human_normalised, published_agents
 from muzero.evaluation.ladder import can_draw
 from muzero.evaluation.profiles import write_profiles
 from muzero.host.durable import replace_file
+from muzero.host.extras import install_extra
 from muzero.runtime.build.components import Builder
 from muzero.runtime.build.devices import configure_torch
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator
@@ -207,10 +208,7 @@ def _scores(arguments: AtariArguments, overrides: list[str], file: Path) -> list
 def _draw(path: Path, scores: list[FloatArray], rng: np.random.Generator) -> str | None:
     """Plots the performance profiles. Without matplotlib, prints a hint and returns None."""
     if not can_draw():
-        print(
-            "no profiles.png, since matplotlib is not installed: pip install "
-            "'muzero-trainer[plots]'"
-        )
+        print(f"no profiles.png, since matplotlib is not installed: {install_extra('plots')}")
         return None
     write_profiles(path, scores, rng)
     print(f"wrote {path}")

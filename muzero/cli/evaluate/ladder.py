@@ -30,6 +30,7 @@ from muzero.evaluation.ladder import (
 )
 from muzero.evaluation.players import AgentPlayer
 from muzero.host.engine_command import PREFIX, engine_label
+from muzero.host.extras import install_extra
 from muzero.metrics.progress import shared_console
 from muzero.runtime.build.components import Builder
 from muzero.runtime.build.devices import configure_torch
@@ -97,8 +98,8 @@ def ladder(arguments: LadderArguments, overrides: list[str]) -> None:
             print(f"wrote {table} and {picture}")
         else:
             print(
-                f"wrote {table}; no elo.png, since matplotlib is not installed: pip install "
-                "'muzero-trainer[plots]'"
+                f"wrote {table}; no elo.png, since matplotlib is not installed: "
+                f"{install_extra('plots')}"
             )
     except OSError as error:
         drawn = False
