@@ -98,6 +98,11 @@ class NetworkConfig:
         if self.transition == "codes" and self.num_chance_codes == 0:
             self.num_chance_codes = NUM_CHANCE_CODES
 
+    @property
+    def has_action_values(self) -> bool:
+        """Whether the model is an ensemble of action values, which only `mlp` offers."""
+        return isinstance(self, MLPConfig) and self.action_values
+
 
 @dataclass(kw_only=True, slots=True)
 class MLPConfig(NetworkConfig):

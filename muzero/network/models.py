@@ -38,7 +38,7 @@ PARTS = Option(
 )
 ACTION_VALUES = Option(
     "network.action_values",
-    lambda config, spec: getattr(config, "action_values", False),
+    lambda config, spec: config.has_action_values,
     "network.action_values=false",
 )
 VALUE_PREFIX = Option(

@@ -42,7 +42,7 @@ def choose_algorithm(
         recompose: Composes the config from additional overrides followed by `overrides`.
     """
     given = given_settings(overrides)
-    if getattr(config.network, "action_values", False):
+    if config.network.has_action_values:
         chosen = _derived(config, given)
     elif given.get("env") != "gym" or given.keys() & _METHODS:
         return None
@@ -101,4 +101,4 @@ def _needs_latent_model(config: Config, given: Mapping[str, str]) -> str | None:
 
 def _has_action_values(run_dir: Path) -> bool:
     has_config = (run_dir / CONFIG_FILE).is_file()
-    return has_config and getattr(load_config(run_dir).network, "action_values", False)
+    return has_config and load_config(run_dir).network.has_action_values

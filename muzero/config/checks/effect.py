@@ -120,7 +120,7 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
         config.targets.bootstrap == "target_network"
         or config.reanalyze.searches_samples
         or learner.action_gradient_weight > 0
-        or getattr(config.network, "action_values", False)
+        or config.network.has_action_values
     ):
         yield (
             ("learner.target_network_interval",),

@@ -15,7 +15,7 @@ def learning_problems(config: Config, facts: Facts) -> Iterator[str]:
     yield from _targets(config, facts)
     yield from _ownership(config, facts)
     yield from _reanalyze(config)
-    if getattr(config.network, "action_values", False):
+    if config.network.has_action_values:
         yield from _action_values(config)
 
 

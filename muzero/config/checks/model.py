@@ -41,7 +41,7 @@ def unused_by_model(config: Config) -> Unused:
 
 def _unused(config: Config) -> Unused:
     network, transition = config.network, transition_of(config.network)
-    if getattr(network, "action_values", False):
+    if network.has_action_values:
         yield LATENT_ONLY, "network.action_values is true"
     else:
         yield _ACTION_VALUES_ONLY, "network.action_values is not set"

@@ -147,7 +147,7 @@ def fit_scales(config: Config, probe: Probe | None = None) -> tuple[Config, str 
     elif env.stochastic and transition_of(config.network) == "codes":
         number = config.network.num_chance_codes
         chosen.append(f"chance outcomes are learned as network.num_chance_codes={number}")
-    if scale is None and getattr(config.network, "action_values", False):
+    if scale is None and config.network.has_action_values:
         # Running statistics follow the returns, so their scale only has to start out reasonable.
         scale = _round(1.0 / (played.largest_return or 1.0))
         config = replace(config, env=replace(env, reward_scale=scale))
