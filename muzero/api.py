@@ -39,9 +39,9 @@ def make_env(env: "str | gymnasium.Env[Any, Any]", *settings: str) -> "gymnasium
     """
     from muzero.config.compose import compose
     from muzero.config.store import config_groups
-    from muzero.envs.pettingzoo import adapted
+    from muzero.envs.gym.pettingzoo import adapted
+    from muzero.envs.gym.wrappers import with_masks
     from muzero.envs.single import make_single
-    from muzero.envs.wrappers import with_masks
 
     if isinstance(env, type):
         raise ValueError(

@@ -28,7 +28,7 @@ CORE_TESTS = (
     "tests/learner/test_loss.py",
     "tests/learner/test_gradient_check.py",
     "tests/checkpoint/test_parts.py",
-    "tests/envs/test_gym.py",
+    "tests/envs/gym/test_batched.py",
     "tests/storage/test_hub.py",
     "tests/deploy/test_policy.py",
     "tests/config/test_sources.py",

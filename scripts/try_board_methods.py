@@ -20,7 +20,7 @@ from torch import Tensor, nn
 
 from muzero.config.compose import compose
 from muzero.config.environments import OpenSpielConfig
-from muzero.envs.open_spiel import load_game
+from muzero.envs.open_spiel.batched import load_game
 from muzero.evaluation.arena import MatchResult, draw_setups, play_games
 from muzero.evaluation.players import AgentPlayer
 from muzero.network.base import MuZeroNetwork

@@ -68,14 +68,14 @@ def test_scan_detects_global_randomness(line: str) -> None:
 
 
 HARMLESS = {
-    "muzero/envs/open_spiel.py": ["np.random.default_rng"],  # its state is set before use
+    "muzero/envs/open_spiel/batched.py": ["np.random.default_rng"],  # its state is set before use
     "muzero/learner/augment.py": ["torch.Generator", "torch.Generator"],  # seeded as it is made
     "muzero/learner/step.py": ["torch.Generator"],  # likewise
     # These seed the generators that a user's environment may use.
-    "muzero/envs/check_copies.py": ["random", "np.random.seed"],
-    "muzero/envs/compare_copies.py": ["random", "np.random.get_state", "np.random.set_state"],
-    "muzero/envs/gym_copies.py": ["random", "np.random.RandomState"],
-    "muzero/envs/gym_internals.py": ["random", "np.random.RandomState"],
+    "muzero/envs/gym/check_copies.py": ["random", "np.random.seed"],
+    "muzero/envs/gym/compare_copies.py": ["random", "np.random.get_state", "np.random.set_state"],
+    "muzero/envs/gym/copies.py": ["random", "np.random.RandomState"],
+    "muzero/envs/gym/internals.py": ["random", "np.random.RandomState"],
     # Names and tokens, on which no result depends
     "muzero/metrics/writers.py": ["secrets"],
     "muzero/storage/lock.py": ["uuid.uuid4"],

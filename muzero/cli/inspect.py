@@ -232,7 +232,7 @@ def _initial_state(run_dir: Path) -> Any:
         raise ValueError(
             f"{run_dir} has env.kind={config.kind}; only OpenSpiel games can be replayed"
         )
-    from muzero.envs.open_spiel import load_game
+    from muzero.envs.open_spiel.batched import load_game
 
     return load_game(config).new_initial_state()
 
@@ -242,7 +242,7 @@ def _tree(run_dir: Path, arguments: InspectArguments) -> None:
     import numpy as np
 
     from mcts import export, run
-    from muzero.envs.open_spiel_game import sample_chance
+    from muzero.envs.open_spiel.loading import sample_chance
     from muzero.evaluation.saved_tree import SavedTree
     from muzero.inference.rules import plant_roots
     from muzero.runtime.build.components import Builder

@@ -139,7 +139,7 @@ def _serve_gtp(
     analyst: "Analyst", step: int, simulations: int, output: TextIO, summary: str
 ) -> None:
     from muzero.config.schema import OpenSpielConfig
-    from muzero.envs.open_spiel_game import load_game
+    from muzero.envs.open_spiel.loading import load_game
     from muzero.play.errors import RequestError
     from muzero.play.gtp.agent import agent_engine
 

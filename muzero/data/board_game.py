@@ -8,7 +8,7 @@ from muzero.config.environments import OpenSpielConfig
 from muzero.data.accounting import Cause, Change, RecordError
 from muzero.data.episode import Episode, make_episode
 from muzero.envs.base import EnvSpec
-from muzero.envs.open_spiel import OpenSpielFrames, load_game
+from muzero.envs.open_spiel.batched import OpenSpielFrames, load_game
 from muzero.evaluation.gtp.notation import Notation
 
 COORDINATE_GAMES = ("go", "othello", "hex")

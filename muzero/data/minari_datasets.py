@@ -18,10 +18,10 @@ from muzero.data.accounting import Cause, Change, InvalidRecord, RecordError
 from muzero.data.episode import Episode, make_episode
 from muzero.data.recorded_actions import trainer_actions
 from muzero.envs.base import EnvSpec
-from muzero.envs.gym_frames import MASK
-from muzero.envs.gym_parts import encode_action
-from muzero.envs.gym_row import Row, make_row
-from muzero.envs.gym_spaces import SpaceChanges, describe_space
+from muzero.envs.gym.adapter import Row, make_row
+from muzero.envs.gym.frames import MASK
+from muzero.envs.gym.parts import encode_action
+from muzero.envs.gym.spaces import SpaceChanges, describe_space
 from muzero.host.extras import install_extra
 
 logger = logging.getLogger(__name__)

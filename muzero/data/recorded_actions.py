@@ -11,7 +11,7 @@ import numpy.typing as npt
 from gymnasium import spaces
 
 from muzero.data.accounting import Cause, RecordError
-from muzero.envs.gym_actions import GymActions, action_bounds
+from muzero.envs.gym.actions import GymActions, action_bounds
 
 _TOLERANCE = 1e-4
 """Rounding error of a recorded action, as a fraction of its range."""

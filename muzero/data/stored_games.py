@@ -104,7 +104,7 @@ def _saved_buffers(path: Path) -> list[Arrays]:
 def _settings(config: EnvConfig) -> dict[str, Any]:
     settings = {name: value for name, value in asdict(config).items() if name not in _MAY_DIFFER}
     if isinstance(config, OpenSpielConfig):  # defaults may be spelled out or not
-        from muzero.envs.open_spiel_game import load_game
+        from muzero.envs.open_spiel.loading import load_game
 
         game = load_game(config)
         del settings["parameters"]

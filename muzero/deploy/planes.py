@@ -4,8 +4,8 @@ from typing import Any
 
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.base import EnvSpec
-from muzero.envs.board_features import go, othello
-from muzero.envs.open_spiel_game import load_game
+from muzero.envs.open_spiel.games import go, othello
+from muzero.envs.open_spiel.loading import load_game
 
 Group = tuple[str, int, str]
 """Name, number of channels or features, and meaning."""

@@ -15,7 +15,7 @@ from gymnasium import spaces
 
 from muzero.deploy.policy import HAS_PREVIOUS, TO_PLAY
 from muzero.deploy.preprocessing import Preprocessing
-from muzero.envs.gym_frames import MASK
+from muzero.envs.gym.frames import MASK
 from muzero.evaluation.agent import Agent
 from muzero.evaluation.choice import Frames
 from muzero.inference.rules import plant_roots

@@ -17,8 +17,8 @@ from torch import Tensor, nn
 
 from muzero.deploy.graphs import InitialInference
 from muzero.deploy.preprocessing import Block, Field, Preprocessing
-from muzero.envs.gym_actions import action_bounds
-from muzero.envs.gym_frames import MASK
+from muzero.envs.gym.actions import action_bounds
+from muzero.envs.gym.frames import MASK
 from muzero.envs.normalization import LINEAR_RANGE
 from muzero.network.base import MuZeroNetwork
 

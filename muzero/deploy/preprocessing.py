@@ -13,10 +13,10 @@ from gymnasium import Space, spaces
 
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.base import EnvSpec
-from muzero.envs.gym_actions import GymActions
-from muzero.envs.gym_frames import ACTION_PATH, GymFrames, Leaf
-from muzero.envs.gym_row import make_row
-from muzero.envs.gym_spaces import compact, describe_space
+from muzero.envs.gym.actions import GymActions
+from muzero.envs.gym.adapter import make_row
+from muzero.envs.gym.frames import ACTION_PATH, GymFrames, Leaf
+from muzero.envs.gym.spaces import compact, describe_space
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +87,9 @@ class Preprocessing:
             return _of_gym(config, spec)
         mirror = None
         if isinstance(config, OpenSpielConfig):
-            from muzero.envs.open_spiel_features import numbering_of  # only they need OpenSpiel
+            from muzero.envs.open_spiel.games.features import (
+                numbering_of,  # only they need OpenSpiel
+            )
 
             mirror = numbering_of(config).mirror
         space = env.observation_space

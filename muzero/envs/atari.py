@@ -16,8 +16,8 @@ from gymnasium.vector import AutoresetMode
 from numpy.random import SeedSequence
 
 from muzero.config.environments import AtariConfig
+from muzero.envs.adapter_checks import check_actions, check_batch_size, digests, steps_at_start
 from muzero.envs.base import BoolArray, EnvSpec, TimeStep
-from muzero.envs.rules import check_actions, check_batch_size, digests, steps_at_start
 
 __all__ = ["AtariEnv", "make_spec"]
 

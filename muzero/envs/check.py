@@ -81,7 +81,7 @@ def check_env(
 
 def copy_problem(config: EnvConfig) -> str | None:
     """Returns why a Gymnasium environment cannot be searched with `search.dynamics=rules`."""
-    from muzero.envs.check_copies import check_copies  # needs gymnasium
+    from muzero.envs.gym.check_copies import check_copies  # needs gymnasium
 
     assert isinstance(config, GymConfig)
     try:
@@ -110,7 +110,7 @@ def state_across_resets(config: GymConfig, num_steps: int) -> str | None:
 
     Unlike unseeded randomness, this lets two new environments agree while a used one differs.
     """
-    from muzero.envs.running_statistics import FIX_OBSERVATIONS, FIX_REWARDS  # needs gymnasium
+    from muzero.envs.gym.running_statistics import FIX_OBSERVATIONS, FIX_REWARDS  # needs gymnasium
 
     config = dataclasses.replace(config, vectorization="sync")
     with closing(make_env(config, 1)) as env:
@@ -291,7 +291,7 @@ def _check_bounds(
     env: BatchedEnv, config: GymConfig, num_steps: int, seed: int, problems: list[str]
 ) -> None:
     """Checks that observations stay near the bounds of their space, which are used for scaling."""
-    from muzero.envs.gym_row import make_row  # needs gymnasium
+    from muzero.envs.gym.adapter import make_row  # needs gymnasium
 
     row = make_row(config)
     row.close()

@@ -19,12 +19,17 @@ from muzero.envs.states import ChanceRules
 from muzero.host.extras import install_extra
 
 if TYPE_CHECKING:
-    from muzero.envs.open_spiel_rules import OpenSpielRules
+    from muzero.envs.open_spiel.rules import OpenSpielRules
 
 # kind -> module, class, required package, install command
 _ADAPTERS = {
-    "open_spiel": ("muzero.envs.open_spiel", "OpenSpielEnv", "pyspiel", "pip install open-spiel"),
-    "gym": ("muzero.envs.gym", "GymEnv", "gymnasium", "pip install gymnasium"),
+    "open_spiel": (
+        "muzero.envs.open_spiel.batched",
+        "OpenSpielEnv",
+        "pyspiel",
+        "pip install open-spiel",
+    ),
+    "gym": ("muzero.envs.gym.batched", "GymEnv", "gymnasium", "pip install gymnasium"),
     "atari": ("muzero.envs.atari", "AtariEnv", "ale_py", install_extra("atari")),
 }
 
@@ -81,11 +86,11 @@ def make_rules(config: EnvConfig, *, num_samples: int = 8) -> ChanceRules:
     """
     _adapter(config)  # raises if a package is missing
     if isinstance(config, OpenSpielConfig):
-        from muzero.envs.open_spiel_rules import OpenSpielRules
+        from muzero.envs.open_spiel.rules import OpenSpielRules
 
         return OpenSpielRules(config)
     if isinstance(config, GymConfig):
-        from muzero.envs.gym_rules import GymRules
+        from muzero.envs.gym.rules import GymRules
 
         return GymRules(config, make_spec(config), num_samples)
     raise ValueError(

@@ -11,10 +11,10 @@ from gymnasium import spaces
 
 from muzero.config.environments import AtariConfig, EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.base import EnvSpec
-from muzero.envs.gym_row import make_gym
+from muzero.envs.gym.adapter import make_gym
+from muzero.envs.gym.wrappers import AnyEnv, with_masks
 from muzero.envs.registry import make_spec
-from muzero.envs.stage import AtariStage, Scene
-from muzero.envs.wrappers import AnyEnv, with_masks
+from muzero.envs.rendering import AtariStage, Scene
 
 logger = logging.getLogger(__name__)
 
@@ -35,7 +35,7 @@ def make_single(config: EnvConfig, render_mode: str | None = None) -> AnyEnv:
         for warning in spec.warnings:
             logger.warning("%s: %s", spec.name, warning)
     if isinstance(config, OpenSpielConfig):
-        from muzero.envs.open_spiel_single import GameEnv  # OpenSpiel is imported only here
+        from muzero.envs.open_spiel.single import GameEnv  # OpenSpiel is imported only here
 
         return GameEnv(config)
     if isinstance(config, AtariConfig):

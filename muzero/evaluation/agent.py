@@ -168,7 +168,7 @@ class Agent:
         Raises:
             ValueError: The environment cannot be created, or no longer fits the agent.
         """
-        from muzero.envs.gym_rules import GymRules, StateInInfo
+        from muzero.envs.gym.rules import GymRules, StateInInfo
         from muzero.envs.single import make_single  # needs gymnasium
 
         if self.env_config is None:

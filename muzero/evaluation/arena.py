@@ -17,7 +17,7 @@ from typing import Any
 import numpy as np
 import pyspiel
 
-from muzero.envs.open_spiel_game import sample_chance
+from muzero.envs.open_spiel.loading import sample_chance
 from muzero.evaluation.base import RESIGN, ExternalPlayer, Player
 from muzero.evaluation.exact import TOLERANCE, ExactValues, position_key
 from muzero.evaluation.gtp.go_board import area_result, ends_by_repetition

@@ -15,7 +15,7 @@ from typing import NamedTuple
 
 import pyspiel
 
-from muzero.envs.open_spiel_features import is_second_half
+from muzero.envs.open_spiel.games.features import is_second_half
 from muzero.evaluation.base import ExternalPlayer
 from muzero.evaluation.engine_process import ChildEngine
 from muzero.host.engine_command import GNUBG, EngineError, find_program, gnubg_plies

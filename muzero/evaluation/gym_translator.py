@@ -16,12 +16,12 @@ from gymnasium.vector.utils import batch_space, iterate
 from muzero.config.environments import GymConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.base import BoolArray, EnvSpec
-from muzero.envs.gym_frames import MASK
-from muzero.envs.gym_parts import encode_action
-from muzero.envs.gym_row import make_row
-from muzero.envs.pettingzoo import adapted
+from muzero.envs.gym.adapter import make_row
+from muzero.envs.gym.frames import MASK
+from muzero.envs.gym.parts import encode_action
+from muzero.envs.gym.pettingzoo import adapted
+from muzero.envs.gym.wrappers import RepeatedActions, layers, repeated
 from muzero.envs.states import STATE, RunningEnv, State
-from muzero.envs.wrappers import RepeatedActions, layers, repeated
 from muzero.evaluation.agent import PREVIOUS_ACTION, Positions
 
 

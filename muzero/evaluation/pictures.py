@@ -9,9 +9,9 @@ import numpy as np
 import pyspiel
 from torch import Tensor
 
-from muzero.envs.board import BoardReader
-from muzero.envs.open_spiel import OpenSpielFrames
-from muzero.envs.open_spiel_game import sample_chance
+from muzero.envs.open_spiel.batched import OpenSpielFrames
+from muzero.envs.open_spiel.games.display import BoardReader
+from muzero.envs.open_spiel.loading import sample_chance
 from muzero.evaluation.agent import Agent
 from muzero.evaluation.drawing import Image, arrange, draw_board, draw_policy, shares
 from muzero.evaluation.players import AgentPlayer

@@ -18,9 +18,9 @@ from open_spiel.python.algorithms.minimax import alpha_beta_search
 from mcts.base import BoolArray, IntArray
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.actions import ActionArray
-from muzero.envs.open_spiel_features import Checkers, numbering_of
-from muzero.envs.open_spiel_frames import OpenSpielFrames
-from muzero.envs.open_spiel_game import load_game
+from muzero.envs.open_spiel.frames import OpenSpielFrames
+from muzero.envs.open_spiel.games.features import Checkers, numbering_of
+from muzero.envs.open_spiel.loading import load_game
 from muzero.evaluation.agent import BatchedAgent, Positions
 from muzero.evaluation.exact import TOLERANCE, ExactValues, check_kind
 

@@ -12,7 +12,7 @@ import numpy as np
 
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.base import EnvSpec
-from muzero.envs.stage import Scene, Stage, make_stage
+from muzero.envs.rendering import Scene, Stage, make_stage
 from muzero.host.durable import replace_file
 from muzero.metrics.png import encode_png
 
@@ -58,7 +58,7 @@ def keep_strip(
 def _stage_seed(config: EnvConfig, seed: int) -> int:
     if not isinstance(config, GymConfig):
         return seed
-    from muzero.envs.gym import episode_seed
+    from muzero.envs.gym.batched import episode_seed
 
     return episode_seed(seed, row=0, episode=0)
 
@@ -85,7 +85,7 @@ def _play(stage: Stage, seed: int, actions: Sequence[Any]) -> list[dict[str, Any
 def _play_game(config: OpenSpielConfig, seed: int, actions: Sequence[Any]) -> list[dict[str, Any]]:
     """Replay a single-player OpenSpiel game, using its text form as the snapshots."""
     # keeps OpenSpiel optional for other environments
-    from muzero.envs.open_spiel import OpenSpielEnv
+    from muzero.envs.open_spiel.batched import OpenSpielEnv
 
     shown, env = _shown(actions), OpenSpielEnv(config, 1)
     score, positions = 0.0, []

@@ -10,8 +10,8 @@ import numpy as np
 
 from muzero.config.environments import EnvConfig, OpenSpielConfig
 from muzero.envs.registry import make_spec
+from muzero.envs.rendering import Scene, make_stage
 from muzero.envs.stacking import FrameStack
-from muzero.envs.stage import Scene, make_stage
 from muzero.evaluation.agent import Agent
 from muzero.host.extras import install_extra
 from muzero.metrics.formatting import format_score

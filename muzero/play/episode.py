@@ -7,8 +7,8 @@ from typing import Any
 import numpy as np
 
 from mcts.base import ROOT_INDEX
+from muzero.envs.rendering import Scene, Stage, make_stage
 from muzero.envs.stacking import FrameStack
-from muzero.envs.stage import Scene, Stage, make_stage
 from muzero.metrics.png import encode_png
 from muzero.play.analysis import Analysis
 from muzero.play.analyst import MAX_SIMULATIONS, AgentInput, Analyst

@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from muzero.envs.board import Board, BoardReader
+from muzero.envs.open_spiel.games.display import Board, BoardReader
 from muzero.envs.states import State
 from muzero.play.analysis import Analysis
 

@@ -7,9 +7,9 @@ from typing import Any
 import numpy as np
 
 from muzero.config.environments import OpenSpielConfig
-from muzero.envs.board import Board, BoardReader
-from muzero.envs.open_spiel import load_game
-from muzero.envs.open_spiel_game import sample_chance
+from muzero.envs.open_spiel.batched import load_game
+from muzero.envs.open_spiel.games.display import Board, BoardReader
+from muzero.envs.open_spiel.loading import sample_chance
 from muzero.envs.states import State
 from muzero.play.analysis import Analysis
 from muzero.play.analyst import Analyst

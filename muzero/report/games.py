@@ -29,8 +29,8 @@ def games_of(run_dir: Path, learner_step: int) -> dict[str, Any] | None:
         return {"games": [json.loads(strip.read_text("utf-8"))]} if strip.is_file() else None
     config = load_config(run_dir).env
     assert isinstance(config, OpenSpielConfig), "only OpenSpiel runs save game records"
-    from muzero.envs.board import BoardReader
-    from muzero.envs.open_spiel_game import load_game
+    from muzero.envs.open_spiel.games.display import BoardReader
+    from muzero.envs.open_spiel.loading import load_game
 
     game = load_game(config)
     reader = BoardReader(game)

@@ -13,7 +13,7 @@ from multiprocessing.connection import Connection
 from typing import Any, NamedTuple, Self
 
 from muzero.config.schema import Config
-from muzero.envs.registered import register, registration
+from muzero.envs.gym.registered import register, registration
 from muzero.host.user_code import passed_through_user_code
 from muzero.runtime.build.devices import configure_torch
 

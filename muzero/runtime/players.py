@@ -168,7 +168,10 @@ def make_agent(
 
 def agent_player(builder: Builder, agent: Agent) -> AgentPlayer:
     """Wraps an agent as a player of its OpenSpiel game."""
-    from muzero.envs.open_spiel import OpenSpielFrames, load_game  # other games need no OpenSpiel
+    from muzero.envs.open_spiel.batched import (  # other games need no OpenSpiel
+        OpenSpielFrames,
+        load_game,
+    )
 
     config = builder.config.env
     if not isinstance(config, OpenSpielConfig):

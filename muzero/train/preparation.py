@@ -190,7 +190,7 @@ def _check_engines(config: Config) -> None:
     names, timeout = config.evaluation.opponents, config.evaluation.engine_timeout_seconds
     engines = [name for name in names if name.startswith(ENGINE_PREFIX) or is_gnubg(name)]
     if engines and isinstance(config.env, OpenSpielConfig):
-        from muzero.envs.open_spiel_game import load_game
+        from muzero.envs.open_spiel.loading import load_game
         from muzero.evaluation.evaluator import make_opponent
 
         for name in engines:

@@ -96,7 +96,7 @@ def fit_normalization(config: Config) -> Config | None:
             return replace(config, env=with_interface(env, normalization=statistics))
     if not config.data.offline:
         return None
-    from muzero.envs.gym_row import make_row  # other environments need no Gymnasium
+    from muzero.envs.gym.adapter import make_row  # other environments need no Gymnasium
 
     with make_row(env) as row:
         frames = row.frames

@@ -11,8 +11,8 @@ from gymnasium import spaces
 from muzero.data.accounting import Change
 from muzero.data.dataset import Dataset
 from muzero.data.recorded_actions import trainer_actions
-from muzero.envs.gym import episode_seed
-from muzero.envs.gym_actions import GymActions
+from muzero.envs.gym.actions import GymActions
+from muzero.envs.gym.batched import episode_seed
 from muzero.envs.interface import with_interface
 from muzero.envs.registry import make_env, make_spec
 from muzero.runtime.build.samples import with_samples

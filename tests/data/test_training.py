@@ -153,7 +153,9 @@ def test_conflicting_settings_are_rejected(settings: list[str]) -> None:
 def test_offline_run_takes_its_scales_from_the_data(tmp_path, monkeypatch) -> None:
     path = collect(gymnasium.make("Pendulum-v1", max_episode_steps=20), [0, 1])
     raw = read(configure(path, "env.id=Pendulum-v1", "targets.discount=0.99"))
-    monkeypatch.setattr("muzero.envs.gym.GymEnv.step", lambda *_: pytest.fail("took a step"))
+    monkeypatch.setattr(
+        "muzero.envs.gym.batched.GymEnv.step", lambda *_: pytest.fail("took a step")
+    )
     run = muzero.train(
         *("env.id=Pendulum-v1", f"data.paths={path}", "data.offline=true", *QUIET),
         *("env.normalize_observations=true", "env.num_stacked_frames=2", "evaluation.games=0"),

@@ -3,7 +3,7 @@
 import numpy as np
 import pyspiel
 
-from muzero.envs.open_spiel_game import sample_chance
+from muzero.envs.open_spiel.loading import sample_chance
 
 GAME = pyspiel.load_game("backgammon")
 

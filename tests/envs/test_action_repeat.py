@@ -7,8 +7,8 @@ from gymnasium import spaces
 
 import muzero
 from muzero.config.environments import GymConfig
-from muzero.envs.gym import GymEnv, make_spec
-from muzero.envs.stage import make_stage
+from muzero.envs.gym.batched import GymEnv, make_spec
+from muzero.envs.rendering import make_stage
 
 
 class Counter(gymnasium.Env):

@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 
 from muzero.envs.actions import PLAIN, ActionSpec
+from muzero.envs.adapter_checks import check_actions
 from muzero.envs.base import EnvSpec
-from muzero.envs.rules import check_actions
 
 CHOICES, BOX = ActionSpec(choices=(3, 2)), ActionSpec(num_coordinates=2)
 

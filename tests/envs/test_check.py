@@ -11,7 +11,7 @@ import pytest
 from muzero.config.environments import GymConfig, OpenSpielConfig
 from muzero.envs import check
 from muzero.envs.check import check_env
-from muzero.envs.open_spiel import OpenSpielEnv
+from muzero.envs.open_spiel.batched import OpenSpielEnv
 from tests.envs.scripted_envs import Scripted, made
 
 RNG = np.random.default_rng(0)

@@ -9,8 +9,8 @@ from gymnasium import spaces
 from omegaconf import OmegaConf
 
 from muzero.config.environments import OpenSpielConfig
-from muzero.envs.gym import GymEnv
-from muzero.envs.gym_row import make_row
+from muzero.envs.gym.adapter import make_row
+from muzero.envs.gym.batched import GymEnv
 from muzero.envs.interface import saved_interface, with_interface
 from muzero.envs.registry import describe_env, make_spec
 from tests.envs.scripted_envs import Scripted, config, made, register

@@ -6,9 +6,9 @@ import numpy as np
 import pytest
 
 from muzero.config.environments import OpenSpielConfig
-from muzero.envs.open_spiel import OpenSpielEnv, OpenSpielFrames, load_game
-from muzero.envs.open_spiel_features import is_second_half
-from muzero.envs.open_spiel_game import sample_chance
+from muzero.envs.open_spiel.batched import OpenSpielEnv, OpenSpielFrames, load_game
+from muzero.envs.open_spiel.games.features import is_second_half
+from muzero.envs.open_spiel.loading import sample_chance
 from tests.envs.backgammon import GAME, mirrored_action, twin_positions
 
 CONFIG = OpenSpielConfig(name="backgammon", game="backgammon", encoding="mover_view")

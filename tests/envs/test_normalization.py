@@ -10,7 +10,7 @@ from gymnasium import spaces, wrappers
 
 from muzero.config.compose import compose
 from muzero.envs.check import check_env, state_across_resets
-from muzero.envs.gym import GymEnv
+from muzero.envs.gym.batched import GymEnv
 from muzero.envs.normalization import Moments, Normalizer, statistics
 from muzero.envs.registry import describe_env, make_spec
 from muzero.train.preparation import complete

@@ -87,7 +87,7 @@ def test_a_missing_package_names_what_to_install(config, package, message, monke
         return real(name, *args, **kwargs)
 
     for name in [
-        name for name in sys.modules if name.startswith(("muzero.envs.gym", "muzero.envs.atari"))
+        name for name in sys.modules if name.startswith(("muzero.envs.gym.", "muzero.envs.atari"))
     ]:
         monkeypatch.delitem(sys.modules, name)
     monkeypatch.setattr(builtins, "__import__", without)

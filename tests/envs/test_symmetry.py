@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from muzero.config.environments import OpenSpielConfig
-from muzero.envs.open_spiel import OpenSpielFrames, load_game
+from muzero.envs.open_spiel.batched import OpenSpielFrames, load_game
 from muzero.envs.symmetry import (
     Symmetries,
     dihedral,

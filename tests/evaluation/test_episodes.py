@@ -9,7 +9,7 @@ from scipy import stats
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.actions import ActionSpec
 from muzero.envs.base import EnvSpec, TimeStep
-from muzero.envs.open_spiel import OpenSpielEnv, OpenSpielFrames
+from muzero.envs.open_spiel.batched import OpenSpielEnv, OpenSpielFrames
 from muzero.evaluation.episodes import evaluate_episodes, evaluate_versus_random
 from muzero.evaluation.exact import solve
 

@@ -8,7 +8,7 @@ import pytest
 import torch
 
 from muzero.config.compose import compose
-from muzero.envs.board import BoardReader
+from muzero.envs.open_spiel.games.display import BoardReader
 from muzero.evaluation.drawing import (
     CELL,
     MARGIN,

@@ -6,7 +6,7 @@ import pytest
 
 from mcts import SearchSettings
 from muzero.config.environments import OpenSpielConfig
-from muzero.envs.open_spiel import OpenSpielEnv, OpenSpielFrames
+from muzero.envs.open_spiel.batched import OpenSpielEnv, OpenSpielFrames
 from muzero.envs.stacking import FrameStack
 from muzero.evaluation.agent import Agent
 from muzero.evaluation.arena import MatchResult, draw_setups, play_games

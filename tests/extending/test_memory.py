@@ -10,7 +10,7 @@ from gymnasium import spaces
 
 import muzero
 from muzero.config.compose import compose
-from muzero.envs.gym import episode_seed
+from muzero.envs.gym.batched import episode_seed
 from muzero.envs.registry import make_env
 from muzero.envs.stacking import FrameStack
 from muzero.runtime.build.components import Builder

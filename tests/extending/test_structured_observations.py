@@ -15,7 +15,7 @@ from muzero.config.compose import compose
 from muzero.config.store import load_config
 from muzero.envs.check import check_env
 from muzero.envs.registry import make_env, make_spec
-from muzero.envs.stage import make_stage
+from muzero.envs.rendering import make_stage
 from muzero.network import EncoderNetwork
 from muzero.network.mlp import MLPNetwork
 from muzero.runtime.build.components import Builder

@@ -7,8 +7,8 @@ import torch
 from mcts import run
 from mcts.base import Selection
 from muzero.config.compose import compose
-from muzero.envs.open_spiel import OpenSpielFrames, load_game
-from muzero.envs.open_spiel_game import sample_chance
+from muzero.envs.open_spiel.batched import OpenSpielFrames, load_game
+from muzero.envs.open_spiel.loading import sample_chance
 from muzero.evaluation.players import recent_positions
 from muzero.inference.chance_rules import quantile_weights
 from muzero.runtime.build.components import Builder

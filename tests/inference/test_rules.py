@@ -6,7 +6,7 @@ import pytest
 
 from mcts import RootOutput, Search, SearchSettings, Selection, run
 from muzero.config.environments import OpenSpielConfig
-from muzero.envs.open_spiel import OpenSpielFrames, load_game
+from muzero.envs.open_spiel.batched import OpenSpielFrames, load_game
 from muzero.envs.registry import make_rules
 from muzero.evaluation.players import recent_positions
 from muzero.inference import RulesModel

@@ -5,7 +5,7 @@ import pytest
 
 from mcts import RootOutput, Search, SearchSettings, run
 from muzero.config.environments import OpenSpielConfig
-from muzero.envs.open_spiel import load_game
+from muzero.envs.open_spiel.batched import load_game
 from muzero.envs.registry import make_rules
 from muzero.evaluation.exact import solve
 from muzero.inference import RolloutValuation, RulesModel

@@ -5,7 +5,7 @@ import pytest
 import torch
 
 from muzero.config.compose import compose
-from muzero.envs.board_features.othello import PLANES
+from muzero.envs.open_spiel.games.othello import PLANES
 from muzero.learner.inputs import to_inputs
 from muzero.runtime.build.components import Builder
 from tests.learner.small import loss_of

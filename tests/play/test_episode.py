@@ -4,7 +4,7 @@ import gymnasium
 import numpy as np
 import pytest
 
-from muzero.envs.stage import as_image, make_stage
+from muzero.envs.rendering import as_image, make_stage
 from muzero.play.analyst import AgentInput, Analyst
 from muzero.play.episode import Episode
 from muzero.play.errors import RequestError

@@ -9,7 +9,7 @@ import pyspiel
 import pytest
 
 from muzero.cli.play import PlayArguments, play
-from muzero.envs.open_spiel_game import load_game
+from muzero.envs.open_spiel.loading import load_game
 from muzero.evaluation.gtp.boards import handicap_points
 from muzero.evaluation.gtp.notation import Notation
 from muzero.evaluation.gtp.process import EngineProcess

@@ -15,7 +15,7 @@ from muzero.cli.evaluate.arguments import LadderArguments
 from muzero.config.environments import OpenSpielConfig
 from muzero.config.schema import Config
 from muzero.config.validate import check_for_playing
-from muzero.envs.open_spiel import load_game
+from muzero.envs.open_spiel.batched import load_game
 from muzero.evaluation.arena import MatchResult, draw_setups, play_games, slug, write_records
 from muzero.evaluation.base import Player
 from muzero.evaluation.evaluator import make_opponent

@@ -14,7 +14,7 @@ from torch import Tensor
 
 from muzero.config.environments import OpenSpielConfig
 from muzero.config.schema import Config
-from muzero.envs.open_spiel import load_game
+from muzero.envs.open_spiel.batched import load_game
 from muzero.evaluation.connect_four import ConnectFourSolver, is_connect_four
 from muzero.evaluation.positions import (
     FULL,

@@ -83,7 +83,7 @@ def fit_normalization(config: Config, probe: Probe | None = None) -> tuple[Confi
     env = config.env
     if not isinstance(env, GymConfig) or not env.normalize_observations:
         return config, None
-    from muzero.envs.gym_row import make_row  # Gymnasium is imported only here
+    from muzero.envs.gym.adapter import make_row  # Gymnasium is imported only here
 
     with make_row(env) as row:
         frames = row.frames
@@ -181,7 +181,7 @@ def fit_scales(config: Config, probe: Probe | None = None) -> tuple[Config, str 
 
 def _has_random_steps(env: GymConfig, played: RandomPlay) -> bool:
     """Returns whether copies of the environment differ, and warns if they know too much."""
-    from muzero.envs.check_copies import check_copies  # needs gymnasium
+    from muzero.envs.gym.check_copies import check_copies  # needs gymnasium
 
     is_random = check_copies(env)
     if played.stochastic and not is_random:

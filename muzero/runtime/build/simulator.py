@@ -15,7 +15,7 @@ def check_simulator(config: Config, spec: EnvSpec) -> int:
         ValueError: The environment cannot be copied, or a setting does not support chance nodes.
     """
     if isinstance(config.env, GymConfig):
-        from muzero.envs.check_copies import check_copies  # needs gymnasium
+        from muzero.envs.gym.check_copies import check_copies  # needs gymnasium
 
         check_copies(config.env, quick=True)  # a new run has had the full check
     num_outcomes = make_rules(config.env, num_samples=config.search.num_chance_samples).num_outcomes

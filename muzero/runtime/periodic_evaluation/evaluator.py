@@ -51,7 +51,7 @@ class RunEvaluator:
         rows = _MAX_ROWS if self._board else min(max(self._config.games, 1), _MAX_ROWS)
         self._agent: Agent = builder.agent(rows)
         if isinstance(env, OpenSpielConfig) and self._board:
-            from muzero.envs.open_spiel import load_game  # other games need no OpenSpiel
+            from muzero.envs.open_spiel.batched import load_game  # other games need no OpenSpiel
 
             self._game = load_game(env)
             self._player = agent_player(builder, self._agent)
@@ -176,7 +176,10 @@ def make_pictures(builder: Builder) -> PolicyPictures | None:
     config = builder.config
     if not isinstance(config.env, OpenSpielConfig):
         return None
-    from muzero.envs.open_spiel import OpenSpielFrames, load_game  # other games need no OpenSpiel
+    from muzero.envs.open_spiel.batched import (  # other games need no OpenSpiel
+        OpenSpielFrames,
+        load_game,
+    )
 
     game = load_game(config.env)
     if not can_draw(game):

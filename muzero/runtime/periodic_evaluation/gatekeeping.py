@@ -178,7 +178,7 @@ class Gatekeeper:
                 f"gatekeeping.interval={self._config.interval} needs a two-player OpenSpiel game, "
                 f"but the run plays {builder.spec.name}; set it to 0"
             )
-        from muzero.envs.open_spiel import load_game  # other games need no OpenSpiel
+        from muzero.envs.open_spiel.batched import load_game  # other games need no OpenSpiel
 
         self._game = load_game(config.env)
         simulations = self._config.num_simulations

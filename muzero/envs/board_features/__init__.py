@@ -1,1 +1,0 @@
-"""Input planes (`env.encoding=features`) and final ownership of Go and Othello."""

@@ -1,0 +1,455 @@
+"""Creates one Gymnasium environment and adapts it to the trainer's frames and actions.
+
+Shapes: `A` actions, `*F` shape of one frame.
+"""
+
+import contextlib
+import importlib.util
+import logging
+import os
+import sys
+import traceback
+import warnings
+from collections.abc import Callable
+from copy import deepcopy
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import gymnasium
+import numpy as np
+import numpy.typing as npt
+from gymnasium.envs.registration import EnvSpec
+
+from muzero.config.environments import GymConfig
+from muzero.config.overrides import atari_setting
+from muzero.envs.base import IS_ALLOWED
+from muzero.envs.gym.actions import GymActions
+from muzero.envs.gym.frames import MASK
+from muzero.envs.gym.info import INFO, InfoReader
+from muzero.envs.gym.masks import METHOD
+from muzero.envs.gym.minatar import MinAtarAdapter, is_minatar
+from muzero.envs.gym.parts import encode_action, make_frames
+from muzero.envs.gym.pettingzoo import adapted, pettingzoo_spec
+from muzero.envs.gym.plugins import register_plugin
+from muzero.envs.gym.running_statistics import running_statistics
+from muzero.envs.gym.spaces import SpaceChanges, describe_space
+from muzero.envs.gym.wrappers import repeated
+from muzero.envs.interface import changed_error, changed_warning, reading_interface, saved_interface
+from muzero.envs.named_objects import load_named
+from muzero.envs.states import RunningEnv
+from muzero.envs.user_modules import import_user_module
+from muzero.host.extras import install_extra
+
+Observation = npt.NDArray[Any]
+Info = dict[str, Any]
+_OLD_GYM = (
+    "uses the old Gym API: reset(seed=None, options=None) must return (observation, info), and "
+    "step(action) (observation, reward, terminated, truncated, info); change the class, or wrap it "
+    "with shimmy (pip install 'shimmy[gym-v21]')"
+)
+_OLD_GYM_ERRORS = (
+    "unexpected keyword argument 'seed'",
+    "unexpected keyword argument 'options'",
+    "not enough values to unpack (expected 5, got 4)",
+)
+_EXTRAS = {"shimmy": "dmcontrol", "minatar": "minatar", "pettingzoo": "pettingzoo"}
+"""The extra that installs each optional package."""
+_logger = logging.getLogger(__name__)
+
+
+def make_row(config: GymConfig, index: int = 0) -> "Row":
+    """Creates environment `index` of a batch. Raises ValueError if it fails or is unsupported."""
+    env = make_gym(config)
+    try:
+        return Row(env, config, index)
+    except ValueError:
+        env.close()
+        raise
+
+
+def make_gym(config: GymConfig) -> gymnasium.Env[Any, Any]:
+    """Creates the environment with its action repeat; raises ValueError if that fails."""
+    factory = None if config.factory is None else load_named(config.factory, "env.factory")
+    if factory is None:
+        _import_id(config)
+    # Many environments render with pygame, which would otherwise swallow SIGTERM.
+    os.environ.setdefault("SDL_NO_SIGNAL_HANDLERS", "1")
+    if sys.platform == "linux" and not {"DISPLAY", "WAYLAND_DISPLAY"} & os.environ.keys():
+        # Otherwise they look for a display and print errors.
+        os.environ.setdefault("SDL_VIDEODRIVER", "dummy")
+        warnings.filterwarnings("ignore", r"\(\d+\) b'(X11: The DISPLAY|The GLFW library)")
+    try:
+        if factory is None:
+            spec = pettingzoo_spec(config.id) or config.id
+            env = gymnasium.make(spec, disable_env_checker=True, **config.kwargs)
+        else:
+            env = _from_factory(factory, config.kwargs)
+        if is_minatar(env):
+            env = MinAtarAdapter(env)
+        return repeated(env, config.action_repeat)
+    except gymnasium.error.DependencyNotInstalled as error:
+        message = str(error).lower()
+        extra = next((name for name in ("box2d", "mujoco") if name in message), "")
+        extra = extra and f" ({install_extra(extra)})"
+        raise ValueError(
+            f"env.id={config.id} needs a package that is missing{extra}: {error}"
+        ) from error
+    except Exception as error:
+        known = isinstance(error, gymnasium.error.Error | ImportError | TypeError)
+        hint = _registration(config.id) if isinstance(error, gymnasium.error.NameNotFound) else ""
+        raise ValueError(
+            f"cannot make env.id={config.id} with env.kwargs={config.kwargs}: "
+            f"{error if known else _described(error)}{hint}"
+        ) from error
+
+
+def _import_id(config: GymConfig) -> None:
+    """Imports what registers `env.id`; raises ValueError if that fails."""
+    module, _, _ = config.id.rpartition(":")
+    package = module.partition(".")[0]
+    if package in _EXTRAS and importlib.util.find_spec(package) is None:
+        raise ValueError(
+            f"env.id={config.id} needs a package that is missing: {install_extra(_EXTRAS[package])}"
+        )
+    if module:
+        import_user_module(module, f"env.id={config.id}")
+    elif config.id not in gymnasium.registry and (atari := atari_setting(config.id)):
+        raise ValueError(f"env.id={config.id} is an Atari game: {atari}")
+    register_plugin(config.id)
+
+
+def _from_factory(factory: Callable[..., Any], kwargs: dict[str, Any]) -> gymnasium.Env[Any, Any]:
+    env = adapted(factory(**deepcopy(kwargs)))
+    if isinstance(env, type):
+        raise TypeError(f"env.factory returned the class {env.__name__}; return an instance of it")
+    if isinstance(env, gymnasium.vector.VectorEnv):
+        raise TypeError(
+            f"env.factory returned the vector environment {type(env).__name__}; return a single "
+            "environment, of which the trainer creates selfplay.num_games"
+        )
+    if not isinstance(env, gymnasium.Env):
+        raise TypeError(f"env.factory returned {type(env).__name__}, which is not a gymnasium.Env")
+    if env.unwrapped.spec is None:  # a TimeLimit wrapper reports its limit only through a spec
+        env.unwrapped.spec = EnvSpec("Custom-v0")
+    return env
+
+
+def _registration(environment_id: str) -> str:
+    """Returns advice on how to register a custom environment."""
+    module, _, name = environment_id.rpartition(":")
+    if module.partition(".")[0] == "pettingzoo":
+        return " PettingZoo's games are named like env.id=pettingzoo.classic:tictactoe_v3"
+    if module:
+        return f" {module} must register it: gymnasium.register({name!r}, its class)"
+    return f" For a custom environment, prefix its module: env.id=my_games:{name}"
+
+
+class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
+    """Wraps `env` to return frames `[*F]`, take the trainer's actions and validate its results.
+
+    `info` keeps two entries if the environment provides them: `action_mask` (`[A]` bool) and
+    `to_play` (0 or 1). The mask may also come from the observation or from an `action_masks`
+    method. `step` adds the values of `env.info_keys`.
+
+    If the environment raises an error and `env.max_restarts` allows it, the episode is truncated
+    and the environment is created again.
+    """
+
+    def __init__(self, env: gymnasium.Env[Any, Any], config: GymConfig, index: int):
+        """Raises ValueError if the spaces of `env` are not supported."""
+        super().__init__(env)
+        for name in ("action_space", "observation_space"):
+            if getattr(env, name, None) is None:
+                raise ValueError(
+                    f"env.id={config.id} has no {name}: set self.{name} in its __init__ to one of "
+                    "gymnasium.spaces"
+                )
+        self.name = config.id
+        self.warnings: list[str] = []
+        """The value of `EnvSpec.warnings`."""
+        observation_space, action_space = self._trained_spaces(config)
+        self.actions = GymActions(config.id, action_space, config.action_bins)
+        self.num_actions = self.actions.num_actions
+        masks = self.actions.masks
+        masks.layout, masks.prefers_joint = config.mask_layout, config.interface is None
+        masks.warns = index == 0  # warn once per batch
+        masks.is_reordered = _key_order(action_space) != _key_order(env.action_space)
+        self.frames = make_frames(
+            observation_space, action_space, config, channels_last=is_minatar(env)
+        )
+        is_bytes = self.frames.frame_dtype == np.uint8
+        self.observation_space = gymnasium.spaces.Box(
+            0 if is_bytes else -np.inf,
+            255 if is_bytes else np.inf,
+            self.frames.frame_shape,
+            dtype=self.frames.frame_dtype,
+        )
+        self.action_space = self.actions.own_space
+        self._config, self._index = config, index
+        self._two_players = config.num_players == 2
+        self._restarts = 0
+        self._seed: int | None = None
+        self._num_steps = 0
+        self._previous_action: Observation | None = None
+        self._has_masks = False
+        self._has_warned = index > 0  # warn once per batch
+        self._now: tuple[Observation, Info]
+        self._find_masks()
+        self.info_reader: InfoReader | None = None
+        """Reads `env.info_keys`; None if there are none."""
+        self._last_info: Info | None = None
+        self.info_reader = self._make_info_reader(config)
+
+    def _make_info_reader(self, config: GymConfig) -> InfoReader | None:
+        """Uses the saved shapes of the entries, or else plays one step to find them."""
+        saved = saved_interface(config)
+        if saved:
+            with reading_interface():
+                shapes = tuple((key, tuple(shape)) for key, shape in saved.get("info_shapes", ()))
+            if (keys := [key for key, _ in shapes]) != list(config.info_keys):
+                raise ValueError(
+                    f"env.info_keys={list(config.info_keys)}, but the run was started with {keys}; "
+                    "restore that value, or start a new run"
+                )
+            return InfoReader(self.name, shapes) if shapes else None
+        if not config.info_keys:
+            return None
+        rng, everything = np.random.default_rng(0), np.ones(self.num_actions, np.bool_)
+        while self._last_info is None:  # repeats only after an error that env.max_restarts allows
+            _, info = self.reset(seed=self._restarts)
+            self.step(self.actions.form.random_move(info.get(MASK, everything), rng))
+        return InfoReader.from_example(self.name, config.info_keys, self._last_info)
+
+    def describe(self) -> dict[str, Any]:
+        """Returns the entries of `env.interface` that describe this environment."""
+        entries: dict[str, Any] = {
+            "observation_space": describe_space(self.env.observation_space),
+            "action_space": describe_space(self.env.action_space),
+            "action_meanings": self._action_meanings(),
+            "channels_last": self.frames.channels_last,
+            "time_limit": self._time_limit,
+        }
+        if self.info_reader is not None:
+            entries["info_shapes"] = self.info_reader.shapes
+        return entries
+
+    def _trained_spaces(self, config: GymConfig) -> tuple[Any, Any]:
+        """The saved observation and action spaces, or the current ones if none were saved."""
+        env, saved = self.env, saved_interface(config)
+        if not saved:
+            self.warnings += running_statistics(env)
+            return env.observation_space, env.action_space
+        changes = SpaceChanges(errors=running_statistics(env))
+        meanings = self._action_meanings()
+        with reading_interface():
+            observations = changes.restore(
+                saved["observation_space"], env.observation_space, "observation"
+            )
+            actions = changes.restore(saved["action_space"], env.action_space, "action")
+            if meanings and saved["action_meanings"] not in (None, meanings):
+                changes.errors.append(
+                    f"the actions meant {saved['action_meanings']} and now mean {meanings}"
+                )
+            if saved["time_limit"] != self._time_limit:
+                changes.warnings.append(
+                    f"the time limit was {saved['time_limit']} and is now {self._time_limit}"
+                )
+        if changes.errors:
+            frames = make_frames(
+                env.observation_space, env.action_space, replace(config, interface=None)
+            )
+            channels, *board = frames.frame_shape
+            num_actions = GymActions(config.id, env.action_space, config.action_bins).num_actions
+            shape = (channels * config.num_stacked_frames, *board)
+            raise changed_error(config, changes.errors, shape, num_actions)
+        self.warnings += map(changed_warning, changes.warnings)
+        return observations, actions
+
+    def _action_meanings(self) -> list[str] | None:
+        meanings = getattr(self.env.unwrapped, "get_action_meanings", None)
+        return None if meanings is None else list(map(str, meanings()))
+
+    @property
+    def _time_limit(self) -> int | None:
+        """The registered limit, in the environment's own steps."""
+        limit = None if self.env.spec is None else self.env.spec.max_episode_steps
+        return None if limit is None else int(limit)
+
+    @property
+    def max_episode_steps(self) -> int | None:
+        """The environment's time limit in agent steps, after action repeat; None if it has none."""
+        limit = self._time_limit
+        return None if limit is None else -(-limit // (self._config.action_repeat or 1))
+
+    def reset(
+        self, *, seed: int | None = None, options: dict[str, Any] | None = None
+    ) -> tuple[Observation, Info]:
+        """Starts an episode, then plays the actions in `options["replay"][index]`, if any.
+
+        Raises:
+            ValueError: The environment returns invalid data, or the replayed episode ends early.
+        """
+        self._seed, self._num_steps, self._previous_action = seed, 0, None
+        while True:
+            try:
+                answer = self.env.reset(seed=seed)
+                break
+            except Exception as error:
+                self._restart(error, "reset")
+        if not (isinstance(answer, tuple) and len(answer) == 2 and isinstance(answer[1], dict)):
+            raise ValueError(f"{self.name} {_OLD_GYM}")
+        self._now = self._read(*answer, ended=False, terminated=False)
+        for action in (options or {}).get("replay", {}).get(self._index, ()):
+            _, _, terminated, truncated, _ = self.step(action)
+            if terminated or truncated:
+                raise ValueError(not_deterministic(self.name, "a replayed episode ended early"))
+        return self._now
+
+    def step(self, action: Any) -> tuple[Observation, float, bool, bool, Info]:
+        """Plays one of the trainer's actions. Raises ValueError if the result is invalid."""
+        action = self.actions.to_env(action)
+        if self._config.previous_action:
+            self._previous_action = encode_action(self.actions.space, action)
+        try:
+            answer = self.env.step(action)
+        except Exception as error:
+            self._restart(error, f"step({action})")
+            frame, info = self._now
+            if self.info_reader is not None:
+                info = {**info, INFO: self.info_reader.unknown()}
+            return frame, 0.0, False, True, info
+        if not (isinstance(answer, tuple) and len(answer) == 5 and isinstance(answer[4], dict)):
+            raise ValueError(f"{self.name} {_OLD_GYM}")
+        observation, reward, terminated, truncated, info = answer
+        terminated, truncated = bool(terminated), bool(truncated)
+        self._num_steps += 1
+        self._now = self._read(
+            observation, info, ended=terminated or truncated, terminated=terminated
+        )
+        self._last_info = info
+        frame, kept = self._now
+        if self.info_reader is not None:
+            kept = {**kept, INFO: self.info_reader.read(info, self._where())}
+        return frame, self._reward(reward), terminated, truncated, kept
+
+    def _restart(self, error: Exception, call: str) -> None:
+        """Recreates the environment after `error`. Raises ValueError beyond `env.max_restarts`."""
+        if any(text in str(error) for text in _OLD_GYM_ERRORS):
+            raise ValueError(f"{self.name} {_OLD_GYM}") from error
+        message, allowed = self._failure(error, call), self._config.max_restarts
+        if self._restarts >= allowed:
+            raise ValueError(
+                f"{message}; with env.max_restarts={allowed + 10} the environment is restarted "
+                "instead, up to that many times"
+            ) from error
+        self._restarts += 1
+        _logger.warning(
+            "%s; a new episode begins (%d of env.max_restarts=%d)",
+            message,
+            self._restarts,
+            allowed,
+            extra={IS_ALLOWED: True},
+        )
+        with contextlib.suppress(Exception):  # it is broken already
+            self.env.close()
+        self.attach(make_gym(self._config))
+
+    def attach(self, env: gymnasium.Env[Any, Any]) -> None:
+        """Replaces the wrapped environment with another instance of it."""
+        self.env = env
+        self._find_masks()
+
+    def running(self) -> RunningEnv:
+        """Returns the live state, for a search with the rules."""
+        info, position = self._now[1], (self._seed or 0, self._num_steps)
+        return RunningEnv(self.env, position, info.get("to_play", 0), info.get(MASK))
+
+    def _find_masks(self) -> None:
+        self._masks: Callable[[], Any] | None = None
+        if self.env.has_wrapper_attr("action_masks"):
+            self._masks = self.env.get_wrapper_attr("action_masks")
+
+    def _read(
+        self, observation: Any, info: Info, *, ended: bool, terminated: bool
+    ) -> tuple[Observation, Info]:
+        """Returns the frame and the entries of `info` that are kept."""
+        kept: Info = {}
+        source, mask = self._mask(observation, info, ended=ended)
+        if mask is not None:
+            kept[MASK] = mask = self.actions.legal(mask, source)
+            if not ended and not mask.any():
+                raise ValueError(
+                    f"{self.name}: {source} allows no action, but the episode has not ended"
+                )
+            self._has_masks = True
+        elif self._has_masks and not ended and not self._has_warned:
+            self._has_warned = True
+            _logger.warning(
+                "%s: an action_mask was given earlier, but none at step %d of an episode. "
+                "Without one, all actions count as legal; return it from every reset and step",
+                self.name,
+                self._num_steps,
+            )
+        player = info.get("to_play")
+        if player is not None:
+            if int(player) not in range(1 + self._two_players):
+                hint = "must be 0 or 1" if self._two_players else "needs env.num_players=2"
+                raise ValueError(f'{self.name}: info["to_play"]={player} {hint}')
+            kept["to_play"] = int(player)
+        elif self._two_players and not terminated:
+            detail = ", including a truncation, where the value is that of the next player"
+            raise ValueError(
+                f'{self.name}: env.num_players=2 needs info["to_play"] (0 or 1) at every reset '
+                f"and step{detail if ended else ''}"
+            )
+        return self.frames.frame(observation, kept.get("to_play", 0), self._previous_action), kept
+
+    def _mask(self, observation: Any, info: Info, *, ended: bool) -> tuple[str, Any]:
+        """Returns the source of the environment's action mask, and the mask or None."""
+        if MASK in info:
+            return f'info["{MASK}"]', info[MASK]
+        if isinstance(observation, dict) and MASK in observation:
+            return f'observation["{MASK}"]', observation[MASK]
+        if self._masks is None or ended:
+            return "", None
+        try:
+            return METHOD, self._masks()
+        except Exception as error:
+            raise ValueError(self._failure(error, "action_masks")) from error
+
+    def _failure(self, error: Exception, call: str) -> str:
+        return f"{self.name}: the environment raised {_described(error)} in {call}, {self._where()}"
+
+    def _where(self) -> str:
+        return f"at step {self._num_steps} of the episode with seed {self._seed}"
+
+    def _reward(self, reward: Any) -> float:
+        if type(reward) is float:
+            return reward
+        array = np.asarray(reward)
+        if array.size != 1 or array.dtype.kind not in "fiub":
+            raise ValueError(f"{self.name}: a reward is {reward!r}, it must be one number")
+        return float(array.item())
+
+
+def _key_order(space: gymnasium.Space[Any]) -> list[Any]:
+    """Returns the keys of all Dicts in `space`, in the order of their parts."""
+    if isinstance(space, gymnasium.spaces.Dict):
+        return [(key, _key_order(part)) for key, part in space.spaces.items()]
+    return list(map(_key_order, space.spaces)) if isinstance(space, gymnasium.spaces.Tuple) else []
+
+
+def not_deterministic(name: str, what: str) -> str:
+    """Returns the error message for an environment that is not reproducible."""
+    return (
+        f"{name}: {what}, so the environment is not reproducible from the same seed and actions; "
+        "it must take all its randomness from self.np_random (see gymnasium.Env.reset)"
+    )
+
+
+def _described(error: Exception) -> str:
+    """Describes an error and the line that raised it."""
+    frames = traceback.extract_tb(error.__traceback__)
+    place = f" ({Path(frames[-1].filename).name}, line {frames[-1].lineno})" if frames else ""
+    return f"{type(error).__name__}: {error}{place}"

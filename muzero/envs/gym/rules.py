@@ -1,0 +1,221 @@
+"""A Gymnasium environment as the search's simulator (`search.dynamics=rules`).
+
+Shapes: `n` states, `A` actions, `C` chance outcomes, `*F` shape of one frame.
+"""
+
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import Any, NamedTuple
+
+import gymnasium
+import numpy as np
+import numpy.typing as npt
+
+from muzero.config.environments import GymConfig
+from muzero.envs.base import BoolArray, EnvSpec, FloatArray
+from muzero.envs.gym.adapter import make_row
+from muzero.envs.gym.copies import derived_key, make_copier
+from muzero.envs.gym.frames import MASK
+from muzero.envs.gym.wrappers import AnyEnv, Info
+from muzero.envs.states import STATE, Afterstates, Moves, RunningEnv
+
+StepResult = tuple[npt.NDArray[Any], float, bool, bool, Info]
+"""What `Row.step` returns."""
+
+
+class GymState(NamedTuple):
+    """A position of a copied environment. It never changes."""
+
+    snapshot: Any
+    key: int
+    """Seeds the random events of the steps from this state."""
+    to_play: int
+    legal: BoolArray | None = None
+    """`[A]`; None if the environment gave no mask."""
+    frame: npt.NDArray[Any] | None = None
+    """`[*F]`; None at a root, whose observation the caller has."""
+
+
+class Outcome(NamedTuple):
+    """One result of a step."""
+
+    state: GymState | None
+    """None if the episode terminated."""
+    reward: float
+    turn: int
+    """As in `Moves.turn`."""
+    truncated: bool
+
+    @property
+    def appearance(self) -> tuple[Any, ...]:
+        """Everything that the agent sees of it, in a form that can be compared and hashed."""
+        arrays = () if self.state is None else (self.state.frame, self.state.legal)
+        seen = (None if array is None else array.tobytes() for array in arrays)
+        return self.reward, self.turn, self.truncated, *seen
+
+
+Samples = list[tuple[Outcome, float]]
+"""An afterstate: the distinct outcomes that were sampled for an action, with their frequencies."""
+
+
+class GymRules:
+    """Implements `ChanceRules` by stepping copies of the environment.
+
+    An environment does not list its chance outcomes, so they are sampled (sparse sampling; Kearns
+    et al., 2002). All actions of a state use the same seeds, which reduces the variance of the
+    differences between their values.
+
+    Args:
+        num_samples: Outcomes sampled for each action if `env.stochastic` is set.
+
+    Raises:
+        ValueError: The environment cannot be created.
+    """
+
+    def __init__(self, config: GymConfig, spec: EnvSpec, num_samples: int) -> None:
+        self.spec = spec
+        self.num_outcomes = num_samples if config.stochastic else 0
+        self._reward_scale = config.reward_scale or 1.0
+        # Converts the actions and results of all copies. Index 1 keeps it from repeating warnings.
+        self._row = make_row(replace(config, max_restarts=0), 1)
+        self.copier = make_copier(self._row.env)
+
+    def copy(self, state: GymState | RunningEnv) -> GymState:
+        """Returns a snapshot of a running environment, or the given snapshot."""
+        if isinstance(state, GymState):
+            return state
+        try:
+            snapshot = self.copier.capture(state.env)
+        except Exception as error:
+            raise self._cannot_copy(error) from error
+        return GymState(snapshot, derived_key(*state.position), state.to_play, state.legal)
+
+    def is_over(self, state: GymState | RunningEnv) -> bool:
+        """Returns False: a finished episode has no state."""
+        return False
+
+    def step(self, state: GymState, action: Any, key: int, like: AnyEnv | None = None) -> Outcome:
+        """Plays `action` in a copy of `state` whose random generators are seeded with `key`.
+
+        Args:
+            like: For checks: the environment that `state` has just been copied from. The copy
+                then gets the states of its generators.
+        """
+        try:
+            if like is None:
+                env = self.copier.restore(state.snapshot, key)
+            else:
+                env = self.copier.restore_like(state.snapshot, like)
+        except Exception as error:
+            raise self._cannot_copy(error) from error
+        self._row.attach(env)
+        try:
+            result = self._row.step(action)
+        except ValueError as error:
+            raise ValueError(
+                f"search.dynamics=rules: a step failed in a copy of {self.spec.name} made with "
+                f"{self.copier.method} ({error.__cause__ or error!r}); {COPY_ADVICE}"
+            ) from error
+        snapshot = None if result[2] else self.copier.capture_step(env, state.snapshot)
+        return self.outcome(state, result, snapshot, key)
+
+    def outcome(
+        self, state: GymState, result: StepResult, snapshot: Any = None, key: int = 0
+    ) -> Outcome:
+        """Converts the result of a step from `state`; `snapshot` and `key` go to the new state."""
+        frame, score, terminated, truncated, info = result
+        reward = score * self._reward_scale
+        if terminated:
+            return Outcome(None, reward, 0, False)
+        player = info.get("to_play", 0)
+        # A frame may be a view of the environment's own array.
+        child = GymState(snapshot, key, player, info.get(MASK), frame.copy())
+        return Outcome(child, reward, 1 if player == state.to_play else -1, truncated)
+
+    def play(self, states: Sequence[GymState], actions: Sequence[Any]) -> Moves:
+        """Plays the legal `actions[n]` from `states[n]`, each with one sampled outcome."""
+        pairs = zip(states, actions, strict=True)
+        return _moves([self.step(state, each, derived_key(state.key, 0)) for state, each in pairs])
+
+    def act(self, states: Sequence[GymState], actions: Sequence[int]) -> Afterstates:
+        """Samples the outcomes of the legal `actions[n]` from `states[n]`."""
+        return Afterstates([self._sample(*pair) for pair in zip(states, actions, strict=True)])
+
+    def probabilities(self, afterstates: Sequence[Samples]) -> FloatArray:
+        """Returns the `[n, C]` frequencies of the sampled outcomes."""
+        probabilities = np.zeros((len(afterstates), self.num_outcomes), np.float32)
+        for row, samples in zip(probabilities, afterstates, strict=True):
+            row[: len(samples)] = [frequency for _, frequency in samples]
+        return probabilities
+
+    def resolve(self, afterstates: Sequence[Samples], outcomes: Sequence[int]) -> Moves:
+        """Returns the sampled `outcomes[n]`."""
+        pairs = zip(afterstates, outcomes, strict=True)
+        return _moves([samples[index][0] for samples, index in pairs])
+
+    def legal(self, states: Sequence[GymState | RunningEnv]) -> BoolArray:
+        """Returns the `[n, A]` legal action masks."""
+        legal = np.ones((len(states), self.spec.num_actions), np.bool_)
+        for row, state in enumerate(states):
+            if state.legal is not None:
+                legal[row] = state.legal
+        return legal
+
+    def frames(self, states: Sequence[GymState]) -> npt.NDArray[Any]:
+        """Returns the `[n, *F]` frames of states that are not roots."""
+        return np.array([state.frame for state in states], self.spec.frame_dtype)
+
+    def _cannot_copy(self, error: Exception) -> ValueError:
+        return ValueError(
+            f"search.dynamics=rules cannot copy {self.spec.name} with {self.copier.method} "
+            f"({type(error).__name__}: {error}); {COPY_ADVICE}"
+        )
+
+    def _sample(self, state: GymState, action: int) -> Samples:
+        distinct: dict[tuple[Any, ...], list[Outcome]] = {}
+        for sample in range(self.num_outcomes):
+            outcome = self.step(state, action, derived_key(state.key, sample))
+            distinct.setdefault(outcome.appearance, []).append(outcome)
+        return [(same[0], len(same) / self.num_outcomes) for same in distinct.values()]
+
+
+COPY_ADVICE = (
+    "give the environment methods get_state() and set_state(state) that cover all of its state, "
+    "including that of its wrappers, or set search.dynamics=learned"
+)
+
+
+def _moves(outcomes: Sequence[Outcome]) -> Moves:
+    return Moves(
+        [outcome.state for outcome in outcomes],
+        np.array([outcome.reward for outcome in outcomes], np.float32),
+        np.array([outcome.turn for outcome in outcomes], np.int8),
+        np.array([outcome.truncated for outcome in outcomes], np.bool_),
+    )
+
+
+class StateInInfo(gymnasium.Wrapper[Any, Any, Any, Any]):
+    """Adds a snapshot to every `info`, from which `Agent.choose` searches with the rules."""
+
+    def __init__(self, env: AnyEnv, rules: GymRules) -> None:
+        super().__init__(env)
+        self._rules, self._position = rules, (0, 0)
+
+    def reset(
+        self, *, seed: int | None = None, options: dict[str, Any] | None = None
+    ) -> tuple[Any, Info]:
+        """Resets the environment and adds its state to `info`."""
+        observation, info = self.env.reset(seed=seed, options=options)
+        self._position = (self._position[0] + 1 if seed is None else seed, 0)
+        return observation, self._with_state(info)
+
+    def step(self, action: Any) -> tuple[Any, Any, bool, bool, Info]:
+        """Steps the environment and adds its state to `info`, unless the episode terminated."""
+        observation, reward, terminated, truncated, info = self.env.step(action)
+        self._position = (self._position[0], self._position[1] + 1)
+        info = info if terminated else self._with_state(info)
+        return observation, reward, terminated, truncated, info
+
+    def _with_state(self, info: Info) -> Info:
+        running = RunningEnv(self.env, self._position, int(info.get("to_play", 0)))
+        return {**info, STATE: self._rules.copy(running)}

@@ -1,0 +1,178 @@
+"""Steps `B` Gymnasium environments together, in this process or in one subprocess each.
+
+Shapes: `B` environments, `A` actions, `*F` shape of one frame.
+"""
+
+import functools
+import multiprocessing
+import os
+import sys
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager
+from types import ModuleType
+from typing import Any, NamedTuple
+
+import numpy as np
+import numpy.typing as npt
+from gymnasium.vector import AsyncVectorEnv, AutoresetMode
+
+from muzero.config.environments import GymConfig
+from muzero.envs.actions import ActionArray
+from muzero.envs.base import BoolArray, FloatArray, IntArray
+from muzero.envs.gym.adapter import Row, make_row
+from muzero.envs.gym.info import INFO
+from muzero.envs.gym.registered import register, registration
+from muzero.envs.gym.rules import StepResult
+from muzero.envs.states import RunningEnv
+from muzero.host.second_process import leave_signals_to_parent
+
+_GRACE_SECONDS = 30  # for the run to save and close its environments
+
+
+Ends = tuple[npt.NDArray[np.float64], BoolArray, BoolArray, FloatArray | None]
+"""Rewards, terminated flags and truncated flags of the last moves (each `[B]`), and their info."""
+
+
+class Positions(NamedTuple):
+    """Current positions of a batch. After a partial reset only the reset entries are valid."""
+
+    frame: npt.NDArray[Any]
+    """`[B, *F]` newest frame."""
+    legal: BoolArray
+    """`[B, A]`; all True where the environment gives no mask."""
+    to_play: IntArray
+    """`[B]` player to move."""
+
+
+class LoopRows:
+    """Runs all environments in this process, without automatic resets.
+
+    This is a plain loop because gymnasium's SyncVectorEnv spends 4 us per environment and step on
+    copies and info dictionaries, as much as a step of a cheap environment.
+    """
+
+    def __init__(self, config: GymConfig, batch_size: int, num_actions: int):
+        """Raises ValueError if the environments cannot be created."""
+        self._rows = [make_row(config, row) for row in range(batch_size)]
+        self._num_actions = num_actions
+        self.step_row: Callable[[Row, Any], StepResult] = Row.step
+        """Plays an action in one environment; a spot check of copies can take its place."""
+
+    def reset(
+        self, seeds: dict[int, int], replays: dict[int, list[Any]] | None = None
+    ) -> Positions:
+        """Resets the environments listed in `seeds`, then plays their actions in `replays`."""
+        positions = self._positions()
+        for row, seed in seeds.items():
+            frame, info = self._rows[row].reset(seed=seed, options={"replay": replays or {}})
+            _write(positions, row, frame, info)
+        return positions
+
+    def step(self, actions: ActionArray) -> tuple[Positions, Ends]:
+        """Plays `actions[B]`."""
+        positions, num_rows = self._positions(), len(self._rows)
+        reward = np.empty(num_rows)
+        terminated, truncated = np.empty((2, num_rows), np.bool_)
+        targets = []
+        for row, (env, action) in enumerate(zip(self._rows, actions.tolist(), strict=True)):
+            frame, reward[row], terminated[row], truncated[row], info = self.step_row(env, action)
+            _write(positions, row, frame, info)
+            if INFO in info:
+                targets.append(info[INFO])
+        return positions, (reward, terminated, truncated, np.stack(targets) if targets else None)
+
+    def states(self, rows: Sequence[int]) -> list[RunningEnv]:
+        """Returns the live states of the environments at the indices `rows`."""
+        return [self._rows[row].running() for row in rows]
+
+    def close(self) -> None:
+        """Closes the environments."""
+        for row in self._rows:
+            row.close()
+
+    def _positions(self) -> Positions:
+        num_rows, frames = len(self._rows), self._rows[0].frames
+        return Positions(
+            np.zeros((num_rows, *frames.frame_shape), frames.frame_dtype),
+            np.ones((num_rows, self._num_actions), np.bool_),
+            np.zeros(num_rows, np.int32),
+        )
+
+
+class AsyncRows:
+    """Like `LoopRows`, with each environment in its own process."""
+
+    def __init__(self, config: GymConfig, batch_size: int, num_actions: int):
+        """Raises ValueError if the environments cannot be created."""
+        # Avoid fork: this process has threads (torch, numba), and a forked child could inherit
+        # their locks while they are held.
+        methods = multiprocessing.get_all_start_methods()
+        make = functools.partial(_make_in_subprocess, os.getpid(), registration(config), config)
+        with _without_main_script():
+            self._envs = AsyncVectorEnv(
+                [functools.partial(make, row) for row in range(batch_size)],
+                context="forkserver" if "forkserver" in methods else "spawn",
+                autoreset_mode=AutoresetMode.DISABLED,
+            )
+        self._num_actions = num_actions
+
+    def reset(
+        self, seeds: dict[int, int], replays: dict[int, list[Any]] | None = None
+    ) -> Positions:
+        """Resets the environments listed in `seeds`, then plays their actions in `replays`."""
+        num_rows = self._envs.num_envs
+        mask = np.zeros(num_rows, np.bool_)
+        mask[list(seeds)] = True
+        frame, infos = self._envs.reset(
+            seed=[seeds.get(row) for row in range(num_rows)],
+            options={"reset_mask": mask, "replay": replays or {}},
+        )
+        return self._positions(frame, infos)
+
+    def step(self, actions: ActionArray) -> tuple[Positions, Ends]:
+        """Plays `actions[B]`."""
+        frame, reward, terminated, truncated, infos = self._envs.step(actions)
+        return self._positions(frame, infos), (reward, terminated, truncated, infos.get(INFO))
+
+    def close(self) -> None:
+        """Closes the environments and ends their processes."""
+        self._envs.close()
+
+    def _positions(self, frame: npt.NDArray[Any], infos: dict[str, Any]) -> Positions:
+        num_rows = self._envs.num_envs
+        legal = np.ones((num_rows, self._num_actions), np.bool_)
+        if "action_mask" in infos:
+            legal[infos["_action_mask"]] = infos["action_mask"][infos["_action_mask"]]
+        to_play = infos.get("to_play", np.zeros(num_rows)).astype(np.int32)
+        return Positions(frame, legal, to_play)
+
+
+@contextmanager
+def _without_main_script() -> Iterator[None]:
+    """Keeps multiprocessing from running the user's script again in each process that it starts.
+
+    A script without a main guard would train once per process. Environments that the script
+    defines reach the processes through `registration` instead.
+    """
+    main = sys.modules["__main__"]
+    sys.modules["__main__"] = ModuleType("__main__")
+    try:
+        yield
+    finally:
+        sys.modules["__main__"] = main
+
+
+def _make_in_subprocess(parent: int, known: bytes | None, config: GymConfig, index: int) -> Row:
+    """Calls `make_row` in a subprocess. Gymnasium also calls it in the parent, for the spaces."""
+    if os.getpid() != parent:
+        leave_signals_to_parent(grace_seconds=_GRACE_SECONDS)
+        register(known)
+    return make_row(config, index)
+
+
+def _write(positions: Positions, row: int, frame: npt.NDArray[Any], info: dict[str, Any]) -> None:
+    positions.frame[row] = frame
+    if "action_mask" in info:
+        positions.legal[row] = info["action_mask"]
+    if "to_play" in info:
+        positions.to_play[row] = info["to_play"]

@@ -1,0 +1,1 @@
+"""OpenSpiel games. Code that knows a particular game is in `games/`."""

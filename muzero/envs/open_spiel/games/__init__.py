@@ -1,0 +1,1 @@
+"""Observations, symmetries, ownership and display of particular OpenSpiel games."""
