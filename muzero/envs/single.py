@@ -11,7 +11,7 @@ from gymnasium import spaces
 
 from muzero.config.environments import AtariConfig, EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.base import EnvSpec
-from muzero.envs.gym.adapter import make_gym
+from muzero.envs.gym.creation import make_gym
 from muzero.envs.gym.wrappers import AnyEnv, with_masks
 from muzero.envs.registry import make_spec
 from muzero.envs.rendering import AtariStage, Scene

@@ -133,7 +133,7 @@ def _is_related(source: Config, config: Config) -> bool:
 
 def _fitting_spaces(source: Config, env: GymConfig) -> list[str]:
     """Returns the sides, `observation` and `action`, whose saved spaces can describe `env`."""
-    from muzero.envs.gym.adapter import make_gym  # other environments need no Gymnasium
+    from muzero.envs.gym.creation import make_gym  # other environments need no Gymnasium
     from muzero.envs.gym.spaces import SpaceChanges
 
     saved, sides = saved_interface(source.env), []
