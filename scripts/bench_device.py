@@ -60,7 +60,7 @@ def measure(overrides: list[str], positions: int, num_steps: int, counts: Any) -
     """Returns the means over `num_steps` steps, with `positions` in the buffer."""
     from muzero.config.compose import compose
     from muzero.runtime import local
-    from muzero.runtime.build.components import Builder
+    from muzero.runtime.assembly.components import Builder
     from muzero.train.preparation import complete
 
     quiet = ["evaluation.games=0", "logger.tensorboard=false", "logger.progress=none"]

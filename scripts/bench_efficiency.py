@@ -27,7 +27,7 @@ from muzero.config.networks import MLPConfig, NetworkConfig, ResNetConfig
 from muzero.inference.evaluators import Rows
 from muzero.inference.local import LocalModel
 from muzero.network import MuZeroNetwork, NetworkSpec, make_network
-from muzero.runtime.build.devices import configure_torch
+from muzero.runtime.assembly.devices import configure_torch
 
 SPEC = NetworkSpec(
     observation_shape=(3, 6, 7), num_actions=7, num_players=2, return_bounds=(-1.0, 1.0)

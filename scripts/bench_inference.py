@@ -32,9 +32,9 @@ from muzero.config.schema import Config
 from muzero.inference import InferenceServer, LocalModel, RemoteModel, RingTransport
 from muzero.inference.central.messages import RingTicket
 from muzero.inference.central.ring import ClientRing, Listener, Ticket
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.devices import configure_torch
-from muzero.runtime.build.searches import search_settings
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.devices import configure_torch
+from muzero.runtime.assembly.searches import search_settings
 
 _SPAWN = multiprocessing.get_context("spawn")
 _STARTING_SECONDS = 120.0

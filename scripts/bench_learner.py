@@ -41,8 +41,8 @@ from muzero.learner import Learner
 from muzero.replay import ReplayBuffer
 from muzero.replay.augment import SymmetryAugmenter
 from muzero.replay.batch import Batch
-from muzero.runtime.build.components import Builder, network_spec
-from muzero.runtime.build.devices import configure_torch
+from muzero.runtime.assembly.components import Builder, network_spec
+from muzero.runtime.assembly.devices import configure_torch
 
 CASES = {
     "tictactoe": ("experiment=tictactoe",),

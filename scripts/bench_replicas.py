@@ -23,7 +23,7 @@ from muzero.config.compose import compose
 from muzero.host.machine import usable_cores
 from muzero.learner import Learner
 from muzero.replay.batch import Batch
-from muzero.runtime.build.devices import configure_torch
+from muzero.runtime.assembly.devices import configure_torch
 from muzero.runtime.replicas import make_replicas
 
 SYNCS = ("allreduce", "gossip", "async")

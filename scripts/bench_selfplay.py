@@ -31,8 +31,8 @@ from mcts.base import ModelOutput, RootOutput, Selection
 from muzero.config.compose import compose
 from muzero.config.environments import GymConfig
 from muzero.inference.local import LocalModel
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.devices import configure_torch
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.devices import configure_torch
 from muzero.selfplay import SelfPlay
 
 # Matches mujax's network S in its supports and its parameter counts, total and per simulation.

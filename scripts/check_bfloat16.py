@@ -29,9 +29,9 @@ from muzero.config.compose import compose
 from muzero.config.schema import Config
 from muzero.config.store import load_config
 from muzero.inference.local import LocalModel
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.devices import configure_torch
-from muzero.runtime.build.searches import search_settings
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.devices import configure_torch
+from muzero.runtime.assembly.searches import search_settings
 from muzero.runtime.players import acting_weights, open_checkpoint
 
 

@@ -20,7 +20,7 @@ from muzero.config.validate import check_for_playing
 from muzero.play.analyst import Analyst, RunCheckpoints
 from muzero.play.session import Session
 from muzero.play.web import PlayServer
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.players import open_checkpoint
 from muzero.storage.runs import run_folder
 

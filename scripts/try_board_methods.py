@@ -25,8 +25,8 @@ from muzero.evaluation.arena import MatchResult, draw_setups, play_games
 from muzero.evaluation.players import AgentPlayer
 from muzero.network.base import MuZeroNetwork
 from muzero.network.layers import ResidualBlock, zero_init
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.devices import configure_torch
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.devices import configure_torch
 from muzero.runtime.players import agent_player
 
 REFERENCE = """

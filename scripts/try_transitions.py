@@ -23,8 +23,8 @@ from muzero.config.compose import compose
 from muzero.envs.registry import make_env
 from muzero.network.chance.base import StochasticNetwork
 from muzero.network.frames.frame_model import FrameModel
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.devices import configure_torch
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.devices import configure_torch
 
 NUM_GAMES, NUM_MOVES, NUM_HELD_OUT, BATCH_SIZE, LEARNING_RATE = 256, 400, 4_096, 128, 4e-3
 Predictor = Callable[[Tensor, Tensor], Tensor]

@@ -13,7 +13,7 @@ from gymnasium.utils.env_checker import check_env
 import muzero
 from muzero.config.compose import compose
 from muzero.config.store import load_config
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.train.preparation import _newest
 from tests.envs.scripted_envs import Scripted
 

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 
 from muzero.config.compose import compose
-from muzero.runtime.build.seeds import Role, role_seed
+from muzero.runtime.assembly.seeds import Role, role_seed
 
 ROOT = Path(__file__).resolve().parents[1]
 SOURCES = [

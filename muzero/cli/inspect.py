@@ -245,7 +245,7 @@ def _tree(run_dir: Path, arguments: InspectArguments) -> None:
     from muzero.envs.open_spiel.loading import sample_chance
     from muzero.evaluation.saved_tree import SavedTree
     from muzero.inference.rules import plant_roots
-    from muzero.runtime.build.components import Builder
+    from muzero.runtime.assembly.components import Builder
     from muzero.runtime.players import (
         acting_weights,
         agent_player,

@@ -78,8 +78,8 @@ def _play(arguments: PlayArguments, overrides: list[str], gtp_output: TextIO | N
     from muzero.play.episode import Episode
     from muzero.play.errors import RequestError
     from muzero.play.session import Session
-    from muzero.runtime.build.components import Builder
-    from muzero.runtime.build.devices import configure_torch
+    from muzero.runtime.assembly.components import Builder
+    from muzero.runtime.assembly.devices import configure_torch
     from muzero.runtime.fit import check_fit
     from muzero.runtime.players import load_config_for_inference, open_checkpoint
 

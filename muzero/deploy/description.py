@@ -7,8 +7,8 @@ from muzero.config.environments import OpenSpielConfig
 from muzero.deploy.preprocessing import Preprocessing
 from muzero.envs.interface import interface_settings
 from muzero.envs.normalization import LINEAR_RANGE
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.searches import search_settings
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.searches import search_settings
 
 MEANINGS = {
     "observation": "Frames concatenated along the first axis after the batch, oldest first. At the "

@@ -11,7 +11,7 @@ from muzero.config.downloaded import MARKER, is_downloaded
 from muzero.config.store import CONFIG_FILE, load_config
 from muzero.host.durable import replace_file
 from muzero.report.agent_card import CARD, make_card
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.players import acting_weights, open_checkpoint
 from muzero.storage.exported import record_step
 from muzero.storage.runs import check_checkpoint, results_folder, saved_run

@@ -25,7 +25,7 @@ from muzero.deploy.policy import Policy
 from muzero.deploy.preprocessing import Preprocessing
 from muzero.host.extras import install_extra
 from muzero.network.chance.base import StochasticNetwork
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.players import make_agent
 
 DESCRIPTION = "agent.json"

@@ -18,7 +18,7 @@ from muzero.diagnosis.verdict import verdict
 from muzero.envs.registry import make_env
 from muzero.network.chance.base import StochasticNetwork
 from muzero.report.diagnosis import Diagnosis, Score
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, limited_env
 from muzero.runtime.players import acting_weights, open_checkpoint
 

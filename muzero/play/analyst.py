@@ -30,8 +30,8 @@ from muzero.inference.slots import Slots
 from muzero.play.analysis import Analysis
 from muzero.play.errors import RequestError
 from muzero.play.position import MadeMove
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.searches import search_settings
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.searches import search_settings
 from muzero.runtime.players import acting_weights, agent_player, open_checkpoint
 
 MAX_SIMULATIONS = 10_000

@@ -15,7 +15,7 @@ from typing import Any, NamedTuple, Self
 from muzero.config.schema import Config
 from muzero.envs.gym.registered import register, registration
 from muzero.host.user_code import passed_through_user_code
-from muzero.runtime.build.devices import configure_torch
+from muzero.runtime.assembly.devices import configure_torch
 
 _JOIN_SECONDS = 10.0
 START_SECONDS = 120.0

@@ -12,7 +12,7 @@ from muzero.config.schema import Config
 from muzero.metrics import Stopwatch
 from muzero.replay.episode import Segment
 from muzero.replay.storage import RootPositions
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.child import Child
 from muzero.selfplay import Totals
 from muzero.weights import Arrays

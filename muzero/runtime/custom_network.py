@@ -11,7 +11,7 @@ from muzero.envs.registry import make_env
 from muzero.envs.stacking import FrameStack
 from muzero.inference.network_check import NUM_OBSERVATIONS, check_network
 from muzero.network.base import MuZeroNetwork
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 
 
 def check_custom_network(builder: Builder) -> None:

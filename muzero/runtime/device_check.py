@@ -11,7 +11,7 @@ from torch.utils.flop_counter import FlopCounterMode
 from muzero.config.schema import Config
 from muzero.inference.precision import choose_bfloat16
 from muzero.network.base import MuZeroNetwork
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 
 logger = logging.getLogger(__name__)
 

@@ -8,7 +8,7 @@ from muzero.config.checks.facts import Facts
 from muzero.config.checks.learning import steps_to_fill
 from muzero.config.networks import CustomNetworkConfig
 from muzero.envs.interface import check_settings
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 
 logger = logging.getLogger(__name__)
 

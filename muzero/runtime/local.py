@@ -13,9 +13,9 @@ from muzero.config.schema import Config
 from muzero.data.dataset import Dataset
 from muzero.metrics import Stopwatch
 from muzero.runtime import snapshot
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.devices import configure_torch
 from muzero.runtime.base import Runtime
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.devices import configure_torch
 from muzero.runtime.collection import LocalCollector, ProcessCollector, Work
 from muzero.runtime.local_components import LocalComponents
 from muzero.runtime.periodic_evaluation.gatekeeping import (

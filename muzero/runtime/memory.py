@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from muzero.host.machine import available_memory
 from muzero.replay.storage import bytes_per_row
 from muzero.replay.sum_tree import bytes_for
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 
 GIGABYTE = 1e9
 

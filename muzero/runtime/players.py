@@ -13,8 +13,8 @@ from muzero.config.store import load_config
 from muzero.evaluation.agent import Agent
 from muzero.evaluation.choice import Frames
 from muzero.evaluation.players import AgentPlayer, StatesTranslator
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.devices import choose_device
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.devices import choose_device
 from muzero.runtime.fit import check_fit
 from muzero.storage.exported import exported_step
 from muzero.storage.runs import run_folder

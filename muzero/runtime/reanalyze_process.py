@@ -5,7 +5,7 @@ from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 
 from muzero.config.schema import Config
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.child import Child, ChildDied
 from muzero.weights import Arrays, to_tensors
 from reanalyze import Refreshed

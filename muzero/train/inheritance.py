@@ -21,7 +21,7 @@ from muzero.envs.interface import (
     with_interface,
 )
 from muzero.envs.registry import describe_env, make_spec
-from muzero.runtime.build.probe import Probe
+from muzero.runtime.assembly.probe import Probe
 from muzero.storage.runs import run_folder
 
 logger = logging.getLogger(__name__)

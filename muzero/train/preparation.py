@@ -18,7 +18,7 @@ from muzero.train.budget import fit_to_budget
 if TYPE_CHECKING:
     from muzero.checkpoint import Checkpoint
     from muzero.network.base import MuZeroNetwork
-    from muzero.runtime.build.components import Builder
+    from muzero.runtime.assembly.components import Builder
     from muzero.runtime.launch import Runtime
 
 logger = logging.getLogger(__name__)
@@ -53,9 +53,9 @@ def complete(config: Config) -> Config:
     """Returns a new run's config, with unset settings chosen by probing the environment."""
     from muzero.envs.interface import saved_interface, with_settings
     from muzero.envs.registry import describe_env, make_spec
-    from muzero.runtime.build import scales
-    from muzero.runtime.build.networks import fit_encoder
-    from muzero.runtime.build.probe import Probe
+    from muzero.runtime.assembly import scales
+    from muzero.runtime.assembly.networks import fit_encoder
+    from muzero.runtime.assembly.probe import Probe
     from muzero.train.recorded import fit_normalization
 
     config = scales.fit_previous_action(config)
@@ -99,7 +99,7 @@ def prepare(config: Config) -> "Runtime":
     # These take seconds to import, which would slow down `--help`.
     from muzero.config.store import save_changes
     from muzero.config.validate import check
-    from muzero.runtime.build.components import Builder
+    from muzero.runtime.assembly.components import Builder
     from muzero.runtime.custom_network import check_custom_network
     from muzero.runtime.device_check import check_device
     from muzero.runtime.launch import make_runtime

@@ -19,8 +19,8 @@ from muzero.envs.interface import saved_interface, with_interface
 from muzero.envs.layout import frame_values
 from muzero.envs.normalization import Moments
 from muzero.envs.registry import describe_env, make_spec
-from muzero.runtime.build import scales
-from muzero.runtime.build.samples import with_samples
+from muzero.runtime.assembly import scales
+from muzero.runtime.assembly.samples import with_samples
 from muzero.train.budget import NUM_EVALUATIONS, OPT_OUTS, preset_groups
 
 logger = logging.getLogger(__name__)

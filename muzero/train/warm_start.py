@@ -7,8 +7,8 @@ from dataclasses import replace
 from torch import Tensor
 
 from muzero.config.schema import Config
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.initial_weights import InitialWeights
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.initial_weights import InitialWeights
 from muzero.runtime.players import acting_weights, open_checkpoint
 from muzero.train.inheritance import source_folder
 

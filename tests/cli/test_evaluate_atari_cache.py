@@ -10,7 +10,7 @@ from muzero.cli.evaluate import atari
 from muzero.config.compose import compose
 from muzero.config.store import save_config
 from muzero.evaluate.atari import AtariArguments, evaluate_atari
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 
 
 @pytest.fixture

@@ -8,7 +8,7 @@ from muzero.checkpoint import CheckpointManager
 from muzero.config.compose import compose
 from muzero.config.store import save_config
 from muzero.inspect_run import InspectArguments, inspect
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 
 
 def test_tree_of_a_game_that_starts_with_chance(

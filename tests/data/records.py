@@ -17,7 +17,7 @@ from muzero.data.dataset import Dataset
 from muzero.envs.registry import describe_env, make_spec
 from muzero.replay.episode import Segment
 from muzero.replay.segments import check_segment
-from muzero.runtime.build.samples import with_samples
+from muzero.runtime.assembly.samples import with_samples
 
 QUIET = ("runtime.overlap=false", "logger.progress=none", "logger.tensorboard=false")
 

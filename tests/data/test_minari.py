@@ -15,7 +15,7 @@ from muzero.envs.gym.actions import GymActions
 from muzero.envs.gym.batched import episode_seed
 from muzero.envs.interface import with_interface
 from muzero.envs.registry import make_env, make_spec
-from muzero.runtime.build.samples import with_samples
+from muzero.runtime.assembly.samples import with_samples
 from tests.data.records import collect, configure, read
 
 SEED = episode_seed(0, 0, 0)

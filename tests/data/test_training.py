@@ -21,7 +21,7 @@ from muzero.envs.base import EnvSpec
 from muzero.envs.interface import saved_interface
 from muzero.envs.registry import make_spec
 from muzero.metrics import read_rows
-from muzero.runtime.build.replays import make_replay
+from muzero.runtime.assembly.replays import make_replay
 from muzero.runtime.players import open_checkpoint
 from muzero.train.preparation import adapt, complete, prepare
 from tests.data.records import QUIET, board_game, collect, configure, random_history, read

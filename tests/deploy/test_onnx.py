@@ -18,7 +18,7 @@ from muzero.config.store import load_config
 from muzero.deploy.graphs import make_exportable
 from muzero.deploy.onnx import onnx_files
 from muzero.network.mlp import MLPNetwork
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.custom_network import sample_observations
 from muzero.runtime.players import acting_weights, agent_player, open_checkpoint
 from muzero.storage.runs import run_folder

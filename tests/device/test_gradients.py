@@ -11,7 +11,7 @@ from torch.utils._python_dispatch import TorchDispatchMode
 
 from muzero.config.compose import compose
 from muzero.replay import Batch
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from tests.device.gpu import GPU
 
 pytestmark = [pytest.mark.gpu, pytest.mark.slow]

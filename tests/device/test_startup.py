@@ -5,7 +5,7 @@ import torch
 
 from muzero.config.compose import compose
 from muzero.inference.evaluators import ModuleEvaluator
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.device_check import check_device
 from tests.learner.conftest import random_batch
 from tests.network.small import observations

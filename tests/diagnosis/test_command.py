@@ -10,7 +10,7 @@ from muzero.config.store import save_config
 from muzero.diagnosis import diagnose
 from muzero.inspect_run import InspectArguments, inspect
 from muzero.report.diagnosis import DIAGNOSIS_FILE, Diagnosis, diagnosis_html
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 
 
 def save_agent(run_dir, *overrides):

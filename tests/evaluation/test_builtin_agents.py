@@ -11,7 +11,7 @@ from muzero.envs.stacking import FrameStack
 from muzero.evaluation.evaluator import evaluate_opponents, make_opponent
 from muzero.evaluation.gym_translator import AtariTranslator
 from muzero.evaluation.players import AgentPlayer
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.players import agent_player, load_agent, load_player, open_checkpoint
 from muzero.storage.runs import builtin_agents, run_folder
 from tests.evaluation.states import state_of

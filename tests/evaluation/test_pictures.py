@@ -20,7 +20,7 @@ from muzero.evaluation.drawing import (
 )
 from muzero.evaluation.pictures import NUM_POSITIONS, can_draw, draw_positions, move_targets
 from muzero.metrics.png import encode_png
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.local import LocalRuntime
 from muzero.runtime.periodic_evaluation.evaluator import PICTURE, make_pictures
 from muzero.runtime.players import open_checkpoint

@@ -12,7 +12,7 @@ from muzero.evaluation.agent import Agent
 from muzero.evaluation.arena import draw_setups, play_games
 from muzero.evaluation.exact import solve
 from muzero.evaluation.players import AgentPlayer, RandomPlayer
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, as_metrics
 from tests.oracles.simulator_model import SimulatorModel
 

@@ -13,7 +13,7 @@ from muzero.config.compose import compose
 from muzero.envs.gym.batched import episode_seed
 from muzero.envs.registry import make_env
 from muzero.envs.stacking import FrameStack
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.train.preparation import complete
 from tests.extending.networks import IN_PROCESS
 

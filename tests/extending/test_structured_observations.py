@@ -18,7 +18,7 @@ from muzero.envs.registry import make_env, make_spec
 from muzero.envs.rendering import make_stage
 from muzero.network import EncoderNetwork
 from muzero.network.mlp import MLPNetwork
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.players import open_checkpoint
 from muzero.train.preparation import complete
 from tests.extending.networks import TINY

@@ -13,7 +13,7 @@ from muzero.inference.evaluators import ModuleEvaluator
 from muzero.inference.local import LocalModel
 from muzero.network import MuZeroNetwork, NetworkSpec
 from muzero.network.step_norm import shared_statistics
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from tests.network.small import moved, observations, trained
 
 SPEC = NetworkSpec(observation_shape=(2, 3, 3), num_actions=4, return_bounds=(-1.0, 1.0))

@@ -10,7 +10,7 @@ import pytest
 from muzero.config.compose import compose
 from muzero.config.schema import Config
 from muzero.inference import InferenceServer, RemoteModel, RingTransport, ServerLost
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from tests.inference.served import LONG, client_of, serving
 
 SMALL = ("debug=smoke", "search.num_simulations=8", "selfplay.num_games=5")

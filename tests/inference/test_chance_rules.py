@@ -11,7 +11,7 @@ from muzero.envs.open_spiel.batched import OpenSpielFrames, load_game
 from muzero.envs.open_spiel.loading import sample_chance
 from muzero.evaluation.players import recent_positions
 from muzero.inference.chance_rules import quantile_weights
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 
 PIG = ("env=open_spiel", "env.game=pig", "search.dynamics=rules", "env.parameters.winscore=4")
 

@@ -9,7 +9,7 @@ from muzero.config.compose import compose
 from muzero.config.environments import AtariConfig
 from muzero.envs.registry import make_spec
 from muzero.replay.storage import Storage
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.local import LocalRuntime
 from muzero.runtime.players import open_checkpoint
 from tests.recipes import RECIPES

@@ -8,7 +8,7 @@ from typing import Any
 import numpy as np
 import pytest
 
-import muzero.runtime.build.components as build
+import muzero.runtime.assembly.components as build
 from mcts import SearchSettings
 from muzero.config.compose import compose
 from muzero.config.environments import AtariConfig

@@ -8,7 +8,7 @@ from muzero.config.compose import compose
 from muzero.envs.states import AFTERSTATE
 from muzero.learner.inputs import to_inputs
 from muzero.learner.losses.afterstates import afterstate_targets
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 
 
 def sampled(recipe, *overrides):

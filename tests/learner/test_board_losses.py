@@ -7,7 +7,7 @@ import torch
 from muzero.config.compose import compose
 from muzero.envs.open_spiel.games.othello import PLANES
 from muzero.learner.inputs import to_inputs
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from tests.learner.small import loss_of
 from tests.selfplay.playing import fill
 

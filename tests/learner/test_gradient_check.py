@@ -11,7 +11,7 @@ from muzero.config.learner import LearnerConfig
 from muzero.envs.states import AFTERSTATE
 from muzero.learner import Learner
 from muzero.network import EncoderNetwork, Support, make_network
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from tests.learner.small import BOARD, CASES, FLAT, MLP, RESNET, learner_of
 
 

@@ -16,7 +16,7 @@ from muzero.learner.losses.cross_entropy import Part, scaled_sum
 from muzero.learner.losses.registry import OBJECTIVES, requirements
 from muzero.learner.objective import Objective
 from muzero.network import MuZeroNetwork
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from tests.learner.small import FLAT, assert_equal, weights_of
 
 

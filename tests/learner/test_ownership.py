@@ -12,7 +12,7 @@ from muzero.envs.open_spiel.games.ownership import final_ownership
 from muzero.evaluation.gtp.go_board import area_difference, stones_of
 from muzero.learner.inputs import to_inputs
 from muzero.learner.losses.ownership import ownership_targets
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 
 GAMES = {"go": ["env=go", "env.parameters.board_size=4"], "othello": ["env=othello"]}
 SMALL = [

@@ -58,7 +58,7 @@ CONTEXT = {
 import threading
 from muzero.config.compose import compose
 from muzero.inference import InferenceServer, RemoteModel, RingTransport
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 network = Builder.of(compose()).network()
 """,
 }

@@ -6,7 +6,7 @@ import torch
 
 from muzero.config.compose import compose
 from muzero.envs.registry import make_env
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 
 
 def transitions(game, num_steps=6):

@@ -9,7 +9,7 @@ from torch import Tensor
 from muzero.config.compose import compose
 from muzero.play.analyst import Analyst
 from muzero.play.session import Session
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 
 
 class TwoCheckpoints:

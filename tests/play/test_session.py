@@ -7,7 +7,7 @@ import pytest
 from mcts import run
 from muzero.inference.rules import plant_roots
 from muzero.play.errors import RequestError
-from muzero.runtime.build.searches import search_settings
+from muzero.runtime.assembly.searches import search_settings
 from muzero.runtime.players import agent_player
 from tests.play.games import CONNECT_FOUR, HEX, TIC_TAC_TOE, make_session
 

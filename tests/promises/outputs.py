@@ -13,7 +13,7 @@ from safetensors.torch import load_file
 
 import muzero
 from muzero.config.store import load_config
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 
 
 @torch.no_grad()

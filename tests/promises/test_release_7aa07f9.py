@@ -13,7 +13,7 @@ import pytest
 import muzero
 from muzero.config.store import load_config
 from muzero.metrics import read_rows
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from tests.promises.outputs import outputs
 
 CLASSES = {

@@ -10,7 +10,7 @@ import pytest
 
 from muzero.metrics import read_rows
 from muzero.runtime import reanalyze_process
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.child import ChildDied
 from muzero.runtime.collection import LocalCollector
 from reanalyze import ReanalyzeWorker, SampleRefresher

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from muzero.config.compose import compose
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from reanalyze import ReanalyzeWorker, Schedule
 from reanalyze.schedule import ReanalyzeConfig
 from tests.selfplay.playing import fill, noisy_weights

@@ -13,8 +13,8 @@ from muzero.config.compose import compose
 from muzero.config.schema import SearchConfig
 from muzero.envs.actions import PLAIN, ActionSpec
 from muzero.replay.targets import Moves, Positions, value_targets
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.searches import search_settings
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.searches import search_settings
 from reanalyze import Refresher
 from reanalyze.refresh import temper
 from tests.selfplay.playing import noisy_weights

@@ -8,7 +8,7 @@ import pytest
 from muzero.config.compose import compose
 from muzero.envs.symmetry import Symmetries
 from muzero.replay.augment import SymmetryAugmenter
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from tests.selfplay.playing import fill
 
 

@@ -15,7 +15,7 @@ import pytest
 from muzero.cli import train as command
 from muzero.config.compose import compose
 from muzero.metrics import strip_timing
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.child import ChildDied
 from muzero.runtime.collection import LocalCollector, ProcessCollector, Work
 from muzero.weights import to_arrays

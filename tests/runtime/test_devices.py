@@ -3,7 +3,7 @@
 import pytest
 import torch
 
-from muzero.runtime.build.devices import choose_device, configure_torch
+from muzero.runtime.assembly.devices import choose_device, configure_torch
 
 
 @pytest.mark.parametrize(

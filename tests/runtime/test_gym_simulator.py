@@ -13,7 +13,7 @@ from muzero.envs.registry import make_env
 from muzero.evaluation.episodes import evaluate_episodes
 from muzero.play.analyst import Analyst, RunCheckpoints
 from muzero.play.episode import Episode
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.train.preparation import complete
 from tests.envs.copyable_envs import MODULE, Nim, Walk
 

@@ -16,7 +16,7 @@ from muzero.config.compose import compose
 from muzero.config.store import save_config
 from muzero.evaluation.agent import Agent
 from muzero.runtime import players
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from tests.envs.scripted_envs import Scripted
 
 

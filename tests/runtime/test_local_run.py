@@ -12,8 +12,8 @@ from omegaconf import OmegaConf
 from muzero.config.schema import Config
 from muzero.metrics import read_rows
 from muzero.replay.priorities import EPSILON
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.devices import configure_torch
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.devices import configure_torch
 from muzero.runtime.local import LocalRuntime
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator
 from muzero.runtime.players import open_checkpoint

@@ -4,7 +4,7 @@ import psutil
 import pytest
 
 from muzero.config.compose import compose
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.memory import check_memory, memory_need
 
 

@@ -13,7 +13,7 @@ from muzero.config.compose import compose
 from muzero.config.store import save_config
 from muzero.evaluation.exact import solve
 from muzero.inference import LocalModel, NetworkRulesModel
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.local import LocalRuntime
 from muzero.runtime.memory import memory_need
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator

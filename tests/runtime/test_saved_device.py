@@ -7,7 +7,7 @@ import torch
 
 import muzero
 from muzero.config.store import load_config
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.players import load_config_for_inference, load_player
 from muzero.storage.runs import run_folder
 

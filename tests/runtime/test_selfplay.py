@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from muzero.config.compose import compose
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 
 SMALL = ("debug=smoke", "selfplay.num_games=8", "search.num_simulations=6")
 

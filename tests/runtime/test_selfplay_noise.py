@@ -8,7 +8,7 @@ import pytest
 import muzero.selfplay.searching as searching
 from muzero.config.compose import compose
 from muzero.metrics import read_rows
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from tests.runtime.runs import make_run
 
 SMALL = ("experiment=tictactoe", "debug=smoke", "selfplay.num_games=5", "search.num_simulations=6")

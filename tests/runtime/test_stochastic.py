@@ -5,7 +5,7 @@ import pytest
 
 from muzero.checkpoint import Checkpoint
 from muzero.metrics import read_rows
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.local import LocalRuntime
 from muzero.runtime.players import open_checkpoint
 from tests.runtime.test_local_resume import assert_same_bytes, make_config, train

@@ -8,7 +8,7 @@ from gymnasium import spaces
 from muzero.cli.evaluate.command import record_episode
 from muzero.config.compose import compose
 from muzero.metrics import read_rows
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation import evaluator, worker
 from muzero.runtime.players import open_checkpoint
 from tests.runtime.runs import make_run

@@ -6,7 +6,7 @@ import pytest
 from muzero.config.compose import compose
 from muzero.inference.evaluators import Evaluator
 from muzero.metrics import read_rows
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.collection import LocalCollector, ProcessCollector, Work
 from muzero.selfplay import SelfPlay
 from tests.runtime.runs import make_run

@@ -6,7 +6,7 @@ import numpy as np
 import torch
 
 from muzero.replay import ReplayBuffer, Segment
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.selfplay import SelfPlay
 
 

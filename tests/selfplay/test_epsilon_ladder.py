@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from muzero.config.compose import compose
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.selfplay.epsilon_ladder import EpsilonLadder
 
 LEGAL = np.array([[True, False, True, True]])

@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from muzero.config.compose import compose
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.selfplay.exploration import Exploration
 
 NUM_GAMES, LENGTH = 400, 60

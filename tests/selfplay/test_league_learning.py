@@ -7,7 +7,7 @@ import pytest
 
 from muzero.checkpoint import CheckpointManager
 from muzero.config.compose import compose
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.local import LocalRuntime
 from tests.selfplay.hands import exploitability
 

@@ -11,7 +11,7 @@ import torch
 from muzero.config.compose import compose
 from muzero.metrics import read_rows
 from muzero.report.league import HEADER, league_of
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.local import LocalRuntime
 from muzero.runtime.players import open_checkpoint
 from muzero.selfplay import SelfPlay

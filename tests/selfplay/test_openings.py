@@ -8,7 +8,7 @@ import pytest
 
 from muzero.config.compose import compose
 from muzero.config.schema import SelfPlayConfig
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.selfplay import SelfPlay
 from muzero.selfplay.openings import NUM_SOURCES, Openings
 

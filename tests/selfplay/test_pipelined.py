@@ -8,7 +8,7 @@ import pytest
 from mcts.pipeline import SearchPair
 from muzero.config.compose import compose
 from muzero.inference.pair import ModelPair
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.selfplay import SelfPlay
 from tests.selfplay.playing import assert_same_segments, noisy_weights
 

@@ -8,7 +8,7 @@ import pytest
 from mcts import Search, run
 from muzero.config.compose import compose
 from muzero.metrics import read_rows
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.local import LocalRuntime
 from muzero.selfplay import SelfPlay
 from tests.selfplay.playing import noisy_weights

@@ -8,8 +8,8 @@ import pytest
 from mcts import Search, run
 from muzero.config.compose import compose
 from muzero.metrics import read_rows
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.searches import search_settings
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.searches import search_settings
 from muzero.runtime.fleet.messages import SELFPLAY
 from muzero.runtime.fleet.models import OwnModels
 from muzero.runtime.fleet.shard import ReplayShard

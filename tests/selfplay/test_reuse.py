@@ -7,7 +7,7 @@ import pytest
 
 from muzero.config.compose import compose
 from muzero.inference.rules import RulesModel
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.selfplay import SelfPlay
 from tests.selfplay.playing import assert_same_segments
 from tests.selfplay.test_playout_caps import CAPS, make, watch

@@ -9,7 +9,7 @@ from gymnasium import spaces
 from muzero.config.compose import compose
 from muzero.evaluation.gym_translator import GymTranslator
 from muzero.learner.losses.policy import split_target
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from reanalyze import ReanalyzeWorker
 from tests.selfplay.playing import assert_same_segments, fill
 

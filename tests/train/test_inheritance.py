@@ -15,7 +15,7 @@ from muzero.config.compose import compose, compose_unchecked
 from muzero.config.environments import AtariConfig, GymConfig, OpenSpielConfig
 from muzero.config.store import load_config, save_config
 from muzero.envs.interface import ENV_SETTINGS, saved_interface
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.train.preparation import adapt, complete
 
 OVEN = (

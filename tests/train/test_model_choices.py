@@ -7,7 +7,7 @@ import pytest
 import muzero
 from muzero.config.compose import compose
 from muzero.config.store import choices, load_config
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.train.preparation import adapt, complete
 
 SMOKE = ("debug=smoke", "runtime.overlap=false", "learner.num_steps=2", "evaluation.games=0")

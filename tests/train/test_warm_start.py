@@ -12,7 +12,7 @@ import muzero
 from muzero.checkpoint import CheckpointManager
 from muzero.config.compose import compose
 from muzero.config.store import load_config, save_config
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.players import open_checkpoint
 from muzero.train.warm_start import match_tensors, read_initial_weights
 

@@ -16,8 +16,8 @@ from muzero.evaluation.ladder import can_draw
 from muzero.evaluation.profiles import write_profiles
 from muzero.host.durable import replace_file
 from muzero.host.extras import install_extra
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.devices import configure_torch
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.devices import configure_torch
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator
 from muzero.runtime.players import acting_weights, load_config_for_inference, open_checkpoint
 from muzero.storage.runs import check_checkpoint, saved_run

@@ -15,7 +15,7 @@ from muzero.storage.runs import check_checkpoint, results_folder, run_folder
 if TYPE_CHECKING:
     from torch import Tensor
 
-    from muzero.runtime.build.components import Builder
+    from muzero.runtime.assembly.components import Builder
 
 _FRESH_SEED = 1  # for a checkpoint that was selected by evaluations during training
 
@@ -48,8 +48,8 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
     """Evaluates the agent and prints one line per report. The last output line is JSON."""
     # torch is too slow to import for `--help`.
     from muzero.config.validate import check_for_playing
-    from muzero.runtime.build.components import Builder
-    from muzero.runtime.build.devices import configure_torch
+    from muzero.runtime.assembly.components import Builder
+    from muzero.runtime.assembly.devices import configure_torch
     from muzero.runtime.players import acting_weights, load_config_for_inference, open_checkpoint
 
     configure_torch(arguments.threads)

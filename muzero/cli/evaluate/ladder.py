@@ -32,9 +32,9 @@ from muzero.evaluation.players import AgentPlayer
 from muzero.host.engine_command import PREFIX, engine_label
 from muzero.host.extras import install_extra
 from muzero.metrics.progress import shared_console
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.devices import configure_torch
-from muzero.runtime.build.seeds import Role, role_number
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.devices import configure_torch
+from muzero.runtime.assembly.seeds import Role, role_number
 from muzero.runtime.players import (
     acting_weights,
     agent_player,

@@ -28,8 +28,8 @@ from muzero.evaluation.positions import (
 )
 from muzero.host.machine import usable_cores
 from muzero.metrics.progress import shared_console
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.devices import choose_device
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.devices import choose_device
 from muzero.runtime.child import Child
 from muzero.runtime.players import agent_player
 from muzero.weights import Arrays, to_tensors

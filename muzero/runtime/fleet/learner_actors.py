@@ -9,7 +9,7 @@ from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.learner import Learner
 from muzero.learner.device.replication import LOOPBACK
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.fleet.actors import Actor
 from muzero.runtime.fleet.calls import LearnerRayCalls, describe, own_error
 from muzero.runtime.fleet.messages import LearnerStatus, ShardAddress

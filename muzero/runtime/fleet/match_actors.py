@@ -8,7 +8,7 @@ or solving a game can take longer than an actor has to get ready.
 from functools import cached_property
 
 from muzero.config.schema import Config
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.fleet.actors import Actor
 from muzero.runtime.fleet.process import prepare_process
 from muzero.runtime.periodic_evaluation.gatekeeping import Candidate, Gatekeeper, Match, Verdict

@@ -12,7 +12,7 @@ from mcts.pipeline import split_rows
 from muzero.config.schema import Config
 from muzero.inference import RemoteModel, ServerLost
 from muzero.inference.local import LocalModel
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.fleet.messages import ServerAddress
 from muzero.weights import to_tensors
 

@@ -5,7 +5,7 @@ import signal
 
 from muzero.config.schema import Config
 from muzero.host.garbage import spare_collections
-from muzero.runtime.build.devices import configure_torch
+from muzero.runtime.assembly.devices import configure_torch
 
 EXIT_SECONDS = 60
 """A process that has not ended this long after it began to exit is terminated by SIGALRM."""

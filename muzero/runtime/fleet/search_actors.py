@@ -24,7 +24,7 @@ from muzero.inference import (
     ServerLost,
 )
 from muzero.inference.precision import choose_bfloat16
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.fleet.actors import Actor
 from muzero.runtime.fleet.calls import RayCalls, ask
 from muzero.runtime.fleet.messages import ServerAddress, StoreLost

@@ -16,8 +16,8 @@ from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.replay.resizing import Arrays
 from muzero.replay.segment_block import SegmentBlock
-from muzero.runtime.build.replays import make_replay
-from muzero.runtime.build.seeds import Role, role_seed
+from muzero.runtime.assembly.replays import make_replay
+from muzero.runtime.assembly.seeds import Role, role_seed
 from muzero.runtime.fleet.insert_log import InsertLog, Stamp, cuts, read_log
 from muzero.runtime.fleet.messages import InsertAck, Positions, Samples
 from reanalyze.batch_queue import Assignment, BatchQueue

@@ -11,9 +11,9 @@ from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.data.dataset import Dataset
 from muzero.host.machine import available_memory, usable_cores
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.devices import configure_torch
 from muzero.runtime.base import Runtime
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.devices import configure_torch
 from muzero.runtime.fleet.actor_manager import LEARNER, SHARD, WORKER, ManagedActor
 from muzero.runtime.fleet.cluster import Cluster, store_bytes
 from muzero.runtime.fleet.evaluation import EvaluationByActor

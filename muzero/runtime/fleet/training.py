@@ -16,8 +16,8 @@ from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.learner import Learner
 from muzero.replay.batch import Batch
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.seeds import Role, role_seed
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.seeds import Role, role_seed
 from muzero.runtime.fleet.loader import Loader, SampleCalls, WaitAccount
 from muzero.runtime.fleet.messages import LearnerStatus, PriorityUpdate, ShardAddress
 from muzero.runtime.replicas import Finished, Replicas, make_replicas

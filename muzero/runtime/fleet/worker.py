@@ -19,8 +19,8 @@ from muzero.config.schema import Config
 from muzero.inference import ServerLost
 from muzero.replay.episode import Segment
 from muzero.replay.segment_block import SegmentBlock
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.seeds import Role, role_seed
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.seeds import Role, role_seed
 from muzero.runtime.fleet.insert_log import Stamp
 from muzero.runtime.fleet.leases import Lease, LeaseReport
 from muzero.runtime.fleet.messages import (

@@ -17,8 +17,8 @@ from muzero.evaluation.episodes import evaluate_episodes, evaluate_versus_random
 from muzero.evaluation.evaluator import evaluate_opponents, make_opponent
 from muzero.evaluation.pictures import NUM_POSITIONS, PolicyPictures, can_draw
 from muzero.evaluation.strip import STRIP, keep_strip
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.seeds import Role, role_number, role_seed
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.seeds import Role, role_number, role_seed
 from muzero.runtime.players import agent_player, load_player
 
 PICTURE = "policies/network_and_search"

@@ -9,8 +9,8 @@ from typing import Any, NamedTuple
 
 from muzero.config.environments import OpenSpielConfig
 from muzero.evaluation.arena import GameRecord, MatchResult, draw_setups, play_games
-from muzero.runtime.build.components import Builder
-from muzero.runtime.build.seeds import Role, role_number
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.seeds import Role, role_number
 from muzero.runtime.players import agent_player
 
 _MAX_ROWS = 256

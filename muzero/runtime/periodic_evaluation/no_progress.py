@@ -13,7 +13,7 @@ from muzero.envs.actions import ActionArray, ActionSpec
 from muzero.envs.registry import make_env
 from muzero.envs.states import State
 from muzero.evaluation.episodes import evaluate_episodes
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation.evaluator import limited_env
 
 START_DIVISOR = 3

@@ -8,7 +8,7 @@ from typing import Any
 from muzero.checkpoint import Checkpoint, CheckpointError, CheckpointManager
 from muzero.config.schema import EvaluationConfig
 from muzero.metrics import MetricsLogger
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.child import ChildDied
 from muzero.runtime.periodic_evaluation.evaluator import (
     PICTURE,

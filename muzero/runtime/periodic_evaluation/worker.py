@@ -12,7 +12,7 @@ from muzero.config.schema import Config
 from muzero.evaluation.drawing import Image
 from muzero.evaluation.pictures import PolicyPictures
 from muzero.host.engine_command import EngineError
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.child import Child, ChildDied
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, make_pictures
 from muzero.runtime.periodic_evaluation.no_progress import ProgressCheck

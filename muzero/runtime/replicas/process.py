@@ -18,7 +18,7 @@ from muzero.learner.device.replication import (
     write_vector,
 )
 from muzero.replay.batch import Batch
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.weights import Arrays, to_arrays, to_tensors
 
 logger = logging.getLogger(__name__)

@@ -22,7 +22,7 @@ from muzero.evaluation.gtp.process import EngineProcess
 from muzero.evaluation.players import RandomPlayer
 from muzero.evaluation.sgf import to_sgf
 from muzero.host.engine_command import EngineError, engine_label
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation.evaluator import as_metrics
 from muzero.runtime.periodic_evaluation.worker import EvaluationWorker, Task
 from muzero.weights import to_arrays

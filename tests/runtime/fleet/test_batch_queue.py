@@ -3,7 +3,7 @@
 import numpy as np
 import pytest
 
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.fleet import worker as worker_module
 from muzero.runtime.fleet.limiter import FleetLimiter
 from muzero.runtime.fleet.messages import REANALYZE, SELFPLAY

@@ -9,7 +9,7 @@ import ray
 import torch
 
 from muzero.config.compose import compose
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.fleet import cluster, placement
 from muzero.runtime.fleet.health import FleetStalled
 from muzero.runtime.fleet.ray_directory import RayDirectory

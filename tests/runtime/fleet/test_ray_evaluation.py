@@ -4,7 +4,7 @@ import numpy as np
 import pytest
 
 from muzero.metrics import read_rows
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation.evaluator import PICTURE, make_pictures
 from muzero.runtime.players import open_checkpoint
 from tests.evaluation.test_pictures import decode

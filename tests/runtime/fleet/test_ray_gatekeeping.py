@@ -4,7 +4,7 @@ import pytest
 import torch
 
 from muzero.metrics import read_rows
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.fleet.supervisor import FleetRuntime
 from muzero.runtime.players import open_checkpoint
 from tests.runtime.fleet.chaos import ENDLESS, FLEET, back, end_in, kill, make, train_with

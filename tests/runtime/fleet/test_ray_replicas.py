@@ -12,7 +12,7 @@ import pytest
 
 from muzero.config.compose import compose
 from muzero.config.schema import Config
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.fleet.cluster import Cluster
 from muzero.runtime.fleet.learner_actors import ActorHost, replicate
 from muzero.runtime.replicas import Replicas

@@ -11,7 +11,7 @@ import pytest
 
 from muzero.config.schema import Config
 from muzero.learner import Learner, TrainingDiverged
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.fleet import loader as loader_module
 from muzero.runtime.fleet.messages import ShardLost
 from muzero.runtime.fleet.shard import ReplayShard

@@ -8,7 +8,7 @@ import pytest
 import torch
 
 from muzero.config.schema import Config
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.fleet import worker as worker_module
 from muzero.runtime.fleet.messages import REANALYZE, SELFPLAY
 from muzero.runtime.fleet.models import OwnModels

@@ -12,7 +12,7 @@ import pytest
 from muzero.checkpoint import CheckpointManager
 from muzero.config.compose import compose
 from muzero.metrics import read_rows
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.child import ChildDied
 from muzero.runtime.collection import LocalCollector
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, as_metrics, objective

@@ -9,7 +9,7 @@ import torch
 from muzero.checkpoint import Checkpoint
 from muzero.config.compose import compose
 from muzero.metrics import read_rows, strip_timing
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.local import LocalRuntime
 from muzero.runtime.periodic_evaluation.gatekeeping import Candidate, Gatekeeper, Match
 from muzero.runtime.players import open_checkpoint

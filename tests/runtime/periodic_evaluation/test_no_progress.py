@@ -3,7 +3,7 @@
 import pytest
 
 from muzero.config.compose import compose
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation.no_progress import ProgressCheck
 
 

@@ -13,7 +13,7 @@ from muzero.config.compose import compose
 from muzero.config.schema import Config
 from muzero.learner import Learner
 from muzero.replay.batch import Batch
-from muzero.runtime.build.components import Builder
+from muzero.runtime.assembly.components import Builder
 from muzero.runtime.replicas import Replicas, make_replicas
 from muzero.runtime.replicas.independent import (
     AsynchronousReplicas,

@@ -33,16 +33,16 @@ from muzero.network.models import num_chance_codes
 from muzero.replay.augment import SymmetryAugmenter
 from muzero.replay.buffer import ReplayBuffer
 from muzero.replay.segments import head_length, tail_length
-from muzero.runtime.build.devices import choose_device
-from muzero.runtime.build.initial_weights import load_initial_weights
-from muzero.runtime.build.league import join_league
-from muzero.runtime.build.networks import network_spec
-from muzero.runtime.build.replays import make_replay
-from muzero.runtime.build.samples import num_samples, slots_maker, with_known_depth, with_samples
-from muzero.runtime.build.scales import fit_discount
-from muzero.runtime.build.searches import search_settings
-from muzero.runtime.build.seeds import Role, role_number, role_seed
-from muzero.runtime.build.simulator import check_simulator
+from muzero.runtime.assembly.devices import choose_device
+from muzero.runtime.assembly.initial_weights import load_initial_weights
+from muzero.runtime.assembly.league import join_league
+from muzero.runtime.assembly.networks import network_spec
+from muzero.runtime.assembly.replays import make_replay
+from muzero.runtime.assembly.samples import num_samples, slots_maker, with_known_depth, with_samples
+from muzero.runtime.assembly.scales import fit_discount
+from muzero.runtime.assembly.searches import search_settings
+from muzero.runtime.assembly.seeds import Role, role_number, role_seed
+from muzero.runtime.assembly.simulator import check_simulator
 from muzero.selfplay import SelfPlay
 from muzero.selfplay.searching import MoveSearcher
 from reanalyze import Refresher

@@ -18,8 +18,8 @@ from muzero.envs.interface import with_interface
 from muzero.envs.random_play import RandomPlay
 from muzero.envs.registry import make_spec
 from muzero.network.checks import network_problems
-from muzero.runtime.build.networks import network_spec
-from muzero.runtime.build.probe import Probe
+from muzero.runtime.assembly.networks import network_spec
+from muzero.runtime.assembly.probe import Probe
 
 logger = logging.getLogger(__name__)
 

@@ -1,1 +1,0 @@
-"""Helpers that `muzero.runtime.build.components` uses to create a run's objects from its config."""
