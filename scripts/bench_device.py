@@ -61,7 +61,7 @@ def measure(overrides: list[str], positions: int, num_steps: int, counts: Any) -
     from muzero.config.compose import compose
     from muzero.runtime import local
     from muzero.runtime.assembly.components import Builder
-    from muzero.train.preparation import complete
+    from muzero.train.resolve.order import complete
 
     quiet = ["evaluation.games=0", "logger.tensorboard=false", "logger.progress=none"]
     config = complete(compose([*overrides, *quiet, "runtime.overlap=true"]))

@@ -10,7 +10,8 @@ from muzero.config.schema import Config
 from muzero.host.interrupt import INTERRUPTED
 from muzero.host.literal import command_line
 from muzero.host.log_file import write_traceback
-from muzero.train.preparation import adapt, complete, prepare, resume_hint
+from muzero.train.preparation import prepare, resume_hint
+from muzero.train.resolve.order import adapt, complete
 
 if TYPE_CHECKING:
     from muzero.runtime.launch import Runtime

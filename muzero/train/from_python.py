@@ -27,7 +27,8 @@ from muzero.storage.first_start import FirstStart
 from muzero.storage.lock import RunLock
 from muzero.storage.runs import run_folder
 from muzero.train.env_argument import check_env_argument, reject_environment
-from muzero.train.preparation import adapt, complete, prepare
+from muzero.train.preparation import prepare
+from muzero.train.resolve.order import adapt, complete
 
 logger = logging.getLogger(__name__)
 

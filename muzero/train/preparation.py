@@ -1,19 +1,14 @@
-"""Completes and checks a config, and builds its runtime."""
+"""Checks a complete config against its environment, and builds its runtime."""
 
 import logging
 import time
-from collections.abc import Callable, Sequence
-from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from muzero.config.inherited import inherited_scales
 from muzero.config.schema import Config, OpenSpielConfig
 from muzero.host.engine_command import PREFIX as ENGINE_PREFIX
 from muzero.host.engine_command import is_gnubg
 from muzero.host.literal import command_line
-from muzero.train.algorithm import choose_algorithm
-from muzero.train.budget import fit_to_budget
 
 if TYPE_CHECKING:
     from muzero.checkpoint import Checkpoint
@@ -22,72 +17,6 @@ if TYPE_CHECKING:
     from muzero.runtime.launch import Runtime
 
 logger = logging.getLogger(__name__)
-
-
-def adapt(
-    config: Config, overrides: Sequence[str], recompose: Callable[[list[str]], Config]
-) -> Config:
-    """Returns a new run's config with the settings that suit its source, budget and data.
-
-    Args:
-        config: Composed from `overrides`, which take precedence.
-        recompose: Composes the config from additional overrides followed by `overrides`.
-    """
-    if config.init_from is not None:
-        from muzero.train.inheritance import inherit
-
-        overrides, recompose = inherit(config, overrides, recompose)
-        config = recompose([])
-    if warning := inherited_scales(config, overrides):
-        logger.warning(warning)
-    chosen = choose_algorithm(config, overrides, recompose)
-    config = chosen or fit_to_budget(config, overrides, recompose)
-    if not config.data.paths:
-        return config
-    from muzero.train.recorded import fit_to_data
-
-    return fit_to_data(config, overrides, recompose)
-
-
-def complete(config: Config) -> Config:
-    """Returns a new run's config, with unset settings chosen by probing the environment."""
-    from muzero.envs.interface import saved_interface, with_settings
-    from muzero.envs.registry import describe_env, make_spec
-    from muzero.runtime.assembly import scales
-    from muzero.runtime.assembly.networks import fit_encoder
-    from muzero.runtime.assembly.probe import Probe
-    from muzero.train.recorded import fit_normalization
-
-    config = scales.fit_previous_action(config)
-    config = replace(config, env=describe_env(config.env))
-    probe = Probe(config)
-
-    def fitted(config: Config, reason: str | None) -> Config:
-        if reason is not None:
-            logger.info("%s: %s", config.env.name, reason)
-        return config
-
-    config = fitted(*scales.fit_action_repeat(config, probe))
-    config = fitted(*fit_encoder(config))
-    if config.targets.discount is None:
-        config = scales.fit_discount(config, make_spec(config.env).max_episode_steps)
-        logger.info("%s: targets.discount=%g", config.env.name, config.targets.gamma)
-    config = fitted(*scales.fit_scales(config, probe))
-    if "normalization" in saved_interface(config.env):
-        logger.info("init_from: observations are normalized with the source's statistics")
-    else:
-        config = fit_normalization(config) or fitted(*scales.fit_normalization(config, probe))
-    config = with_settings(config, make_spec(config.env))
-    if config.init_from is not None:
-        # Before the config is saved, so that `init_from=latest` does not find this run.
-        from muzero.train.inheritance import report_differences
-        from muzero.train.warm_start import read_initial_weights
-
-        report_differences(config, probe)
-        config = read_initial_weights(config)
-    if not config.data.offline:
-        probe.report(config.env)
-    return config
 
 
 def prepare(config: Config) -> "Runtime":

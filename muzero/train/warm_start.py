@@ -10,7 +10,7 @@ from muzero.config.schema import Config
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.initial_weights import InitialWeights
 from muzero.runtime.players import acting_weights, open_checkpoint
-from muzero.train.inheritance import source_folder
+from muzero.train.resolve.inheritance import source_folder
 
 logger = logging.getLogger(__name__)
 

@@ -4,8 +4,8 @@ import pytest
 
 from muzero.cli.hydra_main import hydra_main
 from muzero.config.compose import compose, compose_unchecked
-from muzero.config.inherited import inherited_scales
 from muzero.config.store import config_groups
+from muzero.train.resolve.recipe_scales import inherited_scales
 
 GYM = ("env=gym", "env.id=Mine-v0")
 

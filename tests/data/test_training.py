@@ -23,7 +23,8 @@ from muzero.envs.registry import make_spec
 from muzero.metrics import read_rows
 from muzero.runtime.assembly.replays import make_replay
 from muzero.runtime.players import open_checkpoint
-from muzero.train.preparation import adapt, complete, prepare
+from muzero.train.preparation import prepare
+from muzero.train.resolve.order import adapt, complete
 from tests.data.records import QUIET, board_game, collect, configure, random_history, read
 
 pytestmark = pytest.mark.filterwarnings("ignore::ResourceWarning")

@@ -22,7 +22,7 @@ from muzero.runtime.assembly.components import Builder
 from muzero.runtime.custom_network import sample_observations
 from muzero.runtime.players import acting_weights, agent_player, open_checkpoint
 from muzero.storage.runs import run_folder
-from muzero.train.preparation import complete
+from muzero.train.resolve.order import complete
 
 pytestmark = pytest.mark.skipif(
     not all(map(importlib.util.find_spec, ("onnx", "onnxscript", "onnxruntime"))),

@@ -13,7 +13,7 @@ from muzero.envs.check import check_env, state_across_resets
 from muzero.envs.gym.batched import GymEnv
 from muzero.envs.normalization import Moments, Normalizer, statistics
 from muzero.envs.registry import describe_env, make_spec
-from muzero.train.preparation import complete
+from muzero.train.resolve.order import complete
 from tests.envs.scripted_envs import Scripted, made, play
 
 

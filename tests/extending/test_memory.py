@@ -14,7 +14,7 @@ from muzero.envs.gym.batched import episode_seed
 from muzero.envs.registry import make_env
 from muzero.envs.stacking import FrameStack
 from muzero.runtime.assembly.components import Builder
-from muzero.train.preparation import complete
+from muzero.train.resolve.order import complete
 from tests.extending.networks import IN_PROCESS
 
 SETTINGS = (

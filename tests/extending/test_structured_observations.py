@@ -20,7 +20,7 @@ from muzero.network import EncoderNetwork
 from muzero.network.mlp import MLPNetwork
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.players import open_checkpoint
-from muzero.train.preparation import complete
+from muzero.train.resolve.order import complete
 from tests.extending.networks import TINY
 from tests.typed import type_command
 

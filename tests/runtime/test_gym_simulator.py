@@ -14,7 +14,7 @@ from muzero.evaluation.episodes import evaluate_episodes
 from muzero.play.analyst import Analyst, RunCheckpoints
 from muzero.play.episode import Episode
 from muzero.runtime.assembly.components import Builder
-from muzero.train.preparation import complete
+from muzero.train.resolve.order import complete
 from tests.envs.copyable_envs import MODULE, Nim, Walk
 
 RULES = ("env=gym", "search.dynamics=rules", "runtime.device=cpu")

@@ -8,7 +8,7 @@ from muzero.config.checks.effect import warnings
 from muzero.config.compose import compose, compose_unchecked
 from muzero.config.store import load_config
 from muzero.config.validate import check
-from muzero.train.preparation import adapt
+from muzero.train.resolve.order import adapt
 from tests.learner.small import assert_equal
 from tests.runtime.runs import SMOKE
 

@@ -11,7 +11,7 @@ from muzero.config.compose import compose_unchecked
 from muzero.config.store import load_config
 from muzero.config.validate import check
 from muzero.envs.registry import make_spec
-from muzero.train import budget
+from muzero.train.resolve import budget
 from tests.typed import run_as_command
 
 CARTPOLE = ("env=gym", "env.id=CartPole-v1")

@@ -16,7 +16,7 @@ from muzero.config.environments import AtariConfig, GymConfig, OpenSpielConfig
 from muzero.config.store import load_config, save_config
 from muzero.envs.interface import ENV_SETTINGS, saved_interface
 from muzero.runtime.assembly.components import Builder
-from muzero.train.preparation import adapt, complete
+from muzero.train.resolve.order import adapt, complete
 
 OVEN = (
     *("env=gym", "env.id=Oven", f"env.factory={__name__}:Oven", "env.stochastic=false"),

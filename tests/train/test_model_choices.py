@@ -8,7 +8,7 @@ import muzero
 from muzero.config.compose import compose
 from muzero.config.store import choices, load_config
 from muzero.runtime.assembly.components import Builder
-from muzero.train.preparation import adapt, complete
+from muzero.train.resolve.order import adapt, complete
 
 SMOKE = ("debug=smoke", "runtime.overlap=false", "learner.num_steps=2", "evaluation.games=0")
 

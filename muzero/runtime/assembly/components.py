@@ -10,6 +10,7 @@ import torch
 
 from mcts import Model, Search, SearchSettings
 from mcts.pipeline import SearchPair, split_rows
+from muzero.config.discount import fit_discount
 from muzero.config.schema import Config
 from muzero.envs.base import OWNERSHIP, EnvSpec
 from muzero.envs.registry import make_env, make_rules, make_spec
@@ -39,7 +40,6 @@ from muzero.runtime.assembly.league import join_league
 from muzero.runtime.assembly.networks import network_spec
 from muzero.runtime.assembly.replays import make_replay
 from muzero.runtime.assembly.samples import num_samples, slots_maker, with_known_depth, with_samples
-from muzero.runtime.assembly.scales import fit_discount
 from muzero.runtime.assembly.searches import search_settings
 from muzero.runtime.assembly.seeds import Role, role_number, role_seed
 from muzero.runtime.assembly.simulator import check_simulator

@@ -13,7 +13,7 @@ from muzero.config.store import CONFIG_FILE, load_config
 from muzero.config.validate import problems
 from muzero.envs.interface import SUPPORT_SETTINGS
 from muzero.envs.registry import make_spec
-from muzero.train.budget import given_settings, schedule
+from muzero.train.resolve.budget import given_settings, schedule
 
 logger = logging.getLogger(__name__)
 

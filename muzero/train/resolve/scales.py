@@ -1,4 +1,4 @@
-"""Chooses unset action repeat, discount, reward scale, supports and chance codes automatically.
+"""Chooses unset action repeat, reward scale, supports and chance codes automatically.
 
 A network learns values best when they are of order 1 and the support's atoms are finer than the
 value differences between moves.
@@ -19,12 +19,10 @@ from muzero.envs.random_play import RandomPlay
 from muzero.envs.registry import make_spec
 from muzero.network.checks import network_problems
 from muzero.runtime.assembly.networks import network_spec
-from muzero.runtime.assembly.probe import Probe
+from muzero.train.resolve.probe import Probe
 
 logger = logging.getLogger(__name__)
 
-SHORTEST_HORIZON, LONGEST_HORIZON = 10.0, 100.0
-"""Limits of the effective horizon, in steps."""
 LEAST_REACH = 10.0
 """Minimum value range, in random-play returns: undiscovered behavior may earn much more."""
 LONGER = 10
@@ -99,20 +97,6 @@ def fit_normalization(config: Config, probe: Probe | None = None) -> tuple[Confi
     return replace(config, env=env), (
         f"observations are normalized with fixed statistics from {moments.count:,} random moves"
     )
-
-
-def fit_discount(config: Config, max_episode_steps: int | None) -> Config:
-    """Returns `config` with a discount, unless it already has one.
-
-    The effective horizon, 1 / (1 - discount), is set to half of the longest episode. With a longer
-    horizon, direct moves and detours have almost the same value, and a greedy agent walks in
-    circles.
-    """
-    if config.targets.discount is not None:
-        return config
-    horizon = LONGEST_HORIZON if max_episode_steps is None else max_episode_steps / 2
-    discount = 1.0 - 1.0 / min(max(horizon, SHORTEST_HORIZON), LONGEST_HORIZON)
-    return replace(config, targets=replace(config.targets, discount=round(discount, 3)))
 
 
 def fit_scales(config: Config, probe: Probe | None = None) -> tuple[Config, str | None]:

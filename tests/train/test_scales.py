@@ -6,13 +6,14 @@ import torch
 from gymnasium import spaces
 
 from muzero.config.compose import compose
+from muzero.config.discount import fit_discount
 from muzero.config.environments import GymConfig
 from muzero.config.validate import problems
 from muzero.envs.random_play import play_randomly
 from muzero.envs.registry import make_env
 from muzero.network import Support
 from muzero.runtime.assembly.components import Builder
-from muzero.runtime.assembly.scales import fit_action_repeat, fit_discount, fit_scales
+from muzero.train.resolve.scales import fit_action_repeat, fit_scales
 from tests.envs.scripted_envs import config, register
 
 register()
@@ -147,7 +148,7 @@ def test_repeat_search_is_announced_and_has_a_control_of_equal_length(caplog, mo
             played.append((env.action_repeat, result.num_steps * env.action_repeat))
         return result
 
-    monkeypatch.setattr("muzero.runtime.assembly.probe.play_randomly", play)
+    monkeypatch.setattr("muzero.train.resolve.probe.play_randomly", play)
     composed = compose(["env=gym", "env.id=Scripted-v0", "replay.min_size=32"])
     composed.env.kwargs = {"reward": 0.0, "length": 1_000_000}
     run, _ = fit_action_repeat(composed)

@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from typing import Any
 
+from muzero.config.discount import fit_discount
 from muzero.config.environments import GymConfig
 from muzero.config.schema import Config
 from muzero.config.store import load_config
@@ -19,9 +20,9 @@ from muzero.envs.interface import saved_interface, with_interface
 from muzero.envs.layout import frame_values
 from muzero.envs.normalization import Moments
 from muzero.envs.registry import describe_env, make_spec
-from muzero.runtime.assembly import scales
 from muzero.runtime.assembly.samples import with_samples
-from muzero.train.budget import NUM_EVALUATIONS, OPT_OUTS, preset_groups
+from muzero.train.resolve import scales
+from muzero.train.resolve.budget import NUM_EVALUATIONS, OPT_OUTS, preset_groups
 
 logger = logging.getLogger(__name__)
 
@@ -64,7 +65,7 @@ def fit_to_data(
     config = scales.fit_previous_action(config)
     described = replace(config, env=describe_env(config.env))
     spec = _spec(described)
-    described = scales.fit_discount(described, spec.max_episode_steps)
+    described = fit_discount(described, spec.max_episode_steps)
     dataset = Dataset(described, spec, reports=True)
     summary = summarize(dataset, described.targets.gamma)
     _log_summary(config, dataset, summary)

@@ -21,8 +21,8 @@ from muzero.envs.interface import (
     with_interface,
 )
 from muzero.envs.registry import describe_env, make_spec
-from muzero.runtime.assembly.probe import Probe
 from muzero.storage.runs import run_folder
+from muzero.train.resolve.probe import Probe
 
 logger = logging.getLogger(__name__)
 

@@ -9,7 +9,7 @@ from gymnasium import spaces
 
 from muzero.check_environment import main as check_command
 from muzero.config.compose import compose
-from muzero.train.preparation import complete
+from muzero.train.resolve.order import complete
 
 
 class Harvest(gymnasium.Env):

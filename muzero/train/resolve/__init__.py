@@ -1,0 +1,1 @@
+"""The automatic choices of a new run. `order.py` makes them, and states their order."""
