@@ -9,12 +9,15 @@ from muzero.config.schema import Config, OpenSpielConfig
 from muzero.host.engine_command import PREFIX as ENGINE_PREFIX
 from muzero.host.engine_command import is_gnubg
 from muzero.host.literal import command_line
+from muzero.train.resolve.order import adapt, complete
 
 if TYPE_CHECKING:
     from muzero.checkpoint import Checkpoint
     from muzero.network.base import MuZeroNetwork
     from muzero.runtime.assembly.components import Builder
     from muzero.runtime.launch import Runtime
+
+__all__ = ["adapt", "complete", "prepare", "resume_hint"]  # release 7aa07f9 had all four here
 
 logger = logging.getLogger(__name__)
 

@@ -70,11 +70,11 @@ ELSEWHERE = {
     "LearnerConfig.ownership_loss_weight",  # with env.ownership: test_ownership
     "RuntimeConfig.kind",  # there is one runtime
     "RuntimeConfig.memory_limit_gb",  # before the run is made: test_memory
-    "GymConfig.channels",  # for images: test_gym_frames
+    "GymConfig.channels",  # for images: envs/gym/test_frames
     "GymConfig.normalize_observations",  # before the run is made: test_normalization
     "AtariConfig.interface",  # by make_spec, for every adapter: test_interface
     "GymConfig.stochastic",  # before the run is made: test_scales
-    "GymConfig.max_restarts",  # where an environment fails: test_gym_row
+    "GymConfig.max_restarts",  # where an environment fails: envs/gym/test_adapter
     "MLPConfig.kind",  # the section's class says it
     "ResNetConfig.kind",
     "AtariConfig.kind",

@@ -326,7 +326,8 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
             raise ValueError(self._failure(error, "action_masks")) from error
 
     def _failure(self, error: Exception, call: str) -> str:
-        return f"{self.name}: the environment raised {describe_error(error)} in {call}, {self._where()}"
+        raised = describe_error(error)
+        return f"{self.name}: the environment raised {raised} in {call}, {self._where()}"
 
     def _where(self) -> str:
         return f"at step {self._num_steps} of the episode with seed {self._seed}"

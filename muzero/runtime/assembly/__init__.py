@@ -1,1 +1,1 @@
-"""Helpers that `muzero.runtime.assembly.components` uses to create a run's objects from its config."""
+"""Creates a run's objects from its config. `components.Builder` uses the other modules."""

@@ -157,7 +157,7 @@ def test_environment_error_names_seed_step_and_action() -> None:
     with pytest.raises(
         ValueError,
         match=r"Simulator-v0: the environment raised ConnectionError: the simulator has gone "
-        r"\(test_gym_row.py, line \d+\) in "
+        r"\(test_adapter.py, line \d+\) in "
         r"step\([012]\), at step 2 of the episode with seed \d+; with env.max_restarts=10 the",
     ):
         play(env, env.reset(0), 3, 0)
