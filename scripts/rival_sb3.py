@@ -18,6 +18,7 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 import gymnasium
+import numpy as np
 import torch
 
 try:
@@ -139,8 +140,9 @@ class PeriodicEvaluation(BaseCallback):
         seconds = time.monotonic() - self._start
         if seconds < self._next:
             return True
-        mean, _ = evaluate_policy(self.model, self._env, self._episodes, warn=False)
-        self.curve.append((round(seconds / 60.0, 2), self.num_timesteps, round(float(mean), 2)))
+        score, _ = evaluate_policy(self.model, self._env, self._episodes, warn=False)
+        mean = float(np.mean(score))  # its annotation also allows a list
+        self.curve.append((round(seconds / 60.0, 2), self.num_timesteps, round(mean, 2)))
         print(*self.curve[-1], flush=True)
         if mean >= self._score:
             self.minutes_to_score = self.curve[-1][0]
