@@ -70,3 +70,15 @@ def test_help_lists_four_network_presets():
 def test_recipe_trains_a_gymnasium_environment(settings, tmp_path):
     muzero.train(*settings, *SMOKE, f"run_dir={tmp_path}/run", env=Coin)
     assert load_config(tmp_path / "run").env.reward_scale is not None
+
+
+def test_choices_are_logged_in_order_with_their_reasons(caplog):
+    settings = ["env.id=CartPole-v1", "network.memory=gru", "env.num_stacked_frames=2"]
+    with caplog.at_level("INFO"):
+        complete(compose([*settings, "replay.min_size=100"]))
+    logged = [
+        "a memory also reads actions: env.previous_action=true",
+        "episodes last up to 500 moves: targets.discount=0.99",
+        "random moves gave rewards of up to 1 ",
+    ]
+    assert sorted(logged, key=caplog.text.index) == logged

@@ -55,8 +55,14 @@ def choose_algorithm(
     if CHOSEN in chosen and (conflicts := problems(candidate)):
         logger.info("Using algorithm=latent: %s", conflicts[0])
         return None
-    if chosen:
-        logger.info("Using %s (algorithm=latent trains MuZero's latent model)", " ".join(chosen))
+    if CHOSEN in chosen:
+        logger.info(
+            "Using %s: the task has one player and no images (algorithm=latent trains MuZero's "
+            "latent model)",
+            " ".join(chosen),
+        )
+    elif chosen:
+        logger.info("Using %s, which suit the budget and the network's size", " ".join(chosen))
     return candidate
 
 

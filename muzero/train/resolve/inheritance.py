@@ -22,6 +22,7 @@ from muzero.envs.interface import (
 )
 from muzero.envs.registry import describe_env, make_spec
 from muzero.storage.runs import run_folder
+from muzero.train.resolve.budget import given_settings
 from muzero.train.resolve.probe import Probe
 
 logger = logging.getLogger(__name__)
@@ -66,7 +67,7 @@ def inherit(
     """
     assert config.init_from is not None
     folder = source_folder(config.init_from)
-    given = {each.partition("=")[0].lstrip("+~") for each in overrides}
+    given = set(given_settings(overrides))
     source = None if "env.interface" in given else _source_config(folder)
     added: list[str] = []
     interface = None

@@ -1,4 +1,23 @@
-"""Makes the automatic choices of a new run."""
+"""Makes the automatic choices of a new run, and logs each with its reason.
+
+An explicit setting always wins, and a later step keeps what an earlier one chose.
+
+`adapt` adds overrides to the command:
+
+1. `inheritance`: the interface of `init_from`.
+2. `recipe_scales`: a warning if a recipe's scales were fitted to another environment.
+3. `algorithm`: action values or the latent model; for the latter, the `budget` presets.
+4. `recorded`: the schedule and scales that suit recorded data.
+
+The caller then validates the config, and `complete` fills in the settings that are still null,
+from the environment and from random play (`probe`):
+
+5. The previous action as an input, and the action repeat.
+6. The `encoder`. It precedes chance, because chance codes would flatten an image.
+7. The discount, which the returns of the next step depend on.
+8. `scales`: chance, the reward scale, the supports and the search's value range.
+9. Observation normalization: the statistics of `init_from`, of recorded data or of random play.
+"""
 
 import logging
 from collections.abc import Callable, Sequence
@@ -47,7 +66,10 @@ def complete(config: Config) -> Config:
     from muzero.train.resolve.probe import Probe
     from muzero.train.resolve.recorded import fit_normalization
 
+    chooses_inputs = getattr(config.env, "previous_action", False) is None
     config = scales.fit_previous_action(config)
+    if chooses_inputs and getattr(config.env, "previous_action", False):
+        logger.info("%s: a memory also reads actions: env.previous_action=true", config.env.name)
     config = replace(config, env=describe_env(config.env))
     probe = Probe(config)
 
@@ -59,8 +81,10 @@ def complete(config: Config) -> Config:
     config = fitted(*scales.fit_action_repeat(config, probe))
     config = fitted(*fit_encoder(config))
     if config.targets.discount is None:
-        config = fit_discount(config, make_spec(config.env).max_episode_steps)
-        logger.info("%s: targets.discount=%g", config.env.name, config.targets.gamma)
+        limit = make_spec(config.env).max_episode_steps
+        config = fit_discount(config, limit)
+        length = "have no known time limit" if limit is None else f"last up to {limit:,} moves"
+        config = fitted(config, f"episodes {length}: targets.discount={config.targets.gamma:g}")
     config = fitted(*scales.fit_scales(config, probe))
     if "normalization" in saved_interface(config.env):
         logger.info("init_from: observations are normalized with the source's statistics")

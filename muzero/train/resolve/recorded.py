@@ -22,7 +22,7 @@ from muzero.envs.normalization import Moments
 from muzero.envs.registry import describe_env, make_spec
 from muzero.runtime.assembly.samples import with_samples
 from muzero.train.resolve import scales
-from muzero.train.resolve.budget import NUM_EVALUATIONS, OPT_OUTS, preset_groups
+from muzero.train.resolve.budget import NUM_EVALUATIONS, OPT_OUTS, given_settings, preset_groups
 
 logger = logging.getLogger(__name__)
 
@@ -55,7 +55,7 @@ def fit_to_data(
     if not config.data.paths:
         return config
     check(config)
-    given = {each.partition("=")[0].lstrip("+~") for each in overrides}
+    given = set(given_settings(overrides))
     if config.data.offline:
         config = _with_offline_preset(config, given, recompose)
     paths = absolute_paths(config.data.paths)
