@@ -165,7 +165,11 @@ def _groups() -> str:
         f"| `{group}` | {', '.join(f'`{o}`' for o in options)} |"
         for group, options in listed(config_groups()).items()
     ]
-    note = "\nRecipes use further network presets; see [Models](models.md#other-presets).\n"
+    note = (
+        "\n`env=gym` [chooses the `algorithm`](action_values.md#when-it-is-chosen) unless the "
+        "command does. Recipes use further network presets; see "
+        "[Models](models.md#other-presets).\n"
+    )
     return "\n".join(["## Groups\n", "| group | options |", "| --- | --- |", *rows, note])
 
 

@@ -40,7 +40,9 @@ def main() -> None:
                     run_dir = f"run_dir={Path(folder) / 'run'}"
                     length = f"learner.num_steps={options['steps']}"
                     run = "env=gym", f"env.id={game}", *settings, length, f"seed={seed}", run_dir
-                    trials.run_command("muzero-train", "targets.bootstrap=search", *run)
+                    trials.run_command(
+                        "muzero-train", "algorithm=latent", "targets.bootstrap=search", *run
+                    )
                     played = trials.run_command(
                         "muzero-evaluate", run_dir.replace("run_dir", "run"), "games=100"
                     )

@@ -1,10 +1,10 @@
-"""Trains twelve small environments with the default settings and prints their scores.
+"""Trains twelve small environments with the latent model's defaults and prints their scores.
 
     python scripts/try_small_games.py                    # all, 5 minutes each
     python scripts/try_small_games.py Key-v0 minutes=2   # one of them, for 2 minutes
 
-Each run is `muzero-train env=gym env.id=... runtime.minutes=5`, followed by an evaluation over 200
-episodes. The last output line is a JSON object.
+Each run is `muzero-train env=gym algorithm=latent env.id=... runtime.minutes=5`, followed by an
+evaluation over 200 episodes. The last output line is a JSON object.
 """
 
 import importlib
@@ -49,7 +49,7 @@ def train(game: Game, minutes: float, folder: Path) -> dict[str, object]:
     run_dir = folder / game.id.replace(":", "_")
     length = (f"runtime.minutes={minutes}", f"run_dir={run_dir}")
     trained = trials.run_command(
-        "muzero-train", "env=gym", f"env.id={game.id}", *game.settings, *length
+        "muzero-train", "env=gym", "algorithm=latent", f"env.id={game.id}", *game.settings, *length
     )
     played = trials.run_command("muzero-evaluate", f"run={run_dir}", f"games={EPISODES}")
     score = played["mean"] if "mean" in played else played["win_rate"] + played["draw_rate"] / 2

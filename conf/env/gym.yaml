@@ -1,5 +1,6 @@
 # @package _global_
 # Any Gymnasium environment: env=gym env.id=Acrobot-v1
+# These are the latent model's settings; a single-player task adds algorithm=action_values to them.
 # Settings that are null are chosen from the longest episode and a random-policy probe: the action
 # repeat, the discount, the reward scale and supports (or from env.return_bounds), the minimum value
 # range of the search, and whether chance is modeled.
