@@ -13,7 +13,7 @@ from muzero.envs.base import EnvSpec, TimeStep
 
 DURATION_EXPONENT, LONGEST = 1.6, 64
 """Durations follow a Zipf distribution, of which 44 % are one step and 7 % are `LONGEST`."""
-DECAY_STEPS, FINAL_FRACTION = 1_000, 0.05
+DECAY_STEPS, FINAL_FRACTION = 700, 0.05
 """The rate falls as `1 / (1 + learner step / DECAY_STEPS)`, down to this fraction."""
 OVERSHOOT = 1.5
 """Continuous actions are scaled by this and clipped, so that a third are at their bounds."""
@@ -23,19 +23,24 @@ class HeldActions:
     """Interrupts the policy with held random actions, since independent ones would cancel out.
 
     Before the first learner step, all actions are random. So are most actions of every other game
-    while rewards are rare. An action is released early if it changes nothing or leads back to where
-    it began, as when walking into a wall or turning on the spot.
+    while rewards are rare, and half of these games never hold an action, which suits puzzles. An
+    action is released early if it changes nothing or leads back to where it began, as when walking
+    into a wall or turning on the spot.
 
     Random numbers come from the caller's generator, and none are used if `rate` is 0.
 
     Args:
-        rate: Initial probability that a random action starts at a step.
+        rate: Initial probability that a random action starts at a step, on average over the games.
     """
 
     def __init__(self, num_games: int, rate: float, spec: EnvSpec) -> None:
         self._rate, self._actions, limit = rate, spec.actions, spec.max_episode_steps
-        self._longest = LONGEST if limit is None else min(LONGEST, -(-limit // 4))
-        self._seeks_rewards = np.arange(num_games) % 2 == 0
+        index = np.arange(num_games)
+        longest = LONGEST if limit is None else min(LONGEST, -(-limit // 4))
+        # With a mean of about 1. Nearly greedy games reach the states that any mistake precludes.
+        self._ladder = 4.0 * (1.0 - (index + 0.5) / num_games) ** 3
+        self._seeks_rewards = index % 2 == 0
+        self._longest = np.where(index % 4 == 2, 1, longest)
         self._left = np.zeros(num_games, np.int64)
         self._held = spec.actions.zeros(num_games)
         self._origin = np.zeros((num_games if rate else 0, *spec.frame_shape), spec.frame_dtype)
@@ -56,15 +61,17 @@ class HeldActions:
         if self._rate == 0.0:
             return np.zeros(len(action), np.bool_)
         rate = self._rate * max(1.0 / (1.0 + learner_step / DECAY_STEPS), FINAL_FRACTION)
-        rates = np.maximum(rate if learner_step else 1.0, self._seeks_rewards / (1.0 + num_rewards))
+        rates = rate * self._ladder if learner_step else 1.0
+        rates = np.maximum(rates, self._seeks_rewards / (1.0 + num_rewards))
         self._left[~self._actions.is_valid(step.legal, self._held)] = 0
         starts = (self._left == 0) & (rng.random(len(action)) < rates)
         if starts.any():
             fresh = self._actions.random_moves(step.legal[starts], rng)
             if self._actions.num_coordinates:
                 fresh = np.clip(OVERSHOOT * fresh, -1.0, 1.0)
+            duration = rng.zipf(DURATION_EXPONENT, len(fresh))
             self._held[starts], self._origin[starts] = fresh, step.frame[starts]
-            self._left[starts] = np.minimum(rng.zipf(DURATION_EXPONENT, len(fresh)), self._longest)
+            self._left[starts] = np.minimum(duration, self._longest[starts])
         is_held = self._left > 0
         action[is_held] = self._held[is_held]
         self._left -= is_held

@@ -34,7 +34,9 @@ def repeats(actions):
 
 def test_actions_are_held_while_the_state_changes():
     actions, is_random = play([position(time) for time in range(60)])
-    assert is_random.all() and repeats(actions) > 0.85
+    is_holding = np.arange(GAMES) % 4 != 2
+    assert is_random.all()
+    assert repeats(actions[:, is_holding]) > 0.85 and repeats(actions[:, ~is_holding]) < 0.37
 
 
 def test_actions_that_lead_nowhere_are_released():
@@ -52,7 +54,9 @@ def test_held_actions_stay_legal():
 
 def test_rate_falls_with_training_and_rewards():
     still = [position(0)] * 50  # every action lasts one step
-    assert abs(play(still, learner_step=1_000)[1].mean() - 0.05) < 0.01
+    is_random = play(still, learner_step=700)[1]
+    assert abs(is_random.mean() - 0.05) < 0.01
+    assert is_random[:, :40].mean() > 0.12 and is_random[:, -40:].mean() < 0.01
     actions, is_random = play(still, learner_step=10**6, num_rewards=0)
     assert is_random[:, ::2].all() and abs(is_random[:, 1::2].mean() - 0.005) < 0.003
     assert (actions[~is_random] == GREEDY).all()
