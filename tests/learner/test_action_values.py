@@ -11,7 +11,7 @@ from muzero.envs.actions import PLAIN, ActionSpec
 from muzero.inference.local import LocalModel
 from muzero.learner import Learner
 from muzero.network import NetworkSpec, make_network
-from muzero.network.action_values.network import SEARCH_TRUST
+from muzero.network.action_values.network import SEARCH_TRUST, TRUST_EXPONENT
 from muzero.replay.batch import Batch
 from tests.learner.small import assert_equal
 
@@ -125,7 +125,7 @@ def test_returns_stop_before_random_actions_and_at_the_end():
     np.testing.assert_allclose(returns, [111 + 1_000, 11 + 2_000, 1 + 4_000, 11], rtol=1e-6)
 
 
-@pytest.mark.parametrize(("is_random", "low", "high"), [(False, 0.5, 1.0), (True, 0.0, 0.2)])
+@pytest.mark.parametrize(("is_random", "low", "high"), [(False, 0.5, 1.0), (True, 0.0, 0.01)])
 def test_only_a_model_that_explains_errors_is_trusted(is_random, low, high):
     def walk(rng):
         state, action = rng.integers(3, size=SIZE), rng.integers(2, size=(SIZE, 1))
@@ -162,7 +162,7 @@ def test_search_mixes_action_values_with_the_model_by_its_trust(trust):
     direct = network.unscaled(network.critic.action_values(latent, right).mean(0))
     following, reward, continues = network.imagine(latent, right)
     modelled = reward + GAMMA * continues * network.predict(following)[1][:, 0]
-    expected = torch.lerp(direct, modelled, SEARCH_TRUST * trust)
+    expected = torch.lerp(direct, modelled, SEARCH_TRUST * trust**TRUST_EXPONENT)
     np.testing.assert_allclose(edge.reward + edge.discount * edge.value, expected, atol=1e-5)
 
 

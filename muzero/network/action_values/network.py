@@ -21,6 +21,8 @@ from muzero.network.support import Support
 LARGEST_FEATURE = 10.0
 """Standardized features are clamped to this, since a rare one has almost no variance."""
 MIN_STD = 1e-3
+TRUST_EXPONENT = 4
+"""A model must be far better than the critics: its errors are biases, whereas theirs average out."""
 SEARCH_TRUST = 0.5
 """Weight of a perfect model in the search. Its one-step value is as noisy as the action value."""
 
@@ -120,9 +122,9 @@ class ActionValueNetwork(MuZeroNetwork):
         return following, change[:, -1], outputs[:, -1].sigmoid()
 
     def model_trust(self) -> Tensor:
-        """Returns the fraction of the critics' squared error that the model removes, or 0."""
+        """Returns a power of the fraction of the critics' squared error that the model removes."""
         model, critics = self.errors.unbind()
-        return (critics - model).clamp(min=0.0) / critics.clamp(min=1e-12)
+        return ((critics - model).clamp(min=0.0) / critics.clamp(min=1e-12)) ** TRUST_EXPONENT
 
     def step(self, latent: Tensor, action: Tensor) -> tuple[Tensor, Tensor, None]:
         """Returns the next latent states, and `[B, 3]` for `reward` and `edge`."""
