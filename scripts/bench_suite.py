@@ -71,7 +71,7 @@ def run(job: Job, directory: Path) -> None:
     path, script = job.path(directory), Path(__file__).with_name("suite_run.py")
     path.parent.mkdir(parents=True, exist_ok=True)
     print(f"running {path.with_suffix('')}", flush=True)
-    arguments = [path, job.task, job.agent, job.budget, str(job.seed), *job.overrides]
+    arguments = [str(path), job.task, job.agent, job.budget, str(job.seed), *job.overrides]
     with path.with_suffix(".log").open("w") as log:
         done = subprocess.run(
             [sys.executable, script, *arguments],

@@ -11,7 +11,7 @@ import math
 from collections.abc import Callable, Mapping
 from copy import deepcopy
 from itertools import pairwise
-from typing import Any
+from typing import Any, cast
 
 import gymnasium
 import numpy as np
@@ -56,8 +56,8 @@ class ModelFree:
     def __init__(self, env: gymnasium.Env[Any, Any], seed: int) -> None:
         torch.manual_seed(seed)
         self._env, self._seed, self._rng = env, seed, np.random.default_rng(seed)
-        self._space: Any = env.action_space
-        self._is_discrete = isinstance(self._space, gymnasium.spaces.Discrete)
+        self._is_discrete = isinstance(env.action_space, gymnasium.spaces.Discrete)
+        self._space: Any = cast(Any, env.action_space)
         self._size = size = int(self._space.n) if self._is_discrete else self._space.shape[0]
         self._inputs = inputs = gymnasium.spaces.flatdim(env.observation_space)
         shape = (inputs, size + 1) if self._is_discrete else (inputs + size, 1)
@@ -117,7 +117,8 @@ class ModelFree:
             while due >= CHUNK:
                 due -= CHUNK
                 first = last = rng.integers(t + 1, size=BATCH_SIZE * CHUNK)
-                total, factor = rewards[first], discount * alive[first]
+                total: npt.NDArray[Any] = rewards[first]
+                factor: npt.NDArray[Any] = discount * alive[first]
                 going = np.ones(len(first), bool)
                 for _ in range(TD_STEPS - 1):
                     going = going & continues[last]
@@ -197,8 +198,8 @@ class ModelFree:
         variance = 0.95 * self._std**2 + 0.05 * (target - mean).square().mean().item()
         std = max(variance**0.5, 1e-3)
         for weight, bias in (self._critic.layers[-1], self._target.layers[-1]):
-            weight *= self._std / std
-            bias *= self._std / std
+            weight.mul_(self._std / std)
+            bias.mul_(self._std / std)
             bias[..., 0] += (self._mean - mean) / std
         self._mean, self._std = mean, std
         return (target - mean) / std

@@ -111,6 +111,7 @@ def registered_id(name: str) -> str:
 
 for _name, _task in TASKS.items():
     _limit = _task.max_steps or gymnasium.spec(_task.id).max_episode_steps
+    assert _limit is not None
     gymnasium.register(
         f"Suite/{_name}-v0",
         "suite_tasks:make",
