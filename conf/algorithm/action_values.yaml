@@ -5,11 +5,6 @@ defaults:
   - _self_
   - override /network: mlp
 
-env:
-  # Held random actions explore what an action repeat would, and action values average over chance.
-  action_repeat: 1
-  stochastic: false
-
 network:
   action_values: true
   hidden_sizes: [128, 128]
@@ -23,11 +18,15 @@ search:
   min_value_range: 1e-6
   value_scale: 1.0
   evaluates_mode: true
+  wide_sample_share: 0.0
   # Each simulation on a GPU would cost a round trip.
   device: cpu
 
 selfplay:
   num_games: 32
+  # The better of two sampled actions. The best of more would explore too little.
+  num_simulations: 2
+  max_depth: 1
   held_action_rate: 0.1
   segment_length: 16
   weights_interval: 8
@@ -39,12 +38,11 @@ targets:
 replay:
   capacity: 1_000_000
   min_size: 1_000
-  samples_per_insert: 64.0
+  samples_per_insert: 24.0
 
 learner:
   num_steps: 20_000
-  # On a CPU, a step with half as many samples is only a sixth faster.
-  batch_size: 256
+  batch_size: 128
   num_unroll_steps: ${targets.td_steps}
   optimizer: adamw
   learning_rate: 2e-3

@@ -47,6 +47,7 @@ def check_overrides(
         or explain_choice(arguments, groups, is_run)
         or explain_value(arguments)
         or explain_adapter(arguments)
+        or explain_backbone(arguments)
     ):
         raise ValueError(message)
     return arguments
@@ -105,7 +106,7 @@ def with_adapter(arguments: Sequence[str]) -> list[str]:
     if "env" in given or "resume" in given:
         return list(arguments)
     if "experiment" in given:
-        is_other = _adapter(f"experiment/{given['experiment']}") not in ("gym", None)
+        is_other = _kind("env", f"experiment/{given['experiment']}") not in ("gym", None)
         return ["env=gym", *arguments] if is_other and "env.id" in given else list(arguments)
     for setting, adapter in (("env.id=", "env=gym"), ("env.game=", "env=open_spiel")):
         if any(argument.startswith(setting) for argument in arguments):
@@ -119,17 +120,18 @@ def _given(arguments: Sequence[str]) -> dict[str, str]:
     return {key: value.strip("'\"") for key, equals, value in pairs if equals}
 
 
-def _adapter(name: str) -> str | None:
-    """Returns the `env.kind` of a built-in file such as `experiment/pong`; None for other files."""
+def _kind(section: str, name: str) -> str | None:
+    """Returns the kind of a section in a built-in file such as `experiment/pong`, or None."""
     group, _, option = name.partition("/")
     if option not in config_groups().get(group, ()):
         return None
     defaults = read_yaml(Path(config_dir(), f"{name}.yaml")).get("defaults", [])
     for entry in reversed(defaults):  # overrides come after the files that this one extends
         if not isinstance(entry, str):
-            kind = _adapter(f"env/{entry.get('override /env')}")
+            kind = _kind(section, f"{section}/{entry.get(f'override /{section}')}")
         else:
-            kind = found[2] if (found := SCHEMA.match(entry)) else _adapter(f"{group}/{entry}")
+            found = SCHEMA.match(entry)
+            kind = found[2] if found else _kind(section, f"{group}/{entry}")
         if kind:
             return kind
     return None
@@ -140,7 +142,7 @@ def explain_adapter(arguments: Sequence[str]) -> str | None:
     given = _given(arguments)
     group = "env" if "env" in given else "experiment"
     names = [key.split(".")[1] for key in given if key.startswith("env.")]
-    if not names or "resume" in given or not (kind := _adapter(f"{group}/{given.get(group)}")):
+    if not names or "resume" in given or not (kind := _kind("env", f"{group}/{given.get(group)}")):
         return None
     for name in names:
         kinds = [each for each, schema in ENVS.items() if name in schema.__dataclass_fields__]
@@ -151,6 +153,21 @@ def explain_adapter(arguments: Sequence[str]) -> str | None:
                 f"env.{name} out"
             )
     return None
+
+
+def explain_backbone(arguments: Sequence[str]) -> str | None:
+    """Returns an error message if action values are combined with another backbone than an MLP."""
+    given = _given(arguments)
+    if given.get("algorithm") != "action_values":
+        return None
+    group = "network" if "network" in given else "experiment"
+    kind = _kind("network", f"{group}/{given.get(group)}")
+    if kind in (None, "mlp"):
+        return None
+    return (
+        f"algorithm=action_values needs an MLP, but {group}={given[group]} selects a {kind} "
+        "network; use network=mlp, or algorithm=latent"
+    )
 
 
 def explain_choice(

@@ -58,7 +58,7 @@ def test_images_keep_the_latent_model(caplog):
 
 
 @pytest.mark.parametrize(
-    ("budget", "ratio", "games"), [(500, 256.0, 2), (100_000, 128.0, 32), (10**7, 64.0, 32)]
+    ("budget", "ratio", "games"), [(500, 128.0, 2), (100_000, 64.0, 32), (10**7, 24.0, 32)]
 )
 def test_budget_changes_only_the_schedule(budget, ratio, games):
     plain, config = adapted(CARTPOLE), adapted(f"{CARTPOLE} replay.max_env_steps={budget}")
@@ -69,6 +69,24 @@ def test_budget_changes_only_the_schedule(budget, ratio, games):
         plain.search,
         plain.targets,
     )
+
+
+def test_explicit_simulations_also_apply_to_self_play():
+    assert adapted(CARTPOLE).selfplay.num_simulations == 2
+    selfplay = adapted(f"{CARTPOLE} search.num_simulations=32").selfplay
+    assert (selfplay.num_simulations, selfplay.max_depth) == (None, None)
+
+
+def test_environment_keeps_its_own_action_repeat():
+    assert adapted(CARTPOLE).env.action_repeat == 1
+    assert adapted(f"{CARTPOLE} env.action_repeat=3").env.action_repeat == 3
+    assert adapted("env=2048 algorithm=action_values").network.action_values
+
+
+@pytest.mark.parametrize("other", ["network=resnet", "experiment=connect_four"])
+def test_other_backbones_are_rejected_with_advice(other):
+    with pytest.raises(ValueError, match="needs an MLP"):
+        compose(["algorithm=action_values", other])
 
 
 def test_sizes_keep_two_hidden_layers():

@@ -20,12 +20,16 @@ logger = logging.getLogger(__name__)
 CHOSEN = "algorithm=action_values"
 LARGEST_GRID = 256
 """Images and grids with more entries are left to the latent model and its encoders."""
-MIN_RATIO, MAX_RATIO, MAX_LEARNER_STEPS = 64.0, 256.0, 50_000
+MIN_RATIO, MAX_RATIO, MAX_LEARNER_STEPS = 24.0, 128.0, 50_000
 """A budget of steps gets the highest replay ratio that stays within these."""
 STEPS_PER_GAME, MIN_GAMES = 3_000, 2
 """A small budget gets few environments, so that each finishes several episodes."""
 _METHODS = ("algorithm", "experiment", "data_efficient", "reanalyze", "targets", "network")
 """Groups that state how to train."""
+_SEARCH_SIZE = (
+    *("search", "search.num_simulations", "search.max_depth", "search.max_num_considered_actions"),
+    *("selfplay.num_simulations", "selfplay.max_depth", "selfplay.progressive_simulations"),
+)
 _SHARED = ("network.hidden_sizes", "network.size")
 """The network settings that both algorithms use in the same way."""
 
@@ -62,17 +66,23 @@ def choose_algorithm(
             " ".join(chosen),
         )
     elif chosen:
-        logger.info("Using %s, which suit the budget and the network's size", " ".join(chosen))
+        logger.info("Using %s, which suit action values and this command", " ".join(chosen))
     return candidate
 
 
 def _derived(config: Config, given: dict[str, str]) -> list[str]:
-    """Returns the overrides that follow from a budget of steps and from the network's size."""
+    """Returns the overrides that follow from the environment, the budget and other settings."""
     budget, settings = config.replay.max_env_steps, {}
     if budget is not None and budget > 0 and "debug" not in given:
         settings = schedule(config, budget, given, (MIN_RATIO, MAX_RATIO), MAX_LEARNER_STEPS)
         num_games = max(budget // STEPS_PER_GAME, MIN_GAMES)
         settings["selfplay.num_games"] = min(num_games, config.selfplay.num_games)
+    # Held random actions explore what an action repeat would, and action values average over chance.
+    for name, value in (("action_repeat", 1), ("stochastic", "false")):
+        if getattr(config.env, name, value) is None:
+            settings[f"env.{name}"] = value
+    if given.keys() & _SEARCH_SIZE:  # the preset's minimal search in self-play would hide them
+        settings |= {"selfplay.num_simulations": "null", "selfplay.max_depth": "null"}
     if config.network.size is not None:
         # A size names one hidden layer for each of the latent model's three functions.
         (width,) = SIZES[config.network.size]["mlp"]["hidden_sizes"]
