@@ -22,7 +22,7 @@ LARGEST_FEATURE = 10.0
 """Standardized features are clamped to this, since a rare one has almost no variance."""
 MIN_STD = 1e-3
 TRUST_EXPONENT = 4
-"""A model must be far better than the critics: its errors are biases, whereas theirs average out."""
+"""A model must be far better than the critics, since its errors are biases that do not cancel."""
 SEARCH_TRUST = 0.5
 """Weight of a perfect model in the search. Its one-step value is as noisy as the action value."""
 

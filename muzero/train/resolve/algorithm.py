@@ -77,7 +77,7 @@ def _derived(config: Config, given: dict[str, str]) -> list[str]:
         settings = schedule(config, budget, given, (MIN_RATIO, MAX_RATIO), MAX_LEARNER_STEPS)
         num_games = max(budget // STEPS_PER_GAME, MIN_GAMES)
         settings["selfplay.num_games"] = min(num_games, config.selfplay.num_games)
-    # Held random actions explore what an action repeat would, and action values average over chance.
+    # Held random actions replace an action repeat, and action values average over chance.
     for name, value in (("action_repeat", 1), ("stochastic", "false")):
         if getattr(config.env, name, value) is None:
             settings[f"env.{name}"] = value
