@@ -138,6 +138,14 @@ def test_only_a_model_that_explains_errors_is_trusted(is_random, low, high):
     assert low <= train(learner, walk)["model_trust"] <= high
 
 
+def test_imagined_rewards_cannot_exceed_real_returns():
+    learner = learner_of(3, num_steps=20)
+    train(learner, chain)
+    learner.network.errors.copy_(torch.tensor([0.0, 1.0]))  # full trust
+    learner.target.network.changes.mean[-1] = 1_000.0  # in a model that promises this reward
+    assert learner.step(chain(np.random.default_rng(1))).metrics["loss"] < 20.0
+
+
 def test_rescaling_keeps_every_value():
     learner = learner_of(3, num_steps=20)
     train(learner, chain)

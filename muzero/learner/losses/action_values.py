@@ -201,6 +201,9 @@ class ActionValueObjective(Objective[Predictions]):
         goes_on = inputs.draws["end"] < continues[:size]
         rollouts.copy_(torch.where(goes_on[:, None], imagined, real).nan_to_num_(0.0))
         value, one_step = returns.split([2 * size, 2 * count])
+        # No real step corrects the values of states that exist only in the model. Without a limit,
+        # rewards that it imagines there can inflate all values.
+        value = value.clamp(max=value[:size].max())
         return Targets(start, torch.cat([action, move]), value, change, one_step.view(2, count))
 
     def unroll(self, inputs: Inputs) -> Predictions:
