@@ -122,7 +122,7 @@ def test_invalid_episode_is_reported_or_skipped() -> None:
 def test_missing_extra_is_named(monkeypatch: pytest.MonkeyPatch) -> None:
     config = configure(collect(Duel(), [0], lambda step: 1), *DUEL)
     monkeypatch.setitem(sys.modules, "minari", None)
-    with pytest.raises(ValueError, match=r"muzero-trainer\[minari\]"):
+    with pytest.raises(ValueError, match=r"pip install .\.\[minari\]"):
         read(config)
 
 

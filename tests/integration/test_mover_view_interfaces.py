@@ -7,6 +7,8 @@ import numpy as np
 import pytest
 
 import muzero
+from muzero.deploy.preprocessing import Preprocessing
+from muzero.envs.single import make_single
 from muzero.checkpoint import CheckpointManager
 from muzero.cli.export import ExportArguments, export
 from muzero.config.store import save_config
@@ -130,6 +132,8 @@ def test_inspect_names_the_moves_of_player_1(run, capsys) -> None:
 
 
 def test_onnx_description_lists_the_actions_of_player_1(builder) -> None:
-    table, state = describe(builder, 0)["player_1_actions"], STATES[0]
+    with make_single(builder.config.env) as env:
+        steps = Preprocessing.of(builder.config.env, builder.spec, env)
+    table, state = describe(builder, 0, steps, None)["player_1_actions"], STATES[0]
     actions = state.legal_actions()
     assert [table[a] for a in actions] == [mirrored_action(state, TWINS[0], a) for a in actions]

@@ -93,7 +93,7 @@ def test_invalid_lines_are_reported_before_searching(run_dir, files, capsys):
 
 def test_a_missing_solver_names_the_extra(run_dir, monkeypatch, capsys):
     monkeypatch.setitem(sys.modules, "bitbully", None)
-    with pytest.raises(ValueError, match=r"positions: .*muzero-trainer\[solver\]"):
+    with pytest.raises(ValueError, match=r"positions: .*pip install .\.\[solver\]"):
         report(run_dir, capsys, "positions=builtin")
 
 

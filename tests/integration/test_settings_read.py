@@ -62,7 +62,14 @@ ELSEWHERE = {
     "SearchConfig.num_chance_samples",  # with the rules of such a game: test_gym_simulator
     "LearnerConfig.imagination_weight",  # with action values: test_action_values
     "LearnerConfig.novelty_bonus",
+    "LearnerConfig.afterstate_value_loss_weight",  # by the objective for chance codes
+    "LearnerConfig.chance_loss_weight",
+    "LearnerConfig.commitment_loss_weight",
+    "MLPConfig.downsample",  # by the encoders of images: tests/network
+    "MLPConfig.frame_differences",
+    "MLPConfig.view_radius",
     "DataConfig.komi_tolerance",  # with recorded data: tests/data
+    "DataConfig.clip_actions",
     "DataConfig.max_steps",
     "DataConfig.notation",
     "DataConfig.pretrain_steps",

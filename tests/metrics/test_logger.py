@@ -293,7 +293,7 @@ def test_missing_tensorboard_package_is_a_config_error(tmp_path, monkeypatch):
         ValueError, match=r"logger\.tensorboard=true.*pip install.*logger\.tensorboard=false"
     ):
         MetricsLogger(tmp_path, LoggerConfig(tensorboard=True))
-    with pytest.raises(ValueError, match=r"logger\.wandb=true.*muzero-trainer\[wandb\]"):
+    with pytest.raises(ValueError, match=r"logger\.wandb=true.*pip install .\.\[wandb\]"):
         MetricsLogger(tmp_path, LoggerConfig(wandb=True))
     with MetricsLogger(tmp_path, LoggerConfig()) as metrics:
         metrics.write(1, 1)

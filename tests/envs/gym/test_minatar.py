@@ -45,5 +45,5 @@ def test_render_returns_a_uint8_image():
 def test_missing_package_names_the_extra(monkeypatch):
     monkeypatch.setattr(gymnasium, "registry", {})
     monkeypatch.setattr(plugins, "entry_points", lambda **_: [])
-    with pytest.raises(ValueError, match=r"muzero-trainer\[minatar\]"):
+    with pytest.raises(ValueError, match=r"pip install .\.\[minatar\]"):
         plugins.register_plugin("MinAtar/Breakout-v1")
