@@ -3,6 +3,7 @@
 import logging
 import time
 from collections.abc import Hashable, Iterator
+from dataclasses import replace
 from functools import cached_property
 from itertools import islice
 from pathlib import Path
@@ -117,7 +118,9 @@ class Dataset:
         """Returns what the episodes depend on; None unless they are games that must be replayed."""
         if any(source.format in ("minari", "run") for source in self.sources):
             return None
-        return repr(self._config.env), self._config.targets.gamma, self._spec.actions
+        # The interface only describes the game, and is still incomplete when the data are checked.
+        env = replace(self._config.env, interface=None)
+        return repr(env), self._config.targets.gamma, self._spec.actions
 
     def _read_all(self) -> Iterator[Episode]:
         data, num_steps = self._config.data, 0
