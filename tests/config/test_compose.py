@@ -29,7 +29,7 @@ def choose(group: str, option: str) -> list[str]:
     return [f"{group}={option}", *needed]
 
 
-PRESETS = ("experiment", "debug", "data_efficient")
+PRESETS = ("experiment", "debug", "data_efficient", "algorithm")
 PARTS = {group: options for group, options in GROUPS.items() if group not in PRESETS}
 
 
@@ -38,6 +38,13 @@ PARTS = {group: options for group, options in GROUPS.items() if group not in PRE
 def test_data_efficient_presets_compose_with_every_adapter(preset: str, env: str) -> None:
     config = compose([*choose("env", env), f"data_efficient={preset}"])
     assert config.reanalyze.searches_samples == (preset != "off")
+
+
+@pytest.mark.parametrize("algorithm", GROUPS["algorithm"])
+@pytest.mark.parametrize("env", MANDATORY)
+def test_algorithms_compose_with_every_adapter(algorithm: str, env: str) -> None:
+    config = compose([*choose("env", env), f"algorithm={algorithm}"])
+    assert config.network.has_action_values == (algorithm == "action_values")
 
 
 @pytest.mark.parametrize("number", range(max(map(len, PARTS.values()))))
