@@ -1,6 +1,7 @@
 """`init_from=RUN`: starts a new run from the weights of another run's agent."""
 
 import logging
+import re
 from collections.abc import Mapping
 from dataclasses import replace
 
@@ -64,9 +65,16 @@ def match_tensors(
         elif saved[name].shape != tensor.shape:
             skipped[name] = f"{list(saved[name].shape)} in the source, {list(tensor.shape)} here"
     # Tensors of the network itself have no prefix, and do not form a layer.
-    layers = {name.rpartition(".")[0] for name in skipped} - {""}
+    layers = {_layer(name) for name in skipped} - {""}
     for name in new:
-        if name.rpartition(".")[0] in layers:
+        if _layer(name) in layers:
             skipped.setdefault(name, "another tensor of its layer does not fit")
     fitting = {name: saved[name] for name in new if name not in skipped}
     return fitting, skipped | {name: "not in this network" for name in saved if name not in new}
+
+
+def _layer(name: str) -> str:
+    """Returns a tensor's module, and its index if that holds several layers (`weight_0`)."""
+    module, _, leaf = name.rpartition(".")
+    index = re.search(r"_\d+$", leaf)
+    return module + index[0] if module and index else module

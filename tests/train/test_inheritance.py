@@ -73,7 +73,7 @@ def play(folder):
 @pytest.fixture(scope="module")
 def source(tmp_path_factory):
     folder = tmp_path_factory.mktemp("source")
-    start(folder, *OVEN, *PREPROCESSING)
+    start(folder, *OVEN, *PREPROCESSING, "algorithm=latent")
     return folder
 
 
@@ -90,6 +90,15 @@ def test_a_warm_start_plays_as_its_source(source, tmp_path, caplog, change):
     assert play(tmp_path) == play(source) and len(set(play(source))) == 3
     assert config.targets.discount == load_config(source).targets.discount
     assert DIFFERS not in caplog.text and "inherited" not in saved_interface(config.env)
+
+
+def test_action_values_are_warm_started_like_a_latent_model(tmp_path, caplog):
+    source, changed = tmp_path / "a", ("env.kwargs.mean=5.0", "env.kwargs.pay=3.0")
+    assert start(source, *OVEN, *PREPROCESSING).network.has_action_values
+    start(tmp_path / "b", *OVEN, *changed, f"init_from={source}")
+    assert play(tmp_path / "b") == play(source) and DIFFERS not in caplog.text
+    start(tmp_path / "c", *OVEN, "env.kwargs.size=2", f"init_from={source}")
+    assert "critic.values.bias_0" in caplog.text and "critic.values.weight_1" not in caplog.text
 
 
 def test_explicit_settings_win_and_are_reported(source, tmp_path, caplog):
