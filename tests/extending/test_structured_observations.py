@@ -163,7 +163,7 @@ def test_run_saved_without_the_setting_stays_flattened(tmp_path):
     run = muzero.train(*LOCAL, "env.structured_observations=false", f"run_dir={tmp_path / 'run'}")
     path = run.folder / "config.yaml"
     lines = path.read_text().splitlines(keepends=True)
-    newer = (" structured_observations:", "previous_action", "info_keys", " memory:")
+    newer = (" structured_observations:", " previous_action:", " info_keys:", " memory:")
     path.write_text("".join(line for line in lines if not any(name in line for name in newer)))
     resumed = muzero.train(f"resume={run.folder}", "learner.num_steps=6")
     assert make_spec(load_config(run.folder).env).frame_shape == (17 * 21 * 3 + 11,)

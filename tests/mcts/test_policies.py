@@ -39,7 +39,7 @@ def test_settings_match_names_and_defaults_of_search_config():
     extra = {field.name for field in dataclasses.fields(config)} - set(settings) - {"chance_value"}
     # Options that control how the search is run and how its output is used.
     running = {"num_threads", "pipelined", "bfloat16", "device", "cuda_graph", "backend"}
-    sampling = {"num_sampled_actions", "wide_sample_share"}  # used by SampledModel
+    sampling = {"num_sampled_actions", "wide_sample_share", "evaluates_mode"}  # of SampledModel
     assert extra == running | sampling | {"root_value", "dynamics", "num_chance_samples"}
 
 

@@ -49,7 +49,7 @@ def test_table_covers_the_choices_of_the_settings():
 
 @pytest.mark.parametrize("backbone", [MLPConfig, ResNetConfig])
 def test_every_combination_builds_its_class_or_gets_advice_that_works(backbone):
-    extra = {"value_prefix_size": 4} if backbone is ResNetConfig else {}
+    extra = {"value_prefix_size": 4} if backbone is ResNetConfig else {"action_values": True}
     built = set()
     for encoder, transition, options in product(ENCODERS, TRANSITIONS, ({}, extra)):
         config = backbone(encoder=encoder, transition=transition, **options, **SMALL)

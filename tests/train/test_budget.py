@@ -115,6 +115,7 @@ def test_conflicting_command_keeps_its_settings_and_says_so(caplog):
 def test_command_line_and_python_save_the_same_settings(tmp_path):
     overrides = [
         *CARTPOLE,
+        "algorithm=latent",
         "replay.max_env_steps=300",
         "learner.num_steps=2",
         "evaluation.games=0",

@@ -13,6 +13,7 @@ from muzero.envs.random_play import play_randomly
 from muzero.envs.registry import make_env
 from muzero.network import Support
 from muzero.runtime.assembly.components import Builder
+from muzero.train.resolve import probe
 from muzero.train.resolve.scales import fit_action_repeat, fit_scales
 from tests.envs.scripted_envs import config, register
 
@@ -148,7 +149,7 @@ def test_repeat_search_is_announced_and_has_a_control_of_equal_length(caplog, mo
             played.append((env.action_repeat, result.num_steps * env.action_repeat))
         return result
 
-    monkeypatch.setattr("muzero.train.resolve.probe.play_randomly", play)
+    monkeypatch.setattr(probe, "play_randomly", play)
     composed = compose(["env=gym", "env.id=Scripted-v0", "replay.min_size=32"])
     composed.env.kwargs = {"reward": 0.0, "length": 1_000_000}
     run, _ = fit_action_repeat(composed)
