@@ -53,19 +53,22 @@ def test_every_combination_builds_its_class_or_gets_advice_that_works(backbone):
     built = set()
     for encoder, transition, options in product(ENCODERS, TRANSITIONS, ({}, extra)):
         config = backbone(encoder=encoder, transition=transition, **options, **SMALL)
-        choice = Choice.of(config, BOARD)
+        spec = replace(BOARD, shows_afterstates=not config.has_action_values)
+        choice = Choice.of(config, spec)
         if choice.model is not None:
-            network = make_network(config, BOARD, 0)
+            network = make_network(config, spec, 0)
             assert type(network).__name__ == choice.model.name
-            assert num_chance_codes(config, BOARD) == getattr(network, "num_chance_codes", 0)
+            assert num_chance_codes(config, spec) == getattr(network, "num_chance_codes", 0)
             built.add(choice.model.name)
             continue
-        assert unsupported(choice, BOARD) in network_problems(config, BOARD)
-        for advice in unsupported(choice, BOARD).partition("; set ")[2].split(", or "):
+        assert unsupported(choice, spec) in network_problems(config, spec)
+        for advice in unsupported(choice, spec).partition("; set ")[2].split(", or "):
             if not re.search(r"network=", advice):
                 pairs = re.findall(r"network\.(\w+)=(\w+)", advice)
-                changes = {name: int(value) if value == "0" else value for name, value in pairs}
-                assert Choice.of(replace(config, **changes), BOARD).model is not None, advice
+                changes = {
+                    name: {"0": 0, "false": False}.get(value, value) for name, value in pairs
+                }
+                assert Choice.of(replace(config, **changes), spec).model is not None, advice
     rows = {model.name for model in MODELS if model.backbone == backbone().kind}
     assert built == rows - {"EncoderNetwork"}
 
