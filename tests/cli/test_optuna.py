@@ -40,6 +40,7 @@ def sweep(folder: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
     return python(folder, PROGRAM, "-m", *common, *arguments)
 
 
+@pytest.mark.slow
 def test_stored_study_is_maximized_and_survives_a_failed_run(tmp_path):
     done = sweep(tmp_path, *STORED, "hydra/sweeper/sampler=grid", "seed=choice(1,2,3)")
     assert done.returncode == 1 and "1 of 3 runs of the sweep failed" in done.stderr
