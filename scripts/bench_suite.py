@@ -116,10 +116,9 @@ def print_table(tasks: list[str], agents: list[str], results: Results) -> None:
     for agent in agents if shared else ():
         finals = [_curves(results, agent, task)[:, -1] for task in shared]
         mean, low, high = with_interval(finals)
-        print(
-            f"{agent:10} interquartile mean over {len(shared)} tasks: {mean:.2f} "
-            f"(95 % interval {low:.2f} to {high:.2f})"
-        )
+        has_seeds = max(map(len, finals)) > 1
+        interval = f"95 % interval {low:.2f} to {high:.2f}" if has_seeds else "one seed"
+        print(f"{agent:10} interquartile mean over {len(shared)} tasks: {mean:.2f} ({interval})")
 
 
 def _described(run: dict[str, Any]) -> str:
