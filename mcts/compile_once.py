@@ -5,6 +5,8 @@ import os
 import time
 from typing import Any
 
+from mcts.compile_time import add_wait
+
 _TIMEOUT_SECONDS = 120.0  # timeout, in case the process that holds the lock is suspended
 _POLL_SECONDS = 0.05
 
@@ -58,6 +60,7 @@ class SharedCache:
                 fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
             except BlockingIOError:
                 time.sleep(_POLL_SECONDS)
+                add_wait(_POLL_SECONDS)
             except OSError:  # the file system does not support locks
                 break
             else:

@@ -10,21 +10,34 @@ import os
 import stat
 import tempfile
 from collections.abc import Callable, Iterable
-from functools import cache
+from functools import cache, cached_property
 from pathlib import Path
 from typing import Any, TypeVar, cast
 
 from numba import config, njit, types
+from numba.core.registry import CPUDispatcher
 
 from mcts.compile_once import SharedCache
 
 _F = TypeVar("_F", bound=Callable[..., Any])
-_OPTIONS: dict[str, Any] = {"error_model": "numpy", "_nrt": False}
+_OPTIONS: dict[str, Any] = {"error_model": "numpy", "_nrt": False, "no_cfunc_wrapper": True}
 
 
 def inlined(function: _F) -> _F:
     """Compile a helper that is inlined into the kernels that call it."""
-    return cast(_F, _with_plain_integers(njit(forceinline=True, **_OPTIONS)(function)))
+    options = {"nopython": True, "forceinline": True, "no_cpython_wrapper": True, **_OPTIONS}
+    return cast(_F, _with_plain_integers(_Helper(function, targetoptions=options)))
+
+
+class _Helper(CPUDispatcher):
+    """Function without an entry point for Python, which takes longer to compile than its body."""
+
+    def __call__(self, *arguments: Any, **named: Any) -> Any:
+        return self._for_python(*arguments, **named)
+
+    @cached_property
+    def _for_python(self) -> Any:
+        return njit(**_OPTIONS)(self.py_func)
 
 
 def _with_plain_integers(compiled: Any) -> Any:
@@ -63,7 +76,7 @@ def compiled(**options: Any) -> Callable[[_F], _F]:
     """Like `kernel`, but allows array allocation and passes `options` to Numba."""
 
     def decorate(function: _F) -> _F:
-        made = njit(nogil=True, **options)(function)
+        made = njit(nogil=True, no_cfunc_wrapper=True, **options)(function)
         keep(made, sources_beside(function))
         return cast(_F, made)
 

@@ -23,6 +23,7 @@ reanalyze:
   batch_size: 16
 
 runtime:
+  overlap: false  # starting two more processes would take longer than the run
   checkpoint_interval: 10
   log_interval: 5
 

@@ -22,7 +22,7 @@ class RuntimeConfig:
     deterministic."""
     minutes: float | None = limited(None, POSITIVE)
     """Train for this many minutes instead of `learner.num_steps`; the learner's schedules adapt.
-    Time while the run is stopped and the final evaluation do not count."""
+    Compiling kernels, time while the run is stopped and the final evaluation do not count."""
     checkpoint_interval: int = limited(1_000, AT_LEAST_1)
     """Learner steps between checkpoints."""
     checkpoints_kept: int = limited(3, AT_LEAST_1)

@@ -4,12 +4,14 @@ import io
 import re
 from collections.abc import Iterator
 from contextlib import contextmanager
-from copy import deepcopy
+from copy import copy, deepcopy
 from dataclasses import fields, is_dataclass
 from functools import lru_cache
 from pathlib import Path
+from typing import Any, Self
 
 import yaml
+from hydra._internal.core_plugins import structured_config_source
 from hydra._internal.core_plugins.file_config_source import FileConfigSource
 from hydra._internal.sources_registry import SourcesRegistry
 from hydra.core.config_store import ConfigStore
@@ -81,6 +83,17 @@ class _Files(FileConfigSource):
             provider=self.provider,
             header={"package": package[1] if package else None},
         )
+
+
+class StructuredConfigSource(structured_config_source.StructuredConfigSource):
+    """Hydra's source of registered schemas, whose copies share the store.
+
+    Hydra copies its sources for every query, 165 times for `--help`. The store needs no copy,
+    because it copies each schema that is loaded. Hydra requires this class name.
+    """
+
+    def __deepcopy__(self, memo: dict[int, Any]) -> Self:
+        return copy(self)
 
 
 class _Recipes(_Files):
@@ -157,6 +170,7 @@ def register_sources() -> None:
     OmegaConf.register_new_resolver("model_is", _model_is, replace=True)
     Plugins.instance()  # registers Hydra's sources, which `register` cannot replace
     SourcesRegistry.instance().types[_Files.scheme()] = _Files
+    SourcesRegistry.instance().types[StructuredConfigSource.scheme()] = StructuredConfigSource
 
 
 def maximize_in_optuna() -> None:

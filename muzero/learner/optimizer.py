@@ -7,6 +7,7 @@ import torch
 from torch import Tensor, nn
 
 from muzero.config.learner import LearnerConfig
+from muzero.learner.eager import eager
 
 
 def make_optimizer(
@@ -29,9 +30,9 @@ def make_optimizer(
     ]
     # Fused optimizers are 3 to 6 times as fast as a loop over the parameters, also on a CPU.
     if config.optimizer == "sgd":
-        return torch.optim.SGD(groups, lr=config.learning_rate, momentum=0.9, fused=True)
+        return eager(torch.optim.SGD)(groups, lr=config.learning_rate, momentum=0.9, fused=True)
     kind = {"adam": torch.optim.Adam, "adamw": torch.optim.AdamW}[config.optimizer]
-    return kind(groups, lr=config.learning_rate, fused=True)
+    return eager(kind)(groups, lr=config.learning_rate, fused=True)
 
 
 def step_on_device(optimizer: torch.optim.Optimizer, rate: Tensor, is_finite: Tensor) -> None:

@@ -4,6 +4,8 @@ import math
 import time
 from collections.abc import Callable
 
+from mcts.compile_time import compile_seconds
+
 _MIN_STEPS = 20
 """Number of steps needed to estimate the training speed."""
 
@@ -13,7 +15,8 @@ class Pace:
 
     With `minutes`, the estimate is extrapolated from the speed so far, so the schedules complete
     within the time limit on any machine. The clock starts at the first call of `last_step`. It
-    includes evaluations and waiting, but not the time between a stop and a resume.
+    includes evaluations and waiting, but neither the compilation of kernels nor the time between a
+    stop and a resume.
 
     Args:
         num_steps: Number of learner steps of a run without `minutes`.
@@ -27,7 +30,7 @@ class Pace:
     ) -> None:
         self._num_steps = num_steps
         self._limit = None if minutes is None else 60.0 * minutes
-        self._clock = clock
+        self._clock = lambda: clock() - compile_seconds()
         self._earlier, self._start = 0.0, math.inf
         self._first: tuple[float, int] | None = None
 

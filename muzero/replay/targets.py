@@ -253,7 +253,9 @@ def unroll_targets(  # type: ignore[no-untyped-def]
                 else:
                     value[sample, step] = lambda_return(positions, at, discount, length, td_lambda)
                 if positions.has_policy[at]:
-                    policy[sample, step] = positions.policy[at]
+                    # Assigning the whole row would add three seconds of compilation.
+                    for action in range(num_actions):
+                        policy[sample, step, action] = positions.policy[at, action]
                     policy_mask[sample, step] = 1.0
             if kind != _UNKNOWN:
                 value_mask[sample, step] = 1.0

@@ -3,11 +3,13 @@
 Both collectors do the same work with the same seeds, so the choice affects only the speed.
 """
 
+import time
 from dataclasses import dataclass, replace
 from typing import Any
 
 import torch
 
+from mcts.compile_time import add_wait, compile_seconds
 from muzero.config.schema import Config
 from muzero.metrics import Stopwatch
 from muzero.replay.episode import Segment
@@ -57,6 +59,8 @@ class Collected:
     """New targets of the leased positions."""
     totals: Totals
     """Self-play counters since the start of the run."""
+    compile_seconds: float = 0.0
+    """Time that the chunk spent on compiling kernels."""
 
 
 class LocalCollector:
@@ -81,6 +85,7 @@ class LocalCollector:
 
     def collect(self, work: Work) -> Collected:
         """Does a chunk of work."""
+        compiled_before = compile_seconds()
         with self._timer.measure("busy"):
             self._load(work)
             segments: list[Segment] = []
@@ -89,7 +94,8 @@ class LocalCollector:
             refreshed = None
             if work.positions is not None and self.refresher is not None:
                 refreshed = self.refresher.refresh(work.positions)
-        return Collected(segments, refreshed, replace(self.selfplay.totals))
+        totals = replace(self.selfplay.totals)
+        return Collected(segments, refreshed, totals, compile_seconds() - compiled_before)
 
     def report(self) -> dict[str, float]:
         """Returns self-play's metrics, and the fraction of time worked since the last call."""
@@ -137,7 +143,10 @@ class ProcessCollector:
 
     def finish(self) -> Collected:
         """Waits for the results. Raises the errors of `Child.receive`."""
-        return self.child.receive()
+        start = time.monotonic()
+        collected: Collected = self.child.receive()
+        add_wait(min(collected.compile_seconds, time.monotonic() - start))
+        return collected
 
     def report(self) -> dict[str, float]:
         """Returns self-play's metrics."""

@@ -94,10 +94,14 @@ def prepare(config: Config) -> "Runtime":
         need.replay / GIGABYTE,
         need.latents / GIGABYTE,
     )
-    logger.info("preparing (the first start on a machine compiles kernels, up to half a minute)")
+    logger.info("preparing")
     start = time.monotonic()
     runtime = make_runtime(config, run_dir, checkpoint)
-    logger.info("ready after %.1f s", time.monotonic() - start)
+    logger.info(
+        "ready after %.1f s; kernels that are not cached yet are compiled at their first use, "
+        "which adds up to half a minute to the first run on a machine",
+        time.monotonic() - start,
+    )
     if checkpoint is not None:
         for change in save_changes(config, run_dir, checkpoint.step):
             logger.info("changed from now on: %s", change)

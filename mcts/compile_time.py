@@ -1,0 +1,51 @@
+"""Logs the compilation of kernels and measures its duration, which time limits exclude."""
+
+import logging
+import time
+from typing import Any
+
+from numba.core import event
+
+logger = logging.getLogger(__name__)
+
+
+class _Compilations(event.Listener):
+    """Follows Numba's compilations, which are nested and never concurrent."""
+
+    def __init__(self) -> None:
+        self.seconds = 0.0
+        self._depth, self._count, self._start = 0, 0, 0.0
+
+    def on_start(self, started: Any) -> None:
+        self._depth += 1
+        if self._depth > 1:
+            return
+        self._start = time.monotonic()
+        dispatcher = started.data["dispatcher"]
+        if dispatcher.stats.cache_path is not None:
+            self._count += 1
+            name = dispatcher.py_func.__name__.lstrip("_")
+            logger.info("compiling kernel %d, for the cache: %s", self._count, name)
+
+    def on_end(self, ended: Any) -> None:
+        self._depth -= 1
+        if self._depth == 0:
+            self.seconds += time.monotonic() - self._start
+
+    def add_wait(self, seconds: float) -> None:
+        if self._depth == 0:  # otherwise it is part of the enclosing compilation
+            self.seconds += seconds
+
+
+_COMPILATIONS = _Compilations()
+event.register("numba:compile", _COMPILATIONS)
+
+
+def compile_seconds() -> float:
+    """Return the time that this process has spent compiling, or waiting for another to do so."""
+    return _COMPILATIONS.seconds
+
+
+def add_wait(seconds: float) -> None:
+    """Count time that this process has waited for a compilation in another."""
+    _COMPILATIONS.add_wait(seconds)
