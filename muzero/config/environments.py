@@ -83,12 +83,18 @@ class GymConfig(EnvConfig):
     """
     factory: str | None = None
     """A function or class, as `module:name`, that returns a new environment; `env.id` is then only
-    a label. `muzero.train(env=...)` sets both.
+    a label. `muzero.train(env=...)` sets both. One that returns a `VectorEnv` gets `num_envs`,
+    if it has such a parameter.
     """
     kwargs: dict[str, Any] = field(default_factory=dict)
     """Keyword arguments of the environment."""
-    vectorization: str = one_of("sync", "async", default="sync")
-    """`sync` steps all environments in this process; `async` uses one process for each."""
+    library: str = one_of("gymnasium", "envpool", default="gymnasium")
+    """The library that `env.id` belongs to. `env=envpool` sets it."""
+    vectorization: str = one_of("sync", "async", "vector_entry_point", default="sync")
+    """`sync` steps all environments in this process; `async` uses one process for each.
+    `vector_entry_point` opens the id's [batched simulator](environments.md#batched-simulators)
+    instead, which is automatic if it has no single environment.
+    """
     num_players: int = limited(1, Range(1, 2))
     """1, or 2 for a custom zero-sum game that reports `to_play` in its `info`."""
     turn_order: str = one_of("auto", "alternating", "repeated", default="auto")

@@ -59,6 +59,11 @@ class Player:
         """The current legal action mask `[B, A]`."""
         return self._now.legal
 
+    @property
+    def playing(self) -> BoolArray:
+        """The environments `[B]` that do not wait for a reset."""
+        return self._now.playing
+
     def reset(self, seed: int) -> None:
         """Starts a new episode in every environment."""
         self._now = self.env.reset(seed)
@@ -133,7 +138,7 @@ def collect(
             snapshots.append(player.snapshot())
         action, is_opening = player.choose(), opening_left > 0
         action[is_opening] = spec.actions.random_moves(player.legal, rng)[is_opening]
-        steps.append((player.observation, player.legal, action, ~is_opening))
+        steps.append((player.observation, player.legal, action, ~is_opening & player.playing))
         transitions.append(player.step(action))
         new_opening = rng.integers(longest_opening + 1, size=batch_size)
         opening_left = np.where(transitions[-1].ended, new_opening, opening_left - 1)

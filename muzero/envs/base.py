@@ -73,6 +73,8 @@ class EnvSpec:
     """Upper bound on the episode length in steps; None if unknown."""
     info_shapes: InfoShapes = ()
     """Key and shape of each `info` entry that is stored as a target (`env.info_keys`)."""
+    is_batched: bool = field(default=False, compare=False)
+    """Whether a batched simulator plays the games, which cannot be restored or copied."""
     symmetries: Symmetries | None = field(default=None, compare=False)
     """Board symmetries that leave the game unchanged; None if none are known."""
     notes: tuple[str, ...] = field(default=(), compare=False)
@@ -149,6 +151,11 @@ class TimeStep:
 
     The value of the following state is bootstrapped.
     """
+    idle: BoolArray | None = None
+    """`[B]` games that wait for a batched simulator to reset them; None if none does.
+
+    Their next move belongs to no episode. It is reported as truncated, with reward 0.
+    """
     final_frame: npt.NDArray[Any] | None = None
     """`[B, *F]` last frame of a truncated episode; valid only where `truncated`. None if none is.
     """
@@ -159,6 +166,11 @@ class TimeStep:
 
     None after a reset, and if no entries are stored.
     """
+
+    @property
+    def playing(self) -> BoolArray:
+        """`[B]` games whose next move belongs to an episode."""
+        return np.ones(len(self.frame), np.bool_) if self.idle is None else ~self.idle
 
     @classmethod
     def standing(cls, frame: npt.NDArray[Any], legal: BoolArray, to_play: IntArray) -> "TimeStep":
@@ -179,7 +191,8 @@ class BatchedEnv(Protocol):
     """`B` games that are stepped in lockstep.
 
     The randomness of game `i` depends only on the seed of `reset` and on `i`. Games therefore never
-    influence each other, and the same seed and actions reproduce the same games.
+    influence each other, and the same seed and actions reproduce the same games. A batched
+    simulator (`EnvSpec.is_batched`) promises only the latter, and its `restore` raises ValueError.
     """
 
     spec: EnvSpec

@@ -64,12 +64,13 @@ def check_env(
             _check_bounds(env, config, length, seed, problems)
         carried = None
         if _is_reproducible(env, length, seed):
-            _check_independence(env, config, length, seed, problems)
+            if not env.spec.is_batched:  # whose environments may share a generator
+                _check_independence(env, config, length, seed, problems)
         else:
             if isinstance(config, GymConfig):
                 carried = state_across_resets(config, length)
             problems.append(carried or f"{env.spec.name}: {_NOT_REPEATABLE}")
-        if carried is None:  # otherwise it fails for the same reason
+        if carried is None and not env.spec.is_batched:  # otherwise it is known to fail
             _check_restore(env, length, seed, problems)
     except (ValueError, AssertionError) as error:  # errors raised by the adapters
         problems.append(str(error))
@@ -112,7 +113,8 @@ def state_across_resets(config: GymConfig, num_steps: int) -> str | None:
     """
     from muzero.envs.gym.running_statistics import FIX_OBSERVATIONS, FIX_REWARDS  # needs gymnasium
 
-    config = dataclasses.replace(config, vectorization="sync")
+    if config.vectorization == "async":
+        config = dataclasses.replace(config, vectorization="sync")
     with closing(make_env(config, 1)) as env:
         first, again = (_trajectory(env, env.reset(0), num_steps, 0) for _ in range(2))
     if _same(first, again):
@@ -223,6 +225,7 @@ def _faults(spec: EnvSpec, batch_size: int, step: TimeStep) -> list[str]:
         "score": (row, np.float32),
         "terminated": (row, np.bool_),
         "truncated": (row, np.bool_),
+        "idle": (row, np.bool_),
         "final_frame": frame,
         "final_to_play": (row, np.int32),
         "info": ((batch_size, spec.info_size), np.float32),

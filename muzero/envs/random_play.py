@@ -5,6 +5,7 @@ Shapes: `B` games played at once, `T` steps.
 
 import math
 from dataclasses import dataclass, field, replace
+from itertools import compress
 
 import numpy as np
 import numpy.typing as npt
@@ -111,15 +112,15 @@ def play_randomly(
         while len(rewards) < math.ceil(num_moves / num_rows) or (
             len(rewards) < max_moves // num_rows and not finished.all()
         ):
-            mover, frame = now.to_play, now.frame
+            mover, frame, playing = now.to_play, now.frame, now.playing
             stack.push(frame)
             stack.reset_rows(ended, frame)
             seen = [hash(observation.tobytes()) for observation in stack.observation]
-            for key, legal in zip(seen, now.legal, strict=True):
+            for key, legal in zip(compress(seen, playing), now.legal[playing], strict=True):
                 mask = hash(legal.tobytes())
                 num_aliased += masks.setdefault(key, mask) != mask
             if moments is not None:
-                moments.add(frame_values(env.spec.layout, frame))
+                moments.add(frame_values(env.spec.layout, frame[playing]))
             actions = env.spec.actions.random_moves(now.legal, rng)
             now = env.step(actions)
             ended = now.terminated | now.truncated

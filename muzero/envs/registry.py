@@ -29,7 +29,7 @@ _ADAPTERS = {
         "pyspiel",
         "pip install open-spiel",
     ),
-    "gym": ("muzero.envs.gym.batched", "GymEnv", "gymnasium", "pip install gymnasium"),
+    "gym": ("muzero.envs.gym.batched", "make_batch", "gymnasium", "pip install gymnasium"),
     "atari": ("muzero.envs.atari", "AtariEnv", "ale_py", install_extra("atari")),
 }
 

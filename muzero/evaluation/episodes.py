@@ -135,7 +135,8 @@ def _play(env: BatchedEnv, agent: BatchedAgent, count: int, seed: int) -> list[_
     ]:
         # Finished environments cannot be paused, so they play any legal move.
         actions = env.spec.actions.first_legal(step.legal)
-        searched = []
+        searched, playing = [], step.playing
+        active = [(row, number) for row, number in active if playing[row]]
         for row, number in active:
             if env.spec.num_players == 1 or step.to_play[row] == number % 2:
                 searched.append(row)
@@ -155,7 +156,7 @@ def _play(env: BatchedEnv, agent: BatchedAgent, count: int, seed: int) -> list[_
             episode.scores[movers[row]] += float(step.score[row])
             episode.truncated = bool(step.truncated[row])
         ended = step.terminated | step.truncated
-        numbers[ended] += env.batch_size
+        numbers[ended & playing] += env.batch_size
         stack.push(step.frame)
         stack.reset_rows(ended, step.frame)
     return episodes

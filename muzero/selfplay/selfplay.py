@@ -133,12 +133,15 @@ class SelfPlay:
         self._opponents.exchange(self.model.version)
         step, observation = self._time_step, self._stack.observation
         is_opening = self.openings.running
-        rows = np.flatnonzero(~is_opening)
+        is_searched = ~is_opening & step.playing
+        rows = np.flatnonzero(is_searched)
         action = self.env.spec.actions.zeros(len(is_opening))
         policy = np.zeros((len(is_opening), self._recorder.policy_size), np.float32)
         has_policy = np.zeros(len(is_opening), np.bool_)
         root_value = np.zeros(len(is_opening), np.float32)
         behaviour = np.full(len(is_opening), AS_POLICY, np.float32)
+        if step.idle is not None:
+            action[step.idle] = self.env.spec.actions.first_legal(step.legal[step.idle])
         if is_opening.any():
             action[is_opening] = self.openings.actions(
                 step.legal[is_opening], self.moves, self._rng
@@ -163,15 +166,15 @@ class SelfPlay:
             behaviour=behaviour,
             root_value=root_value,
             version=self.model.version,
-            sampled=~is_opening,
+            sampled=is_searched,
         )
         self.totals.env_steps += len(rows)
-        self.totals.opening_steps += len(is_opening) - len(rows)
+        self.totals.opening_steps += int(np.count_nonzero(is_opening & step.playing))
         after = self.env.step(action)
         self.totals.rewarded_steps += int(np.count_nonzero(after.score))
         if len(rows) > 0:
             ended = after.terminated | after.truncated
-            self._searcher.follow(action, goes_on=~is_opening & ~ended)
+            self._searcher.follow(action, goes_on=is_searched & ~ended)
         return self._advance(step, action, after, observation)
 
     def _decide(
@@ -319,7 +322,7 @@ class SelfPlay:
         self._scores += np.where(before.to_play == 0, after.score, -after.score)
         self._stack.push(after.frame)
         if ended.any():
-            self._note_episodes(ended)
+            self._note_episodes(ended & before.playing)
             self._stack.reset_rows(ended, after.frame)
             self.moves[ended] = 0
             self._scores[ended] = 0.0

@@ -56,6 +56,11 @@ class GymActions:
         if self.form.is_row:
             self.num_actions = self.form.num_parameters
         self.masks = MaskReader(name, space, self.sizes, self.form)
+        self._is_discrete = isinstance(space, spaces.Discrete)
+        self._box: tuple[npt.NDArray[np.float64], ...] | None = None
+        if isinstance(space, spaces.Box) and self.form.num_coordinates:
+            low, high = space.low.astype(np.float64), space.high.astype(np.float64)
+            self._box = low, high, high - low
 
     @property
     def own_space(self) -> Space:
@@ -68,14 +73,31 @@ class GymActions:
 
     def to_env(self, action: Any) -> Any:
         """Converts one of the trainer's actions (an integer or `[D]`) for the environment."""
-        if isinstance(self.space, spaces.Discrete):
+        if self._is_discrete:
             return self.first_action + int(action)
+        if self._box is not None:
+            return self.from_unit_box(np.array(action, np.float64).reshape(self._box[0].shape))
         numbers = action if self.form.is_row else np.unravel_index(int(action), self.sizes)
         coordinates = [
             float(number) if size == 0 else _coordinate(int(number), size)
             for number, size in zip(numbers, self.sizes, strict=True)
         ]
         return _build_action(self.space, iter(coordinates))
+
+    def each_to_env(self, actions: npt.NDArray[Any]) -> list[Any]:
+        """Applies `to_env` to a batch, `[B]` or `[B, D]`."""
+        if self._is_discrete:
+            return list((actions.astype(np.int64) + self.first_action).tolist())
+        if self._box is not None and self._box[0].ndim > 0:
+            return list(self.from_unit_box(actions.reshape(-1, *self._box[0].shape)))
+        return list(map(self.to_env, actions.tolist()))
+
+    def from_unit_box(self, coordinates: npt.NDArray[Any]) -> npt.NDArray[Any]:
+        """Scales `[..., *shape]` from [-1, 1] to the bounds of a continuous Box."""
+        assert self._box is not None
+        low, high, size = self._box
+        action = low + (coordinates.astype(np.float64, copy=False) / 2 + 0.5) * size
+        return np.asarray(np.minimum(np.maximum(action, low), high), self.space.dtype)
 
     def legal(self, mask: Any, source: str) -> npt.NDArray[np.bool_]:
         """Converts a mask to `[A]` legal actions. Raises ValueError as `MaskReader` does."""

@@ -39,6 +39,7 @@ _OLD_GYM_ERRORS = (
     "unexpected keyword argument 'options'",
     "not enough values to unpack (expected 5, got 4)",
 )
+_NUMBERS = (float, int, np.floating, np.integer)
 _logger = logging.getLogger(__name__)
 
 
@@ -100,6 +101,7 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         self._num_steps = 0
         self._previous_action: Observation | None = None
         self._has_masks = False
+        self._has_only_frames = False  # steps then skip the search for masks and players
         self._has_warned = index > 0  # warn once per batch
         self._now: tuple[Observation, Info]
         self._find_masks()
@@ -207,7 +209,14 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         if not (isinstance(answer, tuple) and len(answer) == 2 and isinstance(answer[1], dict)):
             raise ValueError(f"{self.name} {_OLD_GYM}")
         self._now = self._read(*answer, ended=False, terminated=False)
-        for action in (options or {}).get("replay", {}).get(self._index, ()):
+        self._has_only_frames = not (
+            self._has_masks
+            or self._masks is not None
+            or self._two_players
+            or self._config.info_keys
+            or isinstance(answer[0], dict)
+        )
+        for action in options.get("replay", {}).get(self._index, ()) if options else ():
             _, _, terminated, truncated, _ = self.step(action)
             if terminated or truncated:
                 raise ValueError(not_deterministic(self.name, "a replayed episode ended early"))
@@ -215,7 +224,10 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
 
     def step(self, action: Any) -> tuple[Observation, float, bool, bool, Info]:
         """Plays one of the trainer's actions. Raises ValueError if the result is invalid."""
-        action = self.actions.to_env(action)
+        return self.play(self.actions.to_env(action))
+
+    def play(self, action: Any) -> tuple[Observation, float, bool, bool, Info]:
+        """Like `step`, for an action of the environment's own space."""
         if self._config.previous_action:
             self._previous_action = encode_action(self.actions.space, action)
         try:
@@ -231,10 +243,14 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         observation, reward, terminated, truncated, info = answer
         terminated, truncated = bool(terminated), bool(truncated)
         self._num_steps += 1
+        self._last_info = info
+        if self._has_only_frames and not (MASK in info or "to_play" in info):
+            self._now = frame, kept = self.frames.frame(observation, 0, self._previous_action), {}
+            reward = reward if type(reward) is float else self._reward(reward)
+            return frame, reward, terminated, truncated, kept
         self._now = self._read(
             observation, info, ended=terminated or truncated, terminated=terminated
         )
-        self._last_info = info
         frame, kept = self._now
         if self.info_reader is not None:
             kept = {**kept, INFO: self.info_reader.read(info, self._where())}
@@ -285,11 +301,11 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         source, mask = self._mask(observation, info, ended=ended)
         if mask is not None:
             kept[MASK] = mask = self.actions.legal(mask, source)
-            if not ended and not mask.any():
+            if not ended and not np.count_nonzero(mask):
                 raise ValueError(
                     f"{self.name}: {source} allows no action, but the episode has not ended"
                 )
-            self._has_masks = True
+            self._has_masks, self._has_only_frames = True, False
         elif self._has_masks and not ended and not self._has_warned:
             self._has_warned = True
             _logger.warning(
@@ -333,8 +349,8 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         return f"at step {self._num_steps} of the episode with seed {self._seed}"
 
     def _reward(self, reward: Any) -> float:
-        if type(reward) is float:
-            return reward
+        if isinstance(reward, _NUMBERS):
+            return float(reward)
         array = np.asarray(reward)
         if array.size != 1 or array.dtype.kind not in "fiub":
             raise ValueError(f"{self.name}: a reward is {reward!r}, it must be one number")

@@ -23,19 +23,19 @@ from muzero.envs.adapter_checks import (
     resolve_turn_order,
     steps_at_start,
 )
-from muzero.envs.base import BoolArray, EnvSpec, TimeStep
+from muzero.envs.base import BatchedEnv, BoolArray, EnvSpec, TimeStep
 from muzero.envs.gym.adapter import Row, make_row, not_deterministic
 from muzero.envs.gym.compare_copies import spot_checked_step
-from muzero.envs.gym.frames import GymFrames
-from muzero.envs.gym.parts import PackedFrames
 from muzero.envs.gym.pettingzoo import AECAdapter
 from muzero.envs.gym.rules import GymRules
 from muzero.envs.gym.running_statistics import running_statistics
+from muzero.envs.gym.simulated import SimulatedEnv, check_simulator
+from muzero.envs.gym.simulator import FirstOfBatch
 from muzero.envs.gym.vector import AsyncRows, LoopRows, Positions
 from muzero.envs.interface import with_interface
 from muzero.envs.states import GameRules, RunningEnv
 
-__all__ = ["GymEnv", "describe_env", "make_spec"]
+__all__ = ["GymEnv", "describe_env", "make_batch", "make_spec"]
 
 _LONGEST_REPLAY = 100_000
 """Most actions kept per episode for `restore` to replay.
@@ -57,6 +57,8 @@ def describe_env(config: GymConfig) -> GymConfig:
             raise ValueError("\n".join(f"{config.id}: {problem}" for problem in problems))
         if isinstance(env.unwrapped, AECAdapter):
             config = replace(config, num_players=2)
+        if isinstance(env.unwrapped, FirstOfBatch) and config.action_repeat is None:
+            config = replace(config, action_repeat=1)
         described = with_interface(config, **env.describe())
     _check_is_new(config, env)
     return described
@@ -75,6 +77,8 @@ def _check_is_new(config: GymConfig, earlier: Row) -> None:
 
 def _innermost(env: Row) -> Any:
     inner = env.unwrapped
+    if isinstance(inner, FirstOfBatch):
+        return inner.simulator.env.unwrapped
     return inner.game.unwrapped if isinstance(inner, AECAdapter) else inner
 
 
@@ -83,14 +87,26 @@ def make_spec(config: GymConfig) -> EnvSpec:
     return _inspect(config)[0]
 
 
-def _inspect(config: GymConfig) -> tuple[EnvSpec, GymFrames | PackedFrames]:
+def make_batch(config: GymConfig, batch_size: int) -> BatchedEnv:
+    """Creates `batch_size` environments. Raises ValueError if they are unsupported."""
+    spec, row = inspected = _inspect(config)
+    if spec.is_batched:
+        return SimulatedEnv(config, batch_size, spec, row)
+    return GymEnv(config, batch_size, inspected)
+
+
+def _inspect(config: GymConfig) -> tuple[EnvSpec, Row]:
+    """Returns the spec, and a closed environment with its conversions."""
     _check_settings(config)
     env = make_row(config)
     limits = [
         limit for limit in (config.max_episode_steps, env.max_episode_steps) if limit is not None
     ]
     bounds, scale = config.return_bounds, _reward_scale(config)
+    notes = list(env.frames.notes)
     try:
+        if isinstance(env.unwrapped, FirstOfBatch):
+            notes += check_simulator(config, env.unwrapped.simulator)
         turn_order = resolve_turn_order(
             config.turn_order, config.num_players, lambda: _repeats_turns(env)
         )
@@ -111,10 +127,11 @@ def _inspect(config: GymConfig) -> tuple[EnvSpec, GymFrames | PackedFrames]:
         return_bounds=None if bounds is None else (bounds[0] * scale, bounds[1] * scale),
         max_episode_steps=min(limits, default=None),
         info_shapes=() if env.info_reader is None else env.info_reader.shapes,
-        notes=tuple(env.frames.notes),
+        is_batched=isinstance(env.unwrapped, FirstOfBatch),
+        notes=tuple(notes),
         warnings=tuple(env.warnings),
     )
-    return spec, env.frames
+    return spec, env
 
 
 class GymEnv:
@@ -125,9 +142,12 @@ class GymEnv:
     episode began, which `restore` replays.
     """
 
-    def __init__(self, config: GymConfig, batch_size: int):
+    def __init__(
+        self, config: GymConfig, batch_size: int, inspected: tuple[EnvSpec, Row] | None = None
+    ):
         """Raises ValueError if the environment is unsupported or the settings do not fit it."""
-        self.spec, self._frames = _inspect(config)
+        self.spec, row = inspected or _inspect(config)
+        self._frames = row.frames
         self.batch_size = batch_size
         self._reward_scale = _reward_scale(config)
         self._repeat = config.action_repeat or 1
@@ -165,7 +185,7 @@ class GymEnv:
         self._num_steps += 1
         self._checked(after)
         score = reward.astype(np.float32)
-        if not np.isfinite(score).all():
+        if np.count_nonzero(np.isfinite(score)) < len(score):
             row = int(np.argmin(np.isfinite(score)))
             raise ValueError(
                 f"{self.spec.name}: a reward is not finite: it is {score[row]} {self._where(row)}"
@@ -173,9 +193,9 @@ class GymEnv:
         if self._max_steps is not None:
             truncated = truncated | (self._num_steps >= self._max_steps)
         truncated = truncated & ~terminated
-        ended = terminated | truncated
+        ended, is_truncated = terminated | truncated, np.count_nonzero(truncated) > 0
         check_turns(self.spec, before.to_play, after.to_play, ended)
-        self._now = self._restart(after, ended) if ended.any() else after
+        self._now = self._restart(after, ended) if np.count_nonzero(ended) else after
         return TimeStep(
             frame=self._now.frame.copy(),
             legal=self._now.legal.copy(),
@@ -184,8 +204,8 @@ class GymEnv:
             score=score,
             terminated=terminated,
             truncated=truncated,
-            final_frame=after.frame if truncated.any() else None,
-            final_to_play=after.to_play if truncated.any() else None,
+            final_frame=after.frame if is_truncated else None,
+            final_to_play=after.to_play if is_truncated else None,
             info=info,
         )
 
@@ -241,15 +261,16 @@ class GymEnv:
 
     def _restart(self, after: Positions, ended: BoolArray) -> Positions:
         """Returns `after` with new episodes in the environments that `ended`."""
-        rows = np.flatnonzero(ended).tolist()
+        rows = ended.nonzero()[0].tolist()
         for row in rows:
             self._episodes[row] += 1
             self._actions[row] = []
-        self._num_steps[rows] = 0
+        self._num_steps[ended] = 0
         fresh = self._checked(self._rows.reset(self._seeds(rows)))
         now = Positions(after.frame.copy(), after.legal.copy(), after.to_play.copy())
         for array, fresh_array in zip(now, fresh, strict=True):
-            array[rows] = fresh_array[rows]
+            for row in rows:  # few, so this is faster than indexing with a list
+                array[row] = fresh_array[row]
         return now
 
     def _seeds(self, rows: Iterable[int]) -> dict[int, int]:

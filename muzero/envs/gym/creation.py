@@ -1,6 +1,7 @@
 """Creates a Gymnasium environment from its id or factory, and explains why that fails."""
 
 import importlib.util
+import inspect
 import os
 import sys
 import traceback
@@ -11,13 +12,16 @@ from pathlib import Path
 from typing import Any
 
 import gymnasium
-from gymnasium.envs.registration import EnvSpec
+from gymnasium.envs.registration import EnvSpec, find_highest_version, get_env_id, parse_env_id
+from gymnasium.vector import VectorEnv
 
 from muzero.config.environments import GymConfig
 from muzero.config.overrides import atari_setting
 from muzero.envs.gym.minatar import MinAtarAdapter, is_minatar
 from muzero.envs.gym.pettingzoo import adapted, pettingzoo_spec
 from muzero.envs.gym.plugins import register_plugin
+from muzero.envs.gym.pool import Pool
+from muzero.envs.gym.simulator import FirstOfBatch, Simulator
 from muzero.envs.gym.wrappers import repeated
 from muzero.envs.named_objects import load_named
 from muzero.envs.user_modules import import_user_module
@@ -28,9 +32,33 @@ _EXTRAS = {"shimmy": "dmcontrol", "minatar": "minatar", "pettingzoo": "pettingzo
 
 
 def make_gym(config: GymConfig) -> gymnasium.Env[Any, Any]:
-    """Creates the environment with its action repeat; raises ValueError if that fails."""
+    """Creates the environment with its action repeat; raises ValueError if that fails.
+
+    Of a batched simulator, it returns the first environment.
+    """
+    env = _make(config, 1)
+    return repeated(FirstOfBatch(env) if isinstance(env, Simulator) else env, config.action_repeat)
+
+
+def make_simulator(config: GymConfig, num_envs: int) -> Simulator:
+    """Creates a batched simulator of `num_envs` environments, unless a factory fixes their number.
+
+    Raises:
+        ValueError: That fails.
+    """
+    env = _make(config, num_envs)
+    if not isinstance(env, Simulator):
+        raise ValueError(
+            f"env.factory returned a VectorEnv at first, but a single environment for "
+            f"num_envs={num_envs}; return the same kind at every call"
+        )
+    return env
+
+
+def _make(config: GymConfig, num_envs: int) -> gymnasium.Env[Any, Any] | Simulator:
+    is_pool = config.library == "envpool"
     factory = None if config.factory is None else load_named(config.factory, "env.factory")
-    if factory is None:
+    if factory is None and not is_pool:
         _import_id(config)
     # Many environments render with pygame, which would otherwise swallow SIGTERM.
     os.environ.setdefault("SDL_NO_SIGNAL_HANDLERS", "1")
@@ -38,15 +66,20 @@ def make_gym(config: GymConfig) -> gymnasium.Env[Any, Any]:
         # Otherwise they look for a display and print errors.
         os.environ.setdefault("SDL_VIDEODRIVER", "dummy")
         warnings.filterwarnings("ignore", r"\(\d+\) b'(X11: The DISPLAY|The GLFW library)")
+    env: Any
     try:
-        if factory is None:
+        if factory is not None:
+            env = _from_factory(factory, config, num_envs)
+        elif is_pool:
+            env = Pool(config.id, num_envs, config.kwargs)
+        elif config.vectorization == "vector_entry_point" or _is_only_batched(config.id):
+            env = gymnasium.make_vec(config.id, num_envs, "vector_entry_point", **config.kwargs)
+        else:
             spec = pettingzoo_spec(config.id) or config.id
             env = gymnasium.make(spec, disable_env_checker=True, **config.kwargs)
-        else:
-            env = _from_factory(factory, config.kwargs)
-        if is_minatar(env):
-            env = MinAtarAdapter(env)
-        return repeated(env, config.action_repeat)
+        if isinstance(env, VectorEnv):
+            return Simulator(env)
+        return MinAtarAdapter(env) if is_minatar(env) else env
     except gymnasium.error.DependencyNotInstalled as error:
         message = str(error).lower()
         extra = next((name for name in ("box2d", "mujoco") if name in message), "")
@@ -78,15 +111,40 @@ def _import_id(config: GymConfig) -> None:
     register_plugin(config.id)
 
 
-def _from_factory(factory: Callable[..., Any], kwargs: dict[str, Any]) -> gymnasium.Env[Any, Any]:
-    env = adapted(factory(**deepcopy(kwargs)))
+def _is_only_batched(environment_id: str) -> bool:
+    if pettingzoo_spec(environment_id) is not None:
+        return False
+    namespace, name, version = parse_env_id(environment_id.rpartition(":")[2])
+    version = find_highest_version(namespace, name) if version is None else version
+    spec = gymnasium.registry.get(get_env_id(namespace, name, version))
+    return spec is not None and spec.entry_point is None
+
+
+def _takes_num_envs(factory: Callable[..., Any]) -> bool:
+    try:
+        return "num_envs" in inspect.signature(factory).parameters
+    except ValueError:  # a class written in C may have no signature
+        return False
+
+
+def _from_factory(factory: Callable[..., Any], config: GymConfig, num_envs: int) -> Any:
+    size = {"num_envs": num_envs} if _takes_num_envs(factory) else {}
+    env = factory(**size | deepcopy(config.kwargs))
+    if isinstance(env, VectorEnv):
+        if hasattr(env.unwrapped, "all_env_ids"):
+            raise TypeError(
+                "env.factory returned an EnvPool, which ignores the seeds of reset(); use "
+                "env=envpool env.id=... env.kwargs.name=value"
+            )
+        return env
+    if config.vectorization == "vector_entry_point":
+        raise TypeError(
+            "env.factory returned a single environment, but env.vectorization=vector_entry_point "
+            "needs a VectorEnv"
+        )
+    env = adapted(env)
     if isinstance(env, type):
         raise TypeError(f"env.factory returned the class {env.__name__}; return an instance of it")
-    if isinstance(env, gymnasium.vector.VectorEnv):
-        raise TypeError(
-            f"env.factory returned the vector environment {type(env).__name__}; return a single "
-            "environment, of which the trainer creates selfplay.num_games"
-        )
     if not isinstance(env, gymnasium.Env):
         raise TypeError(f"env.factory returned {type(env).__name__}, which is not a gymnasium.Env")
     if env.unwrapped.spec is None:  # a TimeLimit wrapper reports its limit only through a spec

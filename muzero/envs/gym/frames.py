@@ -118,6 +118,11 @@ class GymFrames:
         if "normalization" in saved:
             with reading_interface():
                 self.normalizer = Normalizer(saved["normalization"], shape)
+        self._integers = range(0)
+        if isinstance(space, spaces.Discrete) and only is not None:
+            self._integers = range(int(space.start), int(space.start + space.n))
+        given_shape = shape if self.box_shape is None else self.box_shape
+        self._is_unchanged = self.is_plain and self.frame_shape == given_shape
         self.layout: FrameLayout | None = None
         """The value of `EnvSpec.layout`."""
         if len(leaves) > 1 and (config.structured_observations or config.previous_action):
@@ -163,7 +168,7 @@ class GymFrames:
 
     def is_finite(self, frames: npt.NDArray[Any]) -> bool:
         """Returns whether frames hold no NaN or infinity."""
-        return bool(np.isfinite(frames).all())
+        return frames.dtype.kind != "f" or np.count_nonzero(np.isfinite(frames)) == frames.size
 
     def non_finite(self, frame: npt.NDArray[Any]) -> str:
         """Names the first NaN or infinite entry of `frame` as the environment indexes it."""
@@ -200,7 +205,15 @@ class GymFrames:
         array = observation
         # An array with the declared shape and dtype skips the checks, which take as long as a step
         # of a cheap environment.
-        if type(array) is not np.ndarray or (array.shape, array.dtype) != self._plain_form:
+        if type(array) is np.ndarray and (array.shape, array.dtype) == self._plain_form:
+            if self._is_unchanged:
+                return array
+        elif type(array) is int and array in self._integers:
+            array = np.zeros(len(self._integers), self.frame_dtype)
+            array[observation - self._integers.start] = 1
+            if self._is_unchanged:
+                return array
+        else:
             values = [
                 _action_values(previous_action, part)
                 if path == ACTION_PATH

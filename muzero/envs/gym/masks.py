@@ -30,6 +30,7 @@ class MaskReader:
 
     def __init__(self, name: str, space: Space[Any], sizes: tuple[int, ...], form: ActionSpec):
         self._name, self._space, self._sizes, self._form = name, space, sizes, form
+        self._plain_shape = sizes if isinstance(space, spaces.Discrete) else None
         self.layout: str | None = None
         """`env.mask_layout`."""
         self.prefers_joint = False
@@ -46,6 +47,9 @@ class MaskReader:
         Raises:
             ValueError: The mask does not fit the action space; `source` says where it was found.
         """
+        is_plain = type(mask) is np.ndarray and mask.shape == self._plain_shape
+        if is_plain and mask.dtype.kind in "biu":
+            return mask.astype(np.bool_)
         layout, flat = self.flattened(mask, source)
         return flat if layout == "joint" else self._from_choices(flat)
 

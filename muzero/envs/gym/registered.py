@@ -21,7 +21,11 @@ def registration(config: EnvConfig) -> bytes | None:
     Raises:
         ValueError: The registration holds something that cannot be pickled, such as a lock.
     """
-    if not isinstance(config, GymConfig) or config.factory is not None:
+    if (
+        not isinstance(config, GymConfig)
+        or config.factory is not None
+        or config.library != "gymnasium"
+    ):
         return None
     module, _, environment_id = config.id.rpartition(":")
     if module and module in _RECEIVED:
@@ -35,7 +39,7 @@ def registration(config: EnvConfig) -> bytes | None:
     if version is None:  # as in gymnasium.make
         version = find_highest_version(namespace, name)
     spec = gymnasium.registry.get(get_env_id(namespace, name, version))
-    if spec is None or str(spec.entry_point).startswith("gymnasium."):
+    if spec is None or str(spec.entry_point or spec.vector_entry_point).startswith("gymnasium."):
         return None
     try:
         known: bytes = cloudpickle.dumps((module, spec))

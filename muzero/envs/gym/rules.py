@@ -73,6 +73,11 @@ class GymRules:
     """
 
     def __init__(self, config: GymConfig, spec: EnvSpec, num_samples: int) -> None:
+        if spec.is_batched:
+            raise ValueError(
+                f"search.dynamics=rules copies single environments, but {spec.name} is a batched "
+                "simulator; set search.dynamics=learned"
+            )
         self.spec = spec
         self.num_outcomes = num_samples if config.stochastic else 0
         self._reward_scale = config.reward_scale or 1.0

@@ -5,10 +5,14 @@ through such a wrapper therefore sees different inputs in every actor, in evalua
 export.
 """
 
+from collections.abc import Iterator
 from typing import Any
 
 import gymnasium
-from gymnasium.wrappers import NormalizeObservation, NormalizeReward
+from gymnasium.vector import SyncVectorEnv, VectorWrapper
+from gymnasium.wrappers import NormalizeObservation, NormalizeReward, vector
+
+from muzero.envs.gym.simulator import FirstOfBatch
 
 FIX_OBSERVATIONS = (
     "set env.normalize_observations=true, whose statistics are shared by all actors and saved "
@@ -19,24 +23,37 @@ FIX_REWARDS = (
 )
 
 
-def running_statistics(env: gymnasium.Env[Any, Any]) -> list[str]:
-    """Returns one message, with the fix, for each wrapper of `env` that updates its statistics."""
+def running_statistics(outermost: gymnasium.Env[Any, Any]) -> list[str]:
+    """Returns one message, with the fix, for each wrapper that updates its statistics."""
     found = []
-    while isinstance(env, gymnasium.Wrapper):
+    for env in _wrappers(outermost):
         name = type(env).__name__
-        if isinstance(env, NormalizeObservation) and env.update_running_mean:
+        if (
+            isinstance(env, NormalizeObservation | vector.NormalizeObservation)
+            and env.update_running_mean
+        ):
             found.append(
                 f"the wrapper {name} keeps running statistics that differ between copies of the "
                 "environment and are not saved, so the agent would see different observations in "
                 "training, in evaluation and after export. Remove the wrapper, and any clipping "
                 f"that follows it, and {FIX_OBSERVATIONS}"
             )
-        elif isinstance(env, NormalizeReward) and env.update_running_mean:
+        elif isinstance(env, NormalizeReward | vector.NormalizeReward) and env.update_running_mean:
             found.append(
                 f"the wrapper {name} keeps running statistics that differ between copies of the "
                 "environment and are not saved, so stored rewards and reported scores would have "
                 "no fixed unit. Remove the wrapper, and any clipping that follows it, and "
                 f"{FIX_REWARDS}"
             )
-        env = env.env
     return found
+
+
+def _wrappers(env: Any) -> Iterator[Any]:
+    """Yields all wrappers, including those of a simulator and of its first environment."""
+    while isinstance(env, gymnasium.Wrapper | VectorWrapper):
+        yield env
+        env = env.env
+    if isinstance(env, FirstOfBatch):
+        yield from _wrappers(env.simulator.env)
+    elif isinstance(env, SyncVectorEnv):
+        yield from _wrappers(env.envs[0])

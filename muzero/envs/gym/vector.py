@@ -54,7 +54,7 @@ class LoopRows:
     def __init__(self, config: GymConfig, batch_size: int, num_actions: int):
         """Raises ValueError if the environments cannot be created."""
         self._rows = [make_row(config, row) for row in range(batch_size)]
-        self._num_actions = num_actions
+        self._all_legal = np.ones((batch_size, num_actions), np.bool_)
         self.step_row: Callable[[Row, Any], StepResult] = Row.step
         """Plays an action in one environment; a spot check of copies can take its place."""
 
@@ -62,24 +62,30 @@ class LoopRows:
         self, seeds: dict[int, int], replays: dict[int, list[Any]] | None = None
     ) -> Positions:
         """Resets the environments listed in `seeds`, then plays their actions in `replays`."""
-        positions = self._positions()
+        positions, options = self._positions(), {"replay": replays} if replays else None
         for row, seed in seeds.items():
-            frame, info = self._rows[row].reset(seed=seed, options={"replay": replays or {}})
-            _write(positions, row, frame, info)
+            positions.frame[row], info = self._rows[row].reset(seed=seed, options=options)
+            _write_info(positions, row, info)
         return positions
 
     def step(self, actions: ActionArray) -> tuple[Positions, Ends]:
         """Plays `actions[B]`."""
-        positions, num_rows = self._positions(), len(self._rows)
-        reward = np.empty(num_rows)
-        terminated, truncated = np.empty((2, num_rows), np.bool_)
-        targets = []
-        for row, (env, action) in enumerate(zip(self._rows, actions.tolist(), strict=True)):
-            frame, reward[row], terminated[row], truncated[row], info = self.step_row(env, action)
-            _write(positions, row, frame, info)
-            if INFO in info:
-                targets.append(info[INFO])
-        return positions, (reward, terminated, truncated, np.stack(targets) if targets else None)
+        positions, step, chosen = self._positions(), self.step_row, actions.tolist()
+        if step is Row.step:
+            step, chosen = Row.play, self._rows[0].actions.each_to_env(actions)
+        frames, rewards, targets = positions.frame, [], []
+        terminated, truncated = np.zeros((2, len(self._rows)), np.bool_)
+        for row, env in enumerate(self._rows):
+            frames[row], reward, is_terminated, is_truncated, info = step(env, chosen[row])
+            rewards.append(reward)
+            if is_terminated or is_truncated:
+                terminated[row], truncated[row] = is_terminated, is_truncated
+            if info:
+                _write_info(positions, row, info)
+                if INFO in info:
+                    targets.append(info[INFO])
+        stacked = np.stack(targets) if targets else None
+        return positions, (np.array(rewards, np.float64), terminated, truncated, stacked)
 
     def states(self, rows: Sequence[int]) -> list[RunningEnv]:
         """Returns the live states of the environments at the indices `rows`."""
@@ -94,7 +100,7 @@ class LoopRows:
         num_rows, frames = len(self._rows), self._rows[0].frames
         return Positions(
             np.zeros((num_rows, *frames.frame_shape), frames.frame_dtype),
-            np.ones((num_rows, self._num_actions), np.bool_),
+            self._all_legal.copy(),
             np.zeros(num_rows, np.int32),
         )
 
@@ -170,8 +176,7 @@ def _make_in_subprocess(parent: int, known: bytes | None, config: GymConfig, ind
     return make_row(config, index)
 
 
-def _write(positions: Positions, row: int, frame: npt.NDArray[Any], info: dict[str, Any]) -> None:
-    positions.frame[row] = frame
+def _write_info(positions: Positions, row: int, info: dict[str, Any]) -> None:
     if "action_mask" in info:
         positions.legal[row] = info["action_mask"]
     if "to_play" in info:

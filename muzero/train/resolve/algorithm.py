@@ -48,7 +48,7 @@ def choose_algorithm(
     given = given_settings(overrides)
     if config.network.has_action_values:
         chosen = _derived(config, given)
-    elif given.get("env") != "gym" or given.keys() & _METHODS:
+    elif given.get("env") not in ("gym", "envpool") or given.keys() & _METHODS:
         return None
     elif reason := _needs_latent_model(config, given):
         logger.info("Using algorithm=latent: %s", reason)
