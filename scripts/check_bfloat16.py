@@ -33,6 +33,7 @@ from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.devices import configure_torch
 from muzero.runtime.assembly.searches import search_settings
 from muzero.runtime.players import acting_weights, open_checkpoint
+from muzero.selfplay import SelfPlay
 
 
 @dataclass(frozen=True, slots=True)
@@ -120,6 +121,8 @@ def collect_positions(
 ) -> tuple[np.ndarray, np.ndarray]:
     """Return the observations and legal actions of `num_roots` positions from self-play."""
     selfplay = builder.selfplay()
+    if not isinstance(selfplay, SelfPlay):
+        raise ValueError("a game with seats has no search whose precision could be checked")
     if weights is not None:
         selfplay.model.load(weights, 0)
     observations, legal, count = [], [], 0

@@ -1,5 +1,6 @@
 # @package _global_
-# A two-player, zero-sum, turn-based PettingZoo game (extra `pettingzoo`):
+# A PettingZoo game (extra `pettingzoo`). Unless it is turn-based and zero-sum with two players, it
+# gets algorithm=seats:
 #   env=pettingzoo env.id=pettingzoo.classic:connect_four_v3
 defaults:
   - gym

@@ -26,13 +26,22 @@ def _check(settings: Sequence[str]) -> None:
     """Prints the problems of the configured environment, and fails if there are any."""
     from muzero.config.compose import compose
     from muzero.envs.check import check_env, copy_problem, observation_warnings
-    from muzero.envs.registry import describe_env, make_spec
+    from muzero.envs.registry import describe_env, make_env, make_spec, why_seats
 
     config = compose(settings)
+    if not config.env.seats and (reason := why_seats(config.env)):
+        print(f"{config.env.name}: {reason}, so it is checked with env.seats=true")
+        config.env.seats = True
     env = describe_env(config.env)
     spec = make_spec(env)
     for note in spec.notes:
         print(f"{spec.name}: {note}")
+    if env.seats:
+        from muzero.envs.seats import check_seats
+
+        check_seats(make_env(env, 4))
+        print("no problem found")
+        return
     problems = check_env(env)
     if not problems and env.kind == "gym":
         obstacle = copy_problem(env)

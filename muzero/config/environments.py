@@ -26,6 +26,11 @@ class EnvConfig:
     not all end together. A replay buffer too small for whole episodes then still covers all their
     phases.
     """
+    seats: bool = False
+    """Give each player [its own observations and rewards](seats.md), and learn a mixed policy. A
+    new run sets this, with `algorithm=seats`, for hidden information, simultaneous moves, rewards
+    that are not zero-sum, or more than two players.
+    """
     interface: str | None = None
     """Written by a new run: JSON with the spaces, bounds, key order, channel layout, normalization
     statistics, reward scale and supports that the network was built for. A loaded agent uses them
@@ -36,7 +41,7 @@ class EnvConfig:
 
 @dataclass(kw_only=True, slots=True)
 class OpenSpielConfig(EnvConfig):
-    """Any perfect-information game that OpenSpiel lists."""
+    """A game that OpenSpiel lists."""
 
     kind: str = "open_spiel"
     name: str = "${env.game}"
@@ -78,7 +83,7 @@ class GymConfig(EnvConfig):
     name: str = "${env.id}"
     """Used in the name of the run directory."""
     id: str = MISSING
-    """Gymnasium id, such as CartPole-v1, `module:Id` for a custom environment, or a two-player
+    """Gymnasium id, such as CartPole-v1, `module:Id` for a custom environment, or a
     PettingZoo game such as `pettingzoo.classic:tictactoe_v3`.
     """
     factory: str | None = None

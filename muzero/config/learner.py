@@ -73,6 +73,10 @@ class LearnerConfig:
     """With `network.action_values`: initial [bonus for unusual
     states](action_values.md#exploration), in standard deviations of the returns. 0 disables it.
     """
+    policy_temperature: float = limited(0.15, POSITIVE)
+    """With `env.seats`: initial weight of the [entropy bonus](seats.md#the-update), in units of the
+    values' error. It falls during the run. Higher values converge faster, to a more random policy.
+    """
     contrastive_loss_weight: float = limited(0.0, AT_LEAST_0)
     """Weight of CURL's contrastive loss, which matches two augmented views of each image within the
     batch. Requires `max_shift`, `average_decay` and `network.projection_size`.

@@ -12,6 +12,7 @@ from muzero.config.checks.evaluation import evaluation_problems, gatekeeping_pro
 from muzero.config.checks.facts import Facts
 from muzero.config.checks.learning import learning_problems
 from muzero.config.checks.runtime import runtime_problems
+from muzero.config.checks.seats import seat_problems
 from muzero.config.checks.selfplay import league_problems, selfplay_problems
 from muzero.config.checks.single import single_problems
 from muzero.config.legacy import transition_of
@@ -69,6 +70,7 @@ def problems(config: Config, facts: Facts | None = None) -> list[str]:
     found = list(single_problems(config))
     for check_one in (_consistency, _chance_codes, _afterstates, _support, _search, _sampling):
         found.extend(check_one(config, facts))
+    found.extend(seat_problems(config))
     found.extend(selfplay_problems(config))
     found.extend(learning_problems(config, facts))
     found.extend(data_problems(config))

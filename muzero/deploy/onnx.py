@@ -23,6 +23,7 @@ from muzero.deploy.graphs import InitialInference, RecurrentInference, make_expo
 from muzero.deploy.playthrough import Playthrough, play_through
 from muzero.deploy.policy import Policy
 from muzero.deploy.preprocessing import Preprocessing
+from muzero.deploy.seats import MEANINGS, SeatPolicy, describe_seats, example_inputs
 from muzero.host.extras import install_extra
 from muzero.network.chance.base import StochasticNetwork
 from muzero.runtime.assembly.components import Builder
@@ -36,7 +37,7 @@ _LARGEST_BATCH = 2**20  # torch 2.6 needs a bound to trace; the models have none
 _TOLERANCE = 2e-3  # relative to an output's largest entry, or to 1
 
 
-Graph = InitialInference | RecurrentInference | Policy
+Graph = InitialInference | RecurrentInference | Policy | SeatPolicy
 Arrays = Mapping[str, npt.NDArray[Any]]
 
 
@@ -56,6 +57,8 @@ def onnx_files(builder: Builder, weights: Mapping[str, Tensor], step: int) -> di
         )
     network.load_state_dict(weights)
     make_exportable(network)
+    if builder.spec.num_seats:
+        return _seat_files(builder, SeatPolicy(network), step)
     steps, played = _play(builder, weights, step)
     observation, action = _network_inputs(builder, played)
     initial, policy = InitialInference(network), Policy(network, steps, played.mask_layout)
@@ -78,7 +81,24 @@ def onnx_files(builder: Builder, weights: Mapping[str, Tensor], step: int) -> di
             "outputs": _signature(name, outputs),
         }
     description = describe(builder, step, steps, played.mask_layout) | {"models": models}
-    return files | {DESCRIPTION: (json.dumps(description, indent=2) + "\n").encode()}
+    return files | _described(description)
+
+
+def _seat_files(builder: Builder, policy: SeatPolicy, step: int) -> dict[str, bytes]:
+    inputs = example_inputs(builder)
+    with _explained("policy", policy, builder):
+        model, outputs = _export(policy.eval(), inputs)
+    signature = {
+        "file": "policy.onnx",
+        "inputs": _signature("seats", _arrays(policy.inputs, inputs)),
+        "outputs": _signature("seats", outputs),
+    }
+    description = describe_seats(builder, step) | {"models": {"policy": signature}}
+    return {"policy.onnx": model} | _described(description)
+
+
+def _described(description: dict[str, Any]) -> dict[str, bytes]:
+    return {DESCRIPTION: (json.dumps(description, indent=2) + "\n").encode()}
 
 
 def _play(
@@ -244,7 +264,7 @@ def _signature(model: str, arrays: Arrays) -> dict[str, Any]:
         name: {
             "dtype": array.dtype.name,
             "shape": ["batch", *array.shape[1:]],
-            "description": meaning(model, name),
+            "description": MEANINGS[name] if model == "seats" else meaning(model, name),
         }
         for name, array in arrays.items()
     }

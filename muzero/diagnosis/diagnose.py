@@ -54,6 +54,11 @@ def diagnose(
         if number < 2:
             raise ValueError(f"{name}={number} is too small to measure anything; use at least 2")
     config = load_config(run_dir)
+    if config.env.seats:
+        raise ValueError(
+            f"{config.env.name} is played with seats, so the run has no model to diagnose; "
+            "muzero-evaluate measures its policy"
+        )
     config.runtime.device = "cpu"
     config.evaluation = replace(
         config.evaluation,

@@ -65,6 +65,8 @@ class EnvSpec:
     """Sizes of the one-hot groups that the flattened `chance_channels` consist of; may be empty."""
     num_players: int = 1
     """1 or 2; two players are zero-sum."""
+    num_seats: int = 0
+    """Players of a game with `env.seats`, each of which counts as a single player; otherwise 0."""
     turn_order: str = "single"
     """`single` (one player), `alternating` (strictly), or `repeated` (a player may move twice)."""
     return_bounds: tuple[float, float] | None = None
@@ -139,7 +141,7 @@ class TimeStep:
     legal: BoolArray
     """`[B, A]` legal action mask; each game has at least one legal action."""
     to_play: IntArray
-    """`[B]` player to move, 0 or 1."""
+    """`[B]` player to move, 0 or 1; with `env.seats`, the seat."""
     reward: FloatArray
     """`[B]` reward of the last move, for the player who made it; 0 after a reset."""
     score: FloatArray
@@ -166,6 +168,10 @@ class TimeStep:
 
     None after a reset, and if no entries are stored.
     """
+    seat_rewards: FloatArray | None = None
+    """`[B, EnvSpec.num_seats]` every seat's reward; None after a reset, and without seats."""
+    seat_ends: npt.NDArray[np.int8] | None = None
+    """Likewise, whether and how the move ended each seat's episode; see `envs/seats.py`."""
 
     @property
     def playing(self) -> BoolArray:

@@ -32,6 +32,11 @@ _ADAPTERS = {
     "gym": ("muzero.envs.gym.batched", "make_batch", "gymnasium", "pip install gymnasium"),
     "atari": ("muzero.envs.atari", "AtariEnv", "ale_py", install_extra("atari")),
 }
+_SEAT_MODULES = {
+    "open_spiel": "muzero.envs.open_spiel.seats",
+    "gym": "muzero.envs.gym.pettingzoo_seats",
+}
+"""The adapters for `env.seats`, whose `make_batch` takes the place of the class."""
 
 
 def make_env(config: EnvConfig, batch_size: int) -> BatchedEnv:
@@ -51,6 +56,20 @@ def make_spec(config: EnvConfig) -> EnvSpec:
     """Returns the environment's spec without keeping it open. Raises as `make_env` does."""
     module, _ = _adapter(config)
     return as_trained(config, module.make_spec(config))
+
+
+def why_seats(config: EnvConfig) -> str | None:
+    """Returns the reason why the environment needs `env.seats`, or None if it does not."""
+    _adapter(config)  # raises if a package is missing
+    if isinstance(config, OpenSpielConfig):
+        from muzero.envs.open_spiel import loading
+
+        return loading.why_seats(loading.load_any_game(config))
+    if isinstance(config, GymConfig):
+        from muzero.envs.gym import pettingzoo_seats
+
+        return pettingzoo_seats.why_seats(config)
+    return None
 
 
 def describe_env(config: AnyConfig) -> AnyConfig:
@@ -85,6 +104,11 @@ def make_rules(config: EnvConfig, *, num_samples: int = 8) -> ChanceRules:
         ValueError: As `make_env` does, and for Atari.
     """
     _adapter(config)  # raises if a package is missing
+    if config.seats:
+        raise ValueError(
+            "search.dynamics=rules would show a seat the true state of a game with env.seats=true; "
+            "set search.dynamics=learned"
+        )
     if isinstance(config, OpenSpielConfig):
         from muzero.envs.open_spiel.rules import OpenSpielRules
 
@@ -105,6 +129,10 @@ def _adapter(config: EnvConfig) -> tuple[Any, str]:
     if problems := list(field_problems(config, "env.")):  # for configs built in Python
         raise ValueError("\n".join(problems))
     module, class_name, package, install = _ADAPTERS[config.kind]
+    if config.seats:
+        if config.kind not in _SEAT_MODULES:
+            raise ValueError(f"env.kind={config.kind} has one player; set env.seats=false")
+        module, class_name = _SEAT_MODULES[config.kind], "make_batch"
     try:
         return importlib.import_module(module), class_name
     except ModuleNotFoundError as error:

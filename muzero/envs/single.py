@@ -13,8 +13,9 @@ from muzero.config.environments import AtariConfig, EnvConfig, GymConfig, OpenSp
 from muzero.envs.base import EnvSpec
 from muzero.envs.gym.creation import make_gym
 from muzero.envs.gym.wrappers import AnyEnv, with_masks
-from muzero.envs.registry import make_spec
+from muzero.envs.registry import make_env, make_spec
 from muzero.envs.rendering import AtariStage, Scene
+from muzero.envs.single_seats import SeatEnv
 
 logger = logging.getLogger(__name__)
 
@@ -34,6 +35,8 @@ def make_single(config: EnvConfig, render_mode: str | None = None) -> AnyEnv:
     if config.interface is None:  # for a saved run, loading the agent has already logged them
         for warning in spec.warnings:
             logger.warning("%s: %s", spec.name, warning)
+    if config.seats:
+        return SeatEnv(make_env(config, 1))
     if isinstance(config, OpenSpielConfig):
         from muzero.envs.open_spiel.single import GameEnv  # OpenSpiel is imported only here
 

@@ -16,6 +16,7 @@ from mcts.base import BoolArray, FloatArray, IntArray, RootOutput, SearchOutput
 from muzero.config.environments import EnvConfig
 from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
 from muzero.envs.numbering import UNCHANGED, Numbering
+from muzero.envs.seats import masked_softmax
 from muzero.envs.states import STATE, State
 from muzero.evaluation.choice import Choice, Frames
 from muzero.evaluation.noise import ChoiceNoise
@@ -229,12 +230,12 @@ class Agent:
         root = plant_roots(self.model, self.frames.see(seen.observation[0]), seen.states)
         first, tree = self.translator.first_action, None
         if self._search is None:
-            best, value = self._actions.most_likely(root.prior_logits, legal), root.value[0]
+            best, value = self._without_search(root.prior_logits, legal), root.value[0]
             visits = np.zeros((1, 0), np.int32)
             policy: FloatArray = np.zeros((1, 0))
             slots = np.zeros(0, np.int64)
             if not self._actions.is_row:
-                policy, slots = _softmax(root.prior_logits, legal), np.flatnonzero(legal[0])
+                policy, slots = masked_softmax(root.prior_logits, legal), np.flatnonzero(legal[0])
         else:
             output = self._run(self._search, root, legal)
             best, value = self._slots.actions(output.best_action), output.value[0]
@@ -334,7 +335,7 @@ class Agent:
             raise ValueError("an agent that plays without a search has no search policy")
         seen, legal = self._read(observation, legal, states, None)
         root = plant_roots(self.model, seen.observation, seen.states)
-        network = seen.numbering.columns(_softmax(root.prior_logits, legal), seen.to_play)
+        network = seen.numbering.columns(masked_softmax(root.prior_logits, legal), seen.to_play)
         searched = run(self._search, self.model, root, legal).policy
         return network, seen.numbering.columns(searched, seen.to_play)
 
@@ -377,9 +378,12 @@ class Agent:
             )
         root = plant_roots(self.model, observation, states)
         if self._search is None:
-            return self._actions.most_likely(root.prior_logits, legal), root.value
+            return self._without_search(root.prior_logits, legal), root.value
         output = self._run(self._search, root, legal)
         return self._slots.actions(output.best_action), output.value
+
+    def _without_search(self, logits: FloatArray, legal: BoolArray) -> ActionArray:
+        return self._actions.most_likely(logits, legal)
 
     def _run(self, search: Search, root: RootOutput, legal: BoolArray) -> SearchOutput:
         root, legal = self._slots.roots(root, legal, None)
@@ -407,10 +411,3 @@ def _key(action: Any) -> Any:
         return tuple(map(_key, action))
     plain = np.asarray(action).tolist()
     return tuple(np.ravel(plain).tolist()) if isinstance(plain, list) else plain
-
-
-def _softmax(logits: FloatArray, legal: BoolArray) -> FloatArray:
-    """Returns probabilities `[B, A]` that are 0 for illegal actions."""
-    logits = np.where(legal, logits, -np.inf)
-    weights = np.exp(logits - logits.max(axis=1, keepdims=True))
-    return weights / weights.sum(axis=1, keepdims=True)

@@ -1,5 +1,6 @@
 """What objectives and built-in losses can require, and what the learner builds them from."""
 
+from collections.abc import Callable
 from typing import NamedTuple
 
 from muzero.config.learner import LearnerConfig
@@ -29,3 +30,5 @@ class Context(NamedTuple):
     """The target network, in eval mode and without gradients. It is updated in place."""
     average: WeightAverage | None = None
     augmentation: Augmentation | None = None
+    progress: Callable[[], tuple[int, int]] = lambda: (0, 1)
+    """Returns the learner step and the estimated last one, for schedules in `Objective.draw`."""

@@ -4,6 +4,7 @@
 the gradients. `gradients`, `apply` and `keep_up` are the pieces that replicas use.
 """
 
+import weakref
 from collections.abc import Callable, Mapping
 from functools import cache, partial
 from typing import Any
@@ -103,8 +104,10 @@ class Learner(TrainingStep):
         augmentation = make_augmentation(
             network.spec.observation_shape, config, is_allowed=ORIGINAL_IMAGES not in requires
         )
+        me = weakref.proxy(self)  # a cycle would keep a discarded learner's memory on the GPU
+        context = Context(network, config, discount, delayed, average, augmentation)
         super().__init__(
-            make_objective(Context(network, config, discount, delayed, average, augmentation)),
+            make_objective(context._replace(progress=lambda: (me.num_steps_done, me.last_step))),
             target,
             Pace(config.num_steps, minutes),
             importance,

@@ -288,6 +288,9 @@ def _evaluation(values: Values) -> list[str | None]:
     return [
         *against,
         _number(values, "evaluation/score_mean", "score {:.4g}"),
+        _number(values, "evaluation/nash_conv", "NashConv {:.4g}"),
+        _number(values, "evaluation/random/mean_return", "return against random {:.4g}"),
+        _number(values, "evaluation/self/mean_return", "self-play return {:.4g}"),
         _number(values, "evaluation/optimal_move_rate", "optimal moves {:.1%}"),
         _number(values, "evaluation/losing_lines", "losing lines {:,.0f}"),
     ]

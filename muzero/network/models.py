@@ -6,7 +6,7 @@ from typing import Any
 
 from muzero.config.legacy import transition_of
 from muzero.config.networks import MLPConfig, NetworkConfig
-from muzero.network import custom, encoder, mlp, resnet, value_prefix
+from muzero.network import custom, encoder, mlp, resnet, seats, value_prefix
 from muzero.network.action_values import network as action_values
 from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.chance import mlp as chance_mlp
@@ -41,6 +41,7 @@ ACTION_VALUES = Option(
     lambda config, spec: config.has_action_values,
     "network.action_values=false",
 )
+SEATS = Option("env.seats", lambda config, spec: spec.num_seats > 0, "env.seats=false")
 VALUE_PREFIX = Option(
     "network.value_prefix_size",
     lambda config, spec: getattr(config, "value_prefix_size", 0) > 0,
@@ -77,6 +78,7 @@ MODELS = (
         (ACTION_VALUES, MEMORY, PARTS),
         action_values.problems,
     ),
+    Model("SeatNetwork", "mlp", "latent", ("flat",), seats.build, (SEATS,)),
     Model("StochasticMLP", "mlp", "codes", ("flat",), chance_mlp.build),
     Model("FrameModel", "mlp", "frames", ("flat",), frame_model.build, (), frame_model.problems),
     Model("ResNetNetwork", "resnet", "latent", ("conv",), resnet.build),

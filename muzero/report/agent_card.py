@@ -130,6 +130,9 @@ def _strength(row: Row, config: Config) -> Iterator[str]:
         for cells in (header, ["---"] * len(header), *rows):
             yield f"| {' | '.join(map(_escaped, cells))} |"
         yield ""
+    if config.env.seats:
+        yield f"Evaluated during training, with sampled moves, on {config.evaluation.games} deals."
+        return
     simulations = row.get("evaluation/simulations_per_move") or 0.0
     is_match = any("against" in header for header, _ in tables)
     noise = config.evaluation.noise_for(2 if is_match else 1)

@@ -13,9 +13,11 @@ LEARNER_STEP, SECONDS = "learner_step", "time/elapsed_seconds"
 X_LABELS = {LEARNER_STEP: "learner steps", SECONDS: "minutes"}
 POINTS = "Points per game (draw = 0.5)"
 OPTIMAL = "Optimal move rate over all positions"
+RETURNS = "Mean return by opponent (95% interval)"
 SHARES = (POINTS, OPTIMAL)
 """Titles of the charts whose values range from 0 to 1."""
 _RESULT = re.compile(r"evaluation/(.+)/win_rate")
+_RETURN = re.compile(r"evaluation/(.+)/mean_return")
 _LOSS = re.compile(r"learner/((\w+)_)?loss")
 
 
@@ -45,6 +47,14 @@ def _evaluations(table: MetricsTable, x: str) -> Iterator[Curve]:
             won = line_of(table, metric, x, found[1])
             drawn = _aligned(table, values, f"evaluation/{found[1]}/draw_rate")
             yield Curve(POINTS, replace(won, y=won.y + 0.5 * drawn))
+        if found := _RETURN.fullmatch(metric):
+            mean = line_of(table, metric, x, found[1])
+            margin = 1.96 * _aligned(table, values, f"evaluation/{found[1]}/standard_error")
+            yield Curve(RETURNS, replace(mean, low=mean.y - margin, high=mean.y + margin))
+    for name, title in (("exploitability", "Exploitability"), ("nash_conv", "NashConv")):
+        if f"evaluation/{name}" in table:
+            yield Curve(title, line_of(table, f"evaluation/{name}", x, "exact"))
+            break  # the other is twice the first
     if "evaluation/score_mean" in table:
         mean = line_of(table, "evaluation/score_mean", x, "evaluation mean")
         spread = _aligned(table, table["evaluation/score_mean"], "evaluation/score_std")

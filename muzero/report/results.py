@@ -6,6 +6,8 @@ from typing import NamedTuple
 from muzero.metrics.file import Row
 
 _OPPONENT = re.compile(r"evaluation/(.+)/win_rate")
+_RETURN = re.compile(r"evaluation/(.+)/mean_return")
+_EXACT = {"evaluation/exploitability": "exploitability", "evaluation/nash_conv": "NashConv"}
 _KINDS = {"win": "won", "draw": "drawn", "loss": "lost"}
 _SCORES = {
     "mean": "mean score",
@@ -26,7 +28,7 @@ def result_tables(row: Row) -> list[Table]:
     """Return the result tables for one log record.
 
     One table has the win, draw and loss rates against each opponent, with 95% confidence intervals.
-    The other has the episode score statistics.
+    The other has the episode score statistics. Games with seats have NashConv and mean returns.
     """
     tables = []
     opponents = [found[1] for name in row if (found := _OPPONENT.fullmatch(name))]
@@ -40,6 +42,15 @@ def result_tables(row: Row) -> list[Table]:
     }
     if scores:
         tables.append(Table([*scores], [[*scores.values()]]))
+    if exact := {title: f"{row[name] or 0.0:.4f}" for name, title in _EXACT.items() if name in row}:
+        tables.append(Table([*exact], [[*exact.values()]]))
+    if others := [found[1] for name in row if (found := _RETURN.fullmatch(name))]:
+        columns = ("mean_return", "standard_error")
+        cells = [
+            [other, *(f"{row[f'evaluation/{other}/{name}'] or 0.0:.4g}" for name in columns)]
+            for other in others
+        ]
+        tables.append(Table(["against", "mean return", "standard error"], cells))
     return tables
 
 

@@ -13,6 +13,7 @@ from muzero.config.store import load_config
 from muzero.evaluation.agent import Agent
 from muzero.evaluation.choice import Frames
 from muzero.evaluation.players import AgentPlayer, StatesTranslator
+from muzero.evaluation.seats.translator import SeatTranslator
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.devices import choose_device
 from muzero.runtime.fit import check_fit
@@ -150,6 +151,9 @@ def make_agent(
     config, agent = builder.config, builder.agent(batch_size, num_simulations)
     agent.model.load(weights, version)
     agent.env_config = config.env
+    if config.env.seats:
+        agent.translator = SeatTranslator(config.env, builder.spec)
+        return agent  # the translator stacks each seat's frames
     if isinstance(config.env, GymConfig):
         from muzero.evaluation.gym_translator import GymTranslator  # other games need no Gymnasium
 
@@ -177,6 +181,11 @@ def agent_player(builder: Builder, agent: Agent) -> AgentPlayer:
     if not isinstance(config, OpenSpielConfig):
         raise ValueError(
             f"env.kind={config.kind}: matches against other players need an OpenSpiel game"
+        )
+    if config.seats:
+        raise ValueError(
+            f"{config.name} is played with seats, which this kind of match does not support; "
+            "compare two runs with muzero-evaluate run=RUN opponent=OTHER_RUN"
         )
     frames = OpenSpielFrames(load_game(config), config)
     return AgentPlayer(agent, frames)

@@ -70,7 +70,7 @@ def test_every_combination_builds_its_class_or_gets_advice_that_works(backbone):
                 }
                 assert Choice.of(replace(config, **changes), spec).model is not None, advice
     rows = {model.name for model in MODELS if model.backbone == backbone().kind}
-    assert built == rows - {"EncoderNetwork"}
+    assert built == rows - {"EncoderNetwork", "SeatNetwork"}
 
 
 @pytest.mark.parametrize(

@@ -137,7 +137,10 @@ def _reject_unsupported(
     from muzero.runtime.periodic_evaluation.evaluator import unfit_settings
 
     spec, unfit = builder.spec, unfit_settings(builder)
-    if arguments.opponent is not None and spec.num_players == 1:
+    for name in ("positions", "video", "baselines"):
+        if spec.num_seats and getattr(arguments, name):
+            raise ValueError(f"{name}=... is not supported for a game with seats; omit it")
+    if arguments.opponent is not None and max(spec.num_players, spec.num_seats) == 1:
         raise ValueError(
             f"opponent={arguments.opponent}: {spec.name} has one player, whose episodes are "
             "evaluated; leave it out"
@@ -227,6 +230,10 @@ def _spread(values: list[float]) -> dict[str, float]:
 
 def describe(report: dict[str, Any]) -> str:
     """Formats a report as one line of text."""
+    if "nash_conv" in report or "mean_return" in report:
+        from muzero.runtime.periodic_evaluation.seats import describe_seats
+
+        return describe_seats(report)
     if "episodes" in report:
         from muzero.metrics.formatting import format_score  # `--help` needs no NumPy
 

@@ -164,6 +164,8 @@ def _longest_segment(config: Config, facts: Facts) -> int:
         + 1
     )
     longest = config.selfplay.segment_length + context
+    if config.env.seats:  # its segments run across games
+        return longest
     return longest if facts.max_episode_steps is None else min(longest, facts.max_episode_steps + 1)
 
 

@@ -19,6 +19,11 @@ LATENT_ONLY = (
 )
 """Settings that action values ignore."""
 _ACTION_VALUES_ONLY = ("learner.imagination_weight", "learner.novelty_bonus")
+_NOT_WITH_SEATS = (
+    *("search.num_simulations", "selfplay.num_simulations", "selfplay.reuse_subtree"),
+    *("network.latent_size", "network.norm", "network.entropy_bonus", "learner.value_loss"),
+    *("learner.num_unroll_steps", "targets.td_steps", "evaluation.max_opening_moves"),
+)
 _READ_BY = {
     "network.num_channels": ("conv", "motion", "grid"),
     "network.downsample": ("conv", "motion"),
@@ -45,6 +50,10 @@ def _unused(config: Config) -> Unused:
         yield LATENT_ONLY, "network.action_values is true"
     else:
         yield _ACTION_VALUES_ONLY, "network.action_values is not set"
+    if config.env.seats:
+        yield _NOT_WITH_SEATS, "env.seats is true, which uses neither a search nor a latent model"
+    else:
+        yield ("learner.policy_temperature",), "env.seats is false"
     if transition != "frames":
         yield _FRAMES, f"network.transition is {transition}"
     if (network.kind, transition) == ("mlp", "frames"):

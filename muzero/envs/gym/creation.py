@@ -59,13 +59,8 @@ def _make(config: GymConfig, num_envs: int) -> gymnasium.Env[Any, Any] | Simulat
     is_pool = config.library == "envpool"
     factory = None if config.factory is None else load_named(config.factory, "env.factory")
     if factory is None and not is_pool:
-        _import_id(config)
-    # Many environments render with pygame, which would otherwise swallow SIGTERM.
-    os.environ.setdefault("SDL_NO_SIGNAL_HANDLERS", "1")
-    if sys.platform == "linux" and not {"DISPLAY", "WAYLAND_DISPLAY"} & os.environ.keys():
-        # Otherwise they look for a display and print errors.
-        os.environ.setdefault("SDL_VIDEODRIVER", "dummy")
-        warnings.filterwarnings("ignore", r"\(\d+\) b'(X11: The DISPLAY|The GLFW library)")
+        import_id(config)
+    prepare_rendering()
     env: Any
     try:
         if factory is not None:
@@ -96,7 +91,17 @@ def _make(config: GymConfig, num_envs: int) -> gymnasium.Env[Any, Any] | Simulat
         ) from error
 
 
-def _import_id(config: GymConfig) -> None:
+def prepare_rendering() -> None:
+    """Sets the defaults that environments need to render in a training process."""
+    # Many environments render with pygame, which would otherwise swallow SIGTERM.
+    os.environ.setdefault("SDL_NO_SIGNAL_HANDLERS", "1")
+    if sys.platform == "linux" and not {"DISPLAY", "WAYLAND_DISPLAY"} & os.environ.keys():
+        # Otherwise they look for a display and print errors.
+        os.environ.setdefault("SDL_VIDEODRIVER", "dummy")
+        warnings.filterwarnings("ignore", r"\(\d+\) b'(X11: The DISPLAY|The GLFW library)")
+
+
+def import_id(config: GymConfig) -> None:
     """Imports what registers `env.id`; raises ValueError if that fails."""
     module, _, _ = config.id.rpartition(":")
     package = module.partition(".")[0]

@@ -19,10 +19,10 @@ from gymnasium.envs.registration import EnvSpec, load_env_creator
 
 from muzero.envs.gym.frames import MASK
 from muzero.envs.gym.internals import all_layers
-from muzero.envs.gym.pettingzoo_rewards import RewardRecord, is_zero_sum
+from muzero.envs.gym.pettingzoo_rewards import NotZeroSum, RewardRecord, is_zero_sum
 
 _GAME_MODULE = re.compile(r"[A-Za-z]\w*_v\d+")
-_FACTORIES = ("env", "raw_env")
+_FACTORIES = ("env", "raw_env", "parallel_env")
 """Conventional names of the factory functions in a PettingZoo game module."""
 _BOOKKEEPING = (
     *("agents", "agent_selection", "_agent_selector", "rewards", "_cumulative_rewards"),
@@ -32,7 +32,15 @@ _BOOKKEEPING = (
 
 
 def pettingzoo_spec(environment_id: str) -> EnvSpec | None:
-    """Returns a Gymnasium spec that adapts the PettingZoo game with this id; None for other ids.
+    """Returns a Gymnasium spec that adapts the PettingZoo game with this id; None for other ids."""
+    if (creator := find_creator(environment_id)) is None:
+        return None
+    spec = gymnasium.registry.get(environment_id.rpartition(":")[2]) or EnvSpec(id="PettingZoo-v0")
+    return replace(spec, entry_point=partial(_create, creator))
+
+
+def find_creator(environment_id: str) -> Callable[..., Any] | None:
+    """Returns the function or class with this id, if it may create a PettingZoo game.
 
     The id's module must have been imported. In `module:name`, the name is an id in Gymnasium's or
     PettingZoo's registry, a game module (`tictactoe_v3`), an `AECEnv` subclass, `env` or `raw_env`.
@@ -41,7 +49,6 @@ def pettingzoo_spec(environment_id: str) -> EnvSpec | None:
     spec = gymnasium.registry.get(name)
     if spec is None:
         creator = _find(module, name) if module and "pettingzoo" in sys.modules else None
-        spec = EnvSpec(id="PettingZoo-v0")
     elif isinstance(spec.entry_point, str):
         creator = load_env_creator(spec.entry_point)
     else:
@@ -50,7 +57,7 @@ def pettingzoo_spec(environment_id: str) -> EnvSpec | None:
     if creator is None or is_gymnasium or importlib.util.find_spec("pettingzoo") is None:
         return None
     # What a function returns is known only after the call.
-    return replace(spec, entry_point=partial(_create, creator))
+    return creator if spec is None else partial(creator, **spec.kwargs)
 
 
 def _create(creator: Callable[..., Any], /, **kwargs: Any) -> Any:
@@ -72,22 +79,35 @@ def _find(module: str, name: str) -> Callable[..., Any] | None:
     if is_package and _GAME_MODULE.fullmatch(name) and importlib.util.find_spec(f"{module}.{name}"):
         with warnings.catch_warnings():  # newer versions prefer their registry
             warnings.simplefilter("ignore", DeprecationWarning)
-            return getattr(importlib.import_module(f"{module}.{name}"), "env", None)
+            found = importlib.import_module(f"{module}.{name}")
+            return getattr(found, "env", None) or getattr(found, "parallel_env", None)
     registered = getattr(pettingzoo, "aec_registry", {}).get(re.sub(r"_v(\d+)$", r"-v\1", name))
     return None if registered is None else registered.make
 
 
+def is_pettingzoo(env: Any) -> bool:
+    """Returns whether `env` is an AEC or a Parallel environment."""
+    module = sys.modules.get("pettingzoo")
+    return module is not None and isinstance(env, module.AECEnv | module.ParallelEnv)
+
+
+def why_not_two_player(game: Any) -> str | None:
+    """Returns the reason why `AECAdapter` cannot adapt a PettingZoo game; None if it can."""
+    if isinstance(game, sys.modules["pettingzoo"].ParallelEnv):
+        return "it is a PettingZoo ParallelEnv, whose players move simultaneously"
+    players = list(game.possible_agents)
+    if len(players) != 2:
+        return f"this PettingZoo game has {len(players)} players"
+    for kind in ("observation_space", "action_space"):
+        first, second = map(getattr(game, kind), players)
+        if first != second:
+            return f"the players do not have the same {kind}; they have {first} and {second}"
+    return None
+
+
 def adapted(env: Any) -> Any:
     """Returns a PettingZoo game as a Gymnasium environment, and anything else as it is."""
-    pettingzoo = sys.modules.get("pettingzoo")
-    if pettingzoo is None:
-        return env
-    if isinstance(env, pettingzoo.ParallelEnv):
-        raise TypeError(
-            "it is a PettingZoo ParallelEnv, whose players move simultaneously; only turn-based "
-            "(AEC) games are supported"
-        )
-    if not isinstance(env, pettingzoo.AECEnv):
+    if not is_pettingzoo(env):
         return env
     # PettingZoo's wrappers forward public attributes.
     has_state = hasattr(env, "get_state") and hasattr(env, "set_state")
@@ -104,20 +124,11 @@ class AECAdapter(gymnasium.Env[Any, Any]):
     def __init__(self, game: Any) -> None:
         """Raises TypeError unless the game has two players with equal spaces."""
         self.game = game
+        if reason := why_not_two_player(game):
+            raise TypeError(f"{reason}, which needs algorithm=seats (env.seats=true)")
         self._players = list(game.possible_agents)
-        if len(self._players) != 2:
-            raise TypeError(
-                f"this PettingZoo game has {len(self._players)} players; only two-player games "
-                "are supported"
-            )
-        for kind in ("observation_space", "action_space"):
-            first, second = map(getattr(game, kind), self._players)
-            if first != second:
-                raise TypeError(
-                    f"one network plays both sides, so both players need the same {kind}; they "
-                    f"have {first} and {second}"
-                )
-            setattr(self, kind, first)
+        self.observation_space = game.observation_space(self._players[0])
+        self.action_space = game.action_space(self._players[0])
         self.metadata = dict(getattr(game, "metadata", {}))
         self.render_mode = getattr(game, "render_mode", None)
         self._mask: Any = None
@@ -148,10 +159,10 @@ class AECAdapter(gymnasium.Env[Any, Any]):
         before, self._record = self._record, self._record.updated(game, self._players)
         rewards = self._record.since(before, mover)
         if not is_zero_sum(rewards):
-            raise ValueError(
+            raise NotZeroSum(
                 "the game is not zero-sum: a move gave the rewards "
                 f"{dict(zip(self._players, rewards, strict=True))}. Give each player the negative "
-                "of the other's reward"
+                "of the other's reward, or set env.seats=true"
             )
         terminated = any(game.terminations.values())
         truncated = any(game.truncations.values())

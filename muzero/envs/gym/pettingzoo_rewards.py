@@ -8,6 +8,10 @@ Pair = tuple[float, float]
 _NOTHING = (0.0, 0.0)
 
 
+class NotZeroSum(ValueError):
+    """The rewards of a move in a two-player game do not cancel."""
+
+
 def is_zero_sum(rewards: Pair) -> bool:
     """Returns whether the rewards cancel, up to rounding errors."""
     return abs(sum(rewards)) <= 1e-6 * max(map(abs, rewards))

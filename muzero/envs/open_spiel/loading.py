@@ -26,12 +26,22 @@ class Probe:
 
 
 def load_game(config: OpenSpielConfig) -> pyspiel.Game:
-    """Loads the configured game.
+    """Loads the configured game. With `env.seats`, simultaneous moves become hidden turns.
 
     Raises:
         ValueError: The game does not exist, a parameter is unknown or has the wrong type, or this
             kind of game is not supported.
     """
+    game = load_any_game(config)
+    if reason := _unsupported(game, has_seats=config.seats):
+        raise ValueError(f"env.game={config.game} cannot be learned by this trainer: {reason}")
+    if game.get_type().dynamics == pyspiel.GameType.Dynamics.SIMULTANEOUS:
+        return pyspiel.convert_to_turn_based(game)
+    return game
+
+
+def load_any_game(config: OpenSpielConfig) -> pyspiel.Game:
+    """Loads the game as OpenSpiel defines it, even if it is not supported."""
     name, given = _split(config.game)
     for key in given.keys() & config.parameters.keys():
         if given[key] != config.parameters[key]:
@@ -50,9 +60,6 @@ def load_game(config: OpenSpielConfig) -> pyspiel.Game:
         raise ValueError(
             f"env.game={config.game} rejects env.parameters={parameters}: {error}"
         ) from error
-    reason = _unsupported(game)
-    if reason:
-        raise ValueError(f"env.game={config.game} cannot be learned by this trainer: {reason}")
     return game
 
 
@@ -152,23 +159,32 @@ def _parameters(game: str, given: dict[str, Any], defaults: dict[str, Any]) -> d
     return values
 
 
-def _unsupported(game: pyspiel.Game) -> str | None:
-    """Returns the reason why this game is not supported; None if it is."""
+def why_seats(game: pyspiel.Game) -> str | None:
+    """Returns the reason why the search cannot play this game; None if it can."""
     game_type, kinds = game.get_type(), pyspiel.GameType
     if game_type.dynamics != kinds.Dynamics.SEQUENTIAL:
-        return "players move simultaneously, the search needs one player to move at a time"
+        return "players move simultaneously"
     if game_type.information != kinds.Information.PERFECT_INFORMATION:
-        return (
-            "players have hidden information, the search needs every player to see the whole state"
-        )
+        return "players have hidden information"
     if game.num_players() > 2:
-        return f"it has {game.num_players()} players, one or two are supported"
+        return f"it has {game.num_players()} players"
     if game.num_players() == 2 and game_type.utility != kinds.Utility.ZERO_SUM:
-        return "it is not zero-sum, the search takes one player's gain as the other's loss"
+        return "it is not zero-sum"
+    return None
+
+
+def _unsupported(game: pyspiel.Game, *, has_seats: bool) -> str | None:
+    """Returns the reason why this game is not supported; None if it is."""
+    game_type, kinds = game.get_type(), pyspiel.GameType
+    if game_type.dynamics == kinds.Dynamics.MEAN_FIELD:
+        return "it is a mean-field game, which has a distribution of players instead of seats"
     if game_type.chance_mode == kinds.ChanceMode.SAMPLED_STOCHASTIC:
         return (
             "it samples its chance events internally, so games can be neither seeded nor restored"
         )
-    if not game_type.provides_observation_tensor:
+    if not has_seats and (reason := why_seats(game)):
+        return f"{reason}, which needs algorithm=seats (env.seats=true)"
+    recalls = has_seats and game_type.provides_information_state_tensor
+    if not (recalls or game_type.provides_observation_tensor):
         return "it has no observation tensor"
     return None

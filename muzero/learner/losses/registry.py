@@ -14,6 +14,7 @@ from muzero.learner.losses.contrast import Contrast
 from muzero.learner.losses.frames import FrameObjective
 from muzero.learner.losses.latent import Consistency, LatentPrediction
 from muzero.learner.losses.optional import OptionalLoss
+from muzero.learner.losses.seats import SeatObjective
 from muzero.learner.losses.standard import MuZeroObjective
 from muzero.learner.objective import Objective
 from muzero.network.action_values.network import ActionValueNetwork
@@ -21,6 +22,7 @@ from muzero.network.base import MuZeroNetwork
 from muzero.network.chance.base import StochasticNetwork
 from muzero.network.frames.board_model import BoardModel
 from muzero.network.frames.frame_model import FrameModel
+from muzero.network.seats import SeatNetwork
 
 OBJECTIVES: dict[tuple[type, bool], type[Objective[Any]]] = {
     (MuZeroNetwork, False): MuZeroObjective,
@@ -29,6 +31,7 @@ OBJECTIVES: dict[tuple[type, bool], type[Objective[Any]]] = {
     (FrameModel, True): FrameObjective,
     (BoardModel, False): BoardObjective,
     (ActionValueNetwork, False): ActionValueObjective,
+    (SeatNetwork, False): SeatObjective,
 }
 """By a network's nearest base class, and by whether its environment shows afterstates."""
 

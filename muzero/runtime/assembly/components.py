@@ -15,6 +15,7 @@ from muzero.config.schema import Config
 from muzero.envs.base import OWNERSHIP, EnvSpec
 from muzero.envs.registry import make_env, make_rules, make_spec
 from muzero.evaluation.agent import Agent
+from muzero.evaluation.seats.agent import SeatAgent
 from muzero.inference.chance_rules import ChanceRulesModel
 from muzero.inference.local import LocalModel, choose_search_device
 from muzero.inference.pair import ModelPair
@@ -31,8 +32,10 @@ from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.chance.base import StochasticNetwork
 from muzero.network.factory import make_network
 from muzero.network.models import num_chance_codes
+from muzero.network.seats import SeatNetwork
 from muzero.replay.augment import SymmetryAugmenter
 from muzero.replay.buffer import ReplayBuffer
+from muzero.replay.seat_recorder import SeatRecorder
 from muzero.replay.segments import head_length, tail_length
 from muzero.runtime.assembly.devices import choose_device
 from muzero.runtime.assembly.initial_weights import load_initial_weights
@@ -45,6 +48,7 @@ from muzero.runtime.assembly.seeds import Role, role_number, role_seed
 from muzero.runtime.assembly.simulator import check_simulator
 from muzero.selfplay import SelfPlay
 from muzero.selfplay.searching import MoveSearcher
+from muzero.selfplay.seats import SeatModel, SeatPlay
 from reanalyze import Refresher
 
 
@@ -152,7 +156,7 @@ class Builder:
         num_games: int | None = None,
         model: SearchModel | None = None,
         seed: np.random.SeedSequence | None = None,
-    ) -> SelfPlay:
+    ) -> SelfPlay | SeatPlay:
         """Returns self-play with the untrained network.
 
         Args:
@@ -161,6 +165,8 @@ class Builder:
             seed: None uses the run's seed.
         """
         config = self.config
+        if self.spec.num_seats:
+            return self._seat_play(num_games or config.selfplay.num_games, seed)
         settings = self._search_settings(
             config.selfplay.num_simulations, forced_playouts=config.search.forced_playouts
         )
@@ -186,6 +192,21 @@ class Builder:
                 config, num_games, partial(self._plain_searcher, num_games, settings), seed
             ),
         )
+
+    def _seat_play(self, num_games: int, seed: np.random.SeedSequence | None) -> SeatPlay:
+        config = self.config
+        recorder = partial(
+            SeatRecorder,
+            self.spec,
+            num_games,
+            length=config.selfplay.segment_length,
+            discount=config.targets.gamma,
+            td_lambda=config.targets.td_lambda,
+        )
+        network = self.network()
+        assert isinstance(network, SeatNetwork)
+        env, model = make_env(config.env, num_games), SeatModel(network)
+        return SeatPlay(env, model, recorder, seed or role_seed(config, Role.SELFPLAY))
 
     def _plain_searcher(self, num_games: int, settings: SearchSettings) -> MoveSearcher:
         """Returns a searcher for the moves of a league opponent."""
@@ -253,6 +274,13 @@ class Builder:
             num_simulations: None uses `evaluation.num_simulations`, or else the search's. 0 plays
                 the network's policy without a search.
         """
+        if self.spec.num_seats:
+            if num_simulations:
+                raise ValueError(
+                    f"{num_simulations} simulations were requested, but in a game with seats the "
+                    "agent samples its policy without a search; use 0"
+                )
+            return SeatAgent(self.network_model(batch_size, 1), batch_size)
         if num_simulations is None:
             num_simulations = self.config.evaluation.num_simulations
         settings = None

@@ -26,6 +26,7 @@ def network_spec(config: Config, spec: EnvSpec) -> NetworkSpec:
         is_binary=spec.frame_dtype.kind == "b",
         discount=config.targets.discount or 1.0,
         num_players=spec.num_players,
+        num_seats=spec.num_seats,
         has_turn_head=spec.turn_order == "repeated" or bool(config.network.turn_head),
         return_bounds=spec.return_bounds,
     )

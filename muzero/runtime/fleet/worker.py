@@ -33,6 +33,7 @@ from muzero.runtime.fleet.messages import (
 )
 from muzero.runtime.fleet.models import OwnModels
 from muzero.selfplay import SelfPlay, Totals
+from muzero.selfplay.seats import SeatPlay
 from muzero.weights import Arrays, to_tensors
 from reanalyze import Refreshed, Refresher
 from reanalyze.batch_queue import Assignment
@@ -217,7 +218,7 @@ class SearchWorker:
     def _play(self, lease: Lease, report: LeaseReport) -> None:
         before = [asdict(group.totals) for group in self._groups]
 
-        def play(group: SelfPlay) -> list[Segment]:
+        def play(group: SelfPlay | SeatPlay) -> list[Segment]:
             return [
                 segment
                 for _ in range(lease.amount)
@@ -346,7 +347,7 @@ class SearchWorker:
             self._split[what] += time.monotonic() - start
 
 
-def _difference(groups: Sequence[SelfPlay], before: Sequence[dict[str, int]]) -> Totals:
+def _difference(groups: Sequence[SelfPlay | SeatPlay], before: Sequence[dict[str, int]]) -> Totals:
     """Returns the increase of the counters since `before`, summed over the groups."""
     return Totals(
         **{

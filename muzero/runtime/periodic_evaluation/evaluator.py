@@ -19,6 +19,7 @@ from muzero.evaluation.pictures import NUM_POSITIONS, PolicyPictures, can_draw
 from muzero.evaluation.strip import STRIP, keep_strip
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.seeds import Role, role_number, role_seed
+from muzero.runtime.periodic_evaluation.seats import SeatEvaluator, seat_objective
 from muzero.runtime.players import agent_player, load_player
 
 PICTURE = "policies/network_and_search"
@@ -28,6 +29,7 @@ STEP_LIMIT = 2_000
 _MAX_ROWS = 256
 _PICTURE_BRANCH = 2**31 + 1  # of the evaluation seed; the ladder uses 2**31
 _RATES = {"wins": "win_rate", "draws": "draw_rate", "losses": "loss_rate"}
+_EXACT, _RETURNS = ("nash_conv", "exploitability"), ("mean_return", "standard_error")
 _SCORES = {"mean": "score_mean", "std": "score_std", "min": "score_min", "iqm": "score_iqm"}
 
 
@@ -50,6 +52,9 @@ class RunEvaluator:
         self._board = isinstance(env, OpenSpielConfig) and builder.spec.num_players == 2
         rows = _MAX_ROWS if self._board else min(max(self._config.games, 1), _MAX_ROWS)
         self._agent: Agent = builder.agent(rows)
+        self._seats = None
+        if builder.spec.num_seats:
+            self._seats = SeatEvaluator(builder, self._agent, limited_env(builder))
         if isinstance(env, OpenSpielConfig) and self._board:
             from muzero.envs.open_spiel.batched import load_game  # other games need no OpenSpiel
 
@@ -97,6 +102,8 @@ class RunEvaluator:
 
     def _reports(self, folder: Path | None, seed: int) -> list[dict[str, Any]]:
         builder, config = self._builder, self._config
+        if self._seats is not None:
+            return self._seats.reports(seed)
         if self._board:
             return evaluate_opponents(
                 self._player,
@@ -149,6 +156,8 @@ def unfit_settings(builder: Builder) -> str | None:
             "evaluation.exhaustive=true needs a two-player OpenSpiel game, whose positions can be "
             f"enumerated; set it to false for {spec.name}"
         )
+    if spec.num_seats > 1:  # `seat_problems` checks the opponents
+        return None
     if others := [name for name in config.evaluation.opponents if name != "random"]:
         reason, fix = "has one player, and no opponents", "[]"
         if spec.num_players == 2:
@@ -174,7 +183,7 @@ def evaluated_env(config: Config) -> EnvConfig:
 def make_pictures(builder: Builder) -> PolicyPictures | None:
     """Returns a renderer of policies, searched as in self-play; None if the game has no grid."""
     config = builder.config
-    if not isinstance(config.env, OpenSpielConfig):
+    if not isinstance(config.env, OpenSpielConfig) or config.env.seats:
         return None
     from muzero.envs.open_spiel.batched import (  # other games need no OpenSpiel
         OpenSpielFrames,
@@ -202,9 +211,15 @@ def as_metrics(reports: Sequence[dict[str, Any]]) -> dict[str, float]:
         if "episodes" in report:
             metrics |= {f"evaluation/{name}": report[key] for key, name in _SCORES.items()}
             continue
+        if "nash_conv" in report:
+            metrics |= {f"evaluation/{name}": report[name] for name in _EXACT if name in report}
+            continue
         opponent = opponents[number]
         if opponents.count(opponent) > 1:  # runs whose directories have the same name
             opponent = f"{opponent}_{number}"
+        if "mean_return" in report:
+            metrics |= {f"evaluation/{opponent}/{name}": report[name] for name in _RETURNS}
+            continue
         for result, name in _RATES.items():
             if report["games"] > 0:  # otherwise only exhaustive play was requested
                 metrics[f"evaluation/{opponent}/{name}"] = report[result] / report["games"]
@@ -221,6 +236,8 @@ def _metric_name(opponent: object) -> str:
 
 def objective(metrics: Mapping[str, float]) -> float | None:
     """Returns the mean score, or the mean win rate with draws as half; None if neither exists."""
+    if (seated := seat_objective(metrics)) is not None:
+        return seated
     if "evaluation/score_mean" in metrics:
         return metrics["evaluation/score_mean"]
     results = {

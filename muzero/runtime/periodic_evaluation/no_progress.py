@@ -57,6 +57,8 @@ class ProgressCheck:
                         f"{scores}: every episode reaches the time limit with the same score, so "
                         f"if the task has a goal, the agent only avoids penalties. {_EXPLORATION}"
                     )
+            elif "wins" not in report:  # a game with seats
+                continue
             elif report["opponent"] == "random" and report["wins"] <= report["losses"]:
                 return (
                     f"learner step {step} wins {report['wins']} and loses {report['losses']} "

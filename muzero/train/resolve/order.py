@@ -4,7 +4,7 @@ An explicit setting always wins, and a later step keeps what an earlier one chos
 
 `adapt` adds overrides to the command:
 
-1. `inheritance`: the interface of `init_from`.
+1. `inheritance`: the interface of `init_from`. A game that needs `seats` skips all later steps.
 2. `recipe_scales`: a warning if a recipe's scales were fitted to another environment.
 3. `algorithm`: action values or the latent model; for the latter, the `budget` presets.
 4. `recorded`: the schedule and scales that suit recorded data.
@@ -28,6 +28,7 @@ from muzero.config.schema import Config
 from muzero.train.resolve.algorithm import choose_algorithm
 from muzero.train.resolve.budget import fit_to_budget
 from muzero.train.resolve.recipe_scales import inherited_scales
+from muzero.train.resolve.seats import choose_seats, complete_seats
 
 logger = logging.getLogger(__name__)
 
@@ -46,6 +47,8 @@ def adapt(
 
         overrides, recompose = inherit(config, overrides, recompose)
         config = recompose([])
+    if seated := choose_seats(config, overrides, recompose):
+        return seated
     if warning := inherited_scales(config, overrides):
         logger.warning(warning)
     chosen = choose_algorithm(config, overrides, recompose)
@@ -66,6 +69,8 @@ def complete(config: Config) -> Config:
     from muzero.train.resolve.probe import Probe
     from muzero.train.resolve.recorded import fit_normalization
 
+    if config.env.seats:
+        return _complete_with_seats(config)
     chooses_inputs = getattr(config.env, "previous_action", False) is None
     config = scales.fit_previous_action(config)
     if chooses_inputs and getattr(config.env, "previous_action", False):
@@ -101,3 +106,14 @@ def complete(config: Config) -> Config:
     if not config.data.offline:
         probe.report(config.env)
     return config
+
+
+def _complete_with_seats(config: Config) -> Config:
+    from muzero.envs.interface import with_settings
+    from muzero.envs.registry import describe_env, make_spec
+    from muzero.train.warm_start import read_initial_weights
+
+    config = complete_seats(config)
+    config = replace(config, env=describe_env(config.env))
+    config = with_settings(config, make_spec(config.env))
+    return config if config.init_from is None else read_initial_weights(config)

@@ -18,7 +18,7 @@ def make(game, **settings):
         ("stones_and_gems", "neither seeded nor restored"),
         ("morpion_solitaire", "no observation tensor"),
         ("open_spiel.python.games:python_ant_foraging", "not zero-sum"),
-        ("quoridor(players=3)", "3 players, one or two are supported"),
+        ("quoridor(players=3)", "3 players, which needs algorithm=seats"),
     ],
 )
 def test_unsupported_games_are_rejected_with_the_reason(game, reason):

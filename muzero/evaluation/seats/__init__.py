@@ -1,0 +1,1 @@
+"""Agents, matches and exact exploitability for games with seats."""

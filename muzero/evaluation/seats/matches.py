@@ -1,0 +1,65 @@
+"""Mean returns in games with seats, with their standard errors.
+
+Shapes: `N` deals, `P` seats, `B` games at once, `A` actions.
+"""
+
+from collections.abc import Callable, Sequence
+from typing import Any
+
+import numpy as np
+import numpy.typing as npt
+
+from muzero.envs.base import BatchedEnv, BoolArray
+from muzero.envs.seats import sample_actions
+
+Policy = Callable[[npt.NDArray[Any], BoolArray], npt.NDArray[Any]]
+"""Maps frames and legal actions to the weights `[B, A]` of the actions. It never sees a state."""
+
+
+def uniform(frame: npt.NDArray[Any], legal: BoolArray) -> BoolArray:
+    """The policy of random play."""
+    return legal
+
+
+def play_deals(
+    env: BatchedEnv, policies: Sequence[Policy], num_deals: int, seed: int
+) -> npt.NDArray[np.float64]:
+    """Returns the returns `[N, P]` with one policy per seat. Equal seeds give equal deals."""
+    rng, rounds = np.random.default_rng(seed), []
+    for first in range(0, num_deals, env.batch_size):
+        step = env.reset(seed + first)
+        returns = np.zeros((env.batch_size, len(policies)))
+        is_running = np.arange(env.batch_size) < num_deals - first
+        while is_running.any():
+            weights = step.legal.astype(np.float32)
+            for seat, policy in enumerate(policies):
+                if (rows := is_running & (step.to_play == seat)).any():
+                    weights[rows] = policy(step.frame[rows], step.legal[rows])
+            step = env.step(sample_actions(weights, rng))
+            assert step.seat_rewards is not None
+            returns[is_running] += step.seat_rewards[is_running]
+            is_running &= ~(step.terminated | step.truncated)
+        rounds.append(returns)
+    return np.concatenate(rounds)[:num_deals]
+
+
+def rotate(
+    env: BatchedEnv, agent: Policy, opponent: Policy, num_deals: int, seed: int
+) -> npt.NDArray[np.float64]:
+    """Returns the agent's returns `[N, P]` in each seat, while the opponent has all the others."""
+    seats = range(env.spec.num_seats)
+    tables = ([agent if other == seat else opponent for other in seats] for seat in seats)
+    own = [play_deals(env, table, num_deals, seed)[:, seat] for seat, table in enumerate(tables)]
+    return np.stack(own, axis=1)
+
+
+def summarize(returns: npt.NDArray[np.float64]) -> dict[str, Any]:
+    """Returns the statistics of returns `[N, P]`. Only the deals are independent samples."""
+    by_deal = returns.mean(axis=1)
+    error = by_deal.std(ddof=1) / len(by_deal) ** 0.5 if len(by_deal) > 1 else 0.0
+    return {
+        "deals": len(by_deal),
+        "mean_return": float(by_deal.mean()),
+        "standard_error": float(error),
+        "return_by_seat": returns.mean(axis=0).tolist(),
+    }

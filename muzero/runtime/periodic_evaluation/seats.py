@@ -1,0 +1,136 @@
+"""Evaluates the agent of a game with seats: exactly if the game is small, and in matches."""
+
+from collections.abc import Mapping
+from contextlib import closing
+from functools import cached_property
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
+from muzero.config.schema import Config
+from muzero.envs.registry import make_env
+from muzero.evaluation.agent import Agent
+from muzero.evaluation.seats.agent import SeatAgent
+from muzero.evaluation.seats.matches import Policy, play_deals, rotate, summarize, uniform
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.players import load_agent, load_config_for_inference
+
+if TYPE_CHECKING:
+    from muzero.evaluation.seats.nash_conv import InformationStates
+
+SELF, BASELINE = "self", "random_only"
+"""Names of the reports in which the agent, or random play, has every seat."""
+_MOST_GAMES = 100
+
+
+class SeatEvaluator:
+    """Makes the reports of `RunEvaluator` for a game with seats.
+
+    Args:
+        env: The environment's settings, with a limit on the length of a game.
+
+    Raises:
+        ValueError: An opponent is a run of another game.
+    """
+
+    def __init__(self, builder: Builder, agent: Agent, env: EnvConfig) -> None:
+        assert isinstance(agent, SeatAgent)
+        self._builder, self._agent, self._env = builder, agent, env
+        self._opponents = {
+            name: self._opponent(name) for name in builder.config.evaluation.opponents
+        }
+        self._game, self._is_constant_sum = None, False
+        if isinstance(env, OpenSpielConfig):  # other games need no OpenSpiel
+            from muzero.envs.open_spiel.loading import load_game
+            from muzero.evaluation.seats.nash_conv import is_constant_sum
+
+            self._game = load_game(env)
+            self._is_constant_sum = is_constant_sum(self._game) and builder.spec.num_seats > 1
+
+    def _opponent(self, name: str) -> Policy:
+        if name == "random":
+            return uniform
+        own, other = _game(self._builder.config), _game(load_config_for_inference(name))
+        if own != other:
+            raise ValueError(
+                f"the opponent {name} was trained with {other}, but this run with {own}; choose a "
+                "run with the same settings"
+            )
+        agent = load_agent(Path(name), device="cpu")
+        assert isinstance(agent, SeatAgent)
+        return agent.distribution
+
+    @cached_property
+    def _table(self) -> "InformationStates | None":
+        trained = self._builder.config.env
+        if self._game is None or trained.num_stacked_frames > 1 or trained.max_episode_steps:
+            return None
+        from muzero.evaluation.seats.nash_conv import InformationStates
+
+        return InformationStates.of(self._game, self._builder.spec)
+
+    def reports(self, seed: int) -> list[dict[str, Any]]:
+        """Returns the exact report if there is one, and one report for each kind of match."""
+        policy, num_deals = self._agent.distribution, self._builder.config.evaluation.games
+        reports = [] if self._table is None else [self._table.report(policy)]
+        if num_deals == 0:
+            return reports
+        with closing(make_env(self._env, min(num_deals, _MOST_GAMES))) as env:
+            results = {
+                name: rotate(env, policy, opponent, num_deals, seed)
+                for name, opponent in self._opponents.items()
+                if env.spec.num_seats > 1
+            }
+            if not self._is_constant_sum:  # otherwise the mean over the seats is known
+                for name, everyone in ((SELF, policy), (BASELINE, uniform)):
+                    results[name] = play_deals(
+                        env, [everyone] * env.spec.num_seats, num_deals, seed
+                    )
+        return reports + [{"opponent": name} | summarize(each) for name, each in results.items()]
+
+
+def _game(config: Config) -> dict[str, Any]:
+    """Returns the settings that two runs must share to play each other."""
+    env = config.env
+    settings: dict[str, Any] = {"seats": env.seats, "num_stacked_frames": env.num_stacked_frames}
+    if isinstance(env, GymConfig):
+        return settings | {"id": env.id, "kwargs": env.kwargs, "action_bins": env.action_bins}
+    if isinstance(env, OpenSpielConfig):
+        from muzero.envs.open_spiel.loading import load_any_game
+
+        game = load_any_game(env)
+        return settings | {"game": game.get_type().short_name} | game.get_parameters()
+    return settings
+
+
+def seat_objective(metrics: Mapping[str, float]) -> float | None:
+    """Returns minus the exploitability, or else the agent's mean return; None without seats.
+
+    NashConv alone does not rank agents: a team that always fails together may be in equilibrium.
+    """
+    if "evaluation/exploitability" in metrics:
+        return -metrics["evaluation/exploitability"]
+    if "evaluation/nash_conv" in metrics and f"evaluation/{SELF}/mean_return" not in metrics:
+        return -metrics["evaluation/nash_conv"]
+    returns = [
+        value
+        for name, value in metrics.items()
+        if name.endswith("/mean_return") and name != f"evaluation/{BASELINE}/mean_return"
+    ]
+    return sum(returns) / len(returns) if returns else None
+
+
+def describe_seats(report: Mapping[str, Any]) -> str:
+    """Formats a report of `SeatEvaluator` as one line of text."""
+    if "nash_conv" in report:
+        line = f"NashConv {report['nash_conv']:.4f}"
+        if "exploitability" in report:
+            line = f"exploitability {report['exploitability']:.4f}, {line}"
+        return f"{line} (exact, over {report['information_states']:,} information states)"
+    titles = {SELF: "the agent in every seat", BASELINE: "random play in every seat"}
+    title = titles.get(report["opponent"], f"against {report['opponent']}, in each seat in turn")
+    by_seat = ", ".join(f"{value:.4g}" for value in report["return_by_seat"])
+    return (
+        f"{title}: mean return {report['mean_return']:.4g}, standard error "
+        f"{report['standard_error']:.2g}, over {report['deals']:,} deals; by seat {by_seat}"
+    )
