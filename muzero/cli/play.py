@@ -9,9 +9,10 @@ from muzero.play.gtp.stdout import reserved_stdout
 from muzero.storage.runs import check_checkpoint, run_folder
 
 if TYPE_CHECKING:
+    from muzero.checkpoint import Checkpoint
     from muzero.play.analyst import Analyst
-    from muzero.play.episode import Episode
-    from muzero.play.session import Session
+    from muzero.play.api import Served
+    from muzero.runtime.assembly.components import Builder
 
 
 @dataclass(kw_only=True, slots=True)
@@ -35,7 +36,10 @@ class PlayArguments:
     port: int = 8600
     """Port for the web UI; 0 picks a free one."""
     side: str = "first"
-    """Your side: `first`, `second`, `both`, or `watch` to let the agent play by itself."""
+    """Your side: `first`, `second`, `both`, or `watch` to let the agent play by itself.
+
+    In a game with seats: `first`, `second`, or the number of your seat, from 1.
+    """
     strength: str = "strong"
     """Playing strength of the agent: `easy`, `medium` or `strong`."""
     simulations: int | None = None
@@ -93,6 +97,9 @@ def _play(arguments: PlayArguments, overrides: list[str], gtp_output: TextIO | N
     builder = Builder.of(config)
     checkpoint = open_checkpoint(run_dir, arguments.step, best=arguments.checkpoint == "best")
     check_fit(checkpoint, builder)
+    if config.env.seats:
+        _play_with_seats(arguments, builder, checkpoint)
+        return
     step = checkpoint.step
     simulations = arguments.simulations
     # Evaluation may use 0 simulations, which would leave no search to inspect.
@@ -135,6 +142,28 @@ def _play(arguments: PlayArguments, overrides: list[str], gtp_output: TextIO | N
         print()
 
 
+def _play_with_seats(
+    arguments: PlayArguments, builder: "Builder", checkpoint: "Checkpoint"
+) -> None:
+    from muzero.play.seats import SeatSession, play_in_terminal
+
+    defaults, env = PlayArguments(), builder.config.env
+    for name in ("gtp", "strength"):
+        if getattr(arguments, name) != getattr(defaults, name):
+            raise ValueError(f"{name}=... is not supported for a game with seats; omit it")
+    agent = builder.agent(1, arguments.simulations)
+    agent.model.load(checkpoint.tensors("acting"), checkpoint.step)
+    session = SeatSession(agent, env, builder.spec, side=arguments.side, seed=arguments.chance_seed)
+    print(f"{env.name}, learner step {checkpoint.step}; the agent samples its policy", flush=True)
+    try:
+        if arguments.web:
+            _serve(session, arguments.host, arguments.port)
+        else:
+            play_in_terminal(session)
+    except KeyboardInterrupt:
+        print()
+
+
 def _serve_gtp(
     analyst: "Analyst", step: int, simulations: int, output: TextIO, summary: str
 ) -> None:
@@ -154,7 +183,7 @@ def _serve_gtp(
     engine.serve((line.decode(errors="replace") for line in sys.stdin.buffer), output)
 
 
-def _serve(session: "Session | Episode", host: str, port: int) -> None:
+def _serve(session: "Served", host: str, port: int) -> None:
     from muzero.play.web import PlayServer
 
     with PlayServer(session, host, port) as server:

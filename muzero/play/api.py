@@ -7,6 +7,7 @@ from typing import Any
 from muzero.play.episode import Episode
 from muzero.play.errors import RequestError
 from muzero.play.insight import compare_lines, tree_children
+from muzero.play.seats import SeatSession
 from muzero.play.session import Session
 from muzero.play.view import view
 
@@ -107,9 +108,25 @@ EPISODE = Api(
         "agent": Endpoint(Episode.advance, ("version",)),
     },
 )
+SEATS = Api(
+    page="seats.html",
+    reads={"state": Endpoint(SeatSession.view)},
+    writes={
+        "new": Endpoint(SeatSession.new_game, ("version",), {"side": _word}),
+        "move": Endpoint(SeatSession.play, ("version", "action")),
+    },
+)
+Served = Session | Episode | SeatSession
 
 
-def ask(api: Api, game: Session | Episode, name: str, given: Mapping[str, Any]) -> Json:
+def api_of(game: Served) -> Api:
+    """Return the page and the endpoints that serve `game`."""
+    return (
+        SEATS if isinstance(game, SeatSession) else EPISODE if isinstance(game, Episode) else GAME
+    )
+
+
+def ask(api: Api, game: Served, name: str, given: Mapping[str, Any]) -> Json:
     """Handle a request to one endpoint of `api`, or raise RequestError."""
     endpoint = api.reads.get(name) or api.writes[name]
     fields = endpoint.checked(given)

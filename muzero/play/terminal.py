@@ -7,7 +7,7 @@ from muzero.metrics.formatting import format_score
 from muzero.play.errors import RequestError
 from muzero.play.insight import root_moves
 from muzero.play.session import Session
-from muzero.play.words import headline
+from muzero.play.words import headline, named_action
 
 HELP = """\
 Enter a move by its name or number (m lists them).
@@ -93,22 +93,7 @@ class Terminal:
         Raises RequestError unless exactly one matches.
         """
         moves = self.session.legal_moves(self.session.position)
-        if not moves:
-            raise RequestError("game_over", "the game is over")
-        for matches in (
-            [move.action for move in moves if move.name == text],
-            [move.action for move in moves if move.name.lower() == text.lower()],
-            [move.action for move in moves if str(move.action) == text],
-        ):
-            if len(matches) == 1:
-                return matches[0]
-            if matches:
-                raise RequestError(
-                    "illegal_move", f"{text!r} matches the moves {matches}; enter a number"
-                )
-        raise RequestError(
-            "illegal_move", f"{text!r} is not a legal move; m lists the moves, ? shows help"
-        )
+        return named_action({move.action: move.name for move in moves}, text)
 
     def _agent_moves(self) -> None:
         session = self.session

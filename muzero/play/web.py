@@ -17,11 +17,9 @@ from socketserver import BaseServer
 from typing import Any
 from urllib.parse import parse_qsl
 
-from muzero.play.api import EPISODE, GAME, ask
+from muzero.play.api import Served, api_of, ask
 from muzero.play.document import content_security_policy, read_page
-from muzero.play.episode import Episode
 from muzero.play.errors import RequestError
-from muzero.play.session import Session
 
 logger = logging.getLogger(__name__)
 
@@ -72,8 +70,8 @@ class PlayServer(ThreadingHTTPServer):
     daemon_threads = True
     allow_reuse_address = True
 
-    def __init__(self, session: Session | Episode, host: str = "127.0.0.1", port: int = 0) -> None:
-        self.session, self.api = session, EPISODE if isinstance(session, Episode) else GAME
+    def __init__(self, session: Served, host: str = "127.0.0.1", port: int = 0) -> None:
+        self.session, self.api = session, api_of(session)
         page = read_page(self.api.page)
         self.page, self.policy = page.encode(), content_security_policy(page)
         if ":" in host:

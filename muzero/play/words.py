@@ -1,5 +1,8 @@
 """Player names and game status text, using colours instead of player numbers."""
 
+from collections.abc import Mapping
+
+from muzero.play.errors import RequestError
 from muzero.play.session import Session
 
 _COLOURS = {"drop": ("yellow", "red"), "square": ("black", "white"), "text": ("first", "second")}
@@ -37,3 +40,23 @@ def _outcome(session: Session, names: list[str]) -> str:
     if session.side in ("both", "watch"):
         return f"{names[winner].capitalize()} won"
     return "You won" if winner == ("first", "second").index(session.side) else "You lost"
+
+
+def named_action(names: Mapping[int, str], text: str) -> int:
+    """Return the legal action that `text` names. Raises RequestError unless exactly one matches."""
+    if not names:
+        raise RequestError("game_over", "the game is over")
+    for matches in (
+        [action for action, name in names.items() if name == text],
+        [action for action, name in names.items() if name.lower() == text.lower()],
+        [action for action in names if str(action) == text],
+    ):
+        if len(matches) == 1:
+            return matches[0]
+        if matches:
+            raise RequestError(
+                "illegal_move", f"{text!r} matches the moves {matches}; enter a number"
+            )
+    raise RequestError(
+        "illegal_move", f"{text!r} is not a legal move; m lists the moves, ? shows help"
+    )
