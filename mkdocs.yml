@@ -75,6 +75,7 @@ nav:
       - Action spaces: actions.md
       - Tuning and troubleshooting: tuning.md
       - The default algorithm: action_values.md
+      - Card games and more players: seats.md
       - Sample efficiency: sample_efficiency.md
       - Recorded data: recorded_data.md
       - Go and Othello: board_games.md
