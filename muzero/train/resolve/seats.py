@@ -12,7 +12,7 @@ from muzero.train.resolve.budget import given_settings
 
 logger = logging.getLogger(__name__)
 
-LARGE_MOVE = 8_192
+LARGE_MOVE = 1_536
 """Numbers in a frame and a policy above which fewer moves are kept and processed at once."""
 PETTINGZOO = {
     "selfplay.num_games": 64,
@@ -22,7 +22,13 @@ PETTINGZOO = {
     "evaluation.games": 50,
 }
 """Its environments are far slower than the learner, and often end only at a time limit."""
-_SCALED = ("selfplay.num_games", "replay.capacity", "replay.min_size", "learner.batch_size")
+_SCALED = {
+    "selfplay.num_games": 4,
+    "replay.capacity": 512,
+    "replay.min_size": 64,
+    "learner.batch_size": 32,
+}
+"""The settings that shrink for large moves, each with its lowest value."""
 
 
 def choose_seats(
@@ -58,9 +64,9 @@ def choose_seats(
     spec = make_spec(config.env)
     excess = (spec.frame_shape[0] + spec.num_actions) // LARGE_MOVE
     if excess > 0 and "debug" not in given:
-        for name in _SCALED:
+        for name, lowest in _SCALED.items():
             section, _, leaf = name.partition(".")
-            settings[name] = max(getattr(getattr(config, section), leaf) // (excess + 1), 1)
+            settings[name] = max(getattr(getattr(config, section), leaf) // (excess + 1), lowest)
     if (budget := config.replay.max_env_steps) is not None and "debug" not in given:
         # More steps would overfit the last few moves. At least half of all moves are trained on.
         num_steps = int(budget / 2 * config.replay.samples_per_insert / config.learner.batch_size)
