@@ -41,6 +41,7 @@ def make_env(env: "str | gymnasium.Env[Any, Any]", *settings: str) -> "gymnasium
     from muzero.config.store import config_groups
     from muzero.envs.gym.pettingzoo import adapted
     from muzero.envs.gym.wrappers import with_masks
+    from muzero.envs.registry import why_seats
     from muzero.envs.single import make_single
 
     if isinstance(env, type):
@@ -56,7 +57,9 @@ def make_env(env: "str | gymnasium.Env[Any, Any]", *settings: str) -> "gymnasium
         return with_masks(adapted(env))
     is_ours = env in config_groups()["env"]
     chosen = [f"env={env}"] if is_ours else ["env=gym", f"env.id={env}"]
-    return make_single(compose([*chosen, *settings]).env)
+    config = compose([*chosen, *settings]).env
+    config.seats = config.seats or why_seats(config) is not None
+    return make_single(config)
 
 
 def train(

@@ -42,12 +42,26 @@ def test_the_game_selects_seats_and_the_report_plots_exploitability(kuhn):
         ("evaluation.opponents=[rollout:10]", "would cheat"),
         ("evaluation.opponents=[perfect]", "would cheat"),
         ("reanalyze=on", "without a search"),
+        ("network=resnet", "only network=mlp"),
         ("env.seats=false", "needs algorithm=seats"),
     ],
 )
 def test_settings_that_cannot_work_are_rejected(tmp_path, setting, message):
     with pytest.raises(ValueError, match=message):
         smoke(tmp_path / "run", *KUHN, setting)
+
+
+def test_a_warm_start_begins_with_the_sources_weights(kuhn, tmp_path):
+    short = ("learner.num_steps=1", "learner.learning_rate=1e-9", "evaluation.games=0")
+    folder = smoke(tmp_path / "run", *KUHN, f"init_from={kuhn}", "seed=5", *short).folder
+    source, started = (open_checkpoint(each).tensors("acting") for each in (kuhn, folder))
+    assert source["policy.weight"].any()
+    torch.testing.assert_close(started["policy.weight"], source["policy.weight"])
+
+
+def test_make_env_chooses_seats():
+    _, info = muzero.make_env("open_spiel", "env.game=leduc_poker").reset(seed=0)
+    assert info["action_mask"].tolist() == [0, 1, 1]
 
 
 class StopAt(muzero.Callback):

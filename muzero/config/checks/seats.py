@@ -31,6 +31,7 @@ _REQUIRED: dict[str, dict[str, object]] = {
         "learner.action_gradient_weight": 0,
     },
     "a seat's observation is used as it is": {
+        "network.memory": "none",
         "env.encoding": "tensor",
         "env.frame_shape": None,
         "env.ownership": False,

@@ -2,9 +2,11 @@
 
 An explicit setting always wins, and a later step keeps what an earlier one chose.
 
+A game that needs `seats` gets its settings there, and skips the steps below.
+
 `adapt` adds overrides to the command:
 
-1. `inheritance`: the interface of `init_from`. A game that needs `seats` skips all later steps.
+1. `inheritance`: the interface of `init_from`.
 2. `recipe_scales`: a warning if a recipe's scales were fitted to another environment.
 3. `algorithm`: action values or the latent model; for the latter, the `budget` presets.
 4. `recorded`: the schedule and scales that suit recorded data.
@@ -42,13 +44,13 @@ def adapt(
         config: Composed from `overrides`, which take precedence.
         recompose: Composes the config from additional overrides followed by `overrides`.
     """
+    if seated := choose_seats(config, overrides, recompose):
+        return seated
     if config.init_from is not None:
         from muzero.train.resolve.inheritance import inherit
 
         overrides, recompose = inherit(config, overrides, recompose)
         config = recompose([])
-    if seated := choose_seats(config, overrides, recompose):
-        return seated
     if warning := inherited_scales(config, overrides):
         logger.warning(warning)
     chosen = choose_algorithm(config, overrides, recompose)

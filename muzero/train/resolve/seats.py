@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from muzero.config.environments import GymConfig
 from muzero.config.schema import Config
+from muzero.config.store import CONFIG_FILE, load_config
 from muzero.config.validate import check
 from muzero.envs.registry import make_spec, why_seats
 from muzero.train.resolve.budget import given_settings
@@ -49,7 +50,13 @@ def choose_seats(
         reason = why_seats(config.env)
     if reason is None:
         return None
+    if "network" in given and config.network.kind != "mlp":
+        raise ValueError(
+            f"network={given['network']}: {reason}, and games with seats support only network=mlp; "
+            "network.hidden_sizes sets its widths"
+        )
     settings: dict[str, object] = {"algorithm": "seats"}
+    source = None if config.init_from is None else _source(config.init_from, config, settings)
 
     def composed() -> tuple[list[str], Config]:
         chosen = [f"{key}={value}" for key, value in settings.items() if key not in given]
@@ -72,9 +79,23 @@ def choose_seats(
         num_steps = int(budget / 2 * config.replay.samples_per_insert / config.learner.batch_size)
         settings["learner.num_steps"] = max(num_steps, 1)
     chosen, config = composed()
+    config = replace(config, init_from=source)
     if chosen:
         logger.info("Using %s: %s (see docs/seats.md)", " ".join(chosen), reason)
     return config
+
+
+def _source(name: str, config: Config, settings: dict[str, object]) -> str:
+    """Returns the directory of `init_from`, and adds the settings that shape its inputs."""
+    from muzero.train.resolve.inheritance import source_folder  # slow to import
+
+    folder = source_folder(name)
+    env = load_config(folder).env if (folder / CONFIG_FILE).is_file() else None
+    if env is not None and env.seats and env.name == config.env.name:
+        settings["env.num_stacked_frames"] = env.num_stacked_frames
+        if isinstance(env, GymConfig) and env.action_bins is not None:
+            settings["env.action_bins"] = env.action_bins
+    return str(folder)
 
 
 def complete_seats(config: Config) -> Config:
