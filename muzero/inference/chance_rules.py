@@ -4,6 +4,7 @@ Shapes: `n` edges, `C` chance outcomes.
 """
 
 from collections.abc import Sequence
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -42,6 +43,9 @@ class ChanceRulesModel(NetworkRulesModel):
     ) -> None:
         super().__init__(rules, network, num_nodes=num_nodes)
         self._num_samples, self._visits_outcomes = num_samples, max_depth != 1
+        # A search of depth 1 only reads its roots, so it needs no copies if the rules can preview.
+        self._preview = None if self._visits_outcomes else getattr(rules, "preview", None)
+        self._copies_roots = self._preview is None
         self._is_afterstate = np.zeros((self.batch_size, num_nodes), np.bool_)
         self._width = max(rules.spec.num_actions, rules.num_outcomes)
 
@@ -84,6 +88,8 @@ class ChanceRulesModel(NetworkRulesModel):
         self, selection: Selection, states: Sequence[State]
     ) -> tuple[FloatArray, FloatArray | None]:
         """Create afterstates; return their Q-values `[n]` and probabilities `[n, C]`, if needed."""
+        if self._preview is not None:
+            return self._qvalues(*self._preview(states, selection.action.tolist())), None
         after = self.rules.act(states, selection.action.tolist())
         rows, nodes = selection.row, selection.node
         for row, node, state in zip(rows.tolist(), nodes.tolist(), after.states, strict=True):
@@ -93,9 +99,14 @@ class ChanceRulesModel(NetworkRulesModel):
         if after.shown is None:
             probabilities = self.rules.probabilities(after.states)
             return self._mean_over_outcomes(selection, after.states, probabilities), probabilities
-        frames, reward, is_over = after.shown
-        qvalue = reward + self.discount * np.where(is_over, 0.0, self.network.values(frames))
+        qvalue = self._qvalues(*after.shown)
         return qvalue, self.rules.probabilities(after.states) if self._visits_outcomes else None
+
+    def _qvalues(
+        self, frames: npt.NDArray[Any], reward: FloatArray, is_over: npt.NDArray[np.bool_]
+    ) -> FloatArray:
+        """Return the `[n]` values of the actions that led to these afterstates."""
+        return reward + self.discount * np.where(is_over, 0.0, self.network.values(frames))
 
     def _mean_over_outcomes(
         self, selection: Selection, afterstates: Sequence[State], probabilities: FloatArray

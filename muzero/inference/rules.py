@@ -50,6 +50,7 @@ class RulesModel:
     ) -> None:
         check_sizes(discount, batch_size=batch_size, num_nodes=num_nodes)
         self.rules, self.valuation = rules, valuation
+        self._copies_roots = True
         self.batch_size, self.num_nodes, self.discount = batch_size, num_nodes, discount
         self._states: list[list[State | None]] = [[None] * num_nodes for _ in range(batch_size)]
         spec = rules.spec
@@ -84,7 +85,7 @@ class RulesModel:
             if self._stacks is not None:
                 self._stacks[:num_rows, ROOT_INDEX] = observation
         for row, state in enumerate(states):
-            self._states[row][ROOT_INDEX] = self.rules.copy(state)
+            self._states[row][ROOT_INDEX] = self.rules.copy(state) if self._copies_roots else state
         answer = self.valuation.evaluate(states, observation)
         legal = self.rules.legal(states)
         logits = np.where(legal, answer.prior_logits, np.float32(-np.inf))

@@ -45,6 +45,8 @@ class OpenSpielFrames:
         self._tensors = Tensors(game)
         self._num_actions = game.num_distinct_actions()
         self._features = features = features_of(game, config)
+        self.preview = features.preview if isinstance(features, Tiles) else None
+        """Computes afterstates from arrays, in the games that support it."""
         self.numbering = numbering_of(config)
         """Converts between OpenSpiel's action numbers and the network's."""
         self._shows_player = game.num_players() == 2 and self.numbering.mirror is None

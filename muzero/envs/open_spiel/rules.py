@@ -41,6 +41,8 @@ class OpenSpielRules:
         self.num_outcomes: int = game.max_chance_outcomes() if has_chance else 0
         self._frames = OpenSpielFrames(game, config)
         self._shows_afterstates = config.afterstates
+        self.preview = self._frames.preview if config.afterstates else None
+        """If not None, returns `act(states, actions).shown` without copying a state."""
         self._rewards_at_end = kind.reward_model == pyspiel.GameType.RewardModel.TERMINAL
         self.spec: EnvSpec = self._frames.spec
 

@@ -15,6 +15,7 @@ from muzero.config.environments import OpenSpielConfig
 from muzero.envs.base import BoolArray, IntArray
 from muzero.envs.numbering import Numbering
 from muzero.envs.open_spiel.games.planes import GoFeatures, OthelloFeatures
+from muzero.envs.open_spiel.games.slides_2048 import slide
 from muzero.envs.symmetry import Symmetries, slides
 
 
@@ -67,7 +68,8 @@ class Tiles:
     def __init__(self, game: pyspiel.Game) -> None:
         self._tensors = Tensors(game)
         height, width = game.observation_tensor_shape()
-        largest = int(game.get_parameters()["max_tile"])
+        self._largest = largest = int(game.get_parameters()["max_tile"])
+        self._most_moves = game.max_game_length()
         # A spawned tile may be a 4 for any max_tile; with max_tile=2 the game ends at once.
         num_values = max(largest.bit_length(), 3)
         self.shape: tuple[int, ...] = (num_values + 2, height, width)
@@ -83,9 +85,7 @@ class Tiles:
         self, states: Sequence[pyspiel.State], players: IntArray, outcomes: IntArray | None = None
     ) -> BoolArray:
         """Encodes the states as `[B, *shape]`, given their last chance `outcomes` if known."""
-        tiles, newest = self._tensors.read(states, players), self.chance_channels[0]
-        planes = np.zeros((len(states), self.shape[0], tiles.shape[1]), np.bool_)
-        np.equal(tiles[:, None], self._values, out=planes[:, :newest])
+        planes, newest = self._planes(self._tensors.read(states, players)), self.chance_channels[0]
         if outcomes is None:
             outcomes = np.array([s.history()[-1] if s.is_player_node() else -1 for s in states])
         (rows,) = np.nonzero(outcomes >= 0)
@@ -94,6 +94,22 @@ class Tiles:
             cell, is_four = np.divmod(outcomes[rows], 2)
             planes[rows, newest + is_four, cell] = True
         return planes.reshape(-1, *self.shape)
+
+    def preview(
+        self, states: Sequence[pyspiel.State], actions: Sequence[int]
+    ) -> tuple[BoolArray, npt.NDArray[np.float32], BoolArray]:
+        """Returns the frames, rewards and ends right after `actions`, without making the states."""
+        tiles = self._tensors.read(states, np.zeros(len(states), np.int32))
+        moved, rewards = slide(tiles, np.array(actions, np.int64))
+        is_last = np.array([state.move_number() for state in states]) + 1 >= self._most_moves
+        is_over = is_last | (moved == self._largest).any(axis=1)
+        return self._planes(moved).reshape(-1, *self.shape), rewards, is_over
+
+    def _planes(self, tiles: npt.NDArray[np.float32]) -> BoolArray:
+        """Returns `[B, P, 16]` planes without the newest tile."""
+        planes = np.zeros((len(tiles), self.shape[0], tiles.shape[1]), np.bool_)
+        np.equal(tiles[:, None], self._values, out=planes[:, : self.chance_channels[0]])
+        return planes
 
 
 class Checkers:
