@@ -80,6 +80,7 @@ nav:
       - Recorded data: recorded_data.md
       - Go and Othello: board_games.md
       - Simulators and games of chance: simulators.md
+      - Batched simulators and EnvPool: batched_simulators.md
       - Atari: atari.md
       - Custom networks, losses and callbacks: extending.md
       - Using Python: python.md

@@ -87,7 +87,12 @@ _LUNARLANDER = {
     "batch_size": 256, "learning_rate": linear_decay(7.3e-4), "tau": 0.01,
     "learning_starts": 10_000, "policy_kwargs": {"net_arch": [400, 300]},
 }  # fmt: skip
+_LUNARLANDER_PPO = {
+    "n_steps": 1024, "batch_size": 64, "gae_lambda": 0.98, "gamma": 0.999, "n_epochs": 4,
+    "ent_coef": 0.01,
+}  # fmt: skip
 TASKS = {
+    "LunarLander-v3": Task(PPO, 1e6, _LUNARLANDER_PPO, 16),
     "CartPole-v1": Task(PPO, 1e5, _CARTPOLE, 8),
     "ALE/Pong-v5": Task(PPO, 1e7, _ATARI, 8, "CnnPolicy"),
     "Pendulum-v1": Task(SAC, 2e4, {"learning_rate": 1e-3}),

@@ -55,6 +55,11 @@ def test_training_example_plots_its_curves(tmp_path: Path) -> None:
     assert "Losses" in (tmp_path / "curves.svg").read_text()
 
 
+def test_batched_simulator_is_trained_and_played(tmp_path: Path) -> None:
+    printed = run("batched_simulator.py", *SMALL, "learner.num_steps=4", folder=tmp_path)
+    assert re.fullmatch(r"docked \d+ of 20", printed.splitlines()[-1])
+
+
 def test_a_game_in_one_file_is_trained_and_played(tmp_path: Path) -> None:
     printed = run("own_game.py", *SMALL, "learner.num_steps=4", folder=tmp_path)
     assert re.fullmatch(r"caught \d+ of 10", printed.splitlines()[-1])
@@ -122,6 +127,7 @@ def test_examples_learn_within_their_time_limit(
     assert shares[-1] > 75 and shares[-1] > shares[0]
     caught = int(run("own_game.py", folder=tmp_path).splitlines()[-1].split()[1])
     assert caught >= 7  # random play catches three
+    assert int(run("batched_simulator.py", folder=tmp_path).splitlines()[-1].split()[1]) >= 15
     learned = run_notebook(monkeypatch, tmp_path, smoke=False)["run"]
     assert learned.metrics["evaluation/optimal_move_rate"][-1] > 0.65
     assert time.monotonic() - began < 2 * MOST_SECONDS
