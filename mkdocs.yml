@@ -106,6 +106,7 @@ nav:
       - Glossary: glossary.md
   - Results:
       - Scores and throughput: results.md
+      - Speed: speed.md
       - Search performance: search_performance.md
       - Inference: inference.md
       - Learner: learner.md

@@ -76,7 +76,7 @@ def compiled(**options: Any) -> Callable[[_F], _F]:
     """Like `kernel`, but allows array allocation and passes `options` to Numba."""
 
     def decorate(function: _F) -> _F:
-        made = njit(nogil=True, no_cfunc_wrapper=True, **options)(function)
+        made = njit(nogil=True, **{"no_cfunc_wrapper": True} | options)(function)
         keep(made, sources_beside(function))
         return cast(_F, made)
 

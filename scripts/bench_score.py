@@ -14,6 +14,7 @@ import time
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
+import numpy as np
 import torch
 
 import muzero
@@ -76,7 +77,7 @@ def run_ppo(task: str, seed: int, seconds: float) -> Race:
         scores, _lengths = evaluate_policy(
             model, held_out, NUM_EPISODES, return_episode_rewards=True
         )
-        return race.goes_on(sum(scores) / NUM_EPISODES)
+        return race.goes_on(float(np.mean(scores)))
 
     model.learn(int(tuned.steps), goes_on)
     return race

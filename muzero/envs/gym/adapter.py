@@ -245,7 +245,9 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         self._num_steps += 1
         self._last_info = info
         if self._has_only_frames and not (MASK in info or "to_play" in info):
-            self._now = frame, kept = self.frames.frame(observation, 0, self._previous_action), {}
+            kept: Info = {}
+            frame = self.frames.frame(observation, 0, self._previous_action)
+            self._now = frame, kept
             reward = reward if type(reward) is float else self._reward(reward)
             return frame, reward, terminated, truncated, kept
         self._now = self._read(

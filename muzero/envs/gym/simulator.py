@@ -170,7 +170,7 @@ def final_observations(info: Info) -> Any:
     return to_numpy(info.get("final_obs", info.get("final_observation")))
 
 
-def info_of(info: Info, row: int, *, is_final: bool = False) -> Info:
+def info_of(info: Mapping[str, Any], row: int, *, is_final: bool = False) -> Info:
     """Returns one environment's info; with `is_final`, that from before a same-step autoreset."""
     if is_final and "final_info" in info:
         final = info["final_info"]
@@ -181,7 +181,7 @@ def info_of(info: Info, row: int, *, is_final: bool = False) -> Info:
         if str(key).startswith("_") or (is_present is not None and not is_present[row]):
             continue
         if isinstance(value, Mapping):
-            found[key] = info_of(dict(value), row)
+            found[key] = info_of(value, row)
         elif getattr(value, "ndim", 0) > 0 and len(value) > row:
             found[key] = to_numpy(value[row])
     return found

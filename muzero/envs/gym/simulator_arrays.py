@@ -51,7 +51,8 @@ def batch_frames(
                 f"the simulator returned no observation for environment {row} of {size}; every "
                 "array needs a first axis of length num_envs"
             ) from error
-        result[index] = frames.frame(single, 0, previous_actions and previous_actions[row])
+        previous = None if previous_actions is None else previous_actions[row]
+        result[index] = frames.frame(single, 0, previous)
     return result
 
 
@@ -119,5 +120,5 @@ def batch_actions(actions: GymActions, chosen: ActionArray) -> Any:
         return (chosen + actions.first_action).astype(space.dtype, copy=False)
     if isinstance(space, spaces.Box) and actions.form.num_coordinates:
         return actions.from_unit_box(chosen.reshape(-1, *space.shape))
-    singles = actions.each_to_env(chosen)
-    return concatenate(space, singles, create_empty_array(space, len(singles)))
+    batch: Any = create_empty_array(space, len(chosen))
+    return concatenate(space, actions.each_to_env(chosen), batch)
