@@ -50,11 +50,11 @@ class NetworkConfig:
     as in older runs.
     """
     transition: str | None = field(
-        default=None, metadata={"choices": ("latent", "codes", "frames")}
+        default=None, metadata={"choices": ("latent", "codes", "frames", "changes")}
     )
     """What the [dynamics](models.md#transition) predict: the next `latent` state, an afterstate and
-    chance `codes`, or the next `frames`. Null selects `frames` if `transition_size` is above 0,
-    else `codes` if `num_chance_codes` is, and else `latent`.
+    chance `codes`, the next `frames`, or the `changes` of any board. Null selects `frames` if
+    `transition_size` is above 0, else `codes` if `num_chance_codes` is, and else `latent`.
     """
     size: str | None = field(default=None, metadata={"choices": tuple(SIZES)})
     """Sets the [widths and depths](models.md#size) when the config is composed. Explicit widths

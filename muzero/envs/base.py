@@ -11,6 +11,7 @@ import numpy as np
 import numpy.typing as npt
 
 from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
+from muzero.envs.boards.board import Board
 from muzero.envs.layout import FrameLayout
 from muzero.envs.symmetry import Symmetries
 
@@ -79,6 +80,8 @@ class EnvSpec:
     """Whether a batched simulator plays the games, which cannot be restored or copied."""
     symmetries: Symmetries | None = field(default=None, compare=False)
     """Board symmetries that leave the game unchanged; None if none are known."""
+    board: Board | None = field(default=None, compare=False)
+    """The board that a new run derived and saved in `env.interface`; None if it has none."""
     notes: tuple[str, ...] = field(default=(), compare=False)
     """Non-obvious decisions about how the environment is interpreted, for the user to check."""
     warnings: tuple[str, ...] = field(default=(), compare=False)

@@ -17,6 +17,8 @@ from muzero.config.environments import EnvConfig, GymConfig
 from muzero.config.schema import Config
 from muzero.config.supports import fit_supports
 from muzero.envs.base import EnvSpec
+from muzero.envs.boards.board import Board, from_plain
+from muzero.envs.symmetry import Symmetries
 
 AnyConfig = TypeVar("AnyConfig", bound=EnvConfig)
 
@@ -31,6 +33,8 @@ SUPPORT_SETTINGS = (
     *("network.value_support_max", "network.value_support_size"),
     *("network.reward_support_max", "network.reward_support_size", "network.support_transform"),
 )
+DERIVED = "board_game"
+"""What a new run derived from random games of a two-player game; see `muzero.envs.boards`."""
 INHERITED = "inherited"
 """Until a new run's config is complete: the entries that it takes from `init_from`."""
 
@@ -142,6 +146,16 @@ def as_trained(config: EnvConfig, spec: EnvSpec) -> EnvSpec:
         ]
     if changes:
         raise changed_error(config, changes, spec.observation_shape, spec.num_actions)
+    return with_derived(spec, saved_interface(config).get(DERIVED, {}))
+
+
+def with_derived(spec: EnvSpec, derived: dict[str, Any]) -> EnvSpec:
+    """Returns `spec` with the board and the symmetries of the entry `DERIVED`, if it has them."""
+    with reading_interface():
+        if "board" in derived:
+            spec = replace(spec, board=Board(**from_plain(derived["board"])))
+        if "symmetries" in derived:
+            spec = replace(spec, symmetries=Symmetries(**from_plain(derived["symmetries"])))
     return spec
 
 

@@ -20,9 +20,11 @@ from muzero.accel.interface import Answer, Evaluator, Rows, RowsOfActions
 from muzero.accel.out_of_memory import SEARCH_ADVICE, explain_out_of_memory
 from muzero.accel.standard_layers import has_builtin_layers
 from muzero.inference.base import NetworkModel, NodeArray, check_sizes
+from muzero.inference.board_evaluator import BoardEvaluator
 from muzero.inference.evaluators import ModuleEvaluator, StochasticEvaluator
 from muzero.inference.precision import bfloat16_unit
 from muzero.network.base import MuZeroNetwork
+from muzero.network.boards.network import BoardNetwork
 from muzero.network.chance.base import StochasticNetwork
 from muzero.network.chance.mlp import StochasticMLP
 from muzero.network.mlp import MLPNetwork
@@ -266,6 +268,8 @@ def _compiled(
         return _COMPILED_MLPS[type(network)](network, **options)
     if type(network) is ResNetNetwork and is_fusable(network):
         return FusedResNet(network, **options)
+    if type(network) is BoardNetwork and network.tower.towers.norm != "group":
+        return BoardEvaluator(network, **options)
     return None
 
 

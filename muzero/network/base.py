@@ -13,6 +13,7 @@ import torch
 from torch import Tensor, nn
 
 from muzero.envs.actions import PLAIN, ActionSpec
+from muzero.envs.boards.board import Board
 from muzero.envs.symmetry import Symmetries
 from muzero.network.auxiliary import SimSiam
 from muzero.network.layers import ConvNorm, halve_gradient
@@ -43,6 +44,8 @@ class NetworkSpec:
     """Whether the frames between a move and its chance outcome are stored (`env.afterstates`)."""
     symmetries: Symmetries | None = field(default=None, compare=False, repr=False)
     """Board symmetries that leave the game unchanged; None if none are known."""
+    board: Board | None = field(default=None, compare=False, repr=False)
+    """The planes and action layout of a board game, for `network.transition=changes`."""
     is_binary: bool = False
     """Whether all entries of an observation are 0 or 1."""
     discount: float = 1.0

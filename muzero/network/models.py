@@ -9,6 +9,7 @@ from muzero.config.networks import MLPConfig, NetworkConfig
 from muzero.network import custom, encoder, mlp, resnet, seats, value_prefix
 from muzero.network.action_values import network as action_values
 from muzero.network.base import MuZeroNetwork, NetworkSpec
+from muzero.network.boards import network as boards
 from muzero.network.chance import mlp as chance_mlp
 from muzero.network.chance import resnet as chance_resnet
 from muzero.network.encoders.choice import choose_encoder, is_packed
@@ -93,6 +94,7 @@ MODELS = (
     ),
     Model("StochasticResNet", "resnet", "codes", ("conv",), chance_resnet.build),
     Model("BoardModel", "resnet", "frames", ("conv",), board_model.build, (), board_model.problems),
+    Model("BoardNetwork", "resnet", "changes", ("conv",), boards.build, (), boards.problems),
     Model("network.target", "custom", "latent", ("auto",), custom.build, (PARTS,)),
 )
 """The first row that supports a choice is built, so a row with more options goes further down."""
@@ -150,7 +152,7 @@ def unsupported(choice: Choice, spec: NetworkSpec) -> str:
         # Do not advise what needs code, another kind of observation or a rare kind of game.
         if (model.backbone == choice.backbone or model.backbone != "custom")
         and (model.backbone != "resnet" or has_image)
-        and (model.transition != "frames" or choice.transition == "frames")
+        and (model.transition not in ("frames", "changes") or model.transition == choice.transition)
     ]
     minimal = [fix for fix in fixes if not any(set(other) < set(fix) for other in fixes)]
     advice = dict.fromkeys(" ".join(fix) for fix in sorted(minimal, key=len))

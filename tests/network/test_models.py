@@ -16,6 +16,7 @@ from muzero.network.checks import network_problems
 from muzero.network.encoders.choice import choose_encoder, suited_encoder
 from muzero.network.encoders.observation import make_encoder
 from muzero.network.models import MODELS, Choice, num_chance_codes, unsupported
+from tests.envs.boards.test_derive import of_game
 
 ENCODERS, TRANSITIONS = (
     next(choices_of(field) for field in fields(NetworkConfig) if field.name == name)
@@ -50,10 +51,10 @@ def test_table_covers_the_choices_of_the_settings():
 @pytest.mark.parametrize("backbone", [MLPConfig, ResNetConfig])
 def test_every_combination_builds_its_class_or_gets_advice_that_works(backbone):
     extra = {"value_prefix_size": 4} if backbone is ResNetConfig else {"action_values": True}
-    built = set()
+    built, board = set(), of_game("tic_tac_toe").board
     for encoder, transition, options in product(ENCODERS, TRANSITIONS, ({}, extra)):
         config = backbone(encoder=encoder, transition=transition, **options, **SMALL)
-        spec = replace(BOARD, shows_afterstates=not config.has_action_values)
+        spec = replace(BOARD, shows_afterstates=not config.has_action_values, board=board)
         choice = Choice.of(config, spec)
         if choice.model is not None:
             network = make_network(config, spec, 0)

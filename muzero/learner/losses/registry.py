@@ -10,6 +10,7 @@ from muzero.learner.losses.action_values import ActionValueObjective
 from muzero.learner.losses.afterstates import AfterstateObjective
 from muzero.learner.losses.board import BoardObjective
 from muzero.learner.losses.chance import ChanceObjective
+from muzero.learner.losses.changes import ChangesObjective
 from muzero.learner.losses.contrast import Contrast
 from muzero.learner.losses.frames import FrameObjective
 from muzero.learner.losses.latent import Consistency, LatentPrediction
@@ -19,6 +20,7 @@ from muzero.learner.losses.standard import MuZeroObjective
 from muzero.learner.objective import Objective
 from muzero.network.action_values.network import ActionValueNetwork
 from muzero.network.base import MuZeroNetwork
+from muzero.network.boards.network import BoardNetwork
 from muzero.network.chance.base import StochasticNetwork
 from muzero.network.frames.board_model import BoardModel
 from muzero.network.frames.frame_model import FrameModel
@@ -30,6 +32,7 @@ OBJECTIVES: dict[tuple[type, bool], type[Objective[Any]]] = {
     (StochasticNetwork, False): ChanceObjective,
     (FrameModel, True): FrameObjective,
     (BoardModel, False): BoardObjective,
+    (BoardNetwork, False): ChangesObjective,
     (ActionValueNetwork, False): ActionValueObjective,
     (SeatNetwork, False): SeatObjective,
 }

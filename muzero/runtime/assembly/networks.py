@@ -23,6 +23,7 @@ def network_spec(config: Config, spec: EnvSpec) -> NetworkSpec:
         chance_factors=spec.chance_factors,
         shows_afterstates=AFTERSTATE in dict(spec.info_shapes),
         symmetries=spec.symmetries,
+        board=spec.board,
         is_binary=spec.frame_dtype.kind == "b",
         discount=config.targets.discount or 1.0,
         num_players=spec.num_players,

@@ -8,7 +8,8 @@ A game that needs `seats` gets its settings there, and skips the steps below.
 
 1. `inheritance`: the interface of `init_from`.
 2. `recipe_scales`: a warning if a recipe's scales were fitted to another environment.
-3. `algorithm`: action values or the latent model; for the latter, the `budget` presets.
+3. `boards` for a two-player game. Otherwise `algorithm`: action values or the latent model; for the
+   latter, the `budget` presets.
 4. `recorded`: the schedule and scales that suit recorded data.
 
 The caller then validates the config, and `complete` fills in the settings that are still null,
@@ -28,6 +29,7 @@ from dataclasses import replace
 from muzero.config.discount import fit_discount
 from muzero.config.schema import Config
 from muzero.train.resolve.algorithm import choose_algorithm
+from muzero.train.resolve.boards import choose_board_settings, fit_board
 from muzero.train.resolve.budget import fit_to_budget
 from muzero.train.resolve.recipe_scales import inherited_scales
 from muzero.train.resolve.seats import choose_seats, complete_seats
@@ -53,7 +55,8 @@ def adapt(
         config = recompose([])
     if warning := inherited_scales(config, overrides):
         logger.warning(warning)
-    chosen = choose_algorithm(config, overrides, recompose)
+    chosen = choose_board_settings(config, overrides, recompose)
+    chosen = chosen or choose_algorithm(config, overrides, recompose)
     config = chosen or fit_to_budget(config, overrides, recompose)
     if not config.data.paths:
         return config
@@ -64,7 +67,7 @@ def adapt(
 
 def complete(config: Config) -> Config:
     """Returns a new run's config, with unset settings chosen by probing the environment."""
-    from muzero.envs.interface import saved_interface, with_settings
+    from muzero.envs.interface import DERIVED, saved_interface, with_settings
     from muzero.envs.registry import describe_env, make_spec
     from muzero.train.resolve import scales
     from muzero.train.resolve.encoder import fit_encoder
@@ -77,7 +80,8 @@ def complete(config: Config) -> Config:
     config = scales.fit_previous_action(config)
     if chooses_inputs and getattr(config.env, "previous_action", False):
         logger.info("%s: a memory also reads actions: env.previous_action=true", config.env.name)
-    config = replace(config, env=describe_env(config.env))
+    derived = saved_interface(config.env).get(DERIVED)
+    config = fit_board(replace(config, env=describe_env(config.env)), derived)
     probe = Probe(config)
 
     def fitted(config: Config, reason: str | None) -> Config:

@@ -1,0 +1,192 @@
+"""Derives the description of a board game from random games.
+
+Shapes: `T` moves, `P` planes, `N` squares, `A` actions.
+"""
+
+import logging
+from contextlib import closing
+from dataclasses import replace
+from math import prod
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
+from muzero.envs.base import FloatArray
+from muzero.envs.boards import layouts
+from muzero.envs.boards.board import Board
+from muzero.envs.boards.games import Games, play_games
+from muzero.envs.boards.layouts import Layout, Moves
+from muzero.envs.boards.planes import (
+    Mirror,
+    Planes,
+    arrangements,
+    find_handover,
+    find_opposite,
+    split_levels,
+    with_constants,
+)
+from muzero.envs.boards.symmetries import find_symmetries
+from muzero.envs.registry import make_env
+from muzero.envs.symmetry import IndexArray, Symmetries
+
+logger = logging.getLogger(__name__)
+
+
+class Derived(NamedTuple):
+    """What random games showed of a two-player game."""
+
+    game_length: float
+    """Mean number of moves."""
+    board: Board | None = None
+    """None if the actions are not played on a board."""
+    symmetries: Symmetries | None = None
+    """Verified symmetries, if the environment has none of its own."""
+    summary: str = "its actions do not match the squares of a board"
+
+
+class _Reading(NamedTuple):
+    """One way to read frames as a board, with its layout."""
+
+    planes: Planes
+    handover: Mirror
+    layout: Layout
+    hit_rate: float
+
+
+def derive(config: EnvConfig) -> Derived:
+    """Describes a game with two players and discrete actions. The result is deterministic.
+
+    Raises:
+        ValueError: The environment fails, or declares a malformed layout.
+    """
+    with closing(make_env(replace(config, staggered=False), 1)) as env:
+        spec, games = env.spec, play_games(env)
+        length = len(games.game) / (games.game[-1] + 1)
+        declared = _declaration(config)
+        shapes, known = _known_board(config)
+        if shapes is None:
+            shapes = [] if spec.layout else list(arrangements(spec.frame_shape, spec.num_actions))
+        else:
+            size = games.frames.shape[1] - prod(spec.frame_shape[1:])  # without the player
+            shapes = [with_constants(each, size) for each in shapes]
+        if declared is not None and (len(spec.frame_shape) != 3 or not shapes):
+            raise ValueError(
+                f"{config.name}: {layouts.ATTRIBUTE} needs observations that are one array of "
+                f"planes of at least 3x3 squares, but frames have the shape "
+                f"{list(spec.frame_shape)}; reshape them, or remove it"
+            )
+        readings = [
+            reading
+            for channels in (shapes if len(games.continued) else ())
+            if (reading := _read(config.name, channels, games, declared, known, spec.frame_shape))
+        ]
+        if not readings:
+            return Derived(length)
+        planes, handover, layout, rate = max(readings, key=lambda reading: reading.hit_rate)
+        symmetries = None if spec.symmetries else find_symmetries(env, games, planes, layout)
+    view = Mirror(*(np.arange(len(each)) for each in handover))
+    if handover.is_identity:
+        view = handover = find_opposite(planes, planes.read(games.frames), games)
+    parts = [
+        f"the board has {planes.height}x{planes.width} squares",
+        f"an action is {layout.description} ({rate:.0%} of random moves changed that square)",
+        f"{len(symmetries or spec.symmetries or [None])} symmetries, including the identity",
+    ]
+    if not view.is_identity:
+        parts.append("player 1 sees it with the sides swapped")
+    return Derived(length, _board(planes, view, handover, layout), symmetries, "; ".join(parts))
+
+
+def _read(
+    name: str,
+    channels: IndexArray,
+    games: Games,
+    declared: Any,
+    layout: Layout | None,
+    frame_shape: tuple[int, ...],
+) -> _Reading | None:
+    """Returns the reading of frames as `channels` `[C, H, W]`, if it has a layout."""
+    planes, num_actions = split_levels(channels, games.frames), games.legal.shape[1]
+    boards = planes.read(games.frames)
+    handover = find_handover(planes, boards, games)
+    moves = _moves(boards, handover, games)
+    if declared is not None:
+        try:
+            layout = layouts.declared_layout(declared, planes.height, planes.width, num_actions)
+        except ValueError as error:
+            raise ValueError(f"{name}: {error}") from error
+        if not layouts.is_verified(layout, moves):
+            logger.warning(
+                "%s: only %.0f%% of random moves changed the square that %s gives their action. "
+                "It is used anyway; check that its rows and columns are those of the observation",
+                name,
+                100 * layouts.hit_rate(layout, moves),
+                layouts.ATTRIBUTE,
+            )
+    layout = layout or layouts.numbered_layout(planes.height, planes.width, num_actions, moves)
+    if layout is None and len(frame_shape) == 3:
+        layout = layouts.observed_layout(planes.width, num_actions, moves)
+    return layout and _Reading(planes, handover, layout, layouts.hit_rate(layout, moves))
+
+
+def _moves(boards: FloatArray, handover: Mirror, games: Games) -> Moves:
+    """Finds the squares of `boards` `[T, P, N]` that each move changed, in the mover's view."""
+    moves = games.continued
+    passes = games.players[moves] != games.players[moves + 1]
+    is_local = (boards != boards[..., :1]).any((0, 2))
+    after = np.where(passes[:, None, None], handover.apply(boards[moves + 1]), boards[moves + 1])
+    before, after = boards[moves][:, is_local], after[:, is_local]
+    is_empty = (after == np.median(after, (0, 2))[:, None]).all(1)
+    return Moves(games.players[moves], games.actions[moves], (before != after).any(1), is_empty)
+
+
+def _board(planes: Planes, view: Mirror, handover: Mirror, layout: Layout) -> Board:
+    """Returns the description in which player 1 sees the planes through `view`."""
+    size = len(view.squares)
+    squares = np.stack([layout.squares[0], np.append(view.squares, size)[layout.squares[1]]])
+    is_placed = squares[0, :, 0] < size
+    options = np.zeros((2, len(is_placed)), np.int64)
+    options[:, is_placed] = np.unique(layout.options[is_placed], return_inverse=True)[1]
+    is_shared = (layout.squares[0] == layout.squares[1]).all()
+    if options.any() and is_shared and (squares[0] != squares[1]).any():
+        options[1] += options.max() + 1  # a direction means another one on the mirrored board
+    options[:, ~is_placed] = options[:, is_placed].max() + 1 + np.arange((~is_placed).sum())
+    return Board(
+        height=planes.height,
+        width=planes.width,
+        entries=np.stack([planes.entries, view.apply(planes.entries)]),
+        levels=np.stack([planes.levels, planes.levels[view.planes]]),
+        is_binary=planes.is_binary,
+        handover=(handover.planes[:, None] * size + handover.squares).ravel(),
+        squares=squares,
+        options=options,
+    )
+
+
+def _declaration(config: EnvConfig) -> Any:
+    """Returns the game's `action_layout`, or None if it has none."""
+    if isinstance(config, GymConfig):
+        from muzero.envs.gym.creation import make_gym
+
+        with closing(make_gym(config)) as env:
+            if env.has_wrapper_attr(layouts.ATTRIBUTE):
+                return env.get_wrapper_attr(layouts.ATTRIBUTE)
+            game = getattr(env.unwrapped, "game", None)  # of a PettingZoo adapter
+            return getattr(getattr(game, "unwrapped", None), layouts.ATTRIBUTE, None)
+    from muzero.envs.open_spiel.loading import load_game
+
+    assert isinstance(config, OpenSpielConfig)
+    return getattr(load_game(config), layouts.ATTRIBUTE, None)
+
+
+def _known_board(config: EnvConfig) -> tuple[list[IndexArray] | None, Layout | None]:
+    """Returns the arrangements and the layout of a game whose tensor hides its geometry."""
+    if not isinstance(config, OpenSpielConfig):
+        return None, None
+    if config.encoding == "mover_view":  # its frames do not end with the player to move
+        return [], None
+    from muzero.envs.open_spiel.games.geometry import known_board
+    from muzero.envs.open_spiel.loading import load_game
+
+    return known_board(load_game(config))

@@ -1,0 +1,166 @@
+"""Finds the planes of a frame, and the permutation between the two players' views of them.
+
+Shapes: `T` positions, `F` entries of a flattened frame, `P` planes, `N = H W` squares.
+"""
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+import numpy as np
+import numpy.typing as npt
+
+from muzero.envs.base import BoolArray, FloatArray
+from muzero.envs.boards.games import Games
+from muzero.envs.symmetry import IndexArray, dihedral
+
+MIN_SIDE, MAX_FLAT_SIDE = 3, 19
+MAX_FLAT_PLANES = 16
+"""A flat frame that would have more planes than this is probably not a board of that size."""
+MAX_LEVELS = 16
+"""A channel with at most this many values, such as -1, 0 and 1, gets one plane for each."""
+CLEARLY_LESS = 0.7
+"""A permutation is used only if it reduces a distance to this fraction."""
+
+
+class Planes(NamedTuple):
+    """The planes of a frame, in the game's own view; see `Board` for the fields."""
+
+    height: int
+    width: int
+    entries: IndexArray
+    """`[P, N]`."""
+    levels: npt.NDArray[np.float64]
+    """`[P, L]`."""
+    is_binary: BoolArray
+
+    def read(self, frames: FloatArray) -> FloatArray:
+        """Maps frames `[T, F]` to `[T, P, N]`."""
+        values = frames[:, self.entries]
+        matches = (values[..., None] == self.levels[:, None]).any(-1)
+        marks = self.is_binary & ~np.isnan(self.levels).all(-1)
+        return np.where(marks[:, None], matches, values * ~matches).astype(np.float32)
+
+
+class Mirror(NamedTuple):
+    """A permutation of planes `[P]` and squares `[N]` that is its own inverse."""
+
+    planes: IndexArray
+    squares: IndexArray
+
+    @property
+    def is_identity(self) -> bool:
+        """Whether it changes nothing."""
+        return all((each == np.arange(len(each))).all() for each in self)
+
+    def apply(self, boards: npt.NDArray[np.generic]) -> npt.NDArray[np.generic]:
+        """Permutes `[..., P, N]`."""
+        return boards[..., self.planes, :][..., self.squares]
+
+
+def arrangements(frame_shape: tuple[int, ...], num_actions: int) -> Iterator[IndexArray]:
+    """Yields the ways to arrange the flat indices of a frame as `[channels, H, W]`.
+
+    The player to move, which ends the frame, is left out. A flat frame may be a square board, or a
+    board with one action per column. Its entries after the board become constant channels.
+    """
+    if len(frame_shape) == 3:
+        if min(frame_shape[1:]) >= MIN_SIDE:
+            yield np.arange(np.prod(frame_shape)).reshape(frame_shape)[:-1]
+        return
+    size = frame_shape[0] - 1
+    sides = range(MIN_SIDE, MAX_FLAT_SIDE + 1)
+    shapes = [(side, side) for side in reversed(sides) if side * side <= num_actions]
+    if num_actions in sides:
+        heights = sorted(sides, key=lambda height: abs(height - num_actions))
+        shapes += [(h, num_actions) for h in heights if size % (h * num_actions) == 0][:1]
+    for height, width in shapes:
+        count, rest = divmod(size, height * width)
+        if count == 0 or count + rest > MAX_FLAT_PLANES or 2 * rest > height * width:
+            continue
+        board = np.arange(size - rest)
+        yield with_constants(board.reshape(count, height, width), size)
+        if count > 1:
+            yield with_constants(board.reshape(height, width, count).transpose(2, 0, 1), size)
+
+
+def with_constants(channels: IndexArray, size: int) -> IndexArray:
+    """Adds a constant channel for each index below `size` that `channels` `[C, H, W]` lack."""
+    rest = np.setdiff1d(np.arange(size), channels)[:, None, None]
+    return np.concatenate([channels, np.broadcast_to(rest, (len(rest), *channels.shape[1:]))])
+
+
+def split_levels(channels: IndexArray, frames: FloatArray) -> Planes:
+    """Returns the planes of `channels` `[C, H, W]`, given their values in frames `[T, F]`."""
+    planes: list[tuple[IndexArray, list[float], bool]] = []
+    for entries in channels.reshape(len(channels), -1):
+        seen = frames[:, entries]
+        values = np.unique(seen).tolist()
+        is_binary = set(values) <= {0.0, 1.0}
+        if is_binary or len(values) > MAX_LEVELS or (seen == seen[:, :1]).all():
+            planes.append((entries, [], is_binary))
+        else:
+            planes += [(entries, [value], True) for value in values]
+            planes.append((entries, values, False))  # for values that no random game showed
+    all_entries, all_levels, are_binary = zip(*planes, strict=True)
+    size = max(map(len, all_levels))
+    levels = np.array([each + [np.nan] * (size - len(each)) for each in all_levels], np.float64)
+    _, height, width = channels.shape
+    return Planes(height, width, np.array(all_entries), levels, np.array(are_binary))
+
+
+def find_handover(planes: Planes, boards: FloatArray, games: Games) -> Mirror:
+    """Returns how the game itself changes the view of `boards` `[T, P, N]` when the turn passes."""
+    moves = games.continued
+    moves = moves[games.players[moves] != games.players[moves + 1]]
+    return _closest(planes, boards[moves], boards[moves + 1])
+
+
+def find_opposite(planes: Planes, boards: FloatArray, games: Games) -> Mirror:
+    """Returns the mirror under which player 1's moves in a fixed view resemble player 0's.
+
+    It compares what each player's moves add and remove, by plane and square.
+    """
+    moves = games.continued
+    change = boards[moves + 1] - boards[moves]
+    effects = []
+    for player in (0, 1):
+        own = change[games.players[moves] == player]
+        counts = np.stack([(own > 0.0).sum(0), (own < 0.0).sum(0)]) / max(len(own), 1)
+        effects.append(counts.astype(np.float32))
+    starts = boards[np.unique(games.game, return_index=True)[1]]
+    if (starts == starts[0]).all():  # it tells the kinds of pieces apart
+        effects = [np.concatenate([each, starts[:1]]) for each in effects]
+    return _closest(planes, *effects)
+
+
+def _closest(planes: Planes, first: FloatArray, second: FloatArray) -> Mirror:
+    """Returns the mirror that brings `second` closest to `first`, both `[T, P, N]`."""
+    identity = np.arange(first.shape[2])
+    flat = first.transpose(1, 0, 2).reshape(first.shape[1], -1)
+    can_swap = planes.is_binary[:, None] & planes.is_binary
+    mirrors = []
+    for squares in dihedral(planes.height, planes.width, len(identity)).cells:
+        if (squares[squares] != identity).any():
+            continue
+        other = second[..., squares].transpose(1, 0, 2).reshape(flat.shape)
+        distances = (flat**2).sum(1)[:, None] + (other**2).sum(1) - 2.0 * flat @ other.T
+        pairs = _paired(np.maximum(distances, 0.0), can_swap)
+        distance = distances[np.arange(len(pairs)), pairs][planes.is_binary].sum()
+        mirrors.append((distance, Mirror(pairs, squares)))
+    (plain_distance, plain), (least, best) = mirrors[0], min(mirrors, key=lambda each: each[0])
+    # If the planes pair up anyway, a reflection that gains little only fits the noise.
+    factor = CLEARLY_LESS**3 if (best.planes == plain.planes).all() else CLEARLY_LESS
+    return best if least < factor * plain_distance else plain
+
+
+def _paired(distances: FloatArray, can_swap: BoolArray) -> IndexArray:
+    """Greedily swaps pairs of planes that are closer to each other than to themselves."""
+    own = distances.diagonal()
+    kept, swapped = own[:, None] + own, distances + distances.T
+    gains = np.where(can_swap & (swapped < CLEARLY_LESS * kept), kept - swapped, 0.0)
+    pairs = np.arange(len(own))
+    while gains.max() > 0.0:
+        pair = list(np.unravel_index(gains.argmax(), gains.shape))
+        pairs[pair] = pair[::-1]
+        gains[pair] = gains[:, pair] = 0.0
+    return pairs

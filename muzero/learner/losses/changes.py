@@ -1,0 +1,105 @@
+"""The objective of a `BoardNetwork`, which learns the changes, legal moves and ends of games.
+
+Shapes: `B` batch size, `K` unroll steps, `A` actions, `N` squares, `P` planes.
+"""
+
+from typing import NamedTuple
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from muzero.learner.context import NEXT_OBSERVATION
+from muzero.learner.inputs import Inputs
+from muzero.learner.losses.cross_entropy import Part, scaled_sum
+from muzero.learner.losses.standard import MuZeroObjective
+from muzero.network.base import Unrolled
+from muzero.network.boards.network import BoardNetwork
+from muzero.network.frames.board_model import ILLEGAL_PENALTY, LEAST_LEGAL_LOGIT
+
+LEGAL_WEIGHT = 4.0
+"""Of the mean over the actions. A sum would dominate the features that values share."""
+
+
+class BoardUnrolled(NamedTuple):
+    """The fields of `Unrolled`, followed by the predictions of the rules."""
+
+    latents: Tensor
+    policy_logits: Tensor
+    value_logits: Tensor
+    reward_logits: Tensor
+    turn_logits: Tensor | None
+    chance: None
+    legal_logits: Tensor
+    """`[B, A]` at the root."""
+    end_logits: Tensor
+    """`[K, B]`."""
+    prediction: Tensor
+    """`[B, N, P]` of the first move."""
+
+
+class ChangesObjective(MuZeroObjective):
+    """Adds supervised losses for the rules of the game to MuZero's."""
+
+    requires = frozenset({NEXT_OBSERVATION})
+    network: BoardNetwork
+
+    def weights(self) -> dict[str, float]:
+        """Adds the rules. Only the frame's weight is small, because gradients are clipped jointly."""
+        legal = LEGAL_WEIGHT / self.network.spec.num_actions
+        return super().weights() | {"next_frame": 0.1, "frame_legal": legal, "frame_end": 0.5}
+
+    def prepare(self, inputs: Inputs) -> Inputs:
+        """Masks the moves after the end of a game, whose results the network knows to be 0."""
+        is_real = F.pad(inputs.observation_mask[:-1], (0, 0, 1, 0), value=1.0)
+        return inputs._replace(
+            reward_mask=inputs.reward_mask * is_real,
+            value_mask=inputs.value_mask * F.pad(is_real, (0, 0, 1, 0), value=1.0),
+        )
+
+    def unroll(self, inputs: Inputs) -> Unrolled:
+        """Unrolls with the true turns, and restricts the policies to the legal moves.
+
+        Only the root's are stored, so later steps use the predicted ones and those of the target.
+        """
+        assert inputs.legal is not None
+        stays = torch.where(inputs.turn_mask > 0.0, inputs.turn, -1.0)
+        unrolled, reading, prediction = self.network.unroll_rules(
+            inputs.observation, inputs.action, stays
+        )
+        later = (reading.legal[1:] < LEAST_LEGAL_LOGIT) & (inputs.policy[1:] == 0.0)
+        is_illegal = torch.cat(((inputs.legal == 0)[None] & (inputs.policy[:1] == 0.0), later))
+        unrolled = unrolled._replace(policy_logits=reading.policy - ILLEGAL_PENALTY * is_illegal)
+        rules = reading.legal[0], reading.end[1:], prediction
+        return BoardUnrolled(*unrolled, *rules)  # type: ignore[arg-type,return-value]
+
+    def model_terms(self, unrolled: Unrolled, inputs: Inputs, scale: Tensor) -> dict[str, Part]:
+        """Returns the frame, legal move and end losses."""
+        assert isinstance(unrolled, BoardUnrolled) and inputs.legal is not None
+        legal = _cross_entropy(unrolled.legal_logits, inputs.legal.float()).sum(1)[None]
+        end = _cross_entropy(unrolled.end_logits, 1.0 - inputs.observation_mask)
+        frame, goes_on = self._frame_losses(unrolled.prediction, inputs), inputs.observation_mask[:1]
+        return {
+            "next_frame": Part(*scaled_sum(frame[None], scale[:1] * goes_on), goes_on),
+            "frame_legal": Part(*scaled_sum(legal, scale[:1]), torch.ones_like(legal)),
+            "frame_end": Part(*scaled_sum(end, scale[1:] * inputs.reward_mask), inputs.reward_mask),
+        }
+
+    def undecayed_parameters(self) -> list[nn.Parameter]:
+        """Returns the transition's: its labels have no noise, so decay would only add a bias."""
+        return list(self.network.transition.parameters())
+
+    def _frame_losses(self, prediction: Tensor, inputs: Inputs) -> Tensor:
+        """Returns the `[B]` losses of the first move's prediction, summed over the board."""
+        assert inputs.next_observation is not None
+        network = self.network
+        following, _ = network.observe(inputs.next_observation[: len(prediction)])
+        target = network.view.hand_over(following, (inputs.turn[0] == 0.0).long())
+        is_binary = network.transition.is_binary
+        binary = _cross_entropy(prediction, target.clamp(0.0, 1.0))
+        numeric = F.smooth_l1_loss(prediction, target, reduction="none", beta=0.1)
+        return torch.where(is_binary, binary, numeric).flatten(1).sum(1)
+
+
+def _cross_entropy(logits: Tensor, target: Tensor) -> Tensor:
+    return F.binary_cross_entropy_with_logits(logits, target, reduction="none")

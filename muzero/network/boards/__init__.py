@@ -1,0 +1,1 @@
+"""One network for any board game, built from the description in `muzero.envs.boards`."""

@@ -1,0 +1,114 @@
+"""A network that predicts what a move changes on any board.
+
+Shapes: `B` batch size, `P` planes, `N` squares, `V` squares of a window. A position is `[B, N, P]`,
+and the index `N` or `V` stands for a square that does not exist.
+"""
+
+import numpy as np
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from muzero.envs.boards.board import Board
+from muzero.network.layers import zero_init
+
+MAX_RADIUS = 8
+"""The window reaches this many squares from the move in each direction."""
+HIDDEN_SIZE, SQUARE_SIZE, MESSAGE_SIZE = 128, 16, 4
+COPY_LOGIT = 4.0
+"""An untrained transition predicts that nothing changes, with this logit."""
+GAIN = 4.0
+"""With this factor, outputs saturate quickly at the learning rate of the values."""
+MAX_MIXING_SIZE = 2**16
+"""Largest number of weights of the layer that moves squares."""
+STAY_LOGIT, MIXING_GAIN = 6.0, 32.0
+
+
+class ChangeTransition(nn.Module):
+    """Predicts the position after a move, still in the mover's view, and who moves next.
+
+    1. An MLP reads a window that is centered on the move's square, so all squares share what it
+       learns. The move's option scales and shifts its hidden units.
+    2. It sends a message to each square of the window. From that and its own content, each square
+       predicts its change.
+    3. If moves have few options, each option can also rearrange the squares, by attention with
+       learned weights. Moves that shift or rotate a part of the board need this.
+    """
+
+    squares: Tensor
+    options: Tensor
+    window: Tensor
+    """`[N + 1, V]` the squares around each square."""
+    places: Tensor
+    """`[N + 1, N]` the inverse: where each square lies in the window around another."""
+    is_binary: Tensor
+
+    def __init__(self, board: Board) -> None:
+        super().__init__()
+        size, num_planes = board.height * board.width, board.num_planes
+        num_options = int(board.options.max()) + 1
+        window, places = _windows(board.height, board.width)
+        tables = {"window": window, "places": places, "is_binary": board.is_binary}
+        tables |= {"squares": board.squares[..., 0], "options": board.options}
+        for name, table in tables.items():
+            self.register_buffer(name, torch.tensor(table), persistent=False)
+        self.read = nn.Linear(window.shape[1] * num_planes, HIDDEN_SIZE)
+        self.square = nn.Embedding(size + 1, HIDDEN_SIZE)
+        self.option = nn.Embedding(2 * num_options, 2 * HIDDEN_SIZE)
+        nn.init.normal_(self.square.weight, std=0.1)
+        nn.init.normal_(self.option.weight, std=0.5)
+        self.hidden = nn.Linear(HIDDEN_SIZE, HIDDEN_SIZE)
+        self.send = nn.Linear(HIDDEN_SIZE, (window.shape[1] + 1) * MESSAGE_SIZE)
+        self.broadcast = nn.Linear(HIDDEN_SIZE, SQUARE_SIZE + 1)
+        self.receive = nn.Linear(num_planes + MESSAGE_SIZE, SQUARE_SIZE)
+        self.change = zero_init(nn.Linear(SQUARE_SIZE, num_planes))
+        self.mixing = None
+        if board.num_square_options > 1 and num_options * size**2 <= MAX_MIXING_SIZE:
+            stays = STAY_LOGIT / MIXING_GAIN * torch.eye(size)
+            self.mixing = nn.Parameter(stays.repeat(num_options, 1, 1))
+
+    def forward(self, position: Tensor, player: Tensor, action: Tensor) -> tuple[Tensor, Tensor]:
+        """Plays the actions `[B]` of the players `[B]`.
+
+        Returns:
+            The next positions, as logits for binary planes and as values for the others, and the
+                logits `[B]` that the same player moves again.
+        """
+        square, option = self.squares[player, action], self.options[player, action]
+        seen = _gather(F.pad(position, (0, 0, 0, 1)), self.window[square])
+        scale, shift = self.option(2 * option + player).chunk(2, 1)
+        x = torch.addcmul(shift, self.read(seen.flatten(1)) + self.square(square), 1.0 + scale)
+        x = x.relu()
+        x = x + self.hidden(x).relu()
+        messages = _gather(self.send(x).unflatten(1, (-1, MESSAGE_SIZE)), self.places[square])
+        shared, turn = self.broadcast(x).split((SQUARE_SIZE, 1), 1)
+        own = self.receive(torch.cat((position.to(messages.dtype), messages), 2)) + shared[:, None]
+        change = self.change(own.relu_())
+        logits = COPY_LOGIT * (2.0 * position - 1.0) + GAIN * change
+        result = torch.where(self.is_binary, logits, position + change / GAIN)
+        if self.mixing is not None:
+            weights = (MIXING_GAIN * self.mixing).softmax(-1).index_select(0, option)
+            result = weights @ result
+        return result, turn[:, 0]
+
+    def rounded(self, prediction: Tensor) -> Tensor:
+        """Converts the first result of `forward` to positions."""
+        return torch.where(self.is_binary, (prediction > 0.0).to(prediction.dtype), prediction)
+
+
+def _gather(x: Tensor, index: Tensor) -> Tensor:
+    """Takes the entries `index` `[B, m]` from `x` `[B, n, channels]`."""
+    return x.gather(1, index[..., None].expand(-1, -1, x.shape[2]))
+
+
+def _windows(height: int, width: int) -> tuple[np.ndarray, np.ndarray]:
+    """Returns `window` and `places`. A move without a square has the window of the center."""
+    size = height * width
+    up, left = min(height - 1, MAX_RADIUS), min(width - 1, MAX_RADIUS)
+    board = np.arange(size).reshape(height, width)
+    padded = np.pad(board, ((up, up), (left, left)), constant_values=size)
+    views = np.lib.stride_tricks.sliding_window_view(padded, (2 * up + 1, 2 * left + 1))
+    window = views.reshape(size, -1)[[*range(size), board[height // 2, width // 2]]]
+    places = np.full((size + 1, size + 1), window.shape[1])
+    np.put_along_axis(places, window, np.arange(window.shape[1]), 1)
+    return window, places[:, :-1]

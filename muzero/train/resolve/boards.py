@@ -1,0 +1,274 @@
+"""Chooses the configuration of a two-player game that the command names no recipe for."""
+
+import logging
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import fields, replace
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
+from muzero.config.legacy import transition_of
+from muzero.config.networks import NUM_CHANCE_CODES, MLPConfig, ResNetConfig
+from muzero.config.schema import Config
+from muzero.config.store import CONFIG_FILE, config_dir, config_groups, load_config
+from muzero.config.validate import problems
+from muzero.envs.base import EnvSpec
+from muzero.envs.boards.board import to_plain
+from muzero.envs.boards.derive import Derived, derive
+from muzero.envs.interface import DERIVED, saved_interface, with_interface
+from muzero.envs.random_play import play_randomly
+from muzero.envs.registry import describe_env, make_rules, make_spec
+from muzero.train.resolve.budget import given_settings
+
+logger = logging.getLogger(__name__)
+
+Settings = dict[str, Any]
+Recompose = Callable[[list[str]], Config]
+
+ADAPTERS = ("open_spiel", "gym", "pettingzoo")
+METHODS = ("algorithm", "experiment", "data_efficient", "reanalyze", "data.paths")
+"""A command with one of these states how to train."""
+SHARED: Settings = {
+    "search.num_simulations": 8,
+    # With fixed bounds, the small value differences of a few simulations hardly sharpen the policy.
+    "search.normalization": "siblings",
+    "search.min_value_range": 0.01,
+    "search.root_value": "policy",
+    "search.bfloat16": "null",
+    "selfplay.num_games": 128,
+    "selfplay.weights_interval": 10,
+    "targets.discount": 1.0,
+    "targets.bootstrap": "search",
+    "targets.td_steps": 64,
+    "targets.td_lambda": 0.9,
+    "replay.capacity": 60_000,
+    "replay.samples_per_insert": 2.0,
+    "learner.num_steps": 20_000,
+    "learner.warmup_steps": 50,
+    "learner.average_decay": 0.98,
+    "learner.value_loss_weight": 1.0,
+    "learner.reward_loss_weight": 1.0,
+    "learner.weight_decay": 1e-4,
+    "runtime.overlap": "true",
+    "evaluation.interval": 5_000,
+    "evaluation.num_simulations": 64,
+}
+ON_A_BOARD: Settings = {
+    "learner.batch_size": 64,
+    "learner.num_unroll_steps": 1,
+    "learner.learning_rate": 4e-3,
+}
+WITHOUT_A_BOARD: Settings = {
+    "search.num_simulations": 16,
+    "selfplay.num_games": 256,
+    "replay.capacity": 200_000,
+    "learner.batch_size": 256,
+    "learner.num_unroll_steps": 4,
+    "learner.learning_rate": 3e-3,
+}
+OPENING_FRACTION, OPENING_LENGTH, MAX_OPENING_MOVES = 0.6, 0.3, 16
+"""Random openings last up to `OPENING_LENGTH` of a random game."""
+LONG_RUN_MINUTES = 90
+"""From this budget on, a wider network pays."""
+MAX_POLICY_ENTRIES = 100_000_000
+"""Limits the replay capacity of games with thousands of actions, to 400 MB of policy targets."""
+_WIDTHS = ("num_channels", "num_blocks", "head_channels", "head_hidden_size")
+
+
+def choose_board_settings(
+    config: Config, overrides: Sequence[str], recompose: Recompose
+) -> Config | None:
+    """Returns the derived config of a two-player game, or None if the command gets none.
+
+    Args:
+        config: Composed from `overrides`, which take precedence.
+        recompose: Composes the config from additional overrides followed by `overrides`.
+    """
+    given = given_settings(overrides)
+    if given.get("env") not in ADAPTERS or given.keys() & METHODS or problems(config):
+        return None
+    stated, source = _stated(given), _source(config)
+    if stated is None or (source is not None and DERIVED not in saved_interface(source.env)):
+        return None
+    encoding = _encoding(config.env, stated)
+    env = describe_env((recompose(_as_overrides(encoding)) if encoding else config).env)
+    spec = make_spec(env)
+    if not _is_board_game(spec):
+        return None
+    derived, has_chance = derive(env), _has_chance(env)
+    network = _network(config, given, spec, derived, has_chance, source)
+    names_network = given.keys() & {"network", "network.target"}
+    is_mlp = network.get("network", "").startswith("mlp")
+    is_mlp = is_mlp or (isinstance(config.network, MLPConfig) and not network.get("network"))
+    settings = _settings(config, spec, derived, is_mlp=is_mlp, has_chance=has_chance)
+    if not names_network:
+        settings |= network
+    if "search.num_simulations" in stated:  # it is also the default of evaluations
+        del settings["evaluation.num_simulations"]
+    chosen = _compatible({k: v for k, v in (settings | encoding).items() if k not in stated}, recompose)
+    logger.info("%s: random games show that %s", env.name, derived.summary)
+    logger.info(
+        "Using settings for a two-player game (algorithm=latent keeps the plain defaults): %s",
+        " ".join(chosen),
+    )
+    if config.search.dynamics == "learned" and "search.dynamics" not in stated:
+        logger.info(
+            "The search learns the rules. search.dynamics=rules lets it use those of %s instead%s, "
+            "which usually plays better after the same time",
+            env.name,
+            " (if its state can be copied)" if isinstance(env, GymConfig) else "",
+        )
+    config = recompose(chosen)
+    return replace(config, env=with_interface(config.env, **{DERIVED: _plain(derived)}))
+
+
+def fit_board(config: Config, derived: Mapping[str, Any] | None) -> Config:
+    """Saves the board in the description of the environment, and derives it if a recipe needs it.
+
+    Args:
+        derived: The entry that `choose_board_settings` made, if any.
+    """
+    if derived is None and transition_of(config.network) == "changes":
+        spec = make_spec(config.env)
+        if _is_board_game(spec):
+            found = derive(config.env)
+            logger.info("%s: random games show that %s", spec.name, found.summary)
+            derived = _plain(found)
+    if derived is None:
+        return config
+    return replace(config, env=with_interface(config.env, **{DERIVED: derived}))
+
+
+def _is_board_game(spec: EnvSpec) -> bool:
+    return spec.num_players == 2 and not spec.actions.is_row
+
+
+def _plain(derived: Derived) -> dict[str, Any]:
+    parts = {"board": derived.board, "symmetries": derived.symmetries}
+    return {name: to_plain(part) for name, part in parts.items() if part is not None}
+
+
+def _stated(given: Mapping[str, str]) -> set[str] | None:
+    """Returns the settings that the command or its groups set; None if a group is the user's."""
+    stated, groups = set(given), config_groups()
+    pending = [(name, given[name]) for name in given.keys() & groups.keys() - {"env"}]
+    while pending:
+        group, option = pending.pop()
+        if option == "null":
+            continue
+        if option not in groups[group]:
+            return None
+        text = Path(config_dir(), group, f"{option}.yaml").read_text(encoding="utf-8")
+        content = yaml.safe_load(text) or {}
+        bases = content.pop("defaults", [])
+        pending += [(group, base) for base in bases if base in groups[group]]
+        sections = content if "@package _global_" in text else {group: content}
+        stated |= {f"{name}.{key}" for name, section in sections.items() for key in section}
+    if "targets" in given:
+        stated.add("targets.td_lambda")  # it would change what these returns mean
+    return stated
+
+
+def _source(config: Config) -> Config | None:
+    """Returns the config of `init_from`; the command's own if that has none."""
+    if config.init_from is None:
+        return None
+    folder = Path(config.init_from)
+    return load_config(folder) if (folder / CONFIG_FILE).is_file() else config
+
+
+def _encoding(env: EnvConfig, stated: set[str]) -> Settings:
+    """Returns the mover's view of backgammon, which has no board to derive it from."""
+    is_backgammon = isinstance(env, OpenSpielConfig) and env.game.partition("(")[0] == "backgammon"
+    is_free = not stated & {"env.encoding", "env.frame_shape"}
+    return {"env.encoding": "mover_view"} if is_backgammon and is_free else {}
+
+
+def _has_chance(env: EnvConfig) -> bool:
+    if isinstance(env, GymConfig):
+        return play_randomly(env, 1.0).stochastic if env.stochastic is None else env.stochastic
+    return make_rules(env).num_outcomes > 0
+
+
+def _network(
+    config: Config,
+    given: Mapping[str, str],
+    spec: EnvSpec,
+    derived: Derived,
+    has_chance: bool,
+    source: Config | None,
+) -> Settings:
+    """Returns the network's preset and settings; nothing if the command chooses the network."""
+    if "network" in given:
+        return {}
+    learns_chance = has_chance and config.search.dynamics == "learned"
+    named = {name.split(".")[1] for name in given if name.startswith("network.")}
+    allowed = {each.name for each in fields(ResNetConfig)} - {
+        *("encoder", "downsample", "transition_size", "num_chance_codes", "projection_size")
+    }
+    suits_board = (
+        derived.board is not None
+        and spec.num_stacked_frames == 1
+        and named <= allowed
+        and given.get("network.transition", "changes") == "changes"
+        and (not learns_chance or "network.transition" in given)
+        and config.learner.latent_loss_weight == 0.0
+        and not getattr(config.env, "ownership", False)
+    )
+    if source is not None:  # its weights decide
+        suits_board = suits_board and transition_of(source.network) == "changes"
+    if suits_board:
+        widths: Settings = {}
+        if source is not None:
+            widths = {name: getattr(source.network, name) for name in _WIDTHS}
+        elif (config.runtime.minutes or 0.0) >= LONG_RUN_MINUTES:
+            widths = {"num_channels": 32, "num_blocks": 4}
+        if config.network.size is not None:
+            widths = {}
+        return {"network": "board"} | {f"network.{name}": x for name, x in widths.items()}
+    settings: Settings = {"network": "mlp_residual"}
+    if named - {"size"}:  # they were written for the default network
+        settings = {}
+    if learns_chance and isinstance(config.env, OpenSpielConfig):
+        if not named & {"transition", "encoder", "num_channels", "memory", "transition_size"}:
+            settings |= {"network.num_chance_codes": NUM_CHANCE_CODES, "network.encoder": "flat"}
+    return settings
+
+
+def _settings(
+    config: Config, spec: EnvSpec, derived: Derived, *, is_mlp: bool, has_chance: bool
+) -> Settings:
+    """Returns all settings except the network's."""
+    settings = SHARED | (WITHOUT_A_BOARD if is_mlp else ON_A_BOARD)
+    if is_mlp and config.search.dynamics == "rules":  # the search does not use the dynamics
+        settings["learner.num_unroll_steps"] = 1
+    if num_moves := min(round(OPENING_LENGTH * derived.game_length), MAX_OPENING_MOVES):
+        settings["selfplay.opening_fraction"] = OPENING_FRACTION
+        settings["selfplay.max_opening_moves"] = num_moves
+    if has_chance:  # long returns are noisy
+        settings["targets.td_lambda"] = 0.8
+    most = max(MAX_POLICY_ENTRIES // spec.num_actions, 10_000)
+    settings["replay.capacity"] = max(
+        min(settings["replay.capacity"], most), 4 * config.replay.min_size
+    )
+    return settings
+
+
+def _compatible(settings: Settings, recompose: Recompose) -> list[str]:
+    """Returns the settings as overrides, without the sections that conflict with the command."""
+    if not problems(recompose(_as_overrides(settings))):
+        return _as_overrides(settings)
+    kept: Settings = {}
+    for section in dict.fromkeys(name.split(".")[0] for name in settings):
+        more = {name: x for name, x in settings.items() if name.split(".")[0] == section}
+        if conflicts := problems(recompose(_as_overrides(kept | more))):
+            logger.info("Keeping the plain defaults of %s, since %s", section, conflicts[0])
+        else:
+            kept |= more
+    return _as_overrides(kept)
+
+
+def _as_overrides(settings: Settings) -> list[str]:
+    return [f"{name}={value}" for name, value in settings.items()]

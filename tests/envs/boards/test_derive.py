@@ -1,0 +1,110 @@
+"""Boards, action layouts and symmetries are derived from random games."""
+
+import json
+from functools import cache
+
+import numpy as np
+import pyspiel
+import pytest
+
+from muzero.config.environments import GymConfig, OpenSpielConfig
+from muzero.envs.boards.board import Board, from_plain, to_plain
+from muzero.envs.boards.derive import derive
+from muzero.envs.boards.layouts import declared_layout
+from tests.envs.boards.pawns import COLUMNS, LAYOUT, ROWS, STEPS
+
+
+@cache
+def of_game(name):
+    return derive(OpenSpielConfig(game=name, name=name))
+
+
+def of_pawns(**kwargs):
+    factory = "tests.envs.boards.pawns:Pawns"
+    return derive(GymConfig(id="pawns", name="pawns", factory=factory, num_players=2, kwargs=kwargs))
+
+
+@pytest.mark.parametrize(
+    ("name", "shape", "num_options", "num_symmetries"),
+    [
+        ("clobber", (5, 6), 4, 2),
+        ("pentago", (6, 6), 8, 8),
+        ("gomoku(size=5,connect=4)", (5, 5), 1, 8),  # a flat tensor
+        ("ultimate_tic_tac_toe", (9, 9), 1, 8),
+    ],
+)
+def test_board_of_a_game(name, shape, num_options, num_symmetries):
+    found = of_game(name)
+    assert (found.board.height, found.board.width) == shape
+    assert found.board.num_square_options == num_options
+    assert len(found.symmetries) == num_symmetries
+
+
+@pytest.mark.parametrize("name", ["mancala", "pig", "nim"])
+def test_games_without_squares_get_no_board(name):
+    assert of_game(name).board is None
+
+
+def test_squares_are_those_that_the_game_names():
+    state, board = pyspiel.load_game("clobber").new_initial_state(), of_game("clobber").board
+    for action in state.legal_actions():
+        column, row = state.action_to_string(action)[:2]
+        assert board.squares[0, action, 0] == (5 - int(row)) * 6 + "abcdef".index(column)
+
+
+def test_reflections_reverse_the_rotations_of_pentago():
+    game, symmetries = pyspiel.load_game("pentago"), of_game("pentago").symmetries
+    rng = np.random.default_rng(1)
+    for number in range(len(symmetries)):
+        state, turned = game.new_initial_state(), game.new_initial_state()
+        while not state.is_terminal():
+            tensor, image = (np.reshape(s.observation_tensor(), (3, 6, 6)) for s in (state, turned))
+            assert np.array_equal(symmetries.turn(tensor, number), image)
+            action = rng.choice(state.legal_actions())
+            state.apply_action(action)
+            turned.apply_action(symmetries.actions[number, action])
+        assert turned.returns() == state.returns()
+
+
+def test_shuffled_actions_are_placed_by_what_they_change():
+    board = of_pawns().board
+    squares = np.array([row * COLUMNS + column for row, column, _, _ in STEPS])
+    is_placed = board.squares[0, :, 0] < ROWS * COLUMNS
+    assert is_placed.mean() == 0.75  # no pawn ever steps from the far row
+    assert np.array_equal(board.squares[0, is_placed, 0], squares[is_placed])
+    assert len(set(board.options[0, is_placed])) == 6
+
+
+def test_symmetry_of_the_moves_is_rejected_if_the_rewards_differ():
+    assert len(of_pawns(layout="true").symmetries) == 2
+    assert of_pawns(layout="true", goal_columns=COLUMNS - 1).symmetries is None
+
+
+def test_doubtful_declaration_is_used_with_a_warning(caplog):
+    board = of_pawns(layout=LAYOUT[::-1]).board
+    assert board.squares[0, 0, 0] == LAYOUT[-1][0] * COLUMNS + LAYOUT[-1][1]
+    assert "It is used anyway" in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("declared", "message"),
+    [
+        ([(0, 0, 0)], "one entry for each of the 2 actions"),
+        (7, "one entry for each"),
+        ([(0, 0, 0), (3, 0, 0)], r"action_layout\[1\] is \(3, 0, 0\)"),
+        ([(0, 0, 0), 4], "three integers"),
+        ([(0, 0, 0), (0, 0.5, 0)], "three integers"),
+        ([(1, 1, 0), (1, 1, 0)], "different options"),
+        ([None, None], "no action a square"),
+    ],
+)
+def test_malformed_declaration_is_rejected(declared, message):
+    with pytest.raises(ValueError, match=message):
+        declared_layout(declared, 3, 3, 2)
+
+
+def test_saved_board_is_the_derived_one():
+    board = of_game("pentago").board
+    restored = Board(**from_plain(json.loads(json.dumps(to_plain(board)))))
+    for name in Board.__slots__:
+        np.testing.assert_array_equal(getattr(restored, name), getattr(board, name), strict=True)

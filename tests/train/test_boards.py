@@ -1,0 +1,131 @@
+"""A two-player game gets its configuration from the game, and explicit settings keep their effect."""
+
+from functools import cache
+
+import numpy as np
+import pytest
+import torch
+from safetensors.torch import load_file
+
+import muzero
+from muzero.config.checks.effect import warnings
+from muzero.config.legacy import transition_of
+from muzero.config.store import load_config
+from muzero.config.validate import check
+from muzero.envs.registry import make_env, make_spec
+from muzero.runtime.assembly.components import Builder
+from muzero.train.resolve import boards
+from muzero.train.resolve.order import complete
+from tests.learner.small import assert_equal
+from tests.train.test_algorithm import adapted
+
+TIC_TAC_TOE = "env=open_spiel env.game=tic_tac_toe"
+PAWNS = "env=gym env.id=pawns env.factory=tests.envs.boards.pawns:Pawns env.num_players=2"
+
+
+def resolved(command):
+    config = adapted(command)
+    check(config)
+    return complete(config)
+
+
+@cache
+def builder(command):
+    return Builder.of(resolved(command))
+
+
+@pytest.mark.parametrize(
+    ("command", "kind", "transition"),
+    [
+        (TIC_TAC_TOE, "resnet", "changes"),
+        ("env=open_spiel env.game=nim", "mlp", "latent"),
+        ("env=open_spiel env.game=pig", "mlp", "codes"),
+        ("env=open_spiel env.game=pig search.dynamics=rules", "mlp", "latent"),
+        (f"{TIC_TAC_TOE} network.latent_size=8", "mlp", "latent"),
+        (f"{TIC_TAC_TOE} network=resnet_small", "resnet", "latent"),
+        (f"{TIC_TAC_TOE} env.num_stacked_frames=2", "mlp", "latent"),
+    ],
+)
+def test_network_follows_from_the_game_and_the_command(command, kind, transition):
+    config = adapted(command)
+    assert (config.network.kind, transition_of(config.network)) == (kind, transition)
+    assert config.search.normalization == "siblings" and warnings(config, num_players=2) == []
+
+
+@pytest.mark.parametrize(
+    "command", [f"{TIC_TAC_TOE} algorithm=latent", "env=tictactoe", "env=open_spiel env.game=catch"]
+)
+def test_other_commands_keep_the_plain_defaults(command):
+    assert adapted(command).search.normalization == "tree"
+
+
+def test_explicit_settings_and_groups_keep_their_effect():
+    given = "search=puct learner.batch_size=32 targets.bootstrap=target_network"
+    config = adapted(f"{TIC_TAC_TOE} {given}")
+    check(config)
+    assert (config.search.num_simulations, config.evaluation.num_simulations) == (50, None)
+    assert (config.learner.batch_size, config.learner.num_unroll_steps) == (32, 1)
+    assert config.targets.td_lambda == 1.0
+
+
+def test_both_players_see_the_same_position_in_their_own_view():
+    network = builder(PAWNS).network()
+    frame = torch.tensor(make_env(builder(PAWNS).config.env, 1).reset(0).frame)
+    frame[0, 0, 1, 1:3] = frame[0, 0, 0, 0]
+    opposite = torch.cat((-frame[:, :1].flip(2), torch.ones_like(frame[:, 1:])), 1)
+    position, player = network.observe(torch.cat((frame, opposite)))
+    assert player.tolist() == [0, 1] and torch.equal(position[0], position[1])
+    frame[0, 0, 2, 2] = 0.5  # no random game showed this value
+    assert network.observe(frame)[0][0, 2 * 4 + 2].tolist() == [0.0, 0.0, 0.0, 0.5]
+
+
+@pytest.mark.parametrize("command", [PAWNS, "env=open_spiel env.game=dots_and_boxes"])
+def test_compiled_search_model_equals_the_modules(command):
+    from mcts.base import Selection
+    from muzero.inference.board_evaluator import BoardEvaluator
+    from muzero.inference.local import LocalModel
+
+    network, rng = builder(command).network(), torch.Generator().manual_seed(0)
+    options = {"batch_size": 3, "num_nodes": 3, "discount": 1.0}
+    models = [LocalModel(network, backend=backend, **options) for backend in ("auto", "torch")]
+    assert isinstance(models[0].evaluator, BoardEvaluator)
+    state = {
+        name: x + 0.05 * torch.rand(x.shape, generator=rng) - 0.025 if x.dim() else x
+        for name, x in network.state_dict().items()
+    }
+    frame, outputs = make_env(builder(command).config.env, 3).reset(0).frame, []
+    rows = np.arange(3, dtype=np.int32)
+    for model in models:
+        model.load(state, 1)
+        root = model.roots(frame)
+        parts = [root.prior_logits, root.value]
+        for node in (0, 1):
+            edges = Selection(rows, rows * 0 + node, rows + 3 * node, rows * 0 + node + 1)
+            step = model.recurrent(edges)
+            parts += map(np.array, (step.reward, step.discount, step.prior_logits, step.value))
+        outputs.append(np.concatenate([part.ravel() for part in parts]))
+    assert outputs[0].std() > 0.1
+    np.testing.assert_allclose(*outputs, atol=1e-3)
+
+
+def test_resumed_run_is_exact_and_derives_nothing_again(tmp_path, monkeypatch):
+    settings = [*PAWNS.split(), "debug=smoke", "runtime.overlap=false", "evaluation.games=0"]
+    settings += ["learner.schedule=constant", "logger.tensorboard=false"]
+    whole = muzero.train(*settings, f"run_dir={tmp_path / 'whole'}")
+    part = muzero.train(*settings, "learner.num_steps=10", f"run_dir={tmp_path / 'part'}")
+    monkeypatch.setattr(boards, "derive", None)
+    muzero.train(f"resume={part.folder}", "learner.num_steps=20")
+    assert make_spec(load_config(part.folder).env).board.height == 5
+    name = "checkpoints/step_00000020/acting.safetensors"
+    assert_equal(load_file(whole.folder / name), load_file(part.folder / name))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("dynamics", ["learned", "rules"])
+def test_untuned_run_learns_breakthrough(tmp_path, dynamics):
+    run = muzero.train(
+        *("env=open_spiel", "env.game='breakthrough(rows=6,columns=6)'", "learner.num_steps=1500"),
+        *(f"search.dynamics={dynamics}", "runtime.overlap=false", "evaluation.games=60"),
+        *('evaluation.opponents=["rollout:100"]', f"run_dir={tmp_path / 'run'}"),
+    )
+    assert run.metrics["evaluation/rollout_100/win_rate"][-1] >= 0.6
