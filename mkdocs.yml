@@ -78,7 +78,7 @@ nav:
       - Card games and more players: seats.md
       - Sample efficiency: sample_efficiency.md
       - Recorded data: recorded_data.md
-      - Go and Othello: board_games.md
+      - Board games: board_games.md
       - Simulators and games of chance: simulators.md
       - Batched simulators and EnvPool: batched_simulators.md
       - Atari: atari.md

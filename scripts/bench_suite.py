@@ -3,6 +3,7 @@
     python scripts/bench_suite.py standard --budget time --jobs 2
     python scripts/bench_suite.py Hopper Taxi --agents muzero no_model --seeds 1
     python scripts/bench_suite.py held_out --report
+    python scripts/bench_suite.py games unseen_games    # with the options of suite_games.py
 
 The trainer gets no setting except a budget of steps or of time, and each run uses one core. A run's
 result is saved as JSON, and the same command skips the runs that have one. The output is a table of
@@ -21,6 +22,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 import numpy as np
+import suite_games
 from suite_tasks import GROUPS, TASKS
 
 from muzero.evaluation import aggregate
@@ -198,6 +200,9 @@ def parse() -> argparse.Namespace:
 
 
 def main() -> None:
+    if set(sys.argv[1:2]) & {*suite_games.GROUPS, *suite_games.GAMES}:
+        suite_games.main()
+        return
     options = parse()
     overrides = dict.fromkeys(("muzero", "no_model"), tuple(options.set))
     jobs = [Job(task, "random", "steps", 0) for task in options.tasks] + [

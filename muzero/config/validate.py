@@ -82,6 +82,12 @@ def problems(config: Config, facts: Facts | None = None) -> list[str]:
 
 
 def _consistency(config: Config, facts: Facts) -> Iterator[str]:
+    if config.network.transition == "changes" and config.learner.latent_loss_weight > 0:
+        yield (
+            f"learner.latent_loss_weight is {config.learner.latent_loss_weight:g}, but "
+            "network.transition=changes has no learned latent state; set the weight to 0, or "
+            "network.transition=latent"
+        )
     if config.learner.consistency_loss_weight > 0 and config.network.projection_size == 0:
         yield (
             f"learner.consistency_loss_weight is {config.learner.consistency_loss_weight:g}, but "

@@ -91,7 +91,11 @@ def _resnet(config: ResNetConfig, spec: NetworkSpec) -> Iterator[str]:
             f"network.stem is 'lean'; it needs downsample {LEAN_STRIDE}, 8 or 16, not "
             f"{config.downsample}"
         )
-    if config.spatial_policy and config.transition != "changes" and not acts_on_squares(config, spec):
+    if (
+        config.spatial_policy
+        and config.transition != "changes"
+        and not acts_on_squares(config, spec)
+    ):
         yield f"network.spatial_policy is True; it needs {SQUARE_ACTIONS}: set it to false"
     if len(spec.observation_shape) != 3 and not is_packed(spec) and config.transition != "changes":
         yield (

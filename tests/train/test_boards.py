@@ -1,4 +1,4 @@
-"""A two-player game gets its configuration from the game, and explicit settings keep their effect."""
+"""A two-player game gets a derived configuration, and explicit settings keep their effect."""
 
 from functools import cache
 

@@ -52,7 +52,7 @@ class CompiledTower:
         self._layers.write(self._resnet)
 
     def __call__(self, planes: Tensor) -> tuple[Tensor, Tensor]:
-        """Returns float32 features `[B, N, C]` and the head's outputs, valid until the next call."""
+        """Returns features `[B, N, C]` and the head's outputs, valid until the next call."""
         if len(planes) > len(self._features):  # the kernel does not check bounds
             raise ValueError(f"{len(planes)} positions exceed the batch size {len(self._features)}")
         answer = self._call.from_inputs(planes.contiguous(), self._features, self._rows)

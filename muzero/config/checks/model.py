@@ -54,6 +54,9 @@ def _unused(config: Config) -> Unused:
         yield _NOT_WITH_SEATS, "env.seats is true, which uses neither a search nor a latent model"
     else:
         yield ("learner.policy_temperature",), "env.seats is false"
+    if transition == "changes":
+        names = ("network.num_dynamics_blocks", "network.spatial_policy")
+        yield names, "network.transition is changes, which has its own dynamics and policy head"
     if transition != "frames":
         yield _FRAMES, f"network.transition is {transition}"
     if (network.kind, transition) == ("mlp", "frames"):

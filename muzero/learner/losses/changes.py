@@ -45,7 +45,7 @@ class ChangesObjective(MuZeroObjective):
     network: BoardNetwork
 
     def weights(self) -> dict[str, float]:
-        """Adds the rules. Only the frame's weight is small, because gradients are clipped jointly."""
+        """Adds the rules. The frame's weight is small, since gradients are clipped jointly."""
         legal = LEGAL_WEIGHT / self.network.spec.num_actions
         return super().weights() | {"next_frame": 0.1, "frame_legal": legal, "frame_end": 0.5}
 
@@ -78,7 +78,10 @@ class ChangesObjective(MuZeroObjective):
         assert isinstance(unrolled, BoardUnrolled) and inputs.legal is not None
         legal = _cross_entropy(unrolled.legal_logits, inputs.legal.float()).sum(1)[None]
         end = _cross_entropy(unrolled.end_logits, 1.0 - inputs.observation_mask)
-        frame, goes_on = self._frame_losses(unrolled.prediction, inputs), inputs.observation_mask[:1]
+        frame, goes_on = (
+            self._frame_losses(unrolled.prediction, inputs),
+            inputs.observation_mask[:1],
+        )
         return {
             "next_frame": Part(*scaled_sum(frame[None], scale[:1] * goes_on), goes_on),
             "frame_legal": Part(*scaled_sum(legal, scale[:1]), torch.ones_like(legal)),

@@ -2,6 +2,7 @@
 
 import logging
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import closing
 from dataclasses import fields, replace
 from pathlib import Path
 from typing import Any
@@ -71,7 +72,7 @@ WITHOUT_A_BOARD: Settings = {
 OPENING_FRACTION, OPENING_LENGTH, MAX_OPENING_MOVES = 0.6, 0.3, 16
 """Random openings last up to `OPENING_LENGTH` of a random game."""
 LONG_RUN_MINUTES = 90
-"""From this budget on, a wider network pays."""
+"""From this budget on, the network is wider. The recipes use the narrow one for up to an hour."""
 MAX_POLICY_ENTRIES = 100_000_000
 """Limits the replay capacity of games with thousands of actions, to 400 MB of policy targets."""
 _WIDTHS = ("num_channels", "num_blocks", "head_channels", "head_hidden_size")
@@ -92,6 +93,8 @@ def choose_board_settings(
     stated, source = _stated(given), _source(config)
     if stated is None or (source is not None and DERIVED not in saved_interface(source.env)):
         return None
+    if isinstance(config.env, GymConfig) and not _has_two_players(config.env):
+        return None
     encoding = _encoding(config.env, stated)
     env = describe_env((recompose(_as_overrides(encoding)) if encoding else config).env)
     spec = make_spec(env)
@@ -99,15 +102,12 @@ def choose_board_settings(
         return None
     derived, has_chance = derive(env), _has_chance(env)
     network = _network(config, given, spec, derived, has_chance, source)
-    names_network = given.keys() & {"network", "network.target"}
-    is_mlp = network.get("network", "").startswith("mlp")
-    is_mlp = is_mlp or (isinstance(config.network, MLPConfig) and not network.get("network"))
+    is_mlp = isinstance(config.network, MLPConfig) and network.get("network") != "board"
     settings = _settings(config, spec, derived, is_mlp=is_mlp, has_chance=has_chance)
-    if not names_network:
-        settings |= network
+    settings |= network | encoding
     if "search.num_simulations" in stated:  # it is also the default of evaluations
         del settings["evaluation.num_simulations"]
-    chosen = _compatible({k: v for k, v in (settings | encoding).items() if k not in stated}, recompose)
+    chosen = _compatible({k: v for k, v in settings.items() if k not in stated}, recompose)
     logger.info("%s: random games show that %s", env.name, derived.summary)
     logger.info(
         "Using settings for a two-player game (algorithm=latent keeps the plain defaults): %s",
@@ -139,6 +139,17 @@ def fit_board(config: Config, derived: Mapping[str, Any] | None) -> Config:
     if derived is None:
         return config
     return replace(config, env=with_interface(config.env, **{DERIVED: derived}))
+
+
+def _has_two_players(env: GymConfig) -> bool:
+    """Decides without the checks of `describe_env`, which a single-player run would repeat."""
+    if env.num_players == 2 or (env.factory is None and ":" not in env.id):
+        return env.num_players == 2
+    from muzero.envs.gym.creation import make_gym  # other environments need no Gymnasium
+    from muzero.envs.gym.pettingzoo import AECAdapter
+
+    with closing(make_gym(env)) as made:
+        return isinstance(made.unwrapped, AECAdapter)
 
 
 def _is_board_game(spec: EnvSpec) -> bool:
@@ -231,9 +242,9 @@ def _network(
     settings: Settings = {"network": "mlp_residual"}
     if named - {"size"}:  # they were written for the default network
         settings = {}
-    if learns_chance and isinstance(config.env, OpenSpielConfig):
-        if not named & {"transition", "encoder", "num_channels", "memory", "transition_size"}:
-            settings |= {"network.num_chance_codes": NUM_CHANCE_CODES, "network.encoder": "flat"}
+    chooses_model = named & {"transition", "encoder", "num_channels", "memory", "transition_size"}
+    if learns_chance and isinstance(config.env, OpenSpielConfig) and not chooses_model:
+        settings |= {"network.num_chance_codes": NUM_CHANCE_CODES, "network.encoder": "flat"}
     return settings
 
 

@@ -21,7 +21,9 @@ def of_game(name):
 
 def of_pawns(**kwargs):
     factory = "tests.envs.boards.pawns:Pawns"
-    return derive(GymConfig(id="pawns", name="pawns", factory=factory, num_players=2, kwargs=kwargs))
+    return derive(
+        GymConfig(id="pawns", name="pawns", factory=factory, num_players=2, kwargs=kwargs)
+    )
 
 
 @pytest.mark.parametrize(
