@@ -3,7 +3,7 @@
 Shapes: `B` batch size, `K` unroll steps, `A` actions, `N` squares, `P` planes.
 """
 
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import torch
 from torch import Tensor, nn
@@ -73,7 +73,7 @@ class ChangesObjective(MuZeroObjective):
         rules = reading.legal[0], reading.end[1:], prediction
         return BoardUnrolled(*unrolled, *rules)  # type: ignore[arg-type,return-value]
 
-    def model_terms(self, unrolled: Unrolled, inputs: Inputs, scale: Tensor) -> dict[str, Part]:
+    def model_terms(self, unrolled: Any, inputs: Inputs, scale: Tensor) -> dict[str, Part]:
         """Returns the frame, legal move and end losses."""
         assert isinstance(unrolled, BoardUnrolled) and inputs.legal is not None
         legal = _cross_entropy(unrolled.legal_logits, inputs.legal.float()).sum(1)[None]
