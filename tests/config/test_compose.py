@@ -18,7 +18,12 @@ from muzero.envs.registry import make_spec
 from tests.recipes import RECIPES
 
 GROUPS = config_groups()
-MANDATORY = {"open_spiel": "env.game=hex", "gym": "env.id=Acrobot-v1", "atari": "env.game=pong"}
+MANDATORY = {
+    "open_spiel": "env.game=hex",
+    "gym": "env.id=Acrobot-v1",
+    "atari": "env.game=pong",
+    "envpool": "env.id=Acrobot-v1",
+}
 FROZEN = Path(__file__).with_name("options.txt")
 
 
