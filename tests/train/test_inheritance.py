@@ -157,7 +157,7 @@ def test_an_edited_reward_scale_is_rejected_on_loading(source, tmp_path):
 def test_every_environment_setting_is_in_the_interface_or_known_not_to_be():
     task = {"kind", "name", "game", "parameters", "id", "factory", "kwargs", "num_players"}
     task |= {"turn_order", "return_bounds", "stochastic", "repeat_action_probability", "noop_max"}
-    task |= {"max_episode_steps", "max_frames"}
+    task |= {"max_episode_steps", "max_frames", "library", "seats"}
     training = {"staggered", "ownership", "afterstates", "info_keys", "episodic_life"}
     training |= {"vectorization", "max_restarts", "interface"}
     kinds = GymConfig, OpenSpielConfig, AtariConfig

@@ -59,8 +59,8 @@ def test_new_run_warns_about_inherited_scales(caplog):
     assert "env.reward_scale=0.02" in caplog.text
 
 
-def test_help_lists_four_network_presets():
-    assert " mlp, resnet, resnet_atari, custom\n" in choices()
+def test_help_lists_only_the_main_network_presets():
+    assert " mlp, resnet, resnet_atari, board, custom\n" in choices()
 
 
 @pytest.mark.slow
