@@ -67,49 +67,51 @@ nav:
       - Contents: README.md
       - Overview and installation: repository/readme.md
       - Changelog: repository/changelog.md
-      - Contributing: repository/contributing.md
-      - Architecture: architecture.md
-  - Tutorial: tutorial.md
-  - Guides:
-      - Environments: environments.md
-      - Action spaces: actions.md
-      - Tuning and troubleshooting: tuning.md
-      - The default algorithm: action_values.md
-      - Card games and more players: seats.md
-      - Sample efficiency: sample_efficiency.md
-      - Recorded data: recorded_data.md
-      - Board games: board_games.md
-      - Simulators and games of chance: simulators.md
-      - Batched simulators and EnvPool: batched_simulators.md
-      - Atari: atari.md
-      - Custom networks, losses and callbacks: extending.md
-      - Using Python: python.md
-      - Evaluation: evaluation.md
-      - Playing against an agent: play.md
-      - Export and sharing: export.md
-      - Training on a GPU: gpu.md
-      - Distributed training: systems.md
-      - The Ray runtime: fleet.md
-      - Clusters and scaling: scaling.md
-      - The search library: search.md
+  - User guide:
+      - Getting started:
+          - Tutorial: tutorial.md
+          - Training on your own problem: own_problem.md
+          - Environments: environments.md
+      - One player:
+          - The default algorithm: action_values.md
+          - Sample efficiency: sample_efficiency.md
+          - Atari: atari.md
+      - Games:
+          - Board games: board_games.md
+          - Simulators and games of chance: simulators.md
+          - Card games and more players: seats.md
+      - Improving an agent:
+          - Tuning and troubleshooting: tuning.md
+          - Recorded data: recorded_data.md
+          - Custom networks, losses and callbacks: extending.md
+      - Using an agent:
+          - Using Python: python.md
+          - Evaluation: evaluation.md
+          - Playing against an agent: play.md
+          - Export and sharing: export.md
+      - More hardware:
+          - Training on a GPU: gpu.md
+          - Distributed training: systems.md
+          - Clusters: scaling.md
+  - Results:
+      - Results: results.md
+      - Evidence for each technique: methods.md
   - Reference:
       - Commands: commands.md
       - Settings: configuration.md
+      - Models and compatibility: models.md
       - Metrics: metrics.md
+      - Run directory and checkpoints: run_directory.md
+      - Formats: formats.md
       - Python API: api.md
+      - The search library: search.md
       - Search API: api_search.md
       - Component API: api_components.md
-      - Run directory and checkpoints: run_directory.md
-      - Models: models.md
-      - Feature compatibility: compatibility.md
-      - Symbols of the papers: symbols.md
       - Glossary: glossary.md
-  - Results:
-      - Scores and throughput: results.md
-      - Speed: speed.md
-      - Search performance: search_performance.md
-      - Inference: inference.md
-      - Learner: learner.md
-  - Methods:
-      - Techniques and evidence: methods.md
+  - Internals:
       - Algorithms: algorithms.md
+      - Architecture: architecture.md
+      - The Ray runtime: fleet.md
+      - Inference: inference.md
+      - Speed: speed.md
+      - Contributing: repository/contributing.md

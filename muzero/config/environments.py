@@ -97,7 +97,7 @@ class GymConfig(EnvConfig):
     """The library that `env.id` belongs to. `env=envpool` sets it."""
     vectorization: str = one_of("sync", "async", "vector_entry_point", default="sync")
     """`sync` steps all environments in this process; `async` uses one process for each.
-    `vector_entry_point` opens the id's [batched simulator](batched_simulators.md)
+    `vector_entry_point` opens the id's [batched simulator](environments.md#batched-simulators)
     instead, which is automatic if it has no single environment.
     """
     num_players: int = limited(1, Range(1, 2))

@@ -74,7 +74,7 @@ class LearnerConfig:
     states](action_values.md#exploration), in standard deviations of the returns. 0 disables it.
     """
     policy_temperature: float = limited(0.15, POSITIVE)
-    """With `env.seats`: initial weight of the [entropy bonus](seats.md#the-update), in units of the
+    """With `env.seats`: initial weight of the [entropy bonus](algorithms.md#seats), in units of the
     values' error. It falls during the run. Higher values converge faster, to a more random policy.
     """
     contrastive_loss_weight: float = limited(0.0, AT_LEAST_0)

@@ -128,9 +128,10 @@ def runs(tmp_path_factory: pytest.TempPathFactory) -> Runs:
 def workspace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
     """A working directory with the files that the manual asks its reader to write."""
     key = 'gymnasium.register("Key-v0", "small_games:Key", max_episode_steps=50)'
+    camera = 'gymnasium.register("Camera-v0", "small_games:Rain")'
     games = (ROOT / "scripts" / "small_games.py").read_text(encoding="utf-8")
     files = {
-        "my_games.py": f"{definitions('environments.md')}\n{key}",
+        "my_games.py": f"{definitions('environments.md')}\n{key}\n{camera}",
         "small_games.py": games.partition("\nregister(")[0],
         "my_nets.py": definitions("extending.md"),
         "my_conf/experiment/mine.yaml": "learner:\n  learning_rate: 1e-3\n",
@@ -144,7 +145,7 @@ def workspace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]
     monkeypatch.chdir(tmp_path)
     monkeypatch.syspath_prepend(tmp_path)
     yield tmp_path
-    for name in ("Key-v0", "Walk-v0", "Stones-v0"):
+    for name in ("Key-v0", "Camera-v0", "Walk-v0", "Stones-v0"):
         gymnasium.registry.pop(name, None)
     for name in ("my_games", "small_games", "my_nets"):
         sys.modules.pop(name, None)
@@ -215,8 +216,6 @@ def test_snippets_run(
     )
     snippets = code_blocks(ROOT / page, "python", runnable=True)
     code = "\n".join(snippets)
-    for path in re.findall(r'"(runs/[^"]+)/controller\.jsonl"', code):
-        shutil.copytree(runs("env=connect_four", "runtime=ray"), path)
     for name in re.findall(r'(?:Run|load_agent)\("(latest|RUN|runs/[^"]+)"', code):
         provide_run(name, runs)
     names: dict = {"__name__": "page"}

@@ -22,6 +22,10 @@ from tests.promises.offered import MODULES
 DOCS = ROOT / "docs"
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
 VECTOR_ACTIONS = "vector actions"
+PAGES_WITH_PATHS = (
+    *("algorithms.md", "architecture.md", "fleet.md", "inference.md"),
+    *("results.md", "speed.md", "systems.md"),
+)
 
 
 def read(page: str) -> str:
@@ -51,7 +55,7 @@ def combine(base: Config, first: Config, second: Config) -> Config:
 
 def test_compatibility_table_matches_the_validator() -> None:
     base, configs, listed = compose(), {}, set()
-    for name, enabled_by, excluded in table("compatibility.md", "Feature"):
+    for name, enabled_by, excluded in table("models.md", "Feature"):
         name = name.lower()
         if name == VECTOR_ACTIONS:
             configs[name] = dataclasses.replace(base, env=GymConfig(id="Pendulum-v1"))
@@ -76,7 +80,7 @@ def test_settings_named_in_the_manual_exist() -> None:
         if dataclasses.is_dataclass(section.type):
             kinds = [section.type, *VARIANTS.get(section.name, {}).values()]
             known[section.name] = {f.name for kind in kinds for f in dataclasses.fields(kind)}
-    tables = ("algorithms", "compatibility", "glossary", "methods", "symbols", "systems")
+    tables = ("algorithms", "glossary", "methods", "models", "own_problem", "systems")
     unknown = []
     for page in PAGES:
         end = "[=`]" if page.stem in tables else "="
@@ -88,7 +92,7 @@ def test_settings_named_in_the_manual_exist() -> None:
 
 
 def test_source_paths_in_the_method_pages_exist() -> None:
-    text = "".join(map(read, ("algorithms.md", "results.md", "systems.md")))
+    text = "".join(map(read, PAGES_WITH_PATHS))
     paths = re.findall(r"`((?:muzero|mcts|reanalyze|scripts|tests)/(?:[\w/]+(?:\.py|/))?)`", text)
     assert len(paths) > 20
     assert [path for path in paths if not (ROOT / path).exists()] == []

@@ -1,1 +1,1 @@
-"""Fused forward and backward kernels for training on a CPU (docs/learner.md)."""
+"""Fused forward and backward kernels for training on a CPU (docs/speed.md)."""

@@ -15,7 +15,7 @@ PLANES = (
     *("illegal", "captures", "self_atari", "last_move", "last_pass"),
     *("own_area", "opponent_area", "leads"),
 )
-"""The planes in order; docs/environments.md defines them."""
+"""The planes in order; docs/formats.md defines them."""
 OWN, OPPONENT, EMPTY, ONE_LIBERTY = range(4)
 ILLEGAL, CAPTURES, SELF_ATARI, LAST_MOVE, LAST_PASS, OWN_AREA, OPPONENT_AREA, LEADS = range(6, 14)
 

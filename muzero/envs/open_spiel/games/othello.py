@@ -12,7 +12,7 @@ PLANES = (
     *("own", "opponent", "empty", "own_moves", "opponent_moves", "flippable", "stable"),
     *("frontier", "odd_region", "edge", "more_moves", "more_discs"),
 )
-"""The planes in order; docs/environments.md defines them."""
+"""The planes in order; docs/formats.md defines them."""
 
 _FIRST_COLUMN = 0x0101010101010101
 _INNER = 0x007E7E7E7E7E7E00
