@@ -1,19 +1,15 @@
 """Chooses the configuration of a two-player game that the command names no recipe for."""
 
 import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import closing
 from dataclasses import fields, replace
-from pathlib import Path
 from typing import Any
-
-import yaml
 
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.config.legacy import transition_of
 from muzero.config.networks import NUM_CHANCE_CODES, MLPConfig, ResNetConfig
 from muzero.config.schema import Config
-from muzero.config.store import CONFIG_FILE, config_dir, config_groups, load_config
 from muzero.config.validate import problems
 from muzero.envs.base import EnvSpec
 from muzero.envs.boards.board import to_plain
@@ -21,12 +17,17 @@ from muzero.envs.boards.derive import Derived, derive
 from muzero.envs.interface import DERIVED, saved_interface, with_interface
 from muzero.envs.random_play import play_randomly
 from muzero.envs.registry import describe_env, make_rules, make_spec
-from muzero.train.resolve.budget import given_settings
+from muzero.train.resolve.command import (
+    Recompose,
+    Settings,
+    as_overrides,
+    given_settings,
+    source_config,
+    stated_settings,
+)
 
 logger = logging.getLogger(__name__)
 
-Settings = dict[str, Any]
-Recompose = Callable[[list[str]], Config]
 
 ADAPTERS = ("open_spiel", "gym", "pettingzoo")
 METHODS = ("algorithm", "experiment", "data_efficient", "reanalyze", "data.paths")
@@ -90,13 +91,13 @@ def choose_board_settings(
     given = given_settings(overrides)
     if given.get("env") not in ADAPTERS or given.keys() & METHODS or problems(config):
         return None
-    stated, source = _stated(given), _source(config)
+    stated, source = stated_settings(given), source_config(config)
     if stated is None or (source is not None and DERIVED not in saved_interface(source.env)):
         return None
     if isinstance(config.env, GymConfig) and not _has_two_players(config.env):
         return None
     encoding = _encoding(config.env, stated)
-    env = describe_env((recompose(_as_overrides(encoding)) if encoding else config).env)
+    env = describe_env((recompose(as_overrides(encoding)) if encoding else config).env)
     spec = make_spec(env)
     if not _is_board_game(spec):
         return None
@@ -159,35 +160,6 @@ def _is_board_game(spec: EnvSpec) -> bool:
 def _plain(derived: Derived) -> dict[str, Any]:
     parts = {"board": derived.board, "symmetries": derived.symmetries}
     return {name: to_plain(part) for name, part in parts.items() if part is not None}
-
-
-def _stated(given: Mapping[str, str]) -> set[str] | None:
-    """Returns the settings that the command or its groups set; None if a group is the user's."""
-    stated, groups = set(given), config_groups()
-    pending = [(name, given[name]) for name in given.keys() & groups.keys() - {"env"}]
-    while pending:
-        group, option = pending.pop()
-        if option == "null":
-            continue
-        if option not in groups[group]:
-            return None
-        text = Path(config_dir(), group, f"{option}.yaml").read_text(encoding="utf-8")
-        content = yaml.safe_load(text) or {}
-        bases = content.pop("defaults", [])
-        pending += [(group, base) for base in bases if base in groups[group]]
-        sections = content if "@package _global_" in text else {group: content}
-        stated |= {f"{name}.{key}" for name, section in sections.items() for key in section}
-    if "targets" in given:
-        stated.add("targets.td_lambda")  # it would change what these returns mean
-    return stated
-
-
-def _source(config: Config) -> Config | None:
-    """Returns the config of `init_from`; the command's own if that has none."""
-    if config.init_from is None:
-        return None
-    folder = Path(config.init_from)
-    return load_config(folder) if (folder / CONFIG_FILE).is_file() else config
 
 
 def _encoding(env: EnvConfig, stated: set[str]) -> Settings:
@@ -269,17 +241,13 @@ def _settings(
 
 def _compatible(settings: Settings, recompose: Recompose) -> list[str]:
     """Returns the settings as overrides, without the sections that conflict with the command."""
-    if not problems(recompose(_as_overrides(settings))):
-        return _as_overrides(settings)
+    if not problems(recompose(as_overrides(settings))):
+        return as_overrides(settings)
     kept: Settings = {}
     for section in dict.fromkeys(name.split(".")[0] for name in settings):
         more = {name: x for name, x in settings.items() if name.split(".")[0] == section}
-        if conflicts := problems(recompose(_as_overrides(kept | more))):
+        if conflicts := problems(recompose(as_overrides(kept | more))):
             logger.info("Keeping the plain defaults of %s, since %s", section, conflicts[0])
         else:
             kept |= more
-    return _as_overrides(kept)
-
-
-def _as_overrides(settings: Settings) -> list[str]:
-    return [f"{name}={value}" for name, value in settings.items()]
+    return as_overrides(kept)

@@ -8,6 +8,7 @@ from muzero.config.schema import Config
 from muzero.config.validate import problems
 from muzero.envs.base import EnvSpec
 from muzero.envs.registry import make_spec
+from muzero.train.resolve.command import given_settings
 
 logger = logging.getLogger(__name__)
 
@@ -21,11 +22,6 @@ FINAL_PHASE = 0.15
 NUM_EVALUATIONS = 4
 MOST_VIEWED_PLANES = 16
 """The size of an egocentric view grows with the square of the number of planes."""
-
-
-def given_settings(overrides: Sequence[str]) -> dict[str, str]:
-    """Returns the text of each override's value, by group or setting."""
-    return {each.partition("=")[0].lstrip("+~"): each.partition("=")[2] for each in overrides}
 
 
 def fit_to_budget(

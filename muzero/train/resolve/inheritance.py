@@ -2,7 +2,7 @@
 
 import json
 import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from contextlib import closing
 from dataclasses import fields, replace
 from pathlib import Path
@@ -22,12 +22,10 @@ from muzero.envs.interface import (
 )
 from muzero.envs.registry import describe_env, make_spec
 from muzero.storage.runs import run_folder
-from muzero.train.resolve.budget import given_settings
+from muzero.train.resolve.command import Recompose, given_settings
 from muzero.train.resolve.probe import Probe
 
 logger = logging.getLogger(__name__)
-
-Recompose = Callable[[list[str]], Config]
 
 _OBSERVATION_ENTRIES = ("observation_space", "channels_last", "normalization")
 _FRAME_SETTINGS = ("channels", "preprocessing", "structured_observations", "previous_action")

@@ -9,7 +9,7 @@ from muzero.config.schema import Config
 from muzero.config.store import CONFIG_FILE, load_config
 from muzero.config.validate import check
 from muzero.envs.registry import make_spec, why_seats
-from muzero.train.resolve.budget import given_settings
+from muzero.train.resolve.command import given_settings
 
 logger = logging.getLogger(__name__)
 
