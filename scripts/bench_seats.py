@@ -1,19 +1,23 @@
-"""Trains games with seats without per-game settings, and prints the results for docs/seats.md.
+"""Trains games with seats without per-game settings, for a budget of CPU time.
 
     python scripts/bench_seats.py kuhn leduc --minutes 2 --seeds 1 2 3
     python scripts/bench_seats.py nfsp_leduc --minutes 2 --seeds 1
 
 `simple_spread` needs the package mpe2. `nfsp_leduc` is OpenSpiel's PyTorch NFSP, as a baseline.
-Further arguments with `=` are passed to the trainer.
+Further arguments with `=` are passed to the trainer. Results are saved as JSON, and the same
+command skips the runs that have one.
 """
 
 import argparse
+import json
 import logging
 import tempfile
 import time
+from pathlib import Path
 from typing import Any
 
 import torch
+from trials import cpu_clock
 
 import muzero
 from muzero.metrics import read_rows
@@ -32,7 +36,7 @@ QUIET = ("logger.progress=none", "logger.tensorboard=false", "evaluation.interva
 
 def train(game: str, minutes: float, seed: int, settings: list[str]) -> dict[str, Any]:
     """Returns the final evaluation of one run."""
-    with tempfile.TemporaryDirectory() as folder:
+    with tempfile.TemporaryDirectory() as folder, cpu_clock():
         own = (f"runtime.minutes={minutes}", f"seed={seed}", f"run_dir={folder}/run")
         run = muzero.train(*GAMES[game], *QUIET, *own, *settings)
         rows = read_rows(run.folder / "metrics.jsonl")
@@ -84,12 +88,29 @@ def nfsp_leduc(minutes: float, seed: int) -> dict[str, Any]:
     return {"env_steps": num_moves, "exploitability": value}
 
 
+def saved_result(
+    directory: Path, game: str, minutes: float, seed: int, settings: list[str]
+) -> dict[str, float]:
+    """Returns the result of a run, after measuring it if there is none."""
+    path = directory / "seats" / game / f"{minutes:g}_{seed}.json"
+    if not path.is_file():
+        is_baseline = game == "nfsp_leduc"
+        found = nfsp_leduc(minutes, seed) if is_baseline else train(game, minutes, seed, settings)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(json.dumps(found | {"overrides": settings}))
+    saved: dict[str, Any] = json.loads(path.read_text())
+    if saved.pop("overrides") != settings:
+        raise SystemExit(f"{path} was measured with other overrides; use another --to")
+    return saved
+
+
 def main() -> None:
     """Runs each game with each seed."""
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("games", nargs="+", help=f"{', '.join(GAMES)} or nfsp_leduc")
     parser.add_argument("--minutes", type=float, default=5.0)
     parser.add_argument("--seeds", type=int, nargs="+", default=[1, 2, 3])
+    parser.add_argument("--to", type=Path, default=Path("runs/suite"))
     arguments = parser.parse_args()
     settings = [word for word in arguments.games if "=" in word]
     games = [word for word in arguments.games if "=" not in word]
@@ -99,10 +120,7 @@ def main() -> None:
     torch.set_num_threads(1)
     for game in games:
         for seed in arguments.seeds:
-            if game == "nfsp_leduc":
-                result = nfsp_leduc(arguments.minutes, seed)
-            else:
-                result = train(game, arguments.minutes, seed, settings)
+            result = saved_result(arguments.to, game, arguments.minutes, seed, settings)
             figures = ", ".join(f"{name} {value:.4g}" for name, value in result.items())
             print(f"{game}, {arguments.minutes:g} minutes, seed {seed}: {figures}", flush=True)
 

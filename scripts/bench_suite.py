@@ -177,6 +177,7 @@ def parse() -> argparse.Namespace:
     )
     parser.add_argument("tasks", nargs="*", help=f"tasks, or the groups {', '.join(GROUPS)}")
     parser.add_argument("--budget", choices=("steps", "time"), default="steps")
+    parser.add_argument("--minutes", type=float, help="a time budget in place of each task's own")
     parser.add_argument(
         "--agents",
         nargs="+",
@@ -194,6 +195,10 @@ def parse() -> argparse.Namespace:
         parser.error(f"unknown task {', '.join(unknown)}; choose from {', '.join(GROUPS | TASKS)}")
     if options.jobs < 1:
         parser.error("--jobs must be at least 1")
+    if options.minutes is not None:
+        if options.minutes <= 0:
+            parser.error("--minutes must be above 0")
+        options.budget = f"{options.minutes:g}min"
     names = (task for name in options.tasks or GROUPS for task in GROUPS.get(name, [name]))
     options.tasks = list(dict.fromkeys(names))
     return options
@@ -208,6 +213,7 @@ def main() -> None:
     jobs = [Job(task, "random", "steps", 0) for task in options.tasks] + [
         Job(task, agent, options.budget, seed, overrides.get(agent, ()))
         for seed, task, agent in product(options.seeds, options.tasks, options.agents)
+        if agent in overrides or not TASKS[task].is_atari
     ]
     if not options.report:
         pool = ThreadPoolExecutor(options.jobs)

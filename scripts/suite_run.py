@@ -1,6 +1,6 @@
 """Trains and scores one agent on one task of `bench_suite.py`, on one thread.
 
-    python scripts/suite_run.py RESULT.json TASK AGENT steps|time SEED [OVERRIDE ...]
+    python scripts/suite_run.py RESULT.json TASK AGENT steps|time|MINUTESmin SEED [OVERRIDE ...]
 
 Every agent is scored with its final weights and without noise, on episodes whose seeds no run
 trains on. Times are CPU seconds of training, without imports and evaluations.
@@ -20,8 +20,11 @@ import numpy as np
 import torch
 from rival_model_free import ModelFree
 from suite_tasks import TASKS, registered_id
+from trials import cpu_clock
 
 import muzero
+from muzero.evaluate.atari import AtariArguments, evaluate_atari
+from muzero.evaluation.atari_scores import reference_scores
 from muzero.host.literal import quote
 from muzero.learner.device.memory import keep_freed_memory
 from muzero.metrics import read_rows
@@ -42,6 +45,7 @@ class Trial:
     def __init__(self, name: str, budget: str, seed: int) -> None:
         self.name, self.task, self.seed = name, TASKS[name], seed
         self.steps = self.task.steps if budget == "steps" else None
+        self.minutes = float(budget[:-3]) if budget.endswith("min") else self.task.minutes
         self.curve: list[dict[str, float]] = []
         self._start: float | None = None
         self._last = 0, 0.0
@@ -74,7 +78,7 @@ class Trial:
         self._start = now if self._start is None else self._start
         seconds = now - self._start
         self._last = steps + 1, seconds
-        done = steps / self.steps if self.steps else seconds / (60 * self.task.minutes)
+        done = steps / self.steps if self.steps else seconds / (60 * self.minutes)
         if len(self.curve) + 1 <= min(done * NUM_POINTS, NUM_POINTS - 1):
             score = self.score(policy, max(self.task.episodes // 5, 1))
             self.curve.append({"env_steps": steps, "seconds": seconds, "score": score})
@@ -89,6 +93,8 @@ class Trial:
 
 
 def run_random(trial: Trial) -> dict[str, Any]:
+    if trial.task.is_atari:
+        return {"score": reference_scores(trial.task.id)["random"]}
     space: Any = trial.make_env().action_space
     space.seed(trial.seed)
 
@@ -110,13 +116,16 @@ def run_sb3(trial: Trial, *, off_policy: bool) -> dict[str, Any]:
     is_discrete = isinstance(env.action_space, gymnasium.spaces.Discrete)
     algorithm = (sb3.DQN if is_discrete else sb3.SAC) if off_policy else sb3.PPO
     space = env.observation_space
-    model = algorithm(
-        "MlpPolicy", gymnasium.wrappers.FlattenObservation(env), seed=trial.seed, device="cpu"
-    )
+    if trial.task.pixels:
+        model = algorithm("CnnPolicy", env, seed=trial.seed, device="cpu")
+    else:
+        flattened = gymnasium.wrappers.FlattenObservation(env)
+        model = algorithm("MlpPolicy", flattened, seed=trial.seed, device="cpu")
 
     def policy(observation: Any, _: Mapping[str, Any]) -> Any:
-        flat = gymnasium.spaces.flatten(space, observation)
-        action = model.predict(flat, deterministic=True)[0]
+        if not trial.task.pixels:
+            observation = gymnasium.spaces.flatten(space, observation)
+        action = model.predict(observation, deterministic=True)[0]
         return action.item() if is_discrete else action
 
     def continues(*_: Any) -> bool:
@@ -134,21 +143,22 @@ def run_muzero(trial: Trial, run_dir: Path, overrides: list[str]) -> dict[str, A
     """Trains with no setting but the budget, then scores the agent with and without search."""
     budget = f"replay.max_env_steps={trial.steps}"
     if trial.steps is None:
-        budget = f"runtime.minutes={trial.task.minutes}"
+        budget = f"runtime.minutes={trial.minutes}"
     shutil.rmtree(run_dir, ignore_errors=True)
+    env = ["env=gym", f"env.id={registered_id(trial.name)}"]
+    if trial.task.is_atari:  # whole games take minutes, so only the last weights play them
+        env = ["env=atari", f"env.game={trial.task.id}", "evaluation.games=0"]
     start = time.process_time()
-    run = muzero.train(
-        "env=gym",
-        f"env.id={registered_id(trial.name)}",
-        budget,
-        f"seed={trial.seed}",
-        f"run_dir={quote(str(run_dir))}",
-        *overrides,
-    )
+    with cpu_clock():
+        run = muzero.train(
+            *env, budget, f"seed={trial.seed}", f"run_dir={quote(str(run_dir))}", *overrides
+        )
     curve = _curve(read_rows(run_dir / "metrics.jsonl"), time.process_time() - start)
 
-    def score(**options: Any) -> float:
-        agent = muzero.load_agent(run_dir, **options)
+    def score(num_simulations: int | None = None) -> float:
+        if trial.task.is_atari:
+            return _atari_score(run_dir, trial.task.episodes, num_simulations)
+        agent = muzero.load_agent(run_dir, num_simulations=num_simulations)
 
         def act(steps: list[Step]) -> Any:
             observations, infos = zip(*steps, strict=True)
@@ -165,6 +175,16 @@ def run_muzero(trial: Trial, run_dir: Path, overrides: list[str]) -> dict[str, A
     }
 
 
+def _atari_score(run_dir: Path, games: int, simulations: int | None) -> float:
+    """Returns the score of `muzero-evaluate atari`."""
+    to = run_dir / "atari"
+    arguments = AtariArguments(
+        runs=[str(run_dir)], games=games, simulations=simulations, to=str(to)
+    )
+    evaluate_atari(arguments, [])
+    return float(json.loads((to / "scores.json").read_text())[-1]["score"])
+
+
 def _curve(rows: list[dict[str, Any]], cpu_seconds: float) -> list[dict[str, float]]:
     """Returns a run's evaluations, with `cpu_seconds` divided in proportion to its wall time."""
     curve, previous, evaluating = [], 0.0, 0.0
@@ -173,8 +193,11 @@ def _curve(rows: list[dict[str, Any]], cpu_seconds: float) -> list[dict[str, flo
         elapsed = row["time/elapsed_seconds"]
         evaluating += (elapsed - previous) * (row.get("time/evaluation_fraction") or 0.0)
         previous = elapsed
-        if "evaluation/score_mean" in row:
-            seconds, score = (elapsed - evaluating) * scale, row["evaluation/score_mean"]
+        if "evaluation/score_mean" in row or row is rows[-1]:
+            seconds, score = (
+                (elapsed - evaluating) * scale,
+                row.get("evaluation/score_mean", np.nan),
+            )
             curve.append({"env_steps": row["env_steps"], "seconds": seconds, "score": score})
     return curve
 

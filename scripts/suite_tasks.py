@@ -10,6 +10,8 @@ from typing import Any
 
 import gymnasium
 
+from muzero.evaluation.atari_scores import reference_scores
+
 
 @dataclass(frozen=True)
 class Task:
@@ -28,11 +30,32 @@ class Task:
     episodes: int = 20
     """Episodes of the final evaluation."""
     kwargs: Mapping[str, Any] = field(default_factory=dict)
+    pixels: bool = False
+    """Whether a MiniGrid task shows RGB images instead of a grid of symbols."""
+    is_atari: bool = False
+    """If so, `id` is the `env.game` of `env=atari`, and only the trainer can run the task."""
 
 
 def _control(name: str, good: float) -> Task:
     """Returns a DeepMind Control task. `good` is TD-MPC2's score at 100,000 simulator steps."""
     return Task(f"shimmy:dm_control/{name}-v0", good, 50_000, 15.0, 2, 1_000, episodes=10)
+
+
+def _minatar(name: str, good: float) -> Task:
+    """Returns a MinAtar game. `good` is the score of the tuned recipe."""
+    return Task(f"MinAtar/{name}-v1", good, 500_000, 8.0, max_steps=2_500, episodes=30)
+
+
+def _pixels(name: str, max_steps: int) -> Task:
+    """Returns a MiniGrid task with 56x56 RGB images of the agent's view."""
+    return Task(
+        f"minigrid:MiniGrid-{name}-v0", 0.9, 50_000, max_steps=max_steps, episodes=50, pixels=True
+    )
+
+
+def _atari(game: str) -> Task:
+    """Returns an Atari game, whose good score is a human's."""
+    return Task(game, reference_scores(game)["human"], 500_000, 40.0, episodes=10, is_atari=True)
 
 
 GROUPS: dict[str, dict[str, Task]] = {
@@ -63,7 +86,24 @@ GROUPS: dict[str, dict[str, Task]] = {
         "ball_in_cup-catch": _control("ball_in_cup-catch", 981),
     },
     "lander": {"LunarLander": Task("LunarLander-v3", 200, 10_000, repeat=4, episodes=40)},
-    # No setting may be chosen on these.
+    "minatar": {
+        "MinAtarAsterix": _minatar("Asterix", 34),
+        "MinAtarBreakout": _minatar("Breakout", 50),
+        "MinAtarFreeway": _minatar("Freeway", 62),
+        "MinAtarSeaquest": _minatar("Seaquest", 13),
+        "MinAtarSpaceInvaders": _minatar("SpaceInvaders", 82),
+    },
+    "pixels": {
+        "DoorKeyPixels": _pixels("DoorKey-5x5", 250),
+        "ObstaclesPixels": _pixels("Dynamic-Obstacles-Random-6x6", 144),
+    },
+    "atari": {"Pong": _atari("pong"), "Boxing": _atari("boxing"), "Breakout": _atari("breakout")},
+    # No setting may be chosen on the remaining groups.
+    "held_out_atari": {
+        "Freeway": _atari("freeway"),
+        "Qbert": _atari("qbert"),
+        "KungFuMaster": _atari("kung_fu_master"),
+    },
     "held_out": {
         "FrozenLake": Task("FrozenLake-v1", 0.7, 6_000, episodes=200),
         "LavaGap": Task("minigrid:MiniGrid-LavaGapS6-v0", 0.9, 6_000, max_steps=144),
@@ -96,11 +136,16 @@ class Repeat(gymnasium.Wrapper[Any, Any, Any, Any]):
 def make(name: str, render_mode: str | None = None) -> gymnasium.Env[Any, Any]:
     """Creates the environment of a task."""
     task = TASKS[name]
+    if task.id.startswith("MinAtar/") and task.id not in gymnasium.registry:
+        importlib.import_module("minatar.gym").register_envs()
     env = gymnasium.make(
         task.id, max_episode_steps=task.max_steps, render_mode=render_mode, **task.kwargs
     )
-    if task.id.startswith("minigrid:"):  # drops the mission text
-        env = importlib.import_module("minigrid.wrappers").ImgObsWrapper(env)
+    if task.id.startswith("minigrid:"):
+        wrappers = importlib.import_module("minigrid.wrappers")
+        if task.pixels:
+            env = wrappers.RGBImgPartialObsWrapper(env)
+        env = wrappers.ImgObsWrapper(env)  # drops the mission text
     return env if task.repeat == 1 else Repeat(env, task.repeat)
 
 
@@ -110,6 +155,8 @@ def registered_id(name: str) -> str:
 
 
 for _name, _task in TASKS.items():
+    if _task.is_atari:
+        continue
     _limit = _task.max_steps or gymnasium.spec(_task.id).max_episode_steps
     assert _limit is not None
     gymnasium.register(

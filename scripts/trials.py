@@ -1,4 +1,4 @@
-"""Shared helpers of the `try_*.py` scripts: option parsing and quiet training runs."""
+"""Shared helpers of the scripts: option parsing and quiet training runs."""
 
 import json
 import logging
@@ -6,8 +6,12 @@ import os
 import subprocess
 import sys
 import tempfile
+import time
+from contextlib import AbstractContextManager
+from functools import partial
 from pathlib import Path
 from typing import Any
+from unittest.mock import patch
 
 import muzero
 
@@ -40,3 +44,10 @@ def run_command(program: str, *arguments: str) -> dict[str, Any]:
         raise SystemExit(f"{' '.join(command)}\n{done.stdout[-2000:]}{done.stderr[-2000:]}")
     result: dict[str, Any] = json.loads(done.stdout.splitlines()[-1])
     return result
+
+
+def cpu_clock() -> AbstractContextManager[object]:
+    """Makes `runtime.minutes` count this process's CPU time, which other jobs cannot use up."""
+    from muzero.learner.pace import Pace  # imports torch, which is slow
+
+    return patch("muzero.learner.learner.Pace", partial(Pace, clock=time.process_time))

@@ -30,14 +30,19 @@ def human_normalised(game: str, score: float) -> float:
 
     Raises ValueError if the game has no reference scores.
     """
-    reference = _data()["reference"]["games"].get(game)
+    reference = reference_scores(game)
+    return float((score - reference["random"]) / (reference["human"] - reference["random"]))
+
+
+def reference_scores(game: str) -> Mapping[str, float]:
+    """Return a game's `random` and `human` scores. Raises ValueError if it has none."""
+    reference: Mapping[str, float] | None = _data()["reference"]["games"].get(game)
     if reference is None:
         raise ValueError(
             f"env.game={game} has no reference scores; they are only available for the 57 games "
             "of the standard Atari benchmark"
         )
-    span = reference["human"] - reference["random"]
-    return float((score - reference["random"]) / span)
+    return reference
 
 
 def reference_games() -> list[str]:
