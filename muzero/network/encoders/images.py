@@ -64,6 +64,8 @@ IMAGE_ENCODERS: dict[str, Callable[[MLPConfig, Images], ImageStem]] = {
 def encode_images(layers: nn.Module, images: Tensor, scale: float, dtype: torch.dtype) -> Tensor:
     """Applies a stem's layers to unscaled images of any dtype, and returns `[B, num_features]`."""
     # This is memory-bound, so reorder the pixels while they are bytes and scale in place.
+    if images.shape[1] > 1:  # three times as fast on a CPU as a change of the memory format
+        images = torch.stack(images.unbind(1), 3).permute(0, 3, 1, 2)
     x = images.to(memory_format=torch.channels_last).to(dtype, copy=True).mul_(scale)
     # Flattening in channels-last order needs no copy.
     features: Tensor = layers(x).permute(0, 2, 3, 1).flatten(1)
