@@ -8,15 +8,20 @@ SHORTEST_HORIZON, LONGEST_HORIZON = 10.0, 100.0
 """Limits of the effective horizon, in steps."""
 
 
-def fit_discount(config: Config, max_episode_steps: int | None) -> Config:
-    """Returns `config` with a discount, unless it already has one.
+def discount_for(max_episode_steps: int | None, longest: float = LONGEST_HORIZON) -> float:
+    """Returns the discount whose effective horizon, 1 / (1 - discount), is half an episode.
 
-    The effective horizon, 1 / (1 - discount), is set to half of the longest episode. With a longer
-    horizon, direct moves and detours have almost the same value, and a greedy agent walks in
-    circles.
+    With a longer horizon, direct moves and detours have almost the same value, and a greedy agent
+    walks in circles.
     """
+    horizon = longest if max_episode_steps is None else max_episode_steps / 2
+    return round(1.0 - 1.0 / min(max(horizon, SHORTEST_HORIZON), longest), 3)
+
+
+def fit_discount(config: Config, max_episode_steps: int | None) -> Config:
+    """Returns `config` with a discount, unless it already has one."""
     if config.targets.discount is not None:
         return config
-    horizon = LONGEST_HORIZON if max_episode_steps is None else max_episode_steps / 2
-    discount = 1.0 - 1.0 / min(max(horizon, SHORTEST_HORIZON), LONGEST_HORIZON)
-    return replace(config, targets=replace(config.targets, discount=round(discount, 3)))
+    return replace(
+        config, targets=replace(config.targets, discount=discount_for(max_episode_steps))
+    )

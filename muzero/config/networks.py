@@ -100,8 +100,8 @@ class NetworkConfig:
 
     @property
     def has_action_values(self) -> bool:
-        """Whether the model is an ensemble of action values, which only `mlp` offers."""
-        return isinstance(self, MLPConfig) and self.action_values
+        """Whether the model is an ensemble of action values, which `resnet` does not offer."""
+        return isinstance(self, MLPConfig | CustomNetworkConfig) and self.action_values
 
 
 @dataclass(kw_only=True, slots=True)
@@ -134,6 +134,10 @@ class MLPConfig(NetworkConfig):
     action_values: bool = False
     """Take values and the policy from an [ensemble of action values](action_values.md) instead of a
     latent model. `algorithm=action_values` sets this with suitable other settings.
+    """
+    embedding_size: int = limited(0, AT_LEAST_0)
+    """With `action_values`: size of a [learned latent state](action_values.md#latent-states), which
+    new runs choose for images and wide observations. 0 uses the standardized features themselves.
     """
     residual_dynamics: bool = False
     """Add the previous latent state to the output of the dynamics before it is scaled."""
@@ -223,6 +227,14 @@ class CustomNetworkConfig(NetworkConfig):
     """Keyword arguments of the class, such as `network.kwargs.depth=4`."""
     check: bool = True
     """Run `muzero.check_network` before training, and stop if it finds a problem."""
+    action_values: bool = False
+    """Train [action values](extending.md#a-custom-encoder) on the encoder of an `EncoderNetwork`,
+    in place of its dynamics and heads. `algorithm=action_values` sets this.
+    """
+    hidden_sizes: list[int] = limited_list([128, 128], AT_LEAST_1)
+    """With `action_values`: as for `network=mlp`."""
+    embedding_size: int = limited(0, AT_LEAST_0)
+    """With `action_values`: as for `network=mlp`."""
 
     def __getstate__(self) -> Any:
         return user_code.section_state(self, self.target)

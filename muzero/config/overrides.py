@@ -162,7 +162,7 @@ def explain_backbone(arguments: Sequence[str]) -> str | None:
         return None
     group = "network" if "network" in given else "experiment"
     kind = _kind("network", f"{group}/{given.get(group)}")
-    if kind in (None, "mlp"):
+    if kind in (None, "mlp", "custom"):
         return None
     return (
         f"algorithm=action_values needs an MLP, but {group}={given[group]} selects a {kind} "

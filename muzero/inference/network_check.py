@@ -185,7 +185,7 @@ def _plain_batch_norms(
 def _unrolled(network: MuZeroNetwork, observation: Tensor, action: Tensor) -> Outputs:
     """Returns the outputs of the training path, steps first."""
     unrolled = network.unroll(observation, action)
-    rewards = map(network.reward, unrolled.latents, unrolled.reward_logits)
+    rewards = (edge[0] for edge in map(network.edge, unrolled.latents, unrolled.reward_logits))
     outputs = {
         "policies": unrolled.policy_logits,
         "values": network.value_support.decode(unrolled.value_logits),

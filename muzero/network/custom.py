@@ -7,7 +7,10 @@ from muzero.config.networks import CustomNetworkConfig
 from muzero.envs.named_objects import load_named
 from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.chance.base import StochasticNetwork
+from muzero.network.encoder import CustomEncoder, EncoderNetwork
 from muzero.network.support import Support
+
+_MODEL_METHODS = ("scaled", "features", "represent", "step", "predict", "unroll")
 
 
 def build(
@@ -47,3 +50,30 @@ def build(
     network.spec = spec
     network.value_support, network.reward_support = value_support, reward_support
     return network
+
+
+def build_encoder(
+    config: CustomNetworkConfig, spec: NetworkSpec, **supports: Support
+) -> CustomEncoder:
+    """Returns the encoder of the class that `build` creates.
+
+    Raises:
+        ValueError: As `build` does, or the class customizes more than its encoder.
+    """
+    network = build(config, spec, **supports)
+    start = (
+        f"network.target={config.target}: action values use only the encoder of an EncoderNetwork"
+    )
+    if not isinstance(network, EncoderNetwork):
+        raise ValueError(
+            f"{start}; subclass muzero.network.EncoderNetwork, or use algorithm=latent"
+        )
+    lost = [
+        name
+        for name in _MODEL_METHODS
+        if getattr(type(network), name) is not getattr(EncoderNetwork, name)
+    ]
+    lost += [f"auxiliary_losses[{name!r}]" for name in network.auxiliary_losses]
+    if lost:
+        raise ValueError(f"{start}, and would ignore its {', '.join(lost)}; use algorithm=latent")
+    return CustomEncoder(network)

@@ -8,7 +8,7 @@ from torch import Tensor, nn
 
 from muzero.config.networks import MLPConfig
 from muzero.network.base import NetworkSpec
-from muzero.network.encoders.observation import make_parts_encoder
+from muzero.network.encoders.observation import ObservationEncoder, make_parts_encoder
 from muzero.network.mlp import MLPNetwork, mlp_options
 from muzero.network.structured import StructuredSpec
 from muzero.network.support import Support
@@ -60,17 +60,35 @@ class EncoderNetwork(MLPNetwork):
     def features(self, observation: Tensor) -> Tensor:
         """Returns the encoder's features `[B, num_features]` of observations of any dtype."""
         dtype: torch.dtype = self.dynamics_output.weight.dtype
-        features: Tensor
-        if isinstance(self.spec, StructuredSpec):
-            features = self.encoder(self.spec.unpack(observation, dtype))
+        read = self.spec.unpack if isinstance(self.spec, StructuredSpec) else self.scaled
+        return _checked(self.encoder(read(observation, dtype)), self.representation.num_inputs)
+
+
+class CustomEncoder(ObservationEncoder):
+    """The encoder of an `EncoderNetwork`, for use in another model."""
+
+    layers: nn.Module
+
+    def __init__(self, network: EncoderNetwork) -> None:
+        super().__init__(network.spec, network.encoder, network.representation.num_inputs)
+
+    def forward(self, observation: Tensor) -> Tensor:
+        """Casts, scales and encodes observations of any dtype."""
+        spec, dtype = self.spec, self.like.dtype
+        if isinstance(spec, StructuredSpec):
+            features = self.layers(spec.unpack(observation, dtype))
         else:
-            features = self.encoder(self.scaled(observation, dtype))
-        if features.shape[1:] != (self.representation.num_inputs,):
-            raise ValueError(
-                f"the encoder returned shape {list(features.shape)}; expected "
-                f"[{len(observation)}, {self.representation.num_inputs}] (batch, num_features)"
-            )
-        return features
+            features = self.layers(observation.to(dtype) * spec.observation_scale)
+        return _checked(features, self.num_features)
+
+
+def _checked(features: Tensor, num_features: int) -> Tensor:
+    if features.shape[1:] != (num_features,):
+        raise ValueError(
+            f"the encoder returned shape {list(features.shape)}; expected "
+            f"[{len(features)}, {num_features}] (batch, num_features)"
+        )
+    return features
 
 
 def build(config: MLPConfig, spec: NetworkSpec, **supports: Support) -> EncoderNetwork:

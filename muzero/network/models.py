@@ -96,6 +96,15 @@ MODELS = (
     Model("BoardModel", "resnet", "frames", ("conv",), board_model.build, (), board_model.problems),
     Model("BoardNetwork", "resnet", "changes", ("conv",), boards.build, (), boards.problems),
     Model("network.target", "custom", "latent", ("auto",), custom.build, (PARTS,)),
+    Model(
+        "ActionValueNetwork",
+        "custom",
+        "latent",
+        ("auto",),
+        action_values.build,
+        (ACTION_VALUES, PARTS),
+        action_values.problems,
+    ),
 )
 """The first row that supports a choice is built, so a row with more options goes further down."""
 

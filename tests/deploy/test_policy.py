@@ -151,6 +151,7 @@ def test_policy_of_an_image_with_numbers_and_previous_actions():
         "bounds algorithm=action_values",
         "choices algorithm=action_values",
         "camera algorithm=action_values",
+        "image algorithm=action_values network.encoder=conv network.embedding_size=8",
     ],
 )
 def test_policy_of_gymnasium_spaces(settings):

@@ -39,6 +39,7 @@ FAMILIES = {
     "memory_attention": "experiment=cartpole network.memory=attention env.num_stacked_frames=4",
     "action_values": "env=cartpole algorithm=action_values",
     "actor_critic": "env=pendulum algorithm=action_values",
+    "embedded": f"{IMAGES} algorithm=action_values network.encoder=conv network.embedding_size=8",
     "resnet": "experiment=connect_four",
     "resnet_chance": "experiment=connect_four network.num_chance_codes=4",
     "resnet_frames": "experiment=othello",

@@ -138,6 +138,20 @@ def test_only_a_model_that_explains_errors_is_trusted(is_random, low, high):
     assert low <= train(learner, walk)["model_trust"] <= high
 
 
+def test_trust_is_measured_on_old_and_new_samples_alike():
+    def walk(rng):
+        # A batch is ordered by age. Only its old half, in states 0 and 1, is predictable.
+        is_new = np.arange(SIZE) >= SIZE // 2
+        state, action = (
+            np.where(is_new, 2, rng.integers(2, size=SIZE)),
+            rng.integers(2, size=(SIZE, 1)),
+        )
+        reward = np.where(is_new[:, None], rng.choice([-1.0, 2.0], (SIZE, 1)), action)
+        return batch_of(state, action, reward, state[:, None], 0 * reward, LEGAL)
+
+    assert train(learner_of(2, value_loss_weight=0.0, num_steps=200), walk)["model_trust"] < 0.01
+
+
 def test_imagined_rewards_cannot_exceed_real_returns():
     learner = learner_of(3, num_steps=20)
     train(learner, chain)

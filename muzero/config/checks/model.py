@@ -18,7 +18,11 @@ LATENT_ONLY = (
     *("targets.search_value_age", "targets.imitation_weight", "search.root_value"),
 )
 """Settings that action values ignore."""
-_ACTION_VALUES_ONLY = ("learner.imagination_weight", "learner.novelty_bonus")
+_ACTION_VALUES_ONLY = (
+    "learner.imagination_weight",
+    "learner.novelty_bonus",
+    "network.embedding_size",
+)
 _NOT_WITH_SEATS = (
     *("search.num_simulations", "selfplay.num_simulations", "selfplay.reuse_subtree"),
     *("network.latent_size", "network.norm", "network.entropy_bonus", "learner.value_loss"),
@@ -48,6 +52,8 @@ def _unused(config: Config) -> Unused:
     network, transition = config.network, transition_of(config.network)
     if network.has_action_values:
         yield LATENT_ONLY, "network.action_values is true"
+        if getattr(network, "embedding_size", 0) > 0 and config.learner.novelty_bonus > 0.0:
+            yield ("learner.novelty_bonus",), "network.embedding_size is above 0"
     else:
         yield _ACTION_VALUES_ONLY, "network.action_values is not set"
     if config.env.seats:
@@ -71,8 +77,11 @@ def _unused(config: Config) -> Unused:
         yield from _unused_by_encoder(network, config.env.num_stacked_frames)
     if isinstance(network, ResNetConfig) and network.value_prefix_size == 0:
         yield ("network.value_prefix_steps",), "network.value_prefix_size is 0"
-    if network.kind == "custom":
-        yield ("network.size",), "a custom network takes its widths from network.kwargs"
+    if network.kind == "custom" and not network.has_action_values:
+        yield (
+            ("network.size", "network.hidden_sizes"),
+            "a custom network takes its widths from network.kwargs",
+        )
 
 
 def _unused_by_encoder(network: MLPConfig, num_frames: int) -> Unused:

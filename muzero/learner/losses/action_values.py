@@ -1,11 +1,11 @@
 """The objective of `ActionValueNetwork`: temporal-difference learning on real and imagined steps.
 
-Each batch trains the critics on `B` real n-step returns and on `B` imagined transitions. Those come
+Each batch trains the critics on `B` real n-step returns and on `M` imagined transitions. Those come
 from rollouts of the model that branch off replayed states and advance by one step per batch. Their
 weight is the model's measured trust, so an inaccurate model leaves a model-free learner.
 
 Shapes: `B` batch size, `K` steps of a return, `E` ensemble size, `L` latent size, `A` size of an
-encoded action, `P` real transitions on which the model is measured.
+encoded action, `M` real transitions from which the model learns, `P` those on which it is measured.
 """
 
 from collections.abc import Mapping
@@ -27,6 +27,8 @@ from muzero.network.row_actions import entropy
 ROLLOUT_LENGTH = 5
 """Mean length of an imagined rollout, unless the model ends it."""
 NUM_PROBES = 16
+EMBEDDED_STRIDE = 4
+"""`B / M` with a learned latent state, where each such transition costs two more encodings."""
 INPUT_RATE, RETURN_RATE, ERROR_RATE = 0.002, 0.006, 0.004
 """Rates of the running statistics, per batch."""
 NOVELTY_BATCHES = 1_000
@@ -39,13 +41,13 @@ class Targets(NamedTuple):
     """What `prepare` computes without gradients. Imagined steps follow the real ones."""
 
     imagined: Tensor | None
-    """`[B, L]` latent states of the imagined steps."""
+    """`[M, L]` latent states of the imagined steps."""
     action: Tensor
-    """`[B, A]` or `[2 B, A]`."""
+    """`[B, A]` or `[B + M, A]`."""
     value: Tensor
-    """`[B]` or `[2 B]` returns."""
+    """`[B]` or `[B + M]` returns."""
     change: Tensor | None
-    """`[B, L + 1]` standardized change of the latent state, and reward."""
+    """`[M, L + 1]` standardized change of the latent state, and reward."""
     one_step: Tensor | None
     """`[2, P]` real one-step returns, and the model's predictions of them."""
 
@@ -56,10 +58,10 @@ class Predictions(NamedTuple):
     latents: Tensor
     """`[1, B, L]`."""
     values: Tensor
-    """`[E, B]` or `[E, 2 B]` standardized action values."""
+    """`[E, B]` or `[E, B + M]` standardized action values."""
     policy_loss: Tensor
     model: Tensor | None
-    """`[B, L + 2]`."""
+    """`[M, L + 2]`."""
 
 
 class ActionValueObjective(Objective[Predictions]):
@@ -80,8 +82,10 @@ class ActionValueObjective(Objective[Predictions]):
         self._iteration = make_policy_iteration(network.critic, self._target.critic)
         self._imagines = config.imagination_weight > 0.0
         self._sizes = [*network.latent_shape, network.critic.action_size]
+        self._modelled = slice(None, None, 1 if network.embedding is None else EMBEDDED_STRIDE)
+        """Subsets of a batch are strided, because stratified sampling orders it by age."""
         if self._imagines:
-            shape = config.batch_size, sum(self._sizes)
+            shape = len(range(config.batch_size)[self._modelled]), sum(self._sizes)
             self.state["rollouts"] = torch.zeros(shape, device=network.device)
         steps = torch.arange(config.num_unroll_steps + 1, device=network.device)
         self._discounts = context.discount**steps
@@ -99,10 +103,10 @@ class ActionValueObjective(Objective[Predictions]):
 
     def draw(self, inputs: Inputs, rng: torch.Generator) -> dict[str, Tensor]:
         """Samples the noise of the actions, and the numbers that end rollouts."""
-        size = len(inputs.weight)
+        size, count = len(inputs.weight), len(inputs.weight[self._modelled])
         return {
-            "noise": torch.randn(3, 2 * size, self._sizes[1], generator=rng),
-            "end": torch.rand(size, generator=rng) / (1.0 - 1.0 / ROLLOUT_LENGTH),
+            "noise": torch.randn(3, size + count, self._sizes[1], generator=rng),
+            "end": torch.rand(count, generator=rng) / (1.0 - 1.0 / ROLLOUT_LENGTH),
         }
 
     @torch.no_grad()
@@ -117,14 +121,18 @@ class ActionValueObjective(Objective[Predictions]):
         rate = first_rate.clamp(min=INPUT_RATE)
         reward, discount, last_observation = self._n_step(inputs)
         assert inputs.next_observation is not None
-        following = inputs.next_observation[:size]
-        features = target.encoder(torch.cat([inputs.observation, following, last_observation]))
-        network.features.update(features[:size], rate)
-        latent, following, last = network.standardized(features).split(size)
+        rows = self._modelled
+        observations = [inputs.observation[rows], inputs.next_observation[:size][rows]]
+        count = len(observations[0])
+        features = target.encoder(torch.cat([*observations, last_observation]))
+        if network.features is not None:
+            network.features.update(features[:count], rate)
+        latents = target.embedded(network.standardized(features))
+        latent, following, last = latents.split([count, count, size])
         action = network.critic.encode(inputs.action[0], latent)
         if self._imagines:
-            change = (following - latent) * inputs.observation_mask[0, :, None]
-            change = torch.cat([change, inputs.reward[0, :, None]], 1)
+            change = (following - latent) * inputs.observation_mask[0, rows, None]
+            change = torch.cat([change, inputs.reward[0, rows, None]], 1)
             network.changes.update(change, rate)
             self._targets = self._with_imagined(
                 inputs, latent, action, following, (reward, discount, last), network.changes(change)
@@ -148,16 +156,20 @@ class ActionValueObjective(Objective[Predictions]):
         reward = self._discounts[:-1] @ (inputs.reward * is_included)
         length = is_included.sum(0).long()
         last = (length - 1) * size + torch.arange(size, device=length.device)
-        return reward, self._discounts[length] * inputs.observation_mask.take(last), following[last]
+        return (
+            reward,
+            self._discounts[length] * inputs.observation_mask.take(last),
+            following.index_select(0, last),
+        )
 
     def _return(self, reward: Tensor, discount: Tensor, latent: Tensor, value: Tensor) -> Tensor:
         """Returns `reward + discount * value`, with a bonus for bootstrapping from unusual states.
 
         The bonus is proportional to the spread of the returns, so it guides the agent only as long
-        as the rewards do not.
+        as the rewards do not. Learned latent states get none, since they all have the same norm.
         """
         network, value = self.network, self._target.unscaled(value)
-        if self.config.novelty_bonus > 0.0:
+        if self.config.novelty_bonus > 0.0 and network.embedding is None:
             decay = (network.num_updates[1] / -NOVELTY_BATCHES).exp()
             novelty = latent.square().mean(1).log1p() - TYPICAL_NOVELTY
             # In proportion to the steps taken, whose discount also includes any chance of ending.
@@ -179,28 +191,34 @@ class ActionValueObjective(Objective[Predictions]):
     ) -> Targets:
         """Advances the rollouts by one step, and returns the targets of real and imagined steps.
 
-        The model also predicts the first `P` real transitions, in the same calls.
+        The model also predicts `P` real transitions, in the same calls.
         """
-        (reward, discount, last), gamma, size = n_step, self.context.discount, len(latent)
-        rollouts, count = self.state["rollouts"][:size], min(NUM_PROBES, size)
+        (reward, discount, last), gamma = n_step, self.context.discount
+        size, modelled = len(last), len(latent)
+        rollouts, count = self.state["rollouts"][:modelled], len(_probes(latent))
+        played, paid, went_on = (
+            _probes(each[self._modelled])
+            for each in (action, inputs.reward[0], inputs.observation_mask[0])
+        )
         start, move = rollouts.clone().split(self._sizes, 1)
         reached, gained, continues = self._target.imagine(
-            torch.cat([start, latent[:count]]), torch.cat([move, action[:count]])
+            torch.cat([start, _probes(latent)]), torch.cat([move, played])
         )
-        ends = torch.cat([last, reached, following[:count]])
+        ends = torch.cat([last, reached, _probes(following)])
         noise = inputs.draws["noise"][:2]
         # A probe and its prediction share their noise, so that it is not taken for model error.
         evaluation = self._iteration.evaluate(ends, torch.cat([noise, *[noise[:, :count]] * 2], 1))
         returns = self._return(
-            torch.cat([reward, gained, inputs.reward[0, :count]]),
-            torch.cat([discount, gamma * continues, gamma * inputs.observation_mask[0, :count]]),
+            torch.cat([reward, gained, paid]),
+            torch.cat([discount, gamma * continues, gamma * went_on]),
             ends,
             evaluation.value,
         )
-        real, imagined = torch.cat([ends, evaluation.action], 1)[: 2 * size].split(size)
-        goes_on = inputs.draws["end"] < continues[:size]
+        steps = torch.cat([ends, evaluation.action], 1)
+        real, imagined = steps[:size][self._modelled], steps[size : size + modelled]
+        goes_on = inputs.draws["end"] < continues[:modelled]
         rollouts.copy_(torch.where(goes_on[:, None], imagined, real).nan_to_num_(0.0))
-        value, one_step = returns.split([2 * size, 2 * count])
+        value, one_step = returns.split([size + modelled, 2 * count])
         # No real step corrects the values of states that exist only in the model. Without a limit,
         # rewards that it imagines there can inflate all values.
         value = value.clamp(max=value[:size].max())
@@ -212,7 +230,9 @@ class ActionValueObjective(Objective[Predictions]):
         states = latent = network.represent(inputs.observation)
         if targets.imagined is not None:
             states = torch.cat([latent, targets.imagined])
-            model = network.model_outputs(latent.detach(), targets.action[: len(latent)])
+            # The model's losses also shape a learned latent state, as in MR.Q.
+            start = latent.detach() if network.embedding is None else latent[self._modelled]
+            model = network.model_outputs(start, targets.action[: len(latent)][self._modelled])
         noise = inputs.draws["noise"][2:, : len(states)]
         values, policy_loss = self._iteration.improve(states, targets.action, inputs.legal, noise)
         return Predictions(latent[None], values, policy_loss, model)
@@ -226,11 +246,11 @@ class ActionValueObjective(Objective[Predictions]):
         if unrolled.model is None:
             return parts | {"value": _part(error, weight)}
         assert targets.change is not None
-        self._measure_model(unrolled.values.detach())
-        trust = (self.config.imagination_weight * network.model_trust()).expand_as(weight)
+        self._measure_model(unrolled.values.detach()[:, : len(weight)])
+        continues = inputs.observation_mask[0, self._modelled]
+        trust = (self.config.imagination_weight * network.model_trust()).expand_as(continues)
         parts["value"] = _part(error, torch.cat([weight, trust]))
         change, reward, logit = unrolled.model.split([self._sizes[0], 1, 1], 1)
-        continues = inputs.observation_mask[0]
         parts["reward"] = _part((reward - targets.change[:, -1:]).square().squeeze(1))
         # Contacts and resets of parts of the state give outliers, hence the Huber loss.
         loss = F.huber_loss(change, targets.change[:, :-1], reduction="none").mean(1) * continues
@@ -242,7 +262,7 @@ class ActionValueObjective(Objective[Predictions]):
         """Updates the errors with which the model and the critics predict one-step returns."""
         assert self._targets.one_step is not None
         network, (predicted, real) = self.network, self._targets.one_step
-        critics = network.unscaled(values[:, : len(real)].mean(0))
+        critics = network.unscaled(_probes(values.mean(0)[self._modelled]))
         errors = ((torch.stack([predicted, critics]) - real) / network.value_scale[1]).square()
         # Limited, so that one outlier does not decide the trust for thousands of batches.
         network.errors.lerp_(errors.clamp(max=4.0).mean(1), ERROR_RATE)
@@ -270,7 +290,7 @@ class ActionValueObjective(Objective[Predictions]):
         metrics = {f"{name}_loss": part.each.mean() for name, part in loss.parts.items()}
         if loss.unrolled.model is not None:
             reward = network.changes.invert(loss.unrolled.model[:, :-1])[:, -1]
-            metrics["reward_error"] = (reward - inputs.reward[0]).abs().mean()
+            metrics["reward_error"] = (reward - inputs.reward[0, self._modelled]).abs().mean()
         return metrics | {
             "value_error": (target - value).abs().mean(),
             "value_mean": value.mean(),
@@ -285,6 +305,11 @@ class ActionValueObjective(Objective[Predictions]):
         """Without imagination, the model is not trained."""
         names = (f"dynamics.{name}" for name, _ in self.network.dynamics.named_parameters())
         return super().unused_parameters(inputs) | (set() if self._imagines else set(names))
+
+
+def _probes(modelled: Tensor) -> Tensor:
+    """Returns `P` evenly spaced entries of `[M, ...]`."""
+    return modelled[:: max(len(modelled) // NUM_PROBES, 1)]
 
 
 def _part(losses: Tensor, weight: Tensor | None = None) -> Part:

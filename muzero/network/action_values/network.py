@@ -5,16 +5,17 @@ Shapes: `B` batch size, `L` latent size, `A` policy outputs, `*O` observation sh
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import Any
 
 import torch
 from torch import Tensor, nn
+from torch.nn import functional as F
 
-from muzero.config.networks import MLPConfig
+from muzero.config.networks import CustomNetworkConfig, MLPConfig, NetworkConfig
 from muzero.network.action_values.critics import ContinuousCritic, Critic, DiscreteCritic
 from muzero.network.action_values.ensemble import EnsembleMLP
 from muzero.network.action_values.moments import RunningMoments
 from muzero.network.base import MuZeroNetwork, NetworkSpec
+from muzero.network.custom import build_encoder
 from muzero.network.encoders.observation import make_encoder
 from muzero.network.support import Support
 
@@ -46,14 +47,15 @@ class Scalar(Support):
 class ActionValueNetwork(MuZeroNetwork):
     """An ensemble of action values, a policy and a one-step model, for one player.
 
-    The latent state holds the encoder's features, standardized by running statistics. The model
-    predicts their change, the reward and whether the episode continues. In the search, an action is
-    worth `(1 - w) Q + w (reward + discount * next value)`, where `w` grows with the model's
-    measured accuracy.
+    The latent state holds the encoder's features, standardized by running statistics, or a learned
+    embedding of them. The model predicts its change, the reward and whether the episode continues.
+    In the search, an action is worth `(1 - w) Q + w (reward + discount * next value)`, where `w`
+    grows with the model's measured accuracy.
 
     Args:
         encoder: Maps observations `[B, *O]`, as they are stored, to features `[B, num_features]`.
         hidden_sizes: Widths of the hidden layers of the critics, the policy and the model.
+        embedding_size: If above 0, a linear layer and LayerNorm map the features to this size.
     """
 
     value_scale: Tensor
@@ -70,20 +72,24 @@ class ActionValueNetwork(MuZeroNetwork):
         encoder: nn.Module,
         num_features: int,
         hidden_sizes: Sequence[int] = (128, 128),
+        embedding_size: int = 0,
     ) -> None:
         super().__init__()
-        self.spec, self.encoder, self.latent_shape = spec, encoder, (num_features,)
+        size = embedding_size or num_features
+        self.spec, self.encoder, self.latent_shape = spec, encoder, (size,)
         self.value_support, self.reward_support = Scalar(), Scalar(size=3)
         self.critic: Critic = (
-            ContinuousCritic(num_features, hidden_sizes, spec.actions)
+            ContinuousCritic(size, hidden_sizes, spec.actions)
             if spec.actions.num_coordinates
-            else DiscreteCritic(num_features, hidden_sizes, spec.actions, spec.num_actions)
+            else DiscreteCritic(size, hidden_sizes, spec.actions, spec.num_actions)
         )
-        inputs = num_features + self.critic.action_size
-        self.dynamics = EnsembleMLP(1, [inputs, *hidden_sizes, num_features + 2])
+        self.dynamics = EnsembleMLP(1, [size + self.critic.action_size, *hidden_sizes, size + 2])
         self.dynamics.zero_output()
-        self.features = RunningMoments(num_features, MIN_STD)
-        self.changes = RunningMoments(num_features + 1, MIN_STD)
+        self.embedding = nn.Linear(num_features, size) if embedding_size else None
+        # Learned features would move faster than their running statistics.
+        is_learned = embedding_size > 0 and any(p.requires_grad for p in encoder.parameters())
+        self.features = None if is_learned else RunningMoments(num_features, MIN_STD)
+        self.changes = RunningMoments(size + 1, MIN_STD)
         """Moments of the change of the latent state, followed by the reward."""
         self.returns = RunningMoments(1, MIN_STD)
         self.register_buffer("value_scale", torch.tensor([0.0, 1.0]))
@@ -92,12 +98,20 @@ class ActionValueNetwork(MuZeroNetwork):
 
     def represent(self, observation: Tensor) -> Tensor:
         """Maps observations `[B, *O]` of any dtype to latent states `[B, L]`."""
-        return self.standardized(self.encoder(observation))
+        return self.embedded(self.standardized(self.encoder(observation)))
 
     def standardized(self, features: Tensor) -> Tensor:
-        """Maps the encoder's features `[B, L]` to latent states."""
-        latent: Tensor = self.features(features)
-        return latent.clamp(-LARGEST_FEATURE, LARGEST_FEATURE)
+        """Applies the running statistics, if there are any, to the encoder's features."""
+        if self.features is None:
+            return features
+        scaled: Tensor = self.features(features)
+        return scaled.clamp(-LARGEST_FEATURE, LARGEST_FEATURE)
+
+    def embedded(self, features: Tensor) -> Tensor:
+        """Maps standardized features to latent states `[B, L]`."""
+        if self.embedding is None:
+            return features
+        return F.layer_norm(self.embedding(features), self.latent_shape)
 
     def predict(self, latent: Tensor) -> tuple[Tensor, Tensor]:
         """Returns the policy's parameters `[B, A]` and the values `[B, 1]` of latent states."""
@@ -153,15 +167,25 @@ class ActionValueNetwork(MuZeroNetwork):
         self.value_scale.copy_(torch.cat([mean, std]))
 
 
-def build(config: MLPConfig, spec: NetworkSpec, **_: Any) -> ActionValueNetwork:
-    """Builds the network of a config. It needs no supports."""
-    encoder = make_encoder(config, spec)
+def build(
+    config: MLPConfig | CustomNetworkConfig, spec: NetworkSpec, **supports: Support
+) -> ActionValueNetwork:
+    """Builds the network of a config. Only a custom class takes the supports."""
+    encoder = (
+        make_encoder(config, spec)
+        if isinstance(config, MLPConfig)
+        else build_encoder(config, spec, **supports)
+    )
     return ActionValueNetwork(
-        spec, encoder=encoder, num_features=encoder.num_features, hidden_sizes=config.hidden_sizes
+        spec,
+        encoder=encoder,
+        num_features=encoder.num_features,
+        hidden_sizes=config.hidden_sizes,
+        embedding_size=config.embedding_size,
     )
 
 
-def problems(config: MLPConfig, spec: NetworkSpec) -> Iterator[str]:
+def problems(config: NetworkConfig, spec: NetworkSpec) -> Iterator[str]:
     """Yields a message for each requirement that is not met."""
     if spec.num_players > 1 or spec.shows_afterstates:
         yield (

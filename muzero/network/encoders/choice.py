@@ -28,8 +28,8 @@ def suited_encoder(
     Args:
         num_frames: Number of stacked frames.
         is_board: Whether the game has two players, or its observations are booleans.
-        has_budget: Whether data are scarce. `grid` and `motion` need fewer samples, but assume
-            more about the task, and have only been measured with a budget of steps.
+        has_budget: Whether to use `grid` and `motion`, which need fewer samples but assume more
+            about the task. Action values always do, and the latent model with a budget of steps.
     """
     if len(shape) != 3:
         return "flat"
