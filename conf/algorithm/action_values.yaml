@@ -1,14 +1,15 @@
 # @package _global_
 # An ensemble of action values that learns from real and imagined transitions, for one player.
-# env=gym chooses it, and a budget of steps adjusts the replay ratio. See docs/action_values.md.
+# env=gym and env=atari choose it, and adapt it to the observations and the budget. See
+# docs/action_values.md.
 defaults:
   - _self_
   - override /network: mlp
+  - override /replay: prioritized
 
 network:
   action_values: true
   hidden_sizes: [128, 128]
-  norm: none
 
 search:
   num_simulations: 4
@@ -27,18 +28,21 @@ selfplay:
   # The better of two sampled actions. The best of more would explore too little.
   num_simulations: 2
   max_depth: 1
-  held_action_rate: 0.1
+  held_action_rate: 0.03
   segment_length: 16
   weights_interval: 8
 
 targets:
-  td_steps: 3
+  td_steps: 5
   bootstrap: search
 
 replay:
   capacity: 1_000_000
   min_size: 1_000
-  samples_per_insert: 24.0
+  samples_per_insert: 12.0
+  # Rewards and fatal steps are rare in many tasks.
+  priority_exponent: 0.5
+  importance_exponent: 0.3
 
 learner:
   num_steps: 20_000
@@ -47,17 +51,20 @@ learner:
   optimizer: adamw
   learning_rate: 2e-3
   final_learning_rate_fraction: 0.1
-  weight_decay: 0.01
+  weight_decay: 0.1
   max_gradient_norm: 10.0
   value_loss_weight: 1.0
   reward_loss_weight: 0.2
-  # The target network is the average.
-  average_decay: 0.98
+  novelty_bonus: 0.5
+  # The target network is the average. Values propagate by one return in the time that it lags, and
+  # with LayerNorm a short lag is stable.
+  average_decay: 0.8
   target_network_interval: 4
 
 runtime:
   # The learner takes most of the time.
   overlap: false
+  checkpoint_interval: 5_000
 
 evaluation:
   interval: 5_000

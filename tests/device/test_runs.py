@@ -26,6 +26,7 @@ CAPTURED = {
     "env.num_stacked_frames=3 learner.cuda_graph=true",
     "action_values": f"env=gym env.id=CartPole-v1 {ON_GPU}",
     "actor_critic": f"env=gym env.id=Pendulum-v1 {ON_GPU}",
+    "embedded": f"env=gym env.id=Taxi-v4 {ON_GPU}",
     "pong": f"experiment=pong {ATARI} learner.frames_on_device=false",
     "atari_100k": f"experiment=atari_100k {ATARI} network.projection_size=16 "
     "network.value_prefix_size=8 learner.target_network_interval=2 env.screen_size=32",

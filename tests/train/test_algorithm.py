@@ -1,13 +1,19 @@
 """`env=gym` chooses action values, unless the command or the environment needs a latent model."""
 
+from copy import deepcopy
+
+import gymnasium
+import numpy as np
 import pytest
 from safetensors.torch import load_file
+from torch import nn
 
 import muzero
 from muzero.config.checks.effect import warnings
 from muzero.config.compose import compose, compose_unchecked
 from muzero.config.store import load_config
 from muzero.config.validate import check
+from muzero.network import EncoderNetwork
 from muzero.train.resolve.order import adapt
 from tests.learner.small import assert_equal
 from tests.runtime.runs import SMOKE
@@ -51,14 +57,123 @@ def test_recipes_and_presets_keep_the_latent_model(command):
     assert not adapted(command).network.action_values
 
 
-def test_images_keep_the_latent_model(caplog):
-    with caplog.at_level("INFO"):
-        config = adapted("env=gym env.id=Images env.factory=tests.device.test_gradients:images")
-    assert not config.network.action_values and "contain an image" in caplog.text
+class Camera(gymnasium.Env):
+    """One move: name the half of the image in which a bright square is."""
+
+    action_space = gymnasium.spaces.Discrete(2)
+
+    def __init__(self, side=32, with_speed=False, render_mode=None):
+        self.side, self.with_speed = side, with_speed
+        self.observation_space = gymnasium.spaces.Box(0, 255, (side, side, 3), np.uint8)
+        if with_speed:
+            speed = gymnasium.spaces.Box(0, 1, (1,))
+            self.observation_space = gymnasium.spaces.Dict(
+                image=self.observation_space, speed=speed
+            )
+
+    def reset(self, *, seed=None, options=None):
+        super().reset(seed=seed)
+        image, size = np.full((self.side, self.side, 3), 90, np.uint8), self.side // 4
+        row, self.column = self.np_random.integers(4, size=2)
+        image[row * size :, self.column * size :][:size, :size] = 255
+        self.seen = {"image": image, "speed": np.ones(1, np.float32)} if self.with_speed else image
+        return self.seen, {}
+
+    def step(self, action):
+        return deepcopy(self.seen), float(action == self.column // 2), True, False, {}
+
+
+class Encoded(EncoderNetwork):
+    def __init__(self, spec, **options):
+        super().__init__(spec, encoder=nn.Linear(4, 8), num_features=8, **options)
+
+
+class WithOwnHeads(Encoded):
+    def predict(self, latent):
+        return super().predict(-latent)
+
+
+CAMERA = f"env=gym env.id=Camera env.factory={__name__}:Camera"
+CUSTOM = f"{CARTPOLE} algorithm=action_values network=custom network.target={__name__}"
 
 
 @pytest.mark.parametrize(
-    ("budget", "ratio", "games"), [(500, 128.0, 2), (100_000, 64.0, 32), (10**7, 24.0, 32)]
+    ("command", "expected"),
+    [
+        (CARTPOLE, {"embedding_size": 0}),
+        ("env=gym env.id=Taxi-v4", {"embedding_size": 64, "num_channels": 0}),
+        ("env=gym env.id=Taxi-v4 network.embedding_size=0", {"embedding_size": 0}),
+        ("env=gym env.id=Taxi-v4 learner.novelty_bonus=2", {"embedding_size": 0}),
+        (f"{CAMERA} env.kwargs.side=12", {"encoder": "grid", "view_radius": 3}),
+        (CAMERA, {"encoder": "conv", "downsample": 8, "embedding_size": 64, "num_channels": 32}),
+        (f"{CAMERA} env.kwargs.with_speed=true", {"encoder": "conv", "downsample": 8}),
+        (
+            f"{CAMERA} env.kwargs.side=84 env.num_stacked_frames=2",
+            {"encoder": "motion", "downsample": 16},
+        ),
+        (f"{CAMERA} runtime.device=cuda", {"num_channels": 64, "hidden_sizes": [256, 256]}),
+        (f"{CAMERA} runtime.device=cuda network.size=small", {"num_channels": 32}),
+        (f"{CAMERA} algorithm=action_values network=mlp_grid", {"num_channels": 64}),
+    ],
+)
+def test_network_follows_from_the_observations_and_the_device(command, expected):
+    network = adapted(f"runtime.device=cpu {command}").network
+    assert network.action_values
+    assert {name: getattr(network, name) for name in expected} == expected
+
+
+@pytest.mark.atari
+def test_atari_gets_action_values_and_keeps_explicit_settings():
+    config = adapted("env=atari env.game=pong runtime.device=cpu env.screen_size=100")
+    assert (config.network.action_values, config.network.encoder) == (True, "motion")
+    assert (config.env.num_stacked_frames, config.replay.capacity) == (2, 100_000)
+    assert adapted("env=atari env.game=pong network.num_blocks=1").network.kind == "resnet"
+
+
+@pytest.mark.parametrize(
+    ("settings", "steps"),
+    [("", 5), ("env.max_episode_steps=50", 2), ("env.max_episode_steps=50 targets.td_steps=4", 4)],
+)
+def test_short_episodes_get_short_returns(settings, steps):
+    config = adapted(f"{CARTPOLE} {settings}")
+    assert config.targets.td_steps == config.learner.num_unroll_steps == steps
+
+
+def test_released_command_with_three_unroll_steps_keeps_action_values():
+    config = adapted(f"{CARTPOLE} algorithm=action_values learner.num_unroll_steps=3")
+    assert config.targets.td_steps == 3
+
+
+@pytest.mark.parametrize("with_speed", [False, pytest.param(True, marks=pytest.mark.slow)])
+def test_camera_task_is_learned(tmp_path, with_speed):
+    given = [*CAMERA.split(), f"env.kwargs.with_speed={with_speed}", "evaluation.games=40"]
+    short = ["learner.num_steps=100", "learner.batch_size=32", "replay.min_size=200"]
+    run = muzero.train(*given, *short, f"run_dir={tmp_path / 'run'}")
+    assert run.metrics["evaluation/score_mean"][-1] > 0.9
+
+
+def test_custom_encoder_is_trained_and_loaded(tmp_path):
+    muzero.train(*f"{CUSTOM}:Encoded".split(), *SMOKE, f"run_dir={tmp_path / 'run'}")
+    tensors = learner_tensors(tmp_path / "run")
+    assert tensors["optimizer/encoder.layers.weight/exp_avg"].any()
+    assert tensors["network/embedding.weight"].shape == (64, 8)
+    assert muzero.load_agent(tmp_path / "run").choose(np.zeros(4, np.float32)).action in (0, 1)
+
+
+def test_custom_heads_are_rejected_instead_of_ignored(tmp_path):
+    with pytest.raises(ValueError, match="would ignore its predict; use algorithm=latent"):
+        muzero.train(*f"{CUSTOM}:WithOwnHeads".split(), *SMOKE, f"run_dir={tmp_path / 'run'}")
+
+
+def test_warm_start_keeps_the_architecture_of_its_source(tmp_path):
+    given = ["env=gym", "env.id=Taxi-v4", *SMOKE, "evaluation.games=0", "learner.num_steps=2"]
+    muzero.train(*given, "network.embedding_size=0", f"run_dir={tmp_path / 'a'}")
+    network = adapted(f"env=gym env.id=Taxi-v4 init_from={tmp_path / 'a'}").network
+    assert (network.action_values, network.embedding_size) == (True, 0)
+
+
+@pytest.mark.parametrize(
+    ("budget", "ratio", "games"), [(500, 128.0, 2), (100_000, 25.6, 32), (10**7, 12.0, 32)]
 )
 def test_budget_changes_only_the_schedule(budget, ratio, games):
     plain, config = adapted(CARTPOLE), adapted(f"{CARTPOLE} replay.max_env_steps={budget}")
@@ -112,6 +227,7 @@ def learner_tensors(run_dir):
     [
         "env.id=Taxi-v4",
         "env.id=Pendulum-v1",
+        CAMERA.removeprefix("env=gym "),
         pytest.param("env.id=Pendulum-v1 runtime.overlap=true", marks=pytest.mark.slow),
     ],
 )
@@ -139,6 +255,8 @@ def test_warm_start_keeps_the_algorithm_of_its_source(tmp_path, algorithm):
     "settings",
     [
         pytest.param("env.id=CartPole-v1 runtime=ray", marks=pytest.mark.ray),
+        pytest.param(f"{CAMERA} runtime=ray", marks=pytest.mark.ray),
+        f"{CAMERA} learner.max_shift=2 learner.bfloat16=true learner.batch_size=15",
         "env.id=Pendulum-v1 learner.replicas=2",
         "env.id=Pendulum-v1 learner.bfloat16=true replay=prioritized",
         "env.id=CartPole-v1 algorithm=action_values network.memory=gru env.num_stacked_frames=3",

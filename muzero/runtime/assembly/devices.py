@@ -23,6 +23,11 @@ def configure_torch(num_threads: int) -> None:
     torch.set_flush_denormal(True)
 
 
+def has_gpu(name: str) -> bool:
+    """Returns whether `runtime.device` selects a GPU. A named one may be on another machine."""
+    return torch.cuda.is_available() if name == "auto" else name.startswith("cuda")
+
+
 def choose_device(name: str) -> torch.device:
     """Returns the device that `runtime.device` selects.
 
@@ -30,7 +35,7 @@ def choose_device(name: str) -> torch.device:
         ValueError: The device is not supported, or does not exist on this machine.
     """
     if name == "auto":
-        return torch.device("cuda" if torch.cuda.is_available() else "cpu")
+        return torch.device("cuda" if has_gpu(name) else "cpu")
     try:
         device = torch.device(name)
     except RuntimeError as error:

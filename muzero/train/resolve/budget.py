@@ -56,9 +56,7 @@ def fit_to_budget(
     if config.env.stochastic is None and config.search.dynamics == "learned":
         no_chance = unless_given({"env.stochastic": "false"})
     chosen += no_chance
-    chosen += unless_given(
-        schedule(recompose(chosen), budget, given, (MIN_RATIO, MAX_RATIO), MAX_LEARNER_STEPS)
-    )
+    chosen += unless_given(schedule(recompose(chosen), budget, given, (MIN_RATIO, MAX_RATIO)))
     candidate = recompose(chosen)
     conflicts = problems(candidate)
     if conflicts and not problems(config):
@@ -103,18 +101,17 @@ def schedule(
     budget: int,
     given: dict[str, str],
     ratios: tuple[float, float],
-    max_learner_steps: int,
 ) -> dict[str, object]:
     """Returns the replay and learner settings that depend on the size of the budget.
 
-    The replay ratio is the one within `ratios` that comes closest to `max_learner_steps`.
+    The replay ratio is the one within `ratios` that comes closest to `MAX_LEARNER_STEPS`.
     """
     batch_size, replay = config.learner.batch_size, config.replay
     min_size, ratio = replay.min_size, replay.samples_per_insert
     if "replay.min_size" not in given:
         min_size = min(min_size, max(budget // 10, batch_size))
     if "replay.samples_per_insert" not in given:
-        affordable = max_learner_steps * batch_size / budget
+        affordable = MAX_LEARNER_STEPS * batch_size / budget
         ratio = round(min(max(affordable, ratios[0]), ratios[1]), 1)
     num_steps = config.learner.num_steps
     if "learner.num_steps" not in given:

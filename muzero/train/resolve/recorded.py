@@ -22,7 +22,8 @@ from muzero.envs.normalization import Moments
 from muzero.envs.registry import describe_env, make_spec
 from muzero.runtime.assembly.samples import with_samples
 from muzero.train.resolve import scales
-from muzero.train.resolve.budget import NUM_EVALUATIONS, OPT_OUTS, given_settings, preset_groups
+from muzero.train.resolve.budget import NUM_EVALUATIONS, OPT_OUTS, preset_groups
+from muzero.train.resolve.command import given_settings
 
 logger = logging.getLogger(__name__)
 

@@ -1,0 +1,113 @@
+"""Chooses the settings of action values that follow from the observations and the hardware."""
+
+from math import ceil, prod
+
+from muzero.config.discount import discount_for
+from muzero.config.environments import AtariConfig
+from muzero.config.legacy import encoder_of
+from muzero.config.networks import SIZES, MLPConfig
+from muzero.config.schema import Config
+from muzero.envs.base import EnvSpec
+from muzero.train.resolve.budget import MOST_VIEWED_PLANES
+from muzero.train.resolve.command import Settings
+
+MOST_FEATURES = 256
+"""Larger observations get a learned latent state, and larger images also get convolutions."""
+IMAGE_RATIOS = (4.0, 32.0)
+"""Range of the replay ratio with images, where a learner step costs several times as much."""
+IMAGE_HORIZON = 50.0
+"""Longest effective horizon with images. Fewer learner steps propagate values less far."""
+RETURNS_PER_HORIZON = 20
+"""Long returns propagate values faster, but are biased toward the old policies in the buffer."""
+FRAME_BYTES = 10**9
+"""Limits the replay buffer, which each checkpoint also holds."""
+SMALLEST_MAP = 4
+"""Images are not downsampled to fewer cells than this along a side."""
+CHANNELS = {"small": 32, "medium": 48, "large": 64}
+ATARI_LIMITS: Settings = {"env.max_episode_steps": 5_000, "evaluation.max_episode_steps": 27_000}
+"""Keeps a stuck game from filling the buffer. Evaluation plays whole games."""
+SMALL_ATARI: Settings = {"env.screen_size": 64, "env.num_stacked_frames": 2}
+
+
+def image_shapes(spec: EnvSpec) -> list[tuple[int, ...]]:
+    """Returns the shapes of the images in a frame that are too large to be read as vectors."""
+    parts = [spec.frame_shape] if spec.layout is None else [p.shape for p in spec.layout.parts]
+    return [shape for shape in parts if len(shape) == 3 and prod(shape) > MOST_FEATURES]
+
+
+def network_size(config: Config, spec: EnvSpec) -> str:
+    """Returns `network.size`, or the one that suits the learner's device."""
+    from muzero.runtime.assembly.devices import has_gpu  # imports torch, which is slow
+
+    is_large = image_shapes(spec) and has_gpu(config.runtime.device)
+    return config.network.size or ("large" if is_large else "small")
+
+
+def preprocessing(config: Config, size: str) -> Settings:
+    """Returns the settings of the environment, which come first because they change its spec."""
+    if isinstance(config.env, AtariConfig):
+        # Losing a life costs little score, and would be learned late.
+        settings: Settings = {"env.episodic_life": "true"}
+        if config.env.max_episode_steps is None:
+            settings |= ATARI_LIMITS
+        if size == "small" and config.init_from is None:  # a warm start needs its source's frames
+            settings |= SMALL_ATARI
+        return settings
+    # Held random actions replace an action repeat, and action values average over chance.
+    return {
+        f"env.{name}": value
+        for name, value in (("action_repeat", 1), ("stochastic", "false"))
+        if getattr(config.env, name, value) is None
+    }
+
+
+def widths(config: Config, spec: EnvSpec, size: str) -> Settings:
+    """Returns the sizes of the hidden layers, and of the latent state if it is learned."""
+    network, sizes, settings = config.network, SIZES[size]["mlp"], Settings()
+    if network.size is not None or size != "small":
+        # A size names one hidden layer for each of the latent model's three functions.
+        settings["network.hidden_sizes"] = "[{0},{0}]".format(*sizes["hidden_sizes"])
+    is_flat = (
+        isinstance(network, MLPConfig)
+        and network.memory == "none"
+        and encoder_of(network, "flat") == "flat"
+        and (spec.layout is None or not spec.layout.is_packed)
+    )
+    if not is_flat or prod(spec.observation_shape) > MOST_FEATURES:
+        settings["network.embedding_size"] = sizes["latent_size"]
+    return settings
+
+
+def image_encoder(config: Config, spec: EnvSpec, size: str) -> Settings:
+    """Returns the encoder for the largest image, unless there is none or the config names one."""
+    from muzero.network.encoders.choice import suited_encoder
+
+    network, images = config.network, image_shapes(spec)
+    if not images or not isinstance(network, MLPConfig) or encoder_of(network, "auto") != "auto":
+        return {}
+    planes, *sides = max(images, key=prod)
+    num_frames = spec.num_stacked_frames if network.memory == "none" else 1
+    encoder = suited_encoder((planes, *sides), num_frames, has_budget=True)
+    settings: Settings = {"network.encoder": encoder, "network.num_channels": CHANNELS[size]}
+    if encoder != "grid":
+        factors = (each for each in (16, 8) if ceil(min(sides) / each) >= SMALLEST_MAP)
+        settings["network.downsample"] = next(factors, 4)
+    elif planes * num_frames <= MOST_VIEWED_PLANES:
+        settings["network.view_radius"] = 3
+    return settings
+
+
+def training_settings(config: Config, spec: EnvSpec) -> Settings:
+    """Returns the replay buffer's capacity, the length of returns and the schedule for images."""
+    affordable = FRAME_BYTES // (prod(spec.frame_shape) * spec.frame_dtype.itemsize)
+    capacity, settings = max(affordable, 10 * config.replay.min_size), Settings()
+    if capacity < config.replay.capacity:
+        settings["replay.capacity"] = capacity
+    discount = discount_for(spec.max_episode_steps)
+    if image_shapes(spec):
+        discount = discount_for(spec.max_episode_steps, IMAGE_HORIZON)
+        settings |= {"targets.discount": discount, "replay.samples_per_insert": IMAGE_RATIOS[0]}
+    td_steps = ceil(round(1.0 / (1.0 - discount)) / RETURNS_PER_HORIZON)
+    if td_steps < config.targets.td_steps:
+        settings["targets.td_steps"] = td_steps
+    return settings
