@@ -5,7 +5,6 @@
 defaults:
   - _self_
   - override /network: mlp
-  - override /replay: prioritized
 
 network:
   action_values: true
@@ -33,16 +32,13 @@ selfplay:
   weights_interval: 8
 
 targets:
-  td_steps: 5
+  td_steps: 3
   bootstrap: search
 
 replay:
   capacity: 1_000_000
   min_size: 1_000
   samples_per_insert: 12.0
-  # Rewards and fatal steps are rare in many tasks.
-  priority_exponent: 0.5
-  importance_exponent: 0.3
 
 learner:
   num_steps: 20_000

@@ -62,6 +62,7 @@ ELSEWHERE = {
     "SearchConfig.num_chance_samples",  # with the rules of such a game: test_gym_simulator
     "LearnerConfig.imagination_weight",  # with action values: test_action_values
     "LearnerConfig.novelty_bonus",
+    "MLPConfig.embedding_size",
     "LearnerConfig.policy_temperature",  # with seats: tests/seats/test_update.py
     "LearnerConfig.afterstate_value_loss_weight",  # by the objective for chance codes
     "LearnerConfig.chance_loss_weight",

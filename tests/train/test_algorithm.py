@@ -131,17 +131,11 @@ def test_atari_gets_action_values_and_keeps_explicit_settings():
 
 
 @pytest.mark.parametrize(
-    ("settings", "steps"),
-    [("", 5), ("env.max_episode_steps=50", 2), ("env.max_episode_steps=50 targets.td_steps=4", 4)],
+    ("command", "expected"),
+    [(CARTPOLE, False), (CAMERA, True), (f"{CAMERA} replay=uniform", False)],
 )
-def test_short_episodes_get_short_returns(settings, steps):
-    config = adapted(f"{CARTPOLE} {settings}")
-    assert config.targets.td_steps == config.learner.num_unroll_steps == steps
-
-
-def test_released_command_with_three_unroll_steps_keeps_action_values():
-    config = adapted(f"{CARTPOLE} algorithm=action_values learner.num_unroll_steps=3")
-    assert config.targets.td_steps == 3
+def test_only_images_get_prioritized_replay(command, expected):
+    assert adapted(command).replay.prioritized is expected
 
 
 @pytest.mark.parametrize("with_speed", [False, pytest.param(True, marks=pytest.mark.slow)])

@@ -114,8 +114,6 @@ def _derived(given: dict[str, str], recompose: Recompose) -> list[str]:
         last["selfplay.num_games"] = min(num_games, config.selfplay.num_games)
     if getattr(config.network, "embedding_size", 0) > 0:
         last["learner.novelty_bonus"] = 0.0
-    if "learner.num_unroll_steps" in given:  # a batch holds the steps of one return
-        last["targets.td_steps"] = config.learner.num_unroll_steps
     if given.keys() & _SEARCH_SIZE:  # the preset's minimal search in self-play would hide them
         last |= {"selfplay.num_simulations": "null", "selfplay.max_depth": "null"}
     return as_overrides(settings | {name: x for name, x in last.items() if name not in given})
@@ -153,8 +151,6 @@ def _needs_latent_model(config: Config, given: Mapping[str, str]) -> str | None:
         is_network = name.startswith("network.") and name not in shared
         if is_network or name in LATENT_ONLY or name.startswith(("reanalyze.", "data.")):
             return f"the command sets {name}={value}"
-    if "learner.num_unroll_steps" in given and "targets.td_steps" not in given:
-        return f"the command sets learner.num_unroll_steps={config.learner.num_unroll_steps}"
     if getattr(config.env, "stochastic", False) or given.get("env.stochastic") == "null":
         return "env.stochastic asks for a model of chance"
     if config.search.dynamics == "rules":

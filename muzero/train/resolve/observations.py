@@ -17,8 +17,16 @@ IMAGE_RATIOS = (4.0, 32.0)
 """Range of the replay ratio with images, where a learner step costs several times as much."""
 IMAGE_HORIZON = 50.0
 """Longest effective horizon with images. Fewer learner steps propagate values less far."""
-RETURNS_PER_HORIZON = 20
-"""Long returns propagate values faster, but are biased toward the old policies in the buffer."""
+IMAGE_TRAINING: Settings = {
+    "replay.samples_per_insert": IMAGE_RATIOS[0],
+    # At this ratio, uniform sampling would show the learner few rewards.
+    "replay.prioritized": "true",
+    "replay.priority_exponent": 0.5,
+    "replay.importance_exponent": 0.3,
+    # The maximum over the actions turns noise in the encoder's weights into inflated values.
+    "learner.learning_rate": 1e-3,
+    "learner.average_decay": 0.95,
+}
 FRAME_BYTES = 10**9
 """Limits the replay buffer, which each checkpoint also holds."""
 SMALLEST_MAP = 4
@@ -98,16 +106,12 @@ def image_encoder(config: Config, spec: EnvSpec, size: str) -> Settings:
 
 
 def training_settings(config: Config, spec: EnvSpec) -> Settings:
-    """Returns the replay buffer's capacity, the length of returns and the schedule for images."""
+    """Returns the replay buffer's capacity, and how to learn from images."""
     affordable = FRAME_BYTES // (prod(spec.frame_shape) * spec.frame_dtype.itemsize)
     capacity, settings = max(affordable, 10 * config.replay.min_size), Settings()
     if capacity < config.replay.capacity:
         settings["replay.capacity"] = capacity
-    discount = discount_for(spec.max_episode_steps)
     if image_shapes(spec):
-        discount = discount_for(spec.max_episode_steps, IMAGE_HORIZON)
-        settings |= {"targets.discount": discount, "replay.samples_per_insert": IMAGE_RATIOS[0]}
-    td_steps = ceil(round(1.0 / (1.0 - discount)) / RETURNS_PER_HORIZON)
-    if td_steps < config.targets.td_steps:
-        settings["targets.td_steps"] = td_steps
+        settings["targets.discount"] = discount_for(spec.max_episode_steps, IMAGE_HORIZON)
+        settings |= IMAGE_TRAINING
     return settings
