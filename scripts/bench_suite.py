@@ -134,11 +134,12 @@ def _shared_tasks(tasks: list[str], agents: list[str], results: Results) -> list
 
 def _curves(results: Results, agent: str, task: str) -> Any:
     """Returns the normalized scores `[seeds, fractions]` at `FRACTIONS` of each run's time."""
+    untrained = results["random"][task][0]["score"]
     scores = [
         np.interp(
             FRACTIONS * run["seconds"],
-            [point["seconds"] for point in run["curve"]],
-            [point["score"] for point in run["curve"]],
+            [0.0, *(point["seconds"] for point in run["curve"])],
+            [untrained, *(point["score"] for point in run["curve"])],
         )
         for run in results[agent][task].values()
     ]

@@ -43,7 +43,7 @@ muzero-train env=gym env.id=Acrobot-v1
 ```
 
 - **Precedence.** The group defaults apply first, then the options that the environment selects for
-  other groups (`env=atari` selects `network=resnet_atari`, `targets=td` and so on), then the
+  other groups (`env=atari` selects `targets=td`, `evaluation=episodes` and so on), then the
   experiment, then the command line. Later values override earlier ones.
 - **Preview.** `muzero-train <command> --cfg job` prints the composed settings, and
   `--info defaults-tree` prints the file that each group comes from.

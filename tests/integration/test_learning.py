@@ -72,10 +72,14 @@ def test_budget_alone_solves_pendulum(tmp_path):
     [
         # Random play never reaches the flag, and a greedy agent learns to stand still.
         ("MountainCar-v0 replay.max_env_steps=6000", -140.0),
-        ("MountainCarContinuous-v0 replay.max_env_steps=3000", 80.0),
+        ("MountainCarContinuous-v0 learner.num_steps=3000", 80.0),
         # Penalties of -100 next to steps of -1; the optimum is -13.
         ("CliffWalking-v1 env.max_episode_steps=200 replay.max_env_steps=6000", -19.0),
-        ("Taxi-v4 learner.num_steps=12000", 5.0),
+        # 500 one-hot inputs, which get an embedding.
+        ("Taxi-v4 learner.num_steps=6000", 5.0),
+        # With slow value propagation, it only learns to fall forward, for at most 500.
+        ("Hopper-v5 learner.num_steps=7000", 800.0),
+        ("MinAtar/Breakout-v1 learner.num_steps=4000 env.max_episode_steps=2500", 12.0),
         ("InvertedDoublePendulum-v5 replay.max_env_steps=5000", 7_000.0),
     ],
 )

@@ -12,7 +12,9 @@ def save(directory, task, agent, seed, score):
     point = {"env_steps": 6_000, "seconds": 10.0, "score": score}
     path = directory / "steps" / task / f"{agent}_{seed}.json"
     path.parent.mkdir(parents=True, exist_ok=True)
-    path.write_text(json.dumps(point | {"curve": [point], "overrides": []}))
+    path.write_text(
+        json.dumps(point | {"curve": [point], "overrides": [], "score_without_search": score - 1})
+    )
 
 
 def suite(directory, *arguments):
@@ -29,3 +31,24 @@ def test_saved_results_are_reported_without_running_again(tmp_path):
     assert "normalized  0.75" in done.stdout and "over 1 tasks: 0.60" in done.stdout
     assert "<svg" in (tmp_path / "steps.html").read_text()
     assert "other overrides" in suite(tmp_path, "--set", "seed=0").stderr
+
+
+def make_results(*arguments):
+    command = [sys.executable, SCRIPT.with_name("make_results.py"), *arguments]
+    return subprocess.run(command, capture_output=True, text=True, check=False).stderr
+
+
+def test_results_page_matches_the_recorded_runs():
+    assert make_results("--check") == ""
+
+
+def test_generated_table_shows_every_seed(tmp_path):
+    page = tmp_path / "page.md"
+    page.write_text("<!-- generated: steps standard -->\n\n| stale |\n\nText.\n")
+    page.with_suffix(".jsonl").touch()
+    for agent, seed, score in [("random", 0, -500), ("muzero", 1, -400), ("muzero", 2, -90)]:
+        save(tmp_path, "Acrobot", agent, seed, score)
+    assert "out of date" in make_results("--page", page, "--check")
+    make_results("--page", page, "--add", tmp_path)
+    row = "| Acrobot | -500 | -100 | -400; -90 | -401; -91 | 6,000; 6,000 | 10; 10 |"
+    assert page.read_text().endswith(f"{row}\n\nText.\n")
