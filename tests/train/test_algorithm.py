@@ -127,6 +127,8 @@ def test_atari_gets_action_values_and_keeps_explicit_settings():
     config = adapted("env=atari env.game=pong runtime.device=cpu env.screen_size=100")
     assert (config.network.action_values, config.network.encoder) == (True, "motion")
     assert (config.env.num_stacked_frames, config.replay.capacity) == (2, 100_000)
+    large = adapted("env=atari env.game=pong network.size=large")
+    assert (large.env.screen_size, large.network.embedding_size) == (84, 128)
     assert adapted("env=atari env.game=pong network.num_blocks=1").network.kind == "resnet"
 
 
@@ -144,6 +146,12 @@ def test_camera_task_is_learned(tmp_path, with_speed):
     short = ["learner.num_steps=100", "learner.batch_size=32", "replay.min_size=200"]
     run = muzero.train(*given, *short, f"run_dir={tmp_path / 'run'}")
     assert run.metrics["evaluation/score_mean"][-1] > 0.9
+
+
+def test_settings_of_a_config_file_are_kept():
+    in_file = [*CAMERA.split(), "algorithm=action_values", "learner.learning_rate=0.05"]
+    config = adapt(compose_unchecked(in_file), [], lambda more: compose_unchecked(in_file + more))
+    assert (config.learner.learning_rate, config.network.embedding_size) == (0.05, 0)
 
 
 def test_custom_encoder_is_trained_and_loaded(tmp_path):

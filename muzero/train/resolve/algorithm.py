@@ -5,7 +5,6 @@ import logging
 from collections.abc import Mapping, Sequence
 
 from muzero.config.checks.model import LATENT_ONLY
-from muzero.config.environments import AtariConfig
 from muzero.config.schema import Config
 from muzero.config.validate import problems
 from muzero.envs.base import EnvSpec
@@ -26,8 +25,8 @@ logger = logging.getLogger(__name__)
 
 CHOSEN = "algorithm=action_values"
 ADAPTERS = ("gym", "envpool", "atari", "minatar")
-MAX_RATIO = 128.0
-"""A budget of steps raises the replay ratio up to this."""
+RATIOS = (12.0, 128.0)
+"""Range of the replay ratio with a budget of steps."""
 STEPS_PER_GAME, MIN_GAMES = 3_000, 2
 """A small budget gets few environments, so that each finishes several episodes."""
 _METHODS = ("algorithm", "experiment", "data_efficient", "reanalyze", "targets", "network")
@@ -70,6 +69,7 @@ def choose_algorithm(
         logger.info("Using algorithm=latent: %s", reason)
         return None
     else:
+        given["algorithm"] = "action_values"
         chosen = [CHOSEN, *_derived(given, lambda more: recompose([CHOSEN, *more]))]
     candidate = recompose(chosen)
     if CHOSEN in chosen and (conflicts := problems(candidate)):
@@ -87,36 +87,47 @@ def choose_algorithm(
 
 def _derived(given: dict[str, str], recompose: Recompose) -> list[str]:
     """Returns the overrides that follow from the environment, the budget and other settings."""
-    groups = {name: value for name, value in given.items() if name != "algorithm"}
-    stated, settings = stated_settings(groups), Settings()
+    settings, ratios = Settings(), RATIOS
+    stated = stated_settings({name: x for name, x in given.items() if name != "algorithm"})
+    if stated is not None and given.get("algorithm") == "action_values":
+        settings, ratios = _fitted(stated, recompose)
+    else:
+        logger.info("Keeping the encoder and embedding size, which your config file may have set")
+    config = recompose(as_overrides(settings))
+    budget = config.replay.max_env_steps
+    if budget is not None and budget > 0 and "debug" not in given:
+        settings |= schedule(config, budget, given, ratios)
+        num_games = max(budget // STEPS_PER_GAME, MIN_GAMES)
+        settings["selfplay.num_games"] = min(num_games, config.selfplay.num_games)
+    # Held random actions replace an action repeat, and action values average over chance.
+    for name, value in (("action_repeat", 1), ("stochastic", "false")):
+        if getattr(config.env, name, value) is None:
+            settings[f"env.{name}"] = value
+    if getattr(config.network, "embedding_size", 0) > 0:
+        settings["learner.novelty_bonus"] = 0.0
+    if given.keys() & _SEARCH_SIZE:  # the preset's minimal search in self-play would hide them
+        settings |= {"selfplay.num_simulations": "null", "selfplay.max_depth": "null"}
+    if config.network.size is not None:
+        settings |= observations.hidden_layers(config.network.size)
+    return as_overrides({name: x for name, x in settings.items() if name not in given})
+
+
+def _fitted(stated: set[str], recompose: Recompose) -> tuple[Settings, tuple[float, float]]:
+    """Returns the settings and the range of replay ratios that suit the observations."""
+
+    def unstated(settings: Settings) -> Settings:
+        return {name: value for name, value in settings.items() if name not in stated}
+
     config = recompose([])
-
-    def add(more: Settings) -> Config:
-        new = {name: value for name, value in more.items() if name not in (stated or given)}
-        settings.update(new)
-        return recompose(as_overrides(settings)) if new else config
-
     spec = make_spec(config.env)
     size = observations.network_size(config, spec)
-    config = add(observations.preprocessing(config, size))
-    if isinstance(config.env, AtariConfig):
+    if settings := unstated(observations.preprocessing(config, size)):
+        config = recompose(as_overrides(settings))
         spec = make_spec(config.env)
-    if stated is not None:  # a config file of the user's may state any of these
-        network = _inherited(config) or _network(config, spec, size, stated)
-        config = add(network | observations.training_settings(config, spec))
-    budget, last = config.replay.max_env_steps, Settings()
-    if budget is not None and budget > 0 and "debug" not in given:
-        ratios = config.replay.samples_per_insert, MAX_RATIO
-        if observations.image_shapes(spec):
-            ratios = observations.IMAGE_RATIOS
-        last = schedule(config, budget, given, ratios)
-        num_games = max(budget // STEPS_PER_GAME, MIN_GAMES)
-        last["selfplay.num_games"] = min(num_games, config.selfplay.num_games)
-    if getattr(config.network, "embedding_size", 0) > 0:
-        last["learner.novelty_bonus"] = 0.0
-    if given.keys() & _SEARCH_SIZE:  # the preset's minimal search in self-play would hide them
-        last |= {"selfplay.num_simulations": "null", "selfplay.max_depth": "null"}
-    return as_overrides(settings | {name: x for name, x in last.items() if name not in given})
+    settings |= _inherited(config) or _network(config, spec, size, stated)
+    settings |= observations.training_settings(config, spec)
+    ratios = observations.IMAGE_RATIOS if observations.image_shapes(spec) else RATIOS
+    return unstated(settings), ratios
 
 
 def _network(config: Config, spec: EnvSpec, size: str, stated: set[str]) -> Settings:

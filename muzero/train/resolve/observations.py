@@ -53,28 +53,26 @@ def network_size(config: Config, spec: EnvSpec) -> str:
 
 def preprocessing(config: Config, size: str) -> Settings:
     """Returns the settings of the environment, which come first because they change its spec."""
-    if isinstance(config.env, AtariConfig):
-        # Losing a life costs little score, and would be learned late.
-        settings: Settings = {"env.episodic_life": "true"}
-        if config.env.max_episode_steps is None:
-            settings |= ATARI_LIMITS
-        if size == "small" and config.init_from is None:  # a warm start needs its source's frames
-            settings |= SMALL_ATARI
-        return settings
-    # Held random actions replace an action repeat, and action values average over chance.
-    return {
-        f"env.{name}": value
-        for name, value in (("action_repeat", 1), ("stochastic", "false"))
-        if getattr(config.env, name, value) is None
-    }
+    if not isinstance(config.env, AtariConfig):
+        return {}
+    # Losing a life costs little score, and would be learned late.
+    settings: Settings = {"env.episodic_life": "true"}
+    if config.env.max_episode_steps is None:
+        settings |= ATARI_LIMITS
+    if size == "small" and config.init_from is None:  # a warm start needs its source's frames
+        settings |= SMALL_ATARI
+    return settings
+
+
+def hidden_layers(size: str) -> Settings:
+    """Returns two hidden layers. A size names one, for each function of the latent model."""
+    (width,) = SIZES[size]["mlp"]["hidden_sizes"]
+    return {"network.hidden_sizes": f"[{width},{width}]"}
 
 
 def widths(config: Config, spec: EnvSpec, size: str) -> Settings:
     """Returns the sizes of the hidden layers, and of the latent state if it is learned."""
-    network, sizes, settings = config.network, SIZES[size]["mlp"], Settings()
-    if network.size is not None or size != "small":
-        # A size names one hidden layer for each of the latent model's three functions.
-        settings["network.hidden_sizes"] = "[{0},{0}]".format(*sizes["hidden_sizes"])
+    network, settings = config.network, {} if size == "small" else hidden_layers(size)
     is_flat = (
         isinstance(network, MLPConfig)
         and network.memory == "none"
@@ -82,7 +80,7 @@ def widths(config: Config, spec: EnvSpec, size: str) -> Settings:
         and (spec.layout is None or not spec.layout.is_packed)
     )
     if not is_flat or prod(spec.observation_shape) > MOST_FEATURES:
-        settings["network.embedding_size"] = sizes["latent_size"]
+        settings["network.embedding_size"] = SIZES[size]["mlp"]["latent_size"]
     return settings
 
 
