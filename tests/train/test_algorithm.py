@@ -268,5 +268,6 @@ def test_action_values_train_with_other_features(tmp_path, settings):
     given = [each for each in SMOKE if not each.startswith("runtime.")]
     run = muzero.train("env=gym", *given, *settings.split(), f"run_dir={tmp_path / 'run'}")
     assert run.metrics["learner_step"][-1] == 20
-    assert run.metrics["learner/skipped_steps"][-1] == 0
+    # A fleet's last record may hold only an evaluation.
+    assert np.nanmax(run.metrics["learner/skipped_steps"]) == 0
     assert "learner/model_trust" in run.metrics
