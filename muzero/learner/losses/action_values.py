@@ -153,7 +153,7 @@ class ActionValueObjective(Objective[Predictions]):
         size, following = len(inputs.weight), inputs.next_observation
         assert following is not None
         is_included = F.pad(inputs.policy_mask[1:-1].cumprod(0), (0, 0, 1, 0), value=1.0)
-        reward = self._discounts[:-1] @ (inputs.reward * is_included)
+        reward = (self._discounts[None, :-1] @ (inputs.reward * is_included))[0]
         length = is_included.sum(0).long()
         last = (length - 1) * size + torch.arange(size, device=length.device)
         return (
