@@ -61,7 +61,8 @@ class EncoderNetwork(MLPNetwork):
         """Returns the encoder's features `[B, num_features]` of observations of any dtype."""
         dtype: torch.dtype = self.dynamics_output.weight.dtype
         read = self.spec.unpack if isinstance(self.spec, StructuredSpec) else self.scaled
-        return _checked(self.encoder(read(observation, dtype)), self.representation.num_inputs)
+        features = self.encoder(read(observation, dtype))
+        return _checked(features, observation, self.representation.num_inputs)
 
 
 class CustomEncoder(ObservationEncoder):
@@ -79,14 +80,14 @@ class CustomEncoder(ObservationEncoder):
             features = self.layers(spec.unpack(observation, dtype))
         else:
             features = self.layers(observation.to(dtype) * spec.observation_scale)
-        return _checked(features, self.num_features)
+        return _checked(features, observation, self.num_features)
 
 
-def _checked(features: Tensor, num_features: int) -> Tensor:
+def _checked(features: Tensor, observation: Tensor, num_features: int) -> Tensor:
     if features.shape[1:] != (num_features,):
         raise ValueError(
             f"the encoder returned shape {list(features.shape)}; expected "
-            f"[{len(features)}, {num_features}] (batch, num_features)"
+            f"[{len(observation)}, {num_features}] (batch, num_features)"
         )
     return features
 

@@ -5,6 +5,7 @@ from copy import deepcopy
 import gymnasium
 import numpy as np
 import pytest
+import torch
 from safetensors.torch import load_file
 from torch import nn
 
@@ -13,7 +14,8 @@ from muzero.config.checks.effect import warnings
 from muzero.config.compose import compose, compose_unchecked
 from muzero.config.store import load_config
 from muzero.config.validate import check
-from muzero.network import EncoderNetwork
+from muzero.network import EncoderNetwork, NetworkSpec
+from muzero.network.support import Support
 from muzero.train.resolve.order import adapt
 from tests.learner.small import assert_equal
 from tests.runtime.runs import SMOKE
@@ -160,6 +162,14 @@ def test_custom_encoder_is_trained_and_loaded(tmp_path):
     assert tensors["optimizer/encoder.layers.weight/exp_avg"].any()
     assert tensors["network/embedding.weight"].shape == (64, 8)
     assert muzero.load_agent(tmp_path / "run").choose(np.zeros(4, np.float32)).action in (0, 1)
+
+
+def test_encoder_error_names_the_real_batch_size():
+    spec, support = NetworkSpec(observation_shape=(4,), num_actions=2), Support(1.0, 3, False)
+    network = Encoded(spec, value_support=support, reward_support=support)
+    network.encoder = nn.Flatten(0)
+    with pytest.raises(ValueError, match=r"shape \[12\]; expected \[3, 8\]"):
+        network.features(torch.zeros(3, 4))
 
 
 def test_custom_heads_are_rejected_instead_of_ignored(tmp_path):
