@@ -31,7 +31,6 @@ FRAME_BYTES = 10**9
 """Limits the replay buffer, which each checkpoint also holds."""
 SMALLEST_MAP = 4
 """Images are not downsampled to fewer cells than this along a side."""
-CHANNELS = {"small": 32, "medium": 48, "large": 64}
 ATARI_LIMITS: Settings = {"env.max_episode_steps": 5_000, "evaluation.max_episode_steps": 27_000}
 """Keeps a stuck game from filling the buffer. Evaluation plays whole games."""
 SMALL_ATARI: Settings = {"env.screen_size": 64, "env.num_stacked_frames": 2}
@@ -94,7 +93,8 @@ def image_encoder(config: Config, spec: EnvSpec, size: str) -> Settings:
     planes, *sides = max(images, key=prod)
     num_frames = spec.num_stacked_frames if network.memory == "none" else 1
     encoder = suited_encoder((planes, *sides), num_frames, has_budget=True)
-    settings: Settings = {"network.encoder": encoder, "network.num_channels": CHANNELS[size]}
+    channels = SIZES[size]["resnet"]["num_channels"]
+    settings: Settings = {"network.encoder": encoder, "network.num_channels": channels}
     if encoder != "grid":
         factors = (each for each in (16, 8) if ceil(min(sides) / each) >= SMALLEST_MAP)
         settings["network.downsample"] = next(factors, 4)

@@ -8,8 +8,8 @@ A game that needs `seats` gets its settings there, and skips the steps below.
 
 1. `inheritance`: the interface of `init_from`.
 2. `recipe_scales`: a warning if a recipe's scales were fitted to another environment.
-3. `boards` for a two-player game. Otherwise `algorithm`: action values or the latent model; for the
-   latter, the `budget` presets.
+3. `boards` for a two-player game. Otherwise `algorithm`: action values, fitted to the
+   `observations`, or the latent model with the `budget` presets.
 4. `recorded`: the schedule and scales that suit recorded data.
 
 The caller then validates the config, and `complete` fills in the settings that are still null,
