@@ -25,6 +25,10 @@ class SharedCache:
     def __getattr__(self, name: str) -> Any:
         return getattr(self._cache, name)
 
+    def has_code(self) -> bool:
+        """Return whether code for the current sources has been saved, for any argument types."""
+        return bool(self._cache._cache_file._load_index())
+
     def load_overload(self, signature: Any, context: Any) -> Any:
         """Return the cached code, or None if the caller must compile and call `save_overload`."""
         found = self._cache.load_overload(signature, context)

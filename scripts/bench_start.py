@@ -1,4 +1,4 @@
-"""Measures the CPU seconds of `--help` and of `debug=smoke`, including child processes.
+"""Measures `--help` and `debug=smoke` in CPU seconds, with child processes, and elapsed seconds.
 
 The first smoke run has an empty kernel cache. `--checkouts` compares several checkouts.
 """
@@ -9,17 +9,19 @@ import resource
 import subprocess
 import sys
 import tempfile
+import time
 from pathlib import Path
 
 
-def cpu_seconds(checkout: Path, folder: str, *arguments: str) -> float:
+def seconds(checkout: Path, folder: str, *arguments: str) -> str:
     """Runs `muzero-train` in `folder`, which also holds its kernel cache."""
     environment = os.environ | {"PYTHONPATH": str(checkout), "NUMBA_CACHE_DIR": folder}
     command = [sys.executable, "-m", "muzero.train", *arguments]
-    before = resource.getrusage(resource.RUSAGE_CHILDREN)
+    before, start = resource.getrusage(resource.RUSAGE_CHILDREN), time.monotonic()
     subprocess.run(command, cwd=folder, env=environment, check=True, stdout=subprocess.DEVNULL)
     after = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+    cpu = after.ru_utime + after.ru_stime - before.ru_utime - before.ru_stime
+    return f"{cpu:5.1f} ({time.monotonic() - start:4.1f})"
 
 
 def main() -> None:
@@ -27,14 +29,14 @@ def main() -> None:
     parser.add_argument("--checkouts", nargs="+", type=Path, default=[Path(__file__).parents[1]])
     parser.add_argument("settings", nargs="*", help="further settings of the smoke runs")
     arguments = parser.parse_args()
-    print(" cold   warm   help  checkout")
+    print(" cold (wall)   warm (wall)   help (wall)  checkout")
     for checkout in map(Path.resolve, arguments.checkouts):
         with tempfile.TemporaryDirectory() as folder:
             smoke = ("debug=smoke", *arguments.settings)
-            cold = cpu_seconds(checkout, folder, *smoke, "run_dir=cold")
-            warm = cpu_seconds(checkout, folder, *smoke, "run_dir=warm")
-            help_seconds = cpu_seconds(checkout, folder, "--help")
-        print(f"{cold:5.1f}  {warm:5.1f}  {help_seconds:5.1f}  {checkout}")
+            cold = seconds(checkout, folder, *smoke, "run_dir=cold")
+            warm = seconds(checkout, folder, *smoke, "run_dir=warm")
+            help_seconds = seconds(checkout, folder, "--help")
+        print(f"{cold}  {warm}  {help_seconds}  {checkout}")
 
 
 if __name__ == "__main__":

@@ -9,6 +9,7 @@ from muzero.config.schema import Config, OpenSpielConfig
 from muzero.host.engine_command import PREFIX as ENGINE_PREFIX
 from muzero.host.engine_command import is_gnubg
 from muzero.host.literal import command_line
+from muzero.host.machine import usable_cores
 from muzero.train.resolve.order import adapt, complete
 
 if TYPE_CHECKING:
@@ -28,6 +29,7 @@ def prepare(config: Config) -> "Runtime":
     Raises:
         ValueError: The run cannot start or resume with these settings.
     """
+    _precompile(config)
     # These take seconds to import, which would slow down `--help`.
     from muzero.config.store import save_changes
     from muzero.config.validate import check
@@ -106,6 +108,14 @@ def prepare(config: Config) -> "Runtime":
         for change in save_changes(config, run_dir, checkpoint.step):
             logger.info("changed from now on: %s", change)
     return runtime
+
+
+def _precompile(config: Config) -> None:
+    """Lets another core compile the search while this one builds and compiles the network."""
+    from mcts.precompile import compile_in_background
+
+    if config.runtime.kind == "local" and not config.env.seats and usable_cores() > 1:
+        compile_in_background(config.search.kind)
 
 
 def _unused_frame_differences(config: Config, network: "MuZeroNetwork") -> str | None:
