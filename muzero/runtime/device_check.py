@@ -1,6 +1,7 @@
 """Checks the device before a run starts, and logs what the run will use."""
 
 import logging
+import math
 from typing import Any
 
 import torch
@@ -36,8 +37,12 @@ def check_device(builder: Builder) -> None:
                 torch.__version__,
             )
     elif _fell_back_to_cpu(builder.config) and builder.config.network.kind == "resnet":
-        flop = step_flop(builder.network(), builder.config)
-        if flop > MAX_CPU_FLOP:
+        network = builder.network()
+        # Counting imports TorchDynamo, which takes seconds. No weight is used twice for one pixel.
+        most = 2 * network.num_parameters() * math.prod(network.spec.observation_shape[1:])
+        if most * _num_passes(builder.config) <= MAX_CPU_FLOP:
+            return
+        if (flop := step_flop(network, builder.config)) > MAX_CPU_FLOP:
             logger.warning(
                 "this run needs a GPU, but trains on the CPU because %s. A learner step takes at "
                 "least %.0f GFLOP, which is seconds on a CPU core. See docs/gpu.md, or set "
@@ -68,10 +73,15 @@ def step_flop(network: MuZeroNetwork, config: Config) -> float:
     """Returns a lower bound of a learner step's arithmetic: that of the representation."""
     with torch.no_grad(), FlopCounterMode(display=False) as counter:
         network.eval().represent(torch.zeros(1, *network.spec.observation_shape))
+    return float(counter.get_total_flops() * _num_passes(config))
+
+
+def _num_passes(config: Config) -> int:
+    """Returns the cost of a learner step, in forward passes of one observation."""
     learner = config.learner
     # A backward pass costs two forward passes, and next observations need none.
     passes = 3 + learner.num_unroll_steps * learner.uses_next_observation
-    return float(counter.get_total_flops() * passes * learner.batch_size)
+    return passes * learner.batch_size
 
 
 def _fell_back_to_cpu(config: Config) -> bool:
