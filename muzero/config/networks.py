@@ -53,8 +53,9 @@ class NetworkConfig:
         default=None, metadata={"choices": ("latent", "codes", "frames", "changes")}
     )
     """What the [dynamics](models.md#transition) predict: the next `latent` state, an afterstate and
-    chance `codes`, the next `frames`, or the `changes` of any board. Null selects `frames` if
-    `transition_size` is above 0, else `codes` if `num_chance_codes` is, and else `latent`.
+    chance `codes`, the next `frames`, or the `changes` of a two-player game's position. Null
+    selects `frames` if `transition_size` is above 0, else `codes` if `num_chance_codes` is, and
+    else `latent`.
     """
     size: str | None = field(default=None, metadata={"choices": tuple(SIZES)})
     """Sets the [widths and depths](models.md#size) when the config is composed. Explicit widths

@@ -12,6 +12,7 @@ import numpy.typing as npt
 
 from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
 from muzero.envs.boards.board import Board
+from muzero.envs.boards.counts import Counts
 from muzero.envs.layout import FrameLayout
 from muzero.envs.symmetry import Symmetries
 
@@ -82,6 +83,8 @@ class EnvSpec:
     """Board symmetries that leave the game unchanged; None if none are known."""
     board: Board | None = field(default=None, compare=False)
     """The board that a new run derived and saved in `env.interface`; None if it has none."""
+    counts: Counts | None = field(default=None, compare=False)
+    """Likewise, for a game whose position is a list of counts instead."""
     notes: tuple[str, ...] = field(default=(), compare=False)
     """Non-obvious decisions about how the environment is interpreted, for the user to check."""
     warnings: tuple[str, ...] = field(default=(), compare=False)

@@ -18,6 +18,7 @@ from muzero.config.schema import Config
 from muzero.config.supports import fit_supports
 from muzero.envs.base import EnvSpec
 from muzero.envs.boards.board import Board, from_plain
+from muzero.envs.boards.counts import Counts
 from muzero.envs.symmetry import Symmetries
 
 AnyConfig = TypeVar("AnyConfig", bound=EnvConfig)
@@ -150,10 +151,12 @@ def as_trained(config: EnvConfig, spec: EnvSpec) -> EnvSpec:
 
 
 def with_derived(spec: EnvSpec, derived: dict[str, Any]) -> EnvSpec:
-    """Returns `spec` with the board and the symmetries of the entry `DERIVED`, if it has them."""
+    """Returns `spec` with the descriptions that the entry `DERIVED` has."""
     with reading_interface():
         if "board" in derived:
             spec = replace(spec, board=Board(**from_plain(derived["board"])))
+        if "counts" in derived:
+            spec = replace(spec, counts=Counts(**from_plain(derived["counts"])))
         if "symmetries" in derived:
             spec = replace(spec, symmetries=Symmetries(**from_plain(derived["symmetries"])))
     return spec

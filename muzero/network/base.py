@@ -14,6 +14,7 @@ from torch import Tensor, nn
 
 from muzero.envs.actions import PLAIN, ActionSpec
 from muzero.envs.boards.board import Board
+from muzero.envs.boards.counts import Counts
 from muzero.envs.symmetry import Symmetries
 from muzero.network.auxiliary import SimSiam
 from muzero.network.layers import ConvNorm, halve_gradient
@@ -46,6 +47,8 @@ class NetworkSpec:
     """Board symmetries that leave the game unchanged; None if none are known."""
     board: Board | None = field(default=None, compare=False, repr=False)
     """The planes and action layout of a board game, for `network.transition=changes`."""
+    counts: Counts | None = field(default=None, compare=False, repr=False)
+    """What that transition needs in a game without a board."""
     is_binary: bool = False
     """Whether all entries of an observation are 0 or 1."""
     discount: float = 1.0

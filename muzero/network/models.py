@@ -9,6 +9,7 @@ from muzero.config.networks import MLPConfig, NetworkConfig
 from muzero.network import custom, encoder, mlp, resnet, seats, value_prefix
 from muzero.network.action_values import network as action_values
 from muzero.network.base import MuZeroNetwork, NetworkSpec
+from muzero.network.boards import counts
 from muzero.network.boards import network as boards
 from muzero.network.chance import mlp as chance_mlp
 from muzero.network.chance import resnet as chance_resnet
@@ -82,6 +83,7 @@ MODELS = (
     Model("SeatNetwork", "mlp", "latent", ("flat",), seats.build, (SEATS,)),
     Model("StochasticMLP", "mlp", "codes", ("flat",), chance_mlp.build),
     Model("FrameModel", "mlp", "frames", ("flat",), frame_model.build, (), frame_model.problems),
+    Model("CountNetwork", "mlp", "changes", ("flat",), counts.build, (), counts.problems),
     Model("ResNetNetwork", "resnet", "latent", ("conv",), resnet.build),
     Model(
         "ValuePrefixResNet",

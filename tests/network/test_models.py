@@ -51,10 +51,10 @@ def test_table_covers_the_choices_of_the_settings():
 @pytest.mark.parametrize("backbone", [MLPConfig, ResNetConfig])
 def test_every_combination_builds_its_class_or_gets_advice_that_works(backbone):
     extra = {"value_prefix_size": 4} if backbone is ResNetConfig else {"action_values": True}
-    built, board = set(), of_game("tic_tac_toe").board
+    built, derived = set(), {"board": of_game("tic_tac_toe").board, "counts": of_game("nim").counts}
     for encoder, transition, options in product(ENCODERS, TRANSITIONS, ({}, extra)):
         config = backbone(encoder=encoder, transition=transition, **options, **SMALL)
-        spec = replace(BOARD, shows_afterstates=not config.has_action_values, board=board)
+        spec = replace(BOARD, shows_afterstates=not config.has_action_values, **derived)
         choice = Choice.of(config, spec)
         if choice.model is not None:
             network = make_network(config, spec, 0)

@@ -12,6 +12,7 @@ from muzero.config.checks.effect import warnings
 from muzero.config.legacy import transition_of
 from muzero.config.store import load_config
 from muzero.config.validate import check
+from muzero.envs.boards.games import play_games
 from muzero.envs.registry import make_env, make_spec
 from muzero.runtime.assembly.components import Builder
 from muzero.train.resolve import boards
@@ -20,6 +21,7 @@ from tests.learner.small import assert_equal
 from tests.train.test_algorithm import adapted
 
 TIC_TAC_TOE = "env=open_spiel env.game=tic_tac_toe"
+MANCALA = "env=open_spiel env.game=mancala"
 PAWNS = "env=gym env.id=pawns env.factory=tests.envs.boards.pawns:Pawns env.num_players=2"
 
 
@@ -38,7 +40,10 @@ def builder(command):
     ("command", "kind", "transition"),
     [
         (TIC_TAC_TOE, "resnet", "changes"),
-        ("env=open_spiel env.game=nim", "mlp", "latent"),
+        ("env=open_spiel env.game=nim", "mlp", "changes"),
+        (f"{MANCALA} network.size=small", "mlp", "changes"),
+        (f"{MANCALA} network.latent_size=8", "mlp", "latent"),
+        (f"{MANCALA} search.dynamics=rules", "mlp", "latent"),
         ("env=open_spiel env.game=pig", "mlp", "codes"),
         ("env=open_spiel env.game=pig search.dynamics=rules", "mlp", "latent"),
         (f"{TIC_TAC_TOE} network.latent_size=8", "mlp", "latent"),
@@ -108,14 +113,52 @@ def test_compiled_search_model_equals_the_modules(command):
     np.testing.assert_allclose(*outputs, atol=1e-3)
 
 
-def test_resumed_run_is_exact_and_derives_nothing_again(tmp_path, monkeypatch):
-    settings = [*PAWNS.split(), "debug=smoke", "runtime.overlap=false", "evaluation.games=0"]
+def test_counts_are_read_as_integers_also_in_bfloat16():
+    oware = builder("env=open_spiel env.game=oware")  # its tensor has fractions of 48 seeds
+    frame = torch.tensor(make_env(oware.config.env, 1).reset(0).frame)
+    position, player = oware.network().bfloat16().observe(frame)
+    assert position.flatten().tolist() == [4] * 12 + [0, 0] and player.tolist() == [0]
+
+
+def test_transition_learns_the_moves_of_unseen_games():
+    made = builder("env=open_spiel env.game=nim")
+    network, games = made.network(), play_games(make_env(made.config.env, 1))
+    position, player = network.observe(torch.tensor(games.frames))
+    transition, action = network.transition, torch.tensor(games.actions)
+    *batches, unseen = torch.tensor(games.continued).chunk(10)
+    optimizer = torch.optim.Adam(transition.parameters(), 3e-3)
+    for moves in batches * 40:
+        optimizer.zero_grad()
+        prediction, _ = transition(position[moves], player[moves], action[moves])
+        transition.losses(prediction, position[moves + 1]).mean().backward()
+        optimizer.step()
+    latent = network.represent(torch.tensor(games.frames))
+    predicted = network.eval().recurrent_inference(latent[unseen], action[unseen]).latent
+    assert (predicted == latent[unseen + 1]).all(1).float().mean() > 0.9
+
+
+@pytest.mark.parametrize("given", ["network.hidden_sizes=[24]", "network=mlp_residual"])
+def test_warm_start_keeps_the_model_of_a_game_of_counts(tmp_path, given):
+    settings = [*MANCALA.split(), "debug=smoke", "evaluation.games=0", "learner.num_steps=2"]
+    source = muzero.train(*settings, given, f"run_dir={tmp_path / 'source'}")
+    saved = load_config(source.folder).network
+    network = adapted(f"{MANCALA} init_from={source.folder}").network
+    assert (transition_of(network), network.hidden_sizes) == (
+        transition_of(saved),
+        saved.hidden_sizes,
+    )
+
+
+@pytest.mark.parametrize("command", [PAWNS, MANCALA])
+def test_resumed_run_is_exact_and_derives_nothing_again(tmp_path, monkeypatch, command):
+    settings = [*command.split(), "debug=smoke", "runtime.overlap=false", "evaluation.games=0"]
     settings += ["learner.schedule=constant", "logger.tensorboard=false"]
     whole = muzero.train(*settings, f"run_dir={tmp_path / 'whole'}")
     part = muzero.train(*settings, "learner.num_steps=10", f"run_dir={tmp_path / 'part'}")
     monkeypatch.setattr(boards, "derive", None)
     muzero.train(f"resume={part.folder}", "learner.num_steps=20")
-    assert make_spec(load_config(part.folder).env).board.height == 5
+    spec = make_spec(load_config(part.folder).env)
+    assert spec.board.height == 5 if command == PAWNS else len(spec.counts.factors) == 16
     name = "checkpoints/step_00000020/acting.safetensors"
     assert_equal(load_file(whole.folder / name), load_file(part.folder / name))
 
@@ -129,3 +172,13 @@ def test_untuned_run_learns_breakthrough(tmp_path, dynamics):
         *('evaluation.opponents=["rollout:100"]', f"run_dir={tmp_path / 'run'}"),
     )
     assert run.metrics["evaluation/rollout_100/win_rate"][-1] >= 0.6
+
+
+@pytest.mark.slow
+def test_untuned_run_learns_mancala_without_the_rules(tmp_path):
+    run = muzero.train(
+        *(*MANCALA.split(), "learner.num_steps=1500", "runtime.overlap=false"),
+        *("evaluation.games=100", 'evaluation.opponents=["rollout:100"]'),
+        f"run_dir={tmp_path / 'run'}",
+    )
+    assert run.metrics["evaluation/rollout_100/win_rate"][-1] >= 0.45

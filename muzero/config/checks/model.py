@@ -62,6 +62,8 @@ def _unused(config: Config) -> Unused:
         yield ("learner.policy_temperature",), "env.seats is false"
     if transition == "changes":
         names = ("network.num_dynamics_blocks", "network.spatial_policy")
+        if network.kind == "mlp":
+            names = ("network.latent_size", "network.residual_dynamics")
         yield names, "network.transition is changes, which has its own dynamics and policy head"
     if transition != "frames":
         yield _FRAMES, f"network.transition is {transition}"

@@ -15,6 +15,7 @@ from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.base import FloatArray
 from muzero.envs.boards import layouts
 from muzero.envs.boards.board import Board
+from muzero.envs.boards.counts import Counts, find_counts
 from muzero.envs.boards.games import Games, play_games
 from muzero.envs.boards.layouts import Layout, Moves
 from muzero.envs.boards.planes import (
@@ -43,6 +44,8 @@ class Derived(NamedTuple):
     symmetries: Symmetries | None = None
     """Verified symmetries, if the environment has none of its own."""
     summary: str = "its actions do not match the squares of a board"
+    counts: Counts | None = None
+    """None if the game has a board, or observations other than a short vector of counts."""
 
 
 class _Reading(NamedTuple):
@@ -82,6 +85,14 @@ def derive(config: EnvConfig) -> Derived:
             if (reading := _read(config.name, channels, games, declared, known, spec.frame_shape))
         ]
         if not readings:
+            is_vector = len(spec.frame_shape) == 1 and not spec.layout
+            if (
+                is_vector
+                and (games.frames[:, -1] == games.players).all()
+                and (counts := find_counts(games.frames))
+            ):
+                summary = f"a position is {len(counts.factors)} counts, without a board"
+                return Derived(length, summary=summary, counts=counts)
             return Derived(length)
         planes, handover, layout, rate = max(readings, key=lambda reading: reading.hit_rate)
         symmetries = None if spec.symmetries else find_symmetries(env, games, planes, layout)

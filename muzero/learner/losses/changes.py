@@ -1,4 +1,4 @@
-"""The objective of a `BoardNetwork`, which learns the changes, legal moves and ends of games.
+"""The objective of a `ChangesNetwork`, which learns the changes, legal moves and ends of games.
 
 Shapes: `B` batch size, `K` unroll steps, `A` actions, `N` squares, `P` planes.
 """
@@ -14,7 +14,7 @@ from muzero.learner.inputs import Inputs
 from muzero.learner.losses.cross_entropy import Part, scaled_sum
 from muzero.learner.losses.standard import MuZeroObjective
 from muzero.network.base import Unrolled
-from muzero.network.boards.network import BoardNetwork
+from muzero.network.boards.changes import ChangesNetwork
 from muzero.network.frames.board_model import ILLEGAL_PENALTY, LEAST_LEGAL_LOGIT
 
 LEGAL_WEIGHT = 4.0
@@ -42,7 +42,7 @@ class ChangesObjective(MuZeroObjective):
     """Adds supervised losses for the rules of the game to MuZero's."""
 
     requires = frozenset({NEXT_OBSERVATION})
-    network: BoardNetwork
+    network: ChangesNetwork
 
     def weights(self) -> dict[str, float]:
         """Adds the rules. The frame's weight is small, since gradients are clipped jointly."""
@@ -97,11 +97,8 @@ class ChangesObjective(MuZeroObjective):
         assert inputs.next_observation is not None
         network = self.network
         following, _ = network.observe(inputs.next_observation[: len(prediction)])
-        target = network.view.hand_over(following, (inputs.turn[0] == 0.0).long())
-        is_binary = network.transition.is_binary
-        binary = _cross_entropy(prediction, target.clamp(0.0, 1.0))
-        numeric = F.smooth_l1_loss(prediction, target, reduction="none", beta=0.1)
-        return torch.where(is_binary, binary, numeric).flatten(1).sum(1)
+        target = network.hand_over(following, (inputs.turn[0] == 0.0).long())
+        return network.transition.losses(prediction, target).flatten(1).sum(1)
 
 
 def _cross_entropy(logits: Tensor, target: Tensor) -> Tensor:

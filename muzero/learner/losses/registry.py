@@ -20,7 +20,7 @@ from muzero.learner.losses.standard import MuZeroObjective
 from muzero.learner.objective import Objective
 from muzero.network.action_values.network import ActionValueNetwork
 from muzero.network.base import MuZeroNetwork
-from muzero.network.boards.network import BoardNetwork
+from muzero.network.boards.changes import ChangesNetwork
 from muzero.network.chance.base import StochasticNetwork
 from muzero.network.frames.board_model import BoardModel
 from muzero.network.frames.frame_model import FrameModel
@@ -32,7 +32,7 @@ OBJECTIVES: dict[tuple[type, bool], type[Objective[Any]]] = {
     (StochasticNetwork, False): ChanceObjective,
     (FrameModel, True): FrameObjective,
     (BoardModel, False): BoardObjective,
-    (BoardNetwork, False): ChangesObjective,
+    (ChangesNetwork, False): ChangesObjective,
     (ActionValueNetwork, False): ActionValueObjective,
     (SeatNetwork, False): SeatObjective,
 }

@@ -95,6 +95,13 @@ class ChangeTransition(nn.Module):
         """Converts the first result of `forward` to positions."""
         return torch.where(self.is_binary, (prediction > 0.0).to(prediction.dtype), prediction)
 
+    def losses(self, prediction: Tensor, target: Tensor) -> Tensor:
+        """Returns the losses `[B, N, P]` of a prediction of the positions `target`."""
+        labels = target.clamp(0.0, 1.0)
+        binary = F.binary_cross_entropy_with_logits(prediction, labels, reduction="none")
+        numeric = F.smooth_l1_loss(prediction, target, reduction="none", beta=0.1)
+        return torch.where(self.is_binary, binary, numeric)
+
 
 def _gather(x: Tensor, index: Tensor) -> Tensor:
     """Takes the entries `index` `[B, m]` from `x` `[B, n, channels]`."""

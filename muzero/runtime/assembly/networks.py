@@ -24,6 +24,7 @@ def network_spec(config: Config, spec: EnvSpec) -> NetworkSpec:
         shows_afterstates=AFTERSTATE in dict(spec.info_shapes),
         symmetries=spec.symmetries,
         board=spec.board,
+        counts=spec.counts,
         is_binary=spec.frame_dtype.kind == "b",
         discount=config.targets.discount or 1.0,
         num_players=spec.num_players,

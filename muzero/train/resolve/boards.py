@@ -14,7 +14,7 @@ from muzero.config.validate import problems
 from muzero.envs.base import EnvSpec
 from muzero.envs.boards.board import to_plain
 from muzero.envs.boards.derive import Derived, derive
-from muzero.envs.interface import DERIVED, saved_interface, with_interface
+from muzero.envs.interface import DERIVED, SUPPORT_SETTINGS, saved_interface, with_interface
 from muzero.envs.random_play import play_randomly
 from muzero.envs.registry import describe_env, make_rules, make_spec
 from muzero.train.resolve.command import (
@@ -62,7 +62,13 @@ ON_A_BOARD: Settings = {
     "learner.num_unroll_steps": 1,
     "learner.learning_rate": 4e-3,
 }
-WITHOUT_A_BOARD: Settings = {
+WITH_COUNTS: Settings = {
+    "selfplay.num_games": 256,
+    "learner.batch_size": 256,
+    "learner.num_unroll_steps": 1,
+    "learner.learning_rate": 3e-3,
+}
+WITH_LATENT_MLP: Settings = {
     "search.num_simulations": 16,
     "selfplay.num_games": 256,
     "replay.capacity": 200_000,
@@ -76,6 +82,11 @@ LONG_RUN_MINUTES = 90
 """From this budget on, the network is wider. The recipes use the narrow one for up to an hour."""
 MAX_POLICY_ENTRIES = 100_000_000
 """Limits the replay capacity of games with thousands of actions, to 400 MB of policy targets."""
+COUNTS_HIDDEN_SIZES = (128, 128)
+_OF_COUNTS = {"size", "hidden_sizes", "norm", "transition"} | {
+    name.removeprefix("network.") for name in SUPPORT_SETTINGS
+}
+"""The network settings that do not ask for a latent model."""
 _WIDTHS = ("num_channels", "num_blocks", "head_channels", "head_hidden_size")
 
 
@@ -103,8 +114,7 @@ def choose_board_settings(
         return None
     derived, has_chance = derive(env), _has_chance(env)
     network = _network(config, given, spec, derived, has_chance, source)
-    is_mlp = isinstance(config.network, MLPConfig) and network.get("network") != "board"
-    settings = _settings(config, spec, derived, is_mlp=is_mlp, has_chance=has_chance)
+    settings = _settings(config, spec, derived, network, has_chance=has_chance)
     settings |= network | encoding
     if "search.num_simulations" in stated:  # it is also the default of evaluations
         del settings["evaluation.num_simulations"]
@@ -158,7 +168,7 @@ def _is_board_game(spec: EnvSpec) -> bool:
 
 
 def _plain(derived: Derived) -> dict[str, Any]:
-    parts = {"board": derived.board, "symmetries": derived.symmetries}
+    parts = {"board": derived.board, "counts": derived.counts, "symmetries": derived.symmetries}
     return {name: to_plain(part) for name, part in parts.items() if part is not None}
 
 
@@ -191,18 +201,23 @@ def _network(
     allowed = {each.name for each in fields(ResNetConfig)} - {
         *("encoder", "downsample", "transition_size", "num_chance_codes", "projection_size")
     }
-    suits_board = (
-        derived.board is not None
-        and spec.num_stacked_frames == 1
-        and named <= allowed
+    suits_changes = (
+        spec.num_stacked_frames == 1
         and given.get("network.transition", "changes") == "changes"
         and (not learns_chance or "network.transition" in given)
         and config.learner.latent_loss_weight == 0.0
         and not getattr(config.env, "ownership", False)
+        and (source is None or transition_of(source.network) == "changes")  # its weights decide
     )
-    if source is not None:  # its weights decide
-        suits_board = suits_board and transition_of(source.network) == "changes"
-    if suits_board:
+    # With the rules, a plain MLP is enough, and its inference is compiled.
+    needs_model = config.search.dynamics == "learned" or source is not None
+    if suits_changes and needs_model and derived.counts is not None and named <= _OF_COUNTS:
+        counts: Settings = {"network.transition": "changes"}
+        if config.network.size is None:
+            sizes = getattr(source and source.network, "hidden_sizes", COUNTS_HIDDEN_SIZES)
+            counts["network.hidden_sizes"] = str(list(sizes)).replace(" ", "")
+        return counts
+    if suits_changes and derived.board is not None and named <= allowed:
         widths: Settings = {}
         if source is not None:
             widths = {name: getattr(source.network, name) for name in _WIDTHS}
@@ -221,11 +236,16 @@ def _network(
 
 
 def _settings(
-    config: Config, spec: EnvSpec, derived: Derived, *, is_mlp: bool, has_chance: bool
+    config: Config, spec: EnvSpec, derived: Derived, network: Settings, *, has_chance: bool
 ) -> Settings:
-    """Returns all settings except the network's."""
-    settings = SHARED | (WITHOUT_A_BOARD if is_mlp else ON_A_BOARD)
-    if is_mlp and config.search.dynamics == "rules":  # the search does not use the dynamics
+    """Returns all settings except those of the `network`."""
+    if not isinstance(config.network, MLPConfig) or network.get("network") == "board":
+        settings = SHARED | ON_A_BOARD
+    elif network.get("network.transition", config.network.transition) == "changes":
+        settings = SHARED | WITH_COUNTS
+    else:
+        settings = SHARED | WITH_LATENT_MLP
+    if config.search.dynamics == "rules":  # the search does not use the dynamics
         settings["learner.num_unroll_steps"] = 1
     if num_moves := min(round(OPENING_LENGTH * derived.game_length), MAX_OPENING_MOVES):
         settings["selfplay.opening_fraction"] = OPENING_FRACTION
