@@ -18,6 +18,8 @@ from muzero.config.sources import recipe_sources
 from muzero.config.store import config_dir, parse_override, to_config
 from muzero.config.validate import check
 
+_RUN_DIR = "hydra.run.dir"
+
 
 def compose(overrides: Sequence[str] = (), run_dir: str = "runs/composed") -> Config:
     """Returns the validated config that `muzero-train` would compose from `overrides`.
@@ -33,7 +35,8 @@ def compose(overrides: Sequence[str] = (), run_dir: str = "runs/composed") -> Co
 def compose_unchecked(overrides: Sequence[str], run_dir: str = "runs/composed") -> Config:
     """Like `compose`, but does not check whether the settings work together."""
     arguments = map(for_hydra, check_overrides(overrides))
-    given = list(map(parse_override, arguments))
+    # The directory is not part of the result, and would make every composition a new one.
+    given = [each for each in map(parse_override, arguments) if each.key_or_group != _RUN_DIR]
     values = list(filter(_is_value, given))
     choices = [each.input_line for each in given if not _is_value(each)]
     try:
@@ -50,7 +53,8 @@ def compose_unchecked(overrides: Sequence[str], run_dir: str = "runs/composed") 
 
 def _is_value(override: Override) -> bool:
     """Whether the override sets a single value. Sweeps are left for Hydra to reject."""
-    is_setting = "." in override.key_or_group and not override.is_hydra_override()
+    key = override.key_or_group
+    is_setting = key in ("seed", "init_from") or ("." in key and not override.is_hydra_override())
     return is_setting and not override.is_sweep_override()
 
 

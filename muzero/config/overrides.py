@@ -183,9 +183,10 @@ def explain_choice(
     if any(argument.partition("=")[0] in custom_directories for argument in arguments):
         return None
     _, settings = _split_options(arguments)
+    names = set(setting_names(Config)) - {*groups}
     for argument in settings:
         group, _, option = argument.partition("=")
-        if argument in set(setting_names(Config)) - {*groups}:
+        if argument in names:
             return f"{argument} has no value; write {argument}=..., without spaces"
         if re.fullmatch(r"[\w./:-]+", argument):
             kind = next((kind for kind in ("experiment", "env") if argument in groups[kind]), None)

@@ -58,7 +58,7 @@ def _parse(text: str, path: Path) -> DictConfig:
     return settings
 
 
-@lru_cache
+@lru_cache(maxsize=512)
 def _loaded(text: str) -> DictConfig | ListConfig:
     """Parses YAML. Cached, because files are read repeatedly and a copy is five times faster."""
     return OmegaConf.load(io.StringIO(text))

@@ -4,9 +4,9 @@ import json
 import logging
 import re
 import shlex
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import asdict
-from functools import cache
+from functools import cache, lru_cache
 from itertools import takewhile
 from pathlib import Path
 from typing import Any
@@ -36,6 +36,7 @@ CONFIG_FILE = "config.yaml"
 _NOT_SAVED = ("run_dir", "resume", "init_from")  # these belong to a command and are not saved
 
 
+@cache
 def config_dir() -> str:
     """Returns the path of conf/: inside the installed package, or next to it in a checkout."""
     package = Path(__file__).resolve().parents[1]
@@ -45,7 +46,8 @@ def config_dir() -> str:
     raise FileNotFoundError("conf/config.yaml was not found inside or next to the muzero package")
 
 
-def config_groups() -> dict[str, list[str]]:
+@cache
+def config_groups() -> Mapping[str, Sequence[str]]:
     """Returns the config groups and their options, excluding Hydra's own."""
     groups: dict[str, list[str]] = {}
     for path in sorted(Path(config_dir()).glob("*/*.yaml")):
@@ -255,6 +257,7 @@ def _restricted_settings(path: Path) -> DictConfig:
     return OmegaConf.create(restrict(settings, path.parent))
 
 
+@lru_cache(maxsize=1024)
 def parse_override(text: str) -> Override:
     """Parses `section.setting=value` as Hydra does. Raises ValueError if the syntax is invalid."""
     try:

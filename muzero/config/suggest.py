@@ -5,17 +5,19 @@ import difflib
 import re
 import typing
 from collections.abc import Iterable, Iterator, Sequence
+from functools import cache
 from itertools import accumulate
 
 from muzero.config.schema import Config
 
 _KEY = re.compile(r"([A-Za-z_][\w./@]*)=")
 _SYNONYMS = {"episodes": "games", "num_episodes": "games", "games": "episodes"}
+_type_hints = cache(typing.get_type_hints)  # needed again for every override
 
 
 def setting_names(schema: type, prefix: str = "") -> Iterator[str]:
     """Yields the dotted names of all settings of all kinds; `x.*` stands for a free-form dict."""
-    hints = typing.get_type_hints(schema)
+    hints = _type_hints(schema)
     for field in dataclasses.fields(schema):
         kind, name = hints[field.name], prefix + field.name
         yield name
