@@ -27,6 +27,8 @@ CAPTURED = {
     "action_values": f"env=gym env.id=CartPole-v1 {ON_GPU}",
     "actor_critic": f"env=gym env.id=Pendulum-v1 {ON_GPU}",
     "embedded": f"env=gym env.id=Taxi-v4 {ON_GPU}",
+    "board": f"env=open_spiel env.game=tic_tac_toe {ON_GPU}",
+    "counts": f"env=open_spiel env.game=nim {ON_GPU}",
     "pong": f"experiment=pong {ATARI} learner.frames_on_device=false",
     "atari_100k": f"experiment=atari_100k {ATARI} network.projection_size=16 "
     "network.value_prefix_size=8 learner.target_network_interval=2 env.screen_size=32",

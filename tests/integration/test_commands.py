@@ -227,8 +227,11 @@ SMALL_PICTURES = ("env.screen_size=32", "network.num_channels=4", "network.num_b
     "overrides",
     [
         pytest.param(("env=open_spiel", "env.game=2048"), marks=pytest.mark.slow),
-        pytest.param(("env=gym", "env.id=Acrobot-v1"), marks=pytest.mark.slow),
-        pytest.param((*SMALL_PICTURES, "env=atari", "env.game=pong"), marks=pytest.mark.atari),
+        ("env=gym", "env.id=Acrobot-v1"),
+        pytest.param(
+            (*SMALL_PICTURES, "env=atari", "env.game=pong"),
+            marks=[pytest.mark.atari, pytest.mark.slow],
+        ),
     ],
     ids=lambda overrides: overrides[-1],
 )

@@ -2,6 +2,7 @@
 
 import sys
 from contextlib import closing
+from ctypes.util import find_library
 
 import numpy as np
 import pytest
@@ -11,6 +12,8 @@ from muzero.config.compose import compose
 from muzero.config.store import load_config
 from muzero.envs.check import check_env
 from muzero.envs.registry import make_env, make_spec
+
+NEEDS_QT = pytest.mark.skipif(find_library("Qt5Gui") is None, reason="Procgen needs Qt 5")
 
 
 def env_of(task, *settings):
@@ -68,7 +71,9 @@ def test_unsupported_tasks_are_explained(envpool, task, message):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("task", ["Pendulum-v1", "MiniGrid-Empty-5x5-v0"])
+@pytest.mark.parametrize(
+    "task", ["Pendulum-v1", "MiniGrid-Empty-5x5-v0", pytest.param("CoinrunEasy-v0", marks=NEEDS_QT)]
+)
 def test_run_uses_the_default_algorithm(envpool, tmp_path, task):
     settings = ("env=envpool", f"env.id={task}", "debug=smoke", "logger.tensorboard=false")
     run = muzero.train(*settings, f"run_dir={tmp_path}/run")
