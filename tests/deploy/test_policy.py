@@ -133,7 +133,6 @@ MEMORY = "env.num_stacked_frames=3 env.previous_action=true env.normalize_observ
 PLAYERS = "env.num_players=2 env.kwargs.two_players=true"
 
 
-@pytest.mark.slow
 def test_policy_of_an_image_with_numbers_and_previous_actions():
     export_and_check(*task("camera", *MEMORY.split(), *PLAYERS.split()))
 
