@@ -1,10 +1,11 @@
-"""Generates the tables of docs/results.md from the runs of `bench_suite.py` in docs/results.jsonl.
+"""Generates the tables of docs/results.md from the benchmark runs in docs/results.jsonl.
 
     python scripts/make_results.py --add runs/suite    # record these runs, then update the page
     python scripts/make_results.py --check
 
 A table follows a comment `<!-- generated: BUDGET GROUP... -->`. It shows every recorded seed of
-every agent that ran these groups of tasks with this budget.
+every agent that ran these groups of tasks with this budget. `<!-- generated: games -->` and
+`<!-- generated: seats -->` show all runs of `suite_games.py` and `bench_seats.py`.
 """
 
 import argparse
@@ -15,6 +16,7 @@ from typing import Any
 
 import numpy as np
 from bench_suite import Results, normalized
+from results_games import games_rows, read_game, read_seats, seats_rows
 from suite_tasks import GROUPS, TASKS
 
 from muzero.evaluation.aggregate import iqm
@@ -36,20 +38,31 @@ def read_runs(directory: Path) -> list[Run]:
     runs = []
     for path in directory.glob("*/*/*.json"):
         budget, task, _ = path.parts[-3:]
-        if task not in TASKS:  # a game for several players
-            continue
         found, (agent, _, seed) = json.loads(path.read_text()), path.stem.rpartition("_")
-        if found["overrides"]:
-            raise SystemExit(f"{path} was measured with --set; the page shows only the defaults")
-        key = dict(zip(KEY, (budget, task, agent, int(seed)), strict=True))
-        runs.append(key | {name: round(found[name], 3) for name in MEASURED if name in found})
+        run = dict(zip(KEY, (budget, task, agent, int(seed)), strict=True))
+        if budget == "games":
+            run |= read_game(found)
+        elif budget == "seats":
+            run |= read_seats(found, minutes=agent)
+        else:
+            run |= {name: found[name] for name in (*MEASURED, "overrides") if name in found}
+        if overrides := run.pop("overrides"):
+            raise SystemExit(f"{path} sets {overrides[0]}; the page shows only the defaults")
+        runs.append({k: round(x, 3) if isinstance(x, float) else x for k, x in run.items()})
     if not runs:
         raise SystemExit(f"{directory} has no results; name the --to directory of bench_suite.py")
     return runs
 
 
-def table(runs: list[Run], budget: str, *groups: str) -> str:
-    """Returns the Markdown table of the tasks that the trainer has run."""
+def table(runs: list[Run], *words: str) -> str:
+    """Returns the Markdown table that the words of a comment name."""
+    of_games = {"games": games_rows, "seats": seats_rows}.get(words[0])
+    head, *body = of_games(runs) if of_games else task_rows(runs, *words)
+    return "".join(f"| {' | '.join(row)} |\n" for row in (head, ["---"] * len(head), *body))
+
+
+def task_rows(runs: list[Run], budget: str, *groups: str) -> list[list[str]]:
+    """Returns the table of the single-player tasks that the trainer has run."""
     names = [task for group in groups for task in GROUPS[group]]
     results: Results = {agent: {} for agent in ("random", *COLUMNS)}
     for run in runs:
@@ -69,14 +82,16 @@ def table(runs: list[Run], budget: str, *groups: str) -> str:
         scores = [normalized(np.array(by_seed(task, agent, name)), task, results) for task in tasks]
         return f"{iqm(scores):.2f}"
 
-    rows = [["Task", "Random", "Good", *columns], ["---"] * (3 + len(columns))]
+    rows = [["Task", "Random", "Good", *columns]]
     for task in tasks:
         cells = [by_seed(task, "random", "score"), [TASKS[task].good]]
-        cells += [by_seed(task, *column) for column in columns.values()]
+        for agent, name in columns.values():
+            values = by_seed(task, agent, name)
+            cells.append(values if "score" in name else [float(np.median(values))])
         rows.append([task, *("; ".join(map(_number, cell)) for cell in cells)])
     if len(tasks) >= 4:
         rows.append(["Interquartile mean", "0", "1", *(aggregate(*x) for x in columns.values())])
-    return "".join(f"| {' | '.join(row)} |\n" for row in rows)
+    return rows
 
 
 def _number(value: float) -> str:

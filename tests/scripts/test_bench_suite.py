@@ -50,5 +50,30 @@ def test_generated_table_shows_every_seed(tmp_path):
         save(tmp_path, "Acrobot", agent, seed, score)
     assert "out of date" in make_results("--page", page, "--check")
     make_results("--page", page, "--add", tmp_path)
-    row = "| Acrobot | -500 | -100 | -400; -90 | -401; -91 | 6,000; 6,000 | 10; 10 |"
+    row = "| Acrobot | -500 | -100 | -400; -90 | -401; -91 | 6,000 | 10 |"
     assert page.read_text().endswith(f"{row}\n\nText.\n")
+
+
+def test_games_of_different_lengths_get_their_own_rows(tmp_path):
+    page = tmp_path / "page.md"
+    page.write_text("<!-- generated: games -->\n\n\n<!-- generated: seats -->\n\n")
+    page.with_suffix(".jsonl").touch()
+    settings = "env=open_spiel env.game=pig runtime.minutes=2.0 search.dynamics=rules seed=1"
+    pig = {"asked": {"settings": settings.split()}, "matches": {"rollout:100": {"points": 0.62}}}
+    returns = {"random/mean_return": 21.0, "random/standard_error": 0.5}
+    results = {
+        "games/Pig/rules_1": pig,
+        "seats/leduc/30_1": {"exploitability": 0.1, "nash_conv": 0.2, "overrides": []},
+        "seats/leduc/8_1": {"exploitability": 0.3, "nash_conv": 0.6, "overrides": []},
+        "seats/hearts/3_1": returns | {"overrides": ["evaluation.games=9"]},
+    }
+    for name, result in results.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / f"{name}.json").write_text(json.dumps(result))
+    assert make_results("--page", page, "--add", tmp_path) == ""
+    text = page.read_text()
+    assert "| Pig | rules | 2 | 1 | 62 % |" in text and "| 21.0 ± 1.0 |" in text
+    assert "| 8 | 1 | 0.300 |\n| `leduc` | Exploitability | 30 | 1 | 0.100 |" in text
+    pig["asked"]["settings"].append("network=mlp")
+    (tmp_path / "games/Pig/rules_1.json").write_text(json.dumps(pig))
+    assert "sets network=mlp" in make_results("--page", page, "--add", tmp_path)

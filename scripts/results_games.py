@@ -1,0 +1,77 @@
+"""The records and tables of `make_results.py` for games with several players."""
+
+from collections.abc import Iterable
+from itertools import groupby
+from typing import Any
+
+Run = dict[str, Any]
+SUITE_SETTINGS = ("env", "env.game", "runtime.minutes", "search.dynamics", "seed")
+MEASURES = {
+    "exploitability": "Exploitability",
+    "nash_conv": "NashConv",
+    "random/mean_return": "Return against random play",
+    "self/mean_return": "Return in self-play",
+    "random_only/mean_return": "Return of random play",
+}
+"""The first two are exact, so either replaces those that follow it."""
+
+
+def read_game(found: Run) -> Run:
+    """Returns the record of a result of `suite_games.py`."""
+    settings = dict(each.split("=", 1) for each in found["asked"]["settings"])
+    return {
+        "budget": f"{float(settings['runtime.minutes']):g}min",
+        "points": {name: round(match["points"], 3) for name, match in found["matches"].items()},
+        "overrides": [f"{name}={x}" for name, x in settings.items() if name not in SUITE_SETTINGS],
+    }
+
+
+def read_seats(found: Run, minutes: str) -> Run:
+    """Returns the record of a result of `bench_seats.py`."""
+    overrides = [each for each in found["overrides"] if not each.startswith("evaluation.games=")]
+    return found | {"budget": f"{minutes}min", "agent": "seats", "overrides": overrides}
+
+
+def games_rows(runs: list[Run]) -> list[list[str]]:
+    """Returns the table of the points in two-player games."""
+    runs = [run for run in runs if "points" in run]
+    matches = sorted({name for run in runs for name in run["points"]})
+    rows = [["Game", "Dynamics", "Minutes", "Seeds", *matches]]
+    for seeds in _grouped(runs):
+        points = [run["points"] for run in seeds]
+        cells = [
+            "; ".join(f"{100 * x[name]:.0f} %" if name in x else "not run" for x in points)
+            for name in matches
+        ]
+        rows.append([seeds[0]["task"], seeds[0]["agent"], *_method(seeds), *cells])
+    return rows
+
+
+def seats_rows(runs: list[Run]) -> list[list[str]]:
+    """Returns the table of games with seats. Returns have 95 % confidence intervals."""
+    rows = [["Game", "Measure", "Minutes", "Seeds", "Result"]]
+    for seeds in _grouped(run for run in runs if run["agent"] == "seats"):
+        names = [name for name in MEASURES if name in seeds[0]]
+        for name in names if "return" in names[0] else names[:1]:
+            results = "; ".join(_result(run, name) for run in seeds)
+            rows.append([f"`{seeds[0]['task']}`", MEASURES[name], *_method(seeds), results])
+    return rows
+
+
+def _result(run: Run, name: str) -> str:
+    if "return" not in name:
+        return f"{run[name]:.3f}"
+    return f"{run[name]:.1f} ± {1.96 * run[name.replace('mean_return', 'standard_error')]:.1f}"
+
+
+def _grouped(runs: Iterable[Run]) -> list[list[Run]]:
+    """Groups the runs that differ only in their seed."""
+
+    def key(run: Run) -> tuple[str, str, float]:
+        return run["task"], run["agent"], float(run["budget"].removesuffix("min"))
+
+    return [list(seeds) for _, seeds in groupby(sorted(runs, key=key), key)]
+
+
+def _method(seeds: list[Run]) -> tuple[str, str]:
+    return seeds[0]["budget"].removesuffix("min"), "; ".join(str(run["seed"]) for run in seeds)
