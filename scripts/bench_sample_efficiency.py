@@ -37,6 +37,7 @@ class Suite(NamedTuple):
     """Has a placeholder for the task."""
     tasks: tuple[str, ...]
     seeds: tuple[int, ...]
+    settings: tuple[str, ...] = ()
 
 
 SUITES = {
@@ -53,6 +54,7 @@ SUITES = {
             "ball_in_cup-catch",
         ),
         (1, 2),
+        ("algorithm=latent",),  # `bench_suite.py` measures the default, which has no reanalyze
     ),
     "minatar": Suite(
         "minatar",
@@ -208,6 +210,7 @@ def main() -> None:
                 f"experiment={suite.experiment}",
                 f"env.id={suite.env_id.format(task)}",
                 f"seed={seed}",
+                *suite.settings,
                 *VARIANTS[variant],
                 *options.set,
             ),

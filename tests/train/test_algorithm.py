@@ -281,3 +281,14 @@ def test_action_values_train_with_other_features(tmp_path, settings):
     # A fleet's last record may hold only an evaluation.
     assert np.nanmax(run.metrics["learner/skipped_steps"]) == 0
     assert "learner/model_trust" in run.metrics
+
+
+@pytest.mark.parametrize("more", ["", "algorithm=latent", "network.latent_size=24"])
+def test_recipe_of_a_task_and_a_budget_trains_like_the_plain_command(more):
+    task = f"env.id=Pendulum-v1 {more}"
+    recipe = adapted(f"experiment=dm_control_100k {task}")
+    plain = adapted(f"env=gym replay.max_env_steps=50000 {task}")
+    assert recipe.network.has_action_values == (not more) and recipe.env.action_repeat == 2
+    for section in ("learner", "replay", "reanalyze", "search", "selfplay", "targets"):
+        assert getattr(recipe, section) == getattr(plain, section)
+    assert recipe.network.latent_size == plain.network.latent_size

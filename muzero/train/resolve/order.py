@@ -31,6 +31,7 @@ from muzero.config.schema import Config
 from muzero.train.resolve.algorithm import choose_algorithm
 from muzero.train.resolve.boards import choose_board_settings, fit_board
 from muzero.train.resolve.budget import fit_to_budget
+from muzero.train.resolve.command import without_task_recipe
 from muzero.train.resolve.recipe_scales import inherited_scales
 from muzero.train.resolve.seats import choose_seats, complete_seats
 
@@ -55,6 +56,7 @@ def adapt(
         config = recompose([])
     if warning := inherited_scales(config, overrides):
         logger.warning(warning)
+    overrides = without_task_recipe(config, overrides)
     chosen = choose_board_settings(config, overrides, recompose)
     chosen = chosen or choose_algorithm(config, overrides, recompose)
     config = chosen or fit_to_budget(config, overrides, recompose)
