@@ -39,7 +39,7 @@ def read_runs(directory: Path) -> list[Run]:
     for path in directory.glob("*/*/*.json"):
         budget, task, _ = path.parts[-3:]
         found, (agent, _, seed) = json.loads(path.read_text()), path.stem.rpartition("_")
-        run = dict(zip(KEY, (budget, task, agent, int(seed)), strict=True))
+        run: Run = dict(zip(KEY, (budget, task, agent, int(seed)), strict=True))
         if budget == "games":
             run |= read_game(found)
         elif budget == "seats":
