@@ -10,6 +10,7 @@ INTERRUPTED = 130
 """Exit status after a Ctrl-C that saved nothing."""
 
 _is_interrupted = False
+_deferring = threading.local()
 
 
 @contextmanager
@@ -55,6 +56,25 @@ def exit_on_interrupt() -> Iterator[None]:
     """Makes Ctrl-C exit immediately. For a command's imports, when there is nothing to save."""
     with _on_ctrl_c(_exit):
         yield
+
+
+@contextmanager
+def deferring_stops() -> Iterator[None]:
+    """Marks an exchange with other processes, which `raise_when_safe` lets finish."""
+    outer, _deferring.stops = getattr(_deferring, "stops", None), []
+    try:
+        yield
+    finally:
+        stops, _deferring.stops = _deferring.stops, outer
+        if stops:
+            raise_when_safe(stops[0])
+
+
+def raise_when_safe(stop: BaseException) -> None:
+    """Raises `stop` in a signal handler, or at the end of an active `deferring_stops` block."""
+    if (stops := getattr(_deferring, "stops", None)) is None:
+        raise stop
+    stops.append(stop)
 
 
 def _interrupt(*_: object) -> None:

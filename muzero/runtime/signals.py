@@ -6,6 +6,8 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from types import FrameType
 
+from muzero.host.interrupt import raise_when_safe
+
 
 class StopRequested(BaseException):
     """Ends an `interruptible` block. Not an Exception, so that no environment catches it."""
@@ -65,7 +67,7 @@ class GracefulStop:
         self.request(f"{signal.Signals(number).name}: finishing the step and saving")
         if self._interrupts:
             self._interrupts = False
-            raise StopRequested
+            raise_when_safe(StopRequested())
 
 
 @contextmanager

@@ -8,7 +8,7 @@ import multiprocessing
 import os
 import sys
 from collections.abc import Callable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from types import ModuleType
 from typing import Any, NamedTuple
 
@@ -24,6 +24,7 @@ from muzero.envs.gym.info import INFO
 from muzero.envs.gym.registered import register, registration
 from muzero.envs.gym.rules import StepResult
 from muzero.envs.states import RunningEnv
+from muzero.host.interrupt import deferring_stops
 from muzero.host.second_process import leave_signals_to_parent
 
 _GRACE_SECONDS = 30  # for the run to save and close its environments
@@ -106,7 +107,10 @@ class LoopRows:
 
 
 class AsyncRows:
-    """Like `LoopRows`, with each environment in its own process."""
+    """Like `LoopRows`, with each environment in its own process.
+
+    A stop request waits for each call, because Gymnasium cannot close half-read pipes.
+    """
 
     def __init__(self, config: GymConfig, batch_size: int, num_actions: int):
         """Raises ValueError if the environments cannot be created."""
@@ -114,14 +118,18 @@ class AsyncRows:
         # their locks while they are held.
         methods = multiprocessing.get_all_start_methods()
         make = functools.partial(_make_in_subprocess, os.getpid(), registration(config), config)
-        with _without_main_script():
-            self._envs = AsyncVectorEnv(
-                [functools.partial(make, row) for row in range(batch_size)],
-                context="forkserver" if "forkserver" in methods else "spawn",
-                autoreset_mode=AutoresetMode.DISABLED,
-            )
+        with ExitStack() as started:
+            with deferring_stops(), _without_main_script():
+                self._envs = AsyncVectorEnv(
+                    [functools.partial(make, row) for row in range(batch_size)],
+                    context="forkserver" if "forkserver" in methods else "spawn",
+                    autoreset_mode=AutoresetMode.DISABLED,
+                )
+                started.callback(self._envs.close)
+            started.pop_all()
         self._num_actions = num_actions
 
+    @deferring_stops()
     def reset(
         self, seeds: dict[int, int], replays: dict[int, list[Any]] | None = None
     ) -> Positions:
@@ -135,11 +143,13 @@ class AsyncRows:
         )
         return self._positions(frame, infos)
 
+    @deferring_stops()
     def step(self, actions: ActionArray) -> tuple[Positions, Ends]:
         """Plays `actions[B]`."""
         frame, reward, terminated, truncated, infos = self._envs.step(actions)
         return self._positions(frame, infos), (reward, terminated, truncated, infos.get(INFO))
 
+    @deferring_stops()
     def close(self) -> None:
         """Closes the environments and ends their processes."""
         self._envs.close()

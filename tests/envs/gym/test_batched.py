@@ -1,13 +1,17 @@
 import json
+import signal
+from contextlib import closing
 
 import gymnasium
 import numpy as np
 import pytest
 from gymnasium import spaces
+from gymnasium.vector import AsyncVectorEnv
 
 from muzero.envs.check import check_env
 from muzero.envs.gym import batched as gym
 from muzero.envs.gym.batched import GymEnv, make_spec
+from muzero.runtime import signals
 from tests.envs.scripted_envs import Scripted, assert_same, config, play, register
 
 register()
@@ -82,6 +86,30 @@ def test_async_and_sync_give_the_same_games():
         assert_same(onwards, play(several, several.restore(saved), 10, 1))
     finally:
         several.close()
+
+
+@pytest.mark.parametrize("method", ["_check_spaces", "step_wait", "close_extras"])
+def test_stop_request_lets_async_environments_finish_a_call_and_close(monkeypatch, method):
+    original, finished = getattr(AsyncVectorEnv, method), []
+
+    def signalled(envs, **options):
+        signal.raise_signal(signal.SIGTERM)
+        result = original(envs, **options)
+        finished.append(envs)
+        return result
+
+    monkeypatch.setattr(AsyncVectorEnv, method, signalled)
+    monkeypatch.setattr(signals, "_was_asked", False)
+    settings = config("CartPole-v1", settings={"vectorization": "async"})
+    with (
+        signals.GracefulStop(print),
+        pytest.raises(signals.StopRequested),
+        signals.interruptible(),
+        closing(GymEnv(settings, 1)) as env,
+    ):
+        env.reset(0)
+        env.step(np.array([0]))
+    assert [process.exitcode for process in finished[0].processes] == [0]
 
 
 def test_each_environment_and_episode_has_its_own_seed():
