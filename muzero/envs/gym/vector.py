@@ -106,6 +106,20 @@ class LoopRows:
         )
 
 
+class _Workers(AsyncVectorEnv):
+    """Ends all processes if one dies at the start, as it does on Ctrl-C during its imports."""
+
+    def __init__(self, *arguments: Any, **options: Any) -> None:
+        try:
+            super().__init__(*arguments, **options)
+        except (EOFError, OSError):
+            for process in getattr(self, "processes", ()):
+                if process.is_alive():
+                    process.kill()
+                    process.join()
+            raise
+
+
 class AsyncRows:
     """Like `LoopRows`, with each environment in its own process.
 
@@ -120,7 +134,7 @@ class AsyncRows:
         make = functools.partial(_make_in_subprocess, os.getpid(), registration(config), config)
         with ExitStack() as started:
             with deferring_stops(), _without_main_script():
-                self._envs = AsyncVectorEnv(
+                self._envs = _Workers(
                     [functools.partial(make, row) for row in range(batch_size)],
                     context="forkserver" if "forkserver" in methods else "spawn",
                     autoreset_mode=AutoresetMode.DISABLED,

@@ -112,6 +112,20 @@ def test_stop_request_lets_async_environments_finish_a_call_and_close(monkeypatc
     assert [process.exitcode for process in finished[0].processes] == [0]
 
 
+def test_async_environment_that_dies_at_the_start_ends_the_others(monkeypatch):
+    original, processes = AsyncVectorEnv._check_spaces, []
+
+    def with_a_death(envs):
+        processes.extend(envs.processes)
+        processes[1].kill()
+        original(envs)
+
+    monkeypatch.setattr(AsyncVectorEnv, "_check_spaces", with_a_death)
+    with pytest.raises((EOFError, OSError)):
+        GymEnv(config("CartPole-v1", settings={"vectorization": "async"}), 2)
+    assert processes[0].exitcode == -signal.SIGKILL
+
+
 def test_each_environment_and_episode_has_its_own_seed():
     env = GymEnv(config(length=6), 3)
     first = env.reset(0)
