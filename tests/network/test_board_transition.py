@@ -3,6 +3,7 @@
 import itertools
 
 import numpy as np
+import pytest
 import torch
 from torch.nn import functional as F
 
@@ -62,6 +63,7 @@ def test_region_counts_equal_a_flood_fill():
         assert torch.equal(counts[board, start], squares[board, touched].sum(0))
 
 
+@pytest.mark.slow
 def test_learns_the_discs_after_unseen_othello_moves():
     env = make_env(compose(["experiment=othello"]).env, 64)
     now, rng, moves = env.reset(0), np.random.default_rng(0), []

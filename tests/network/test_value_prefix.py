@@ -109,6 +109,7 @@ def test_the_towers_get_half_of_the_gradient_and_the_lstm_all_of_it() -> None:
     assert (latent.grad[:, :4] == 0.5).all() and (latent.grad[:, 4:] == 1.0).all()
 
 
+@pytest.mark.slow
 def test_single_rewards_are_learned_from_sums() -> None:
     """After overfitting one batch, a search gets that batch's rewards, also across a reset."""
     settings = LearnerConfig(
