@@ -39,9 +39,15 @@ class ProgressCheck:
 
     def __init__(self, builder: Builder) -> None:
         self._builder = builder
+        self._best: tuple[float, int] | None = None
+        """The score and step of the best evaluation in which no episode was truncated."""
 
     def warning(self, step: int, reports: Sequence[Mapping[str, Any]]) -> str | None:
         """Returns a warning if the reports of a learner step are no better than random play."""
+        for report in reports:
+            if "episodes" in report and report["truncated"] == 0:
+                result = report["mean"], step
+                self._best = max(self._best or result, result)
         if step < max(MIN_STEPS, self._builder.config.learner.num_steps / START_DIVISOR):
             return None
         for report in reports:
@@ -49,6 +55,13 @@ class ProgressCheck:
                 mean, error = self._random_score
                 scores = f"learner step {step} scores {report['mean']:.4g}, random moves {mean:.4g}"
                 is_stuck = _is_stuck(report, mean)
+                if is_stuck and self._best and self._best[0] > max(report["mean"], mean + error):
+                    return (
+                        f"{scores}, but step {self._best[1]} scored {self._best[0]:.4g}. Every "
+                        "episode now reaches the time limit, so the policy probably repeats an "
+                        "overestimated action. Train on more environment steps, or use the "
+                        "checkpoint that checkpoints/BEST.json names"
+                    )
                 if report["mean"] <= mean + error:
                     advice = f"it is no better than random moves. {_EXPLORATION}"
                     return f"{scores}: {advice if is_stuck else _ADVICE}"
