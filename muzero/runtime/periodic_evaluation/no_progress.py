@@ -45,7 +45,7 @@ class ProgressCheck:
     def warning(self, step: int, reports: Sequence[Mapping[str, Any]]) -> str | None:
         """Returns a warning if the reports of a learner step are no better than random play."""
         for report in reports:
-            if "episodes" in report and report["truncated"] == 0:
+            if "episodes" in report and report.get("truncated") == 0:
                 result = report["mean"], step
                 self._best = max(self._best or result, result)
         if step < max(MIN_STEPS, self._builder.config.learner.num_steps / START_DIVISOR):
@@ -59,8 +59,8 @@ class ProgressCheck:
                     return (
                         f"{scores}, but step {self._best[1]} scored {self._best[0]:.4g}. Every "
                         "episode now reaches the time limit, so the policy probably repeats an "
-                        "overestimated action. Train on more environment steps, or use the "
-                        "checkpoint that checkpoints/BEST.json names"
+                        "overestimated action. Train on more environment steps, or evaluate and "
+                        "play with checkpoint=best"
                     )
                 if report["mean"] <= mean + error:
                     advice = f"it is no better than random moves. {_EXPLORATION}"
