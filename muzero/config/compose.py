@@ -77,4 +77,6 @@ def _isolated_hydra() -> Iterator[None]:
     try:
         yield
     finally:
+        # Hydra's own context has replaced the singleton by a copy.
         shared.hydra = before
+        GlobalHydra.set_instance(shared)

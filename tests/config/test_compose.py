@@ -4,11 +4,12 @@ import dataclasses
 import typing
 from pathlib import Path
 
+import hydra
 import pytest
 
 from muzero.config.checks.effect import warnings
 from muzero.config.checks.single import settings
-from muzero.config.compose import compose
+from muzero.config.compose import _compose_choices, compose
 from muzero.config.limits import range_of
 from muzero.config.schema import Config
 from muzero.config.store import config_dir, config_groups
@@ -211,3 +212,10 @@ def test_yaml_files_quote_ambiguous_scalars() -> None:
         for line in path.read_text(encoding="utf-8").splitlines():
             value = line.partition(": ")[2].split("#")[0].strip()
             assert value not in {"on", "off", "yes", "no", "On", "Off"}, f"{path.name}: {line}"
+
+
+def test_composing_leaves_a_running_hydra_initialized() -> None:
+    _compose_choices.cache_clear()
+    with hydra.initialize_config_dir(version_base="1.3", config_dir=config_dir()):
+        compose(["experiment=cartpole"])
+        assert hydra.compose("config", ["seed=7"]).seed == 7
