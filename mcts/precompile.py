@@ -35,7 +35,7 @@ def compile_in_background(kind: str) -> threading.Thread | None:
     process = subprocess.Popen(
         # Without -P, a user's own mcts.py in the working directory would be imported.
         [sys.executable, "-P", "-m", __name__, kind],
-        env=os.environ | {"PYTHONPATH": os.pathsep.join(sys.path)},
+        env=os.environ | {"PYTHONPATH": os.pathsep.join(filter(None, sys.path))},
         stdin=subprocess.DEVNULL,
         stdout=subprocess.DEVNULL,
         stderr=subprocess.PIPE,

@@ -32,7 +32,7 @@ def test_no_process_starts_without_a_cache_directory(monkeypatch):
 def test_failure_is_reported_and_a_users_module_is_not_imported(tmp_path, monkeypatch, caplog):
     (tmp_path / "mcts.py").write_text("raise SystemExit('the module of the user')")
     monkeypatch.chdir(tmp_path)
-    monkeypatch.setattr(sys, "path", [entry for entry in sys.path if entry])
+    monkeypatch.setattr(sys, "path", ["", *sys.path])
     monkeypatch.setattr(precompile, "step_puct", fresh_kernel(tmp_path))
     precompile.compile_in_background("minimax").join()
     assert "failed" in caplog.text and "minimax" in caplog.text

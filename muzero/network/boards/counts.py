@@ -22,10 +22,11 @@ from muzero.network.support import Support
 MAX_LEVELS = 16
 """The lowest values of a count get a feature each, since rules depend on exact numbers."""
 FACTOR_STEPS = 2.0**24
+"""Scale of the fixed-point numbers that hold `Counts.factors`."""
 
 
 class CountFeatures(nn.Module):
-    """Encodes each count as a number of order 1, and one-hot if it is small."""
+    """Encodes each count divided by the square root of its range, and one-hot if it is small."""
 
     entries: Tensor
     levels: Tensor
