@@ -185,6 +185,10 @@ class ResNetConfig(NetworkConfig):
     """For boards whose actions are the squares, with or without a pass: add a term from each
     square's own features to its logit ([spatial policy head](board_games.md#spatial-policy-head)).
     """
+    global_pooling: bool = False
+    """For the [board network](algorithms.md#the-board-network): read values mainly from the mean
+    and maximum of each channel over the board, instead of from the dense head.
+    """
     transition_size: int = limited(0, AT_LEAST_0)
     """Width of the convolutions that [predict frames](algorithms.md#predicted-frames). With
     `transition=frames`, 0 uses 24. `num_dynamics_blocks` is then the number of additional

@@ -51,6 +51,7 @@ RUNS = [
 ELSEWHERE = {
     "MLPConfig.size",  # while the config is composed: test_dependent
     "ResNetConfig.size",
+    "ResNetConfig.global_pooling",  # by the board network: tests/train/test_boards.py
     "LearnerConfig.sync",  # with several learners: tests/runtime/replicas
     "LearnerConfig.max_gradient_lag",
     "ReanalyzeConfig.prefetch",  # with a search process: tests/reanalyze/test_prefetch.py

@@ -208,6 +208,7 @@ def _likely_mistakes(config: Config, facts: Facts) -> Iterator[str]:
             ("selfplay", selfplay.num_simulations),
         ):
             is_deliberate = name == "selfplay" and selfplay.max_depth == 1
+            is_deliberate |= config.evaluation.num_simulations == search.max_num_considered_actions
             if own is not None and own < search.max_num_considered_actions and not is_deliberate:
                 yield (
                     f"{name}.num_simulations={own} is below "

@@ -65,6 +65,8 @@ def _unused(config: Config) -> Unused:
         if network.kind == "mlp":
             names = ("network.latent_size", "network.residual_dynamics")
         yield names, "network.transition is changes, which has its own dynamics and policy head"
+    else:
+        yield ("network.global_pooling",), f"network.transition is {transition}"
     if transition != "frames":
         yield _FRAMES, f"network.transition is {transition}"
     if (network.kind, transition) == ("mlp", "frames"):

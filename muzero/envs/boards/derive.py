@@ -46,6 +46,8 @@ class Derived(NamedTuple):
     summary: str = "its actions do not match the squares of a board"
     counts: Counts | None = None
     """None if the game has a board, or observations other than a short vector of counts."""
+    branching_factor: float = 0.0
+    """Mean number of legal moves; 0 without a board."""
 
 
 class _Reading(NamedTuple):
@@ -106,7 +108,8 @@ def derive(config: EnvConfig) -> Derived:
     ]
     if not view.is_identity:
         parts.append("player 1 sees it with the sides swapped")
-    return Derived(length, _board(planes, view, handover, layout), symmetries, "; ".join(parts))
+    board, branching = _board(planes, view, handover, layout), float(games.legal.sum(1).mean())
+    return Derived(length, board, symmetries, "; ".join(parts), branching_factor=branching)
 
 
 def _read(

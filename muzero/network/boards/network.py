@@ -16,13 +16,22 @@ from muzero.network.boards.changes import RULE_GAIN, ChangesNetwork, Reading, un
 from muzero.network.boards.transition import ChangeTransition
 from muzero.network.boards.view import ActionSlots, BoardView
 from muzero.network.frames.squares import to_image, to_squares
-from muzero.network.layers import LatentScaling, zero_init
+from muzero.network.layers import LatentScaling, ResidualBlock, zero_init
+from muzero.network.mlp import Trunk
 from muzero.network.resnet import resnet_options
 from muzero.network.support import Support
 from muzero.network.towers import Towers
 
 SQUARE_GAIN = 16.0
 """Factor of the outputs that all squares share, whose few weights read small features."""
+DENSE_GAIN = 0.1
+"""Factor of the dense head, with global pooling. At full strength it fits the noise of the targets
+before the tower has found patterns that hold on every square.
+"""
+POOLED_GAIN = 0.3
+MEAN_GAIN = 4.0
+"""Means vary less between positions than maxima do."""
+BRANCH_SCALE, THRESHOLD = 0.2, 0.5
 
 
 class Tower(nn.Module):
@@ -40,6 +49,14 @@ class Tower(nn.Module):
         features = self.scale_latent(self.representation(planes))
         return to_squares(features), self.head(features)
 
+    def init_sparse(self) -> None:
+        """Starts with weak residual branches and sparse activations, which find patterns sooner."""
+        for module in self.representation.modules():
+            if isinstance(module, nn.BatchNorm2d):
+                nn.init.constant_(module.bias, -THRESHOLD)
+            if isinstance(module, ResidualBlock) and isinstance(module.second.norm, nn.BatchNorm2d):
+                nn.init.constant_(module.second.norm.weight, BRANCH_SCALE)
+
 
 class BoardNetwork(ChangesNetwork):
     """A residual tower on the planes of a board.
@@ -56,6 +73,7 @@ class BoardNetwork(ChangesNetwork):
         reward_support: Support,
         num_blocks: int,
         towers: Towers,
+        global_pooling: bool = False,
     ) -> None:
         assert spec.board is not None
         board, channels = spec.board, towers.num_channels
@@ -70,7 +88,12 @@ class BoardNetwork(ChangesNetwork):
         self.tower = Tower(replace(towers, spec=planes), num_blocks, sum(self._parts))
         self.policy_square = zero_init(nn.Linear(channels, board.num_square_options))
         self.legal_square = zero_init(nn.Linear(channels, board.num_square_options))
-        self.anywhere = zero_init(nn.Linear(channels, sum(self._scalars)))
+        self.pooled, width = None, channels
+        if global_pooling:
+            width, norm = towers.head_hidden_size, "batch" if towers.norm == "batch" else "none"
+            self.pooled = Trunk(2 * channels, [width], norm)
+            self.tower.init_sparse()
+        self.anywhere = zero_init(nn.Linear(width, sum(self._scalars)))
 
     def observe(self, observation: Tensor) -> tuple[Tensor, Tensor]:
         """Returns the positions and players of observations `[B, *O]`."""
@@ -83,11 +106,15 @@ class BoardNetwork(ChangesNetwork):
         # The plane of ones tells empty squares from the padding.
         planes = torch.cat((position, side, torch.ones_like(side)), 2)
         features, dense = self.tower(to_image(planes, self._board))
+        if self.pooled is None:
+            overall = SQUARE_GAIN / 4 * self.anywhere(features.amax(1))
+        else:
+            pooled = torch.cat((features.amax(1), MEAN_GAIN * features.mean(1)), 1)
+            overall, dense = POOLED_GAIN * self.anywhere(self.pooled(pooled)), DENSE_GAIN * dense
         policy, legal, scalars = dense.split(self._parts, 1)
         policy = policy.add(self.slots(self.policy_square(features), player), alpha=SQUARE_GAIN)
         legal = legal.add(self.slots(self.legal_square(features), player), alpha=SQUARE_GAIN)
-        scalars = scalars.add(self.anywhere(features.amax(1)), alpha=SQUARE_GAIN / 4)
-        value, reward, end = scalars.split(self._scalars, 1)
+        value, reward, end = (scalars + overall).split(self._scalars, 1)
         return Reading(policy, RULE_GAIN * legal, value, reward, RULE_GAIN * end[:, 0])
 
     def hand_over(self, position: Tensor, passes: Tensor) -> Tensor:
@@ -98,7 +125,13 @@ class BoardNetwork(ChangesNetwork):
 def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> BoardNetwork:
     """Builds the network from its settings."""
     towers = replace(resnet_options(config, spec)["towers"], spatial_policy=False)
-    return BoardNetwork(spec, towers=towers, num_blocks=config.num_blocks, **supports)
+    return BoardNetwork(
+        spec,
+        towers=towers,
+        num_blocks=config.num_blocks,
+        global_pooling=config.global_pooling,
+        **supports,
+    )
 
 
 def problems(config: ResNetConfig, spec: NetworkSpec) -> Iterator[str]:

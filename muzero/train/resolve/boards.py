@@ -32,6 +32,7 @@ logger = logging.getLogger(__name__)
 ADAPTERS = ("open_spiel", "gym", "pettingzoo")
 METHODS = ("algorithm", "experiment", "data_efficient", "reanalyze", "data.paths")
 """A command with one of these states how to train."""
+EVALUATION_SIMULATIONS = 64
 SHARED: Settings = {
     "search.num_simulations": 8,
     # With fixed bounds, the small value differences of a few simulations hardly sharpen the policy.
@@ -39,15 +40,18 @@ SHARED: Settings = {
     "search.min_value_range": 0.01,
     "search.root_value": "policy",
     "search.bfloat16": "null",
-    "selfplay.num_games": 128,
+    "selfplay.num_games": 256,
     "selfplay.weights_interval": 10,
     "targets.discount": 1.0,
     "targets.bootstrap": "search",
     "targets.td_steps": 64,
-    "targets.td_lambda": 0.9,
+    "targets.td_lambda": 0.8,
     "replay.capacity": 60_000,
     "replay.samples_per_insert": 2.0,
     "learner.num_steps": 20_000,
+    "learner.batch_size": 256,
+    "learner.num_unroll_steps": 1,
+    "learner.learning_rate": 3e-3,
     "learner.warmup_steps": 50,
     "learner.average_decay": 0.98,
     "learner.value_loss_weight": 1.0,
@@ -55,31 +59,29 @@ SHARED: Settings = {
     "learner.weight_decay": 1e-4,
     "runtime.overlap": "true",
     "evaluation.interval": 5_000,
-    "evaluation.num_simulations": 64,
+    "evaluation.num_simulations": EVALUATION_SIMULATIONS,
 }
-ON_A_BOARD: Settings = {
-    "learner.batch_size": 64,
-    "learner.num_unroll_steps": 1,
-    "learner.learning_rate": 4e-3,
+WITH_BOARD_NETWORK: Settings = {
+    # Outcomes are noisy labels, so new games teach more than repeated ones.
+    "replay.samples_per_insert": 1.0,
+    "learner.num_steps": 5_000,
+    "learner.batch_size": 128,
+    "learner.learning_rate": 8e-3,
+    "evaluation.interval": 1_250,
 }
-WITH_COUNTS: Settings = {
-    "selfplay.num_games": 256,
-    "learner.batch_size": 256,
-    "learner.num_unroll_steps": 1,
-    "learner.learning_rate": 3e-3,
-}
+PRECONDITIONED: Settings = {"learner.optimizer": "soap", "learner.weight_decay": 0.02}
+WITH_OTHER_NETWORK: Settings = {"learner.batch_size": 64, "learner.learning_rate": 4e-3}
 WITH_LATENT_MLP: Settings = {
     "search.num_simulations": 16,
-    "selfplay.num_games": 256,
     "replay.capacity": 200_000,
-    "learner.batch_size": 256,
     "learner.num_unroll_steps": 4,
-    "learner.learning_rate": 3e-3,
 }
-OPENING_FRACTION, OPENING_LENGTH, MAX_OPENING_MOVES = 0.6, 0.3, 16
-"""Random openings last up to `OPENING_LENGTH` of a random game."""
+OPENING_FRACTION, OPENING_LENGTH, MAX_OPENING_MOVES = 0.9, 0.7, 16
+"""Random openings last up to `OPENING_LENGTH` of a random game. Values are learned from the end
+of the game backwards, and random moves reach it cheaply.
+"""
 LONG_RUN_MINUTES = 90
-"""From this budget on, the network is wider. The recipes use the narrow one for up to an hour."""
+"""From this budget on, the network is deeper."""
 MAX_POLICY_ENTRIES = 100_000_000
 """Limits the replay capacity of games with thousands of actions, to 400 MB of policy targets."""
 COUNTS_HIDDEN_SIZES = (128, 128)
@@ -87,7 +89,12 @@ _OF_COUNTS = {"size", "hidden_sizes", "norm", "transition"} | {
     name.removeprefix("network.") for name in SUPPORT_SETTINGS
 }
 """The network settings that do not ask for a latent model."""
-_WIDTHS = ("num_channels", "num_blocks", "head_channels", "head_hidden_size")
+_OF_THE_SEARCH = {
+    *("search", "search.kind", "search.max_num_considered_actions", "search.num_sampled_actions"),
+    *("search.num_simulations", "search.max_depth", "selfplay.num_simulations"),
+    *("selfplay.max_depth", "selfplay.progressive_simulations", "selfplay.fast_simulations"),
+}
+_WIDTHS = ("num_channels", "num_blocks", "head_channels", "head_hidden_size", "global_pooling")
 
 
 def choose_board_settings(
@@ -114,8 +121,15 @@ def choose_board_settings(
         return None
     derived, has_chance = derive(env), _has_chance(env)
     network = _network(config, given, spec, derived, has_chance, source)
-    settings = _settings(config, spec, derived, network, has_chance=has_chance)
+    settings = _settings(config, spec, derived, network)
     settings |= network | encoding
+    if not stated & _OF_THE_SEARCH:
+        settings |= _search_settings(config, spec, derived, has_chance=has_chance)
+    if "network.global_pooling" in network and not stated & PRECONDITIONED.keys():
+        from muzero.runtime.assembly.devices import has_gpu  # imports torch, which is slow
+
+        if not has_gpu(config.runtime.device):  # which would lose its CUDA graph
+            settings |= PRECONDITIONED
     if "search.num_simulations" in stated:  # it is also the default of evaluations
         del settings["evaluation.num_simulations"]
     chosen = _compatible({k: v for k, v in settings.items() if k not in stated}, recompose)
@@ -194,12 +208,17 @@ def _network(
     source: Config | None,
 ) -> Settings:
     """Returns the network's preset and settings; nothing if the command chooses the network."""
+    if given.get("network") == "board" and transition_of(config.network) == "changes":
+        return {
+            "network.global_pooling": getattr(source and source.network, "global_pooling", True)
+        }
     if "network" in given:
         return {}
     learns_chance = has_chance and config.search.dynamics == "learned"
     named = {name.split(".")[1] for name in given if name.startswith("network.")}
     allowed = {each.name for each in fields(ResNetConfig)} - {
-        *("encoder", "downsample", "transition_size", "num_chance_codes", "projection_size")
+        *("encoder", "downsample", "transition_size", "num_chance_codes", "projection_size"),
+        *("num_dynamics_blocks", "spatial_policy", "value_prefix_size", "stem"),
     }
     suits_changes = (
         spec.num_stacked_frames == 1
@@ -218,45 +237,59 @@ def _network(
             counts["network.hidden_sizes"] = str(list(sizes)).replace(" ", "")
         return counts
     if suits_changes and derived.board is not None and named <= allowed:
-        widths: Settings = {}
+        widths: Settings = {"num_channels": 32, "num_blocks": 2, "global_pooling": True}
         if source is not None:
             widths = {name: getattr(source.network, name) for name in _WIDTHS}
         elif (config.runtime.minutes or 0.0) >= LONG_RUN_MINUTES:
-            widths = {"num_channels": 32, "num_blocks": 4}
+            widths["num_blocks"] = 4
         if config.network.size is not None:
-            widths = {}
+            widths = {"global_pooling": widths["global_pooling"]}
         return {"network": "board"} | {f"network.{name}": x for name, x in widths.items()}
     settings: Settings = {"network": "mlp_residual"}
-    if named - {"size"}:  # they were written for the default network
-        settings = {}
+    if named - {"size"} or not isinstance(config.network, MLPConfig):
+        settings = {}  # the command was written for the network that it has
     chooses_model = named & {"transition", "encoder", "num_channels", "memory", "transition_size"}
     if learns_chance and isinstance(config.env, OpenSpielConfig) and not chooses_model:
         settings |= {"network.num_chance_codes": NUM_CHANCE_CODES, "network.encoder": "flat"}
     return settings
 
 
-def _settings(
-    config: Config, spec: EnvSpec, derived: Derived, network: Settings, *, has_chance: bool
-) -> Settings:
+def _settings(config: Config, spec: EnvSpec, derived: Derived, network: Settings) -> Settings:
     """Returns all settings except those of the `network`."""
-    if not isinstance(config.network, MLPConfig) or network.get("network") == "board":
-        settings = SHARED | ON_A_BOARD
-    elif network.get("network.transition", config.network.transition) == "changes":
-        settings = SHARED | WITH_COUNTS
-    else:
-        settings = SHARED | WITH_LATENT_MLP
-    if config.search.dynamics == "rules":  # the search does not use the dynamics
-        settings["learner.num_unroll_steps"] = 1
+    settings, transition = (
+        dict(SHARED),
+        network.get("network.transition", config.network.transition),
+    )
+    if "network.global_pooling" in network:
+        settings |= WITH_BOARD_NETWORK
+    elif not isinstance(config.network, MLPConfig):
+        settings |= WITH_OTHER_NETWORK
+    elif transition != "changes" and config.search.dynamics == "learned":
+        settings |= WITH_LATENT_MLP
     if num_moves := min(round(OPENING_LENGTH * derived.game_length), MAX_OPENING_MOVES):
         settings["selfplay.opening_fraction"] = OPENING_FRACTION
         settings["selfplay.max_opening_moves"] = num_moves
-    if has_chance:  # long returns are noisy
-        settings["targets.td_lambda"] = 0.8
     most = max(MAX_POLICY_ENTRIES // spec.num_actions, 10_000)
     settings["replay.capacity"] = max(
         min(settings["replay.capacity"], most), 4 * config.replay.min_size
     )
     return settings
+
+
+def _search_settings(
+    config: Config, spec: EnvSpec, derived: Derived, *, has_chance: bool
+) -> Settings:
+    """Trades the search's depth for breadth in the games where depth is expensive."""
+    if has_chance and config.search.dynamics == "rules":  # each action averages over its outcomes
+        count = min(spec.num_actions, SHARED["search.num_simulations"])
+        return {
+            "selfplay.max_depth": 1,
+            "selfplay.num_simulations": count,
+            "search.max_num_considered_actions": count,
+        }
+    if derived.branching_factor > EVALUATION_SIMULATIONS:  # a few candidates would miss most wins
+        return {"search.max_num_considered_actions": EVALUATION_SIMULATIONS}
+    return {}
 
 
 def _compatible(settings: Settings, recompose: Recompose) -> list[str]:
