@@ -5,7 +5,8 @@
 
 A table follows a comment `<!-- generated: BUDGET GROUP... -->`. It shows every recorded seed of
 every agent that ran these groups of tasks with this budget. `<!-- generated: games -->` and
-`<!-- generated: seats -->` show all runs of `suite_games.py` and `bench_seats.py`.
+`<!-- generated: seats -->` show all runs of `suite_games.py` and `bench_seats.py`. `--figure`
+also draws the README's docs/images/untuned.svg.
 """
 
 import argparse
@@ -16,6 +17,7 @@ from typing import Any
 
 import numpy as np
 from bench_suite import Results, normalized
+from results_figure import draw
 from results_games import games_rows, read_game, read_seats, seats_rows
 from suite_tasks import GROUPS, TASKS
 
@@ -106,6 +108,7 @@ def main() -> None:
     mode.add_argument("--add", type=Path, help="its runs replace recorded ones of the same seed")
     mode.add_argument("--check", action="store_true", help="fail if the page is out of date")
     parser.add_argument("--page", type=Path, default=Path(__file__).parents[1] / "docs/results.md")
+    parser.add_argument("--figure", type=Path, help="the SVG file to draw")
     options = parser.parse_args()
     record = options.page.with_suffix(".jsonl")
     runs = [json.loads(line) for line in record.read_text().splitlines()]
@@ -113,6 +116,8 @@ def main() -> None:
         by_key = {tuple(run[name] for name in KEY): run for run in runs + read_runs(options.add)}
         runs = [by_key[key] for key in sorted(by_key)]
         record.write_text("".join(json.dumps(run) + "\n" for run in runs))
+    if options.figure is not None:
+        draw(runs, options.figure)
     old = options.page.read_text(encoding="utf-8")
     pattern = r"(<!-- generated: (.+) -->\n\n)(?:\|.*\n)*"
     new = re.sub(pattern, lambda found: found[1] + table(runs, *found[2].split()), old)
