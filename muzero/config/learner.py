@@ -15,10 +15,8 @@ class LearnerConfig:
     """Samples per learner step."""
     num_unroll_steps: int = limited(5, AT_LEAST_1)
     """Number of steps K that the model is unrolled for."""
-    optimizer: str = one_of("adam", "adamw", "sgd", "soap", default="adam")
-    """`adam`, `adamw`, `sgd` (momentum 0.9) or `soap`, which is AdamW with a preconditioner for
-    small weight matrices. On a GPU, `soap` runs without a CUDA graph.
-    """
+    optimizer: str = one_of("adam", "adamw", "sgd", default="adam")
+    """`adam`, `adamw` or `sgd` (momentum 0.9)."""
     learning_rate: float = limited(1e-3, POSITIVE)
     """Peak learning rate."""
     schedule: str = one_of("constant", "cosine", "step", default="cosine")

@@ -123,8 +123,7 @@ class Learner(TrainingStep):
     @property
     def is_asynchronous(self) -> bool:
         """Whether steps should go through `submit` instead of `step`."""
-        is_allowed = self.config.cuda_graph is not False and self.config.optimizer != "soap"
-        return is_allowed and self.device.type == "cuda"
+        return self.config.cuda_graph is not False and self.device.type == "cuda"
 
     @explain_out_of_memory(LEARNER_ADVICE)
     def read_frames_from(self, storage: Storage) -> None:

@@ -8,7 +8,6 @@ from torch import Tensor, nn
 
 from muzero.config.learner import LearnerConfig
 from muzero.learner.eager import eager
-from muzero.learner.soap import MOMENTUM, SOAP, VARIANCE_DECAY
 
 
 def make_optimizer(
@@ -32,8 +31,6 @@ def make_optimizer(
     # Fused optimizers are 3 to 6 times as fast as a loop over the parameters, also on a CPU.
     if config.optimizer == "sgd":
         return eager(torch.optim.SGD)(groups, lr=config.learning_rate, momentum=0.9, fused=True)
-    if config.optimizer == "soap":
-        return SOAP(groups, lr=config.learning_rate, betas=(MOMENTUM, VARIANCE_DECAY), fused=True)
     kind = {"adam": torch.optim.Adam, "adamw": torch.optim.AdamW}[config.optimizer]
     return eager(kind)(groups, lr=config.learning_rate, fused=True)
 

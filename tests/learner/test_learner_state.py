@@ -19,7 +19,7 @@ from tests.learner.small import (
 
 
 @pytest.mark.parametrize(("config", "spec"), CASES)
-@pytest.mark.parametrize("optimizer", ["adam", "adamw", "sgd", "soap"])
+@pytest.mark.parametrize("optimizer", ["adam", "adamw", "sgd"])
 def test_restored_learner_continues_bit_for_bit(make_batch, config, spec, optimizer):
     settings = {
         "uses_target_network": True,

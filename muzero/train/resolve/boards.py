@@ -69,7 +69,6 @@ WITH_BOARD_NETWORK: Settings = {
     "learner.learning_rate": 8e-3,
     "evaluation.interval": 1_250,
 }
-PRECONDITIONED: Settings = {"learner.optimizer": "soap", "learner.weight_decay": 0.02}
 WITH_OTHER_NETWORK: Settings = {"learner.batch_size": 64, "learner.learning_rate": 4e-3}
 WITH_LATENT_MLP: Settings = {
     "search.num_simulations": 16,
@@ -125,11 +124,6 @@ def choose_board_settings(
     settings |= network | encoding
     if not stated & _OF_THE_SEARCH:
         settings |= _search_settings(config, spec, derived, has_chance=has_chance)
-    if "network.global_pooling" in network and not stated & PRECONDITIONED.keys():
-        from muzero.runtime.assembly.devices import has_gpu  # imports torch, which is slow
-
-        if not has_gpu(config.runtime.device):  # which would lose its CUDA graph
-            settings |= PRECONDITIONED
     if "search.num_simulations" in stated:  # it is also the default of evaluations
         del settings["evaluation.num_simulations"]
     chosen = _compatible({k: v for k, v in settings.items() if k not in stated}, recompose)
