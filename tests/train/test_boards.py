@@ -49,6 +49,9 @@ def builder(command):
         (f"{TIC_TAC_TOE} network.latent_size=8", "mlp", "latent"),
         (f"{TIC_TAC_TOE} network=resnet_small", "resnet", "latent"),
         (f"{TIC_TAC_TOE} env.num_stacked_frames=2", "mlp", "latent"),
+        ("experiment=gomoku", "resnet", "changes"),
+        ("experiment=gomoku network.num_dynamics_blocks=1", "resnet", "latent"),
+        ("experiment=mancala", "mlp", "changes"),
     ],
 )
 def test_network_follows_from_the_game_and_the_command(command, kind, transition):
@@ -71,6 +74,38 @@ def test_explicit_settings_and_groups_keep_their_effect():
     assert (config.search.num_simulations, config.evaluation.num_simulations) == (50, None)
     assert (config.learner.batch_size, config.learner.num_unroll_steps) == (32, 1)
     assert config.targets.td_lambda == 1.0
+
+
+@pytest.mark.parametrize(
+    ("given", "depth", "considered"),
+    [
+        ("pentago", None, 64),
+        ("pig search.dynamics=rules", 1, 2),
+        ("pig search.dynamics=rules search.num_simulations=20", None, None),
+    ],
+)
+def test_search_is_broad_where_depth_is_expensive(given, depth, considered):
+    config = adapted(f"env=open_spiel env.game={given}")
+    assert config.selfplay.max_depth == depth and warnings(config, num_players=2) == []
+    assert config.search.max_num_considered_actions == considered
+
+
+@pytest.mark.parametrize("given", ["", "network=board"])
+def test_warm_start_keeps_a_board_network_without_pooling(tmp_path, given):
+    settings = [*PAWNS.split(), "network=board", "network.global_pooling=false", "debug=smoke"]
+    settings += ["evaluation.games=0", "learner.num_steps=2", f"run_dir={tmp_path / 'source'}"]
+    network = adapted(f"{PAWNS} {given} init_from={muzero.train(*settings).folder}").network
+    assert (network.global_pooling, network.num_channels) == (False, 16)
+
+
+@pytest.mark.slow
+def test_untuned_run_learns_pig_with_the_rules(tmp_path):
+    run = muzero.train(
+        *("env=open_spiel", "env.game=pig", "search.dynamics=rules", "learner.num_steps=1200"),
+        *("evaluation.games=100", 'evaluation.opponents=["rollout:100"]', "runtime.overlap=false"),
+        f"run_dir={tmp_path / 'run'}",
+    )
+    assert run.metrics["evaluation/rollout_100/win_rate"][-1] >= 0.4
 
 
 def test_both_players_see_the_same_position_in_their_own_view():
@@ -167,7 +202,7 @@ def test_resumed_run_is_exact_and_derives_nothing_again(tmp_path, monkeypatch, c
 @pytest.mark.parametrize("dynamics", ["learned", "rules"])
 def test_untuned_run_learns_breakthrough(tmp_path, dynamics):
     run = muzero.train(
-        *("env=open_spiel", "env.game='breakthrough(rows=6,columns=6)'", "learner.num_steps=1500"),
+        *("env=open_spiel", "env.game='breakthrough(rows=6,columns=6)'", "learner.num_steps=400"),
         *(f"search.dynamics={dynamics}", "runtime.overlap=false", "evaluation.games=60"),
         *('evaluation.opponents=["rollout:100"]', f"run_dir={tmp_path / 'run'}"),
     )

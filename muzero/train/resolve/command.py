@@ -12,7 +12,7 @@ from muzero.config.store import CONFIG_FILE, config_dir, config_groups, load_con
 Settings = dict[str, Any]
 Recompose = Callable[[list[str]], Config]
 """Composes the config from additional overrides, followed by those of the command."""
-TASK_RECIPES = ("dm_control_100k",)
+TASK_RECIPES = ("dm_control_100k", "gomoku", "mancala")
 
 
 def given_settings(overrides: Sequence[str]) -> dict[str, str]:
@@ -42,7 +42,7 @@ def stated_settings(given: Mapping[str, str]) -> set[str] | None:
 
 
 def without_task_recipe(config: Config, overrides: Sequence[str]) -> Sequence[str]:
-    """Replaces a built-in recipe that states only a task and a budget by the equivalent command.
+    """Replaces a built-in recipe that states only a task and any budget by the equivalent command.
 
     Unlike other recipes, it leaves the algorithm to the automatic choices.
     """
@@ -50,7 +50,8 @@ def without_task_recipe(config: Config, overrides: Sequence[str]) -> Sequence[st
     if given.get("experiment") not in TASK_RECIPES:
         return overrides
     others = [each for each in overrides if "experiment" not in given_settings([each])]
-    budget = config.replay.max_env_steps
+    if (budget := config.replay.max_env_steps) is None:
+        return [*others, f"env={config.env.kind}"]
     return [f"env={config.env.kind}", f"replay.max_env_steps={budget}", *others]
 
 
