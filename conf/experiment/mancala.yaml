@@ -1,8 +1,13 @@
 # @package _global_
 # Mancala, in which a player whose last seed lands in their store moves again.
-# It states only the game and its opponents; the rest is derived as it is for env=open_spiel.
+# The settings that it does not state are derived, as they are for env=open_spiel.
 defaults:
   - override /env: mancala
+
+targets:
+  # A segment is stored with this many further moves.
+  td_steps: 64
+  bootstrap: search
 
 evaluation:
   opponents: [random, "rollout:100"]

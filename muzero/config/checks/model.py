@@ -65,7 +65,7 @@ def _unused(config: Config) -> Unused:
         if network.kind == "mlp":
             names = ("network.latent_size", "network.residual_dynamics")
         yield names, "network.transition is changes, which has its own dynamics and policy head"
-    else:
+    elif network.kind == "resnet":
         yield ("network.global_pooling",), f"network.transition is {transition}"
     if transition != "frames":
         yield _FRAMES, f"network.transition is {transition}"
