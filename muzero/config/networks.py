@@ -43,7 +43,7 @@ class NetworkConfig:
     kind: str = MISSING
     """The [backbone](models.md): `mlp`, `resnet` or `custom`."""
     encoder: str | None = field(
-        default=None, metadata={"choices": ("auto", "flat", "conv", "motion", "grid")}
+        default=None, metadata={"choices": ("auto", "flat", "conv", "motion", "glimpse", "grid")}
     )
     """The [encoder](models.md#encoder) of observations. `auto`, which the presets set, chooses it
     from their shape. Null derives it from `num_channels`, `global_pooling` and `frame_differences`,
@@ -119,11 +119,11 @@ class MLPConfig(NetworkConfig):
     `network=mlp` sets `batch`, although the schema's default is `none`.
     """
     num_channels: int = limited(0, AT_LEAST_0)
-    """Channels of the `conv`, `motion` and `grid` encoders; 0 uses 32. Unless `encoder` names one,
+    """Channels of the image encoders; 0 uses 32. Unless `encoder` names one,
     a value above 0 selects `conv`.
     """
     downsample: int = limited(16, Range(4, 16))
-    """Factor by which the `conv` and `motion` encoders downsample the image: 4, 8 or 16."""
+    """Factor by which the `conv`, `motion` and `glimpse` encoders downsample: 4, 8 or 16."""
     global_pooling: bool = False
     """Older form of `encoder=grid`."""
     view_radius: int = limited(0, Range(0, 16))

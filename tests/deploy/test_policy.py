@@ -165,6 +165,8 @@ def test_policy_of_gymnasium_spaces(settings):
         "experiment=tictactoe env.num_stacked_frames=2",
         "env=open_spiel env.game=backgammon env.encoding=mover_view network=mlp",
         "experiment=pong",
+        "env=atari env.game=boxing algorithm=action_values network.encoder=glimpse "
+        "network.embedding_size=8",
         "experiment=atari_100k env.game=seaquest network.num_channels=8",
     ],
 )

@@ -47,6 +47,8 @@ FAMILIES = {
     "resnet_lean": f"{IMAGES} network=resnet network.stem=lean network.downsample=8",
 }
 ATARI_FAMILIES = {
+    "glimpse": "env=atari env.game=pong algorithm=action_values network.encoder=glimpse "
+    "network.embedding_size=8",
     "mlp_motion": "experiment=pong",
     "resnet_atari": "env=atari env.game=pong network=resnet_atari",
     "efficientzero": "experiment=atari_100k",

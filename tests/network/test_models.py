@@ -126,6 +126,7 @@ def test_plain_gym_gives_an_image_convolutions():
         (replace(VECTOR, observation_scale=0.5), {}),
         (PIXELS, {"encoder": "auto"}),
         (PIXELS, {"encoder": "grid"}),
+        (PIXELS, {"encoder": "glimpse"}),
         (
             StructuredSpec(
                 observation_shape=(6,),

@@ -29,8 +29,8 @@ _NOT_WITH_SEATS = (
     *("learner.num_unroll_steps", "targets.td_steps", "evaluation.max_opening_moves"),
 )
 _READ_BY = {
-    "network.num_channels": ("conv", "motion", "grid"),
-    "network.downsample": ("conv", "motion"),
+    "network.num_channels": ("conv", "motion", "glimpse", "grid"),
+    "network.downsample": ("conv", "motion", "glimpse"),
     "network.global_pooling": ("grid",),
     "network.view_radius": ("grid",),
 }

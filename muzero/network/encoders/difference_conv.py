@@ -19,12 +19,14 @@ class DifferenceConv(nn.Conv2d):
 
     Args:
         conv: A plain convolution over `[B, F C, H, W]`, whose shape and parameters this takes.
+        still_gain: Factor of the newest frame.
     """
 
-    def __init__(self, conv: nn.Conv2d, num_frames: int) -> None:
+    def __init__(self, conv: nn.Conv2d, num_frames: int, still_gain: float = STILL_GAIN) -> None:
         shape = conv.kernel_size, conv.stride, conv.padding
         super().__init__(conv.in_channels, conv.out_channels, *shape, device="meta")  # type: ignore[arg-type]
         self.weight, self.bias, self.num_frames = conv.weight, conv.bias, num_frames
+        self.still_gain = still_gain
 
     def forward(self, x: Tensor) -> Tensor:
         """Convolves frames `[B, F C, H, W]`, stacked from the oldest to the newest."""
@@ -32,5 +34,5 @@ class DifferenceConv(nn.Conv2d):
         differences, still = weight[:, :-1], weight[:, -1:]
         # A frame is added in the difference that ends at it, and subtracted in the next one.
         added = torch.cat((torch.zeros_like(still), differences), 1)
-        subtracted = torch.cat((differences, -STILL_GAIN * still), 1)
+        subtracted = torch.cat((differences, -self.still_gain * still), 1)
         return self._conv_forward(x, (added - subtracted).flatten(1, 2), self.bias)

@@ -8,6 +8,7 @@ import torch
 from torch import Tensor, nn
 
 from muzero.config.networks import MLPConfig
+from muzero.network.encoders.glimpse_stem import GlimpseStem
 from muzero.network.encoders.pooled_stem import PooledStem
 from muzero.network.towers import LeanStem
 
@@ -54,10 +55,16 @@ def _grid(config: MLPConfig, images: Images) -> ImageStem:
     return ImageStem(layers, layers.num_outputs)
 
 
+def _glimpse(config: MLPConfig, images: Images) -> ImageStem:
+    layers = GlimpseStem(images.shape, images.num_frames, stem_channels(config), config.downsample)
+    return ImageStem(layers, layers.num_outputs)
+
+
 IMAGE_ENCODERS: dict[str, Callable[[MLPConfig, Images], ImageStem]] = {
     "conv": _strided,
     "motion": _motion,
     "grid": _grid,
+    "glimpse": _glimpse,
 }
 
 

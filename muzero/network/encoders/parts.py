@@ -53,7 +53,7 @@ class PartsEncoder(nn.Module):
 
 
 def _image_encoder(name: str, config: MLPConfig, images: Images) -> nn.Module:
-    if name in ("conv", "motion") and is_grid(images.shape):
+    if name != "grid" and is_grid(images.shape):
         # One setting serves all parts, and strides that suit the others would erase this one.
         (planes, *sides), channels = images.shape, stem_channels(config)
         layers = nn.Sequential(nn.Conv2d(planes, channels, 3, padding=1), nn.ReLU())
