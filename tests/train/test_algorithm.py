@@ -107,12 +107,14 @@ CUSTOM = f"{CARTPOLE} algorithm=action_values network=custom network.target={__n
         ("env=gym env.id=Taxi-v4 network.embedding_size=0", {"embedding_size": 0}),
         ("env=gym env.id=Taxi-v4 learner.novelty_bonus=2", {"embedding_size": 0}),
         (f"{CAMERA} env.kwargs.side=12", {"encoder": "grid", "view_radius": 3}),
-        (CAMERA, {"encoder": "conv", "downsample": 8, "embedding_size": 64, "num_channels": 32}),
-        (f"{CAMERA} env.kwargs.with_speed=true", {"encoder": "conv", "downsample": 8}),
+        (CAMERA, {"encoder": "glimpse", "downsample": 8, "embedding_size": 64, "num_channels": 32}),
+        (f"{CAMERA} env.kwargs.with_speed=true", {"encoder": "glimpse", "downsample": 8}),
         (
             f"{CAMERA} env.kwargs.side=84 env.num_stacked_frames=2",
-            {"encoder": "motion", "downsample": 16},
+            {"encoder": "glimpse", "downsample": 16},
         ),
+        (f"{CAMERA} learner.max_shift=2", {"encoder": "conv"}),
+        (f"{CAMERA} algorithm=action_values network.norm=batch", {"encoder": "conv"}),
         (f"{CAMERA} runtime.device=cuda", {"num_channels": 64, "hidden_sizes": [256, 256]}),
         (f"{CAMERA} runtime.device=cuda network.size=small", {"num_channels": 32}),
         (f"{CAMERA} algorithm=action_values network=mlp_grid", {"num_channels": 64}),
@@ -127,7 +129,7 @@ def test_network_follows_from_the_observations_and_the_device(command, expected)
 @pytest.mark.atari
 def test_atari_gets_action_values_and_keeps_explicit_settings():
     config = adapted("env=atari env.game=pong runtime.device=cpu env.screen_size=100")
-    assert (config.network.action_values, config.network.encoder) == (True, "motion")
+    assert (config.network.action_values, config.network.encoder) == (True, "glimpse")
     assert (config.env.num_stacked_frames, config.replay.capacity) == (2, 100_000)
     large = adapted("env=atari env.game=pong network.size=large")
     assert (large.env.screen_size, large.network.embedding_size) == (84, 128)
@@ -140,6 +142,14 @@ def test_atari_gets_action_values_and_keeps_explicit_settings():
 )
 def test_only_images_get_prioritized_replay(command, expected):
     assert adapted(command).replay.prioritized is expected
+
+
+@pytest.mark.parametrize(
+    ("setting", "ratio"), [("", 3.1), ("env.kwargs.side=12", 5.1), ("network.size=large", 5.1)]
+)
+def test_pixels_on_a_cpu_get_fewer_learner_steps(setting, ratio):
+    config = adapted(f"{CAMERA} runtime.device=cpu replay.max_env_steps=500000 {setting}")
+    assert config.replay.samples_per_insert == ratio
 
 
 @pytest.mark.parametrize("with_speed", [False, pytest.param(True, marks=pytest.mark.slow)])

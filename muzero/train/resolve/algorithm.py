@@ -11,7 +11,7 @@ from muzero.envs.base import EnvSpec
 from muzero.envs.interface import SUPPORT_SETTINGS
 from muzero.envs.registry import make_spec
 from muzero.train.resolve import observations
-from muzero.train.resolve.budget import schedule
+from muzero.train.resolve.budget import Effort, schedule
 from muzero.train.resolve.command import (
     Recompose,
     Settings,
@@ -25,8 +25,6 @@ logger = logging.getLogger(__name__)
 
 CHOSEN = "algorithm=action_values"
 ADAPTERS = ("gym", "envpool", "atari", "minatar")
-RATIOS = (12.0, 128.0)
-"""Range of the replay ratio with a budget of steps."""
 STEPS_PER_GAME, MIN_GAMES = 3_000, 2
 """A small budget gets few environments, so that each finishes several episodes."""
 _METHODS = ("algorithm", "experiment", "data_efficient", "reanalyze", "targets", "network")
@@ -87,16 +85,16 @@ def choose_algorithm(
 
 def _derived(given: dict[str, str], recompose: Recompose) -> list[str]:
     """Returns the overrides that follow from the environment, the budget and other settings."""
-    settings, ratios = Settings(), RATIOS
+    settings, effort = Settings(), observations.VECTOR_EFFORT
     stated = stated_settings({name: x for name, x in given.items() if name != "algorithm"})
     if stated is not None and given.get("algorithm") == "action_values":
-        settings, ratios = _fitted(stated, recompose)
+        settings, effort = _fitted(stated, recompose)
     else:
         logger.info("Keeping the encoder and embedding size, which your config file may have set")
     config = recompose(as_overrides(settings))
     budget = config.replay.max_env_steps
     if budget is not None and budget > 0 and "debug" not in given:
-        settings |= schedule(config, budget, given, ratios)
+        settings |= schedule(config, budget, given, effort)
         num_games = max(budget // STEPS_PER_GAME, MIN_GAMES)
         settings["selfplay.num_games"] = min(num_games, config.selfplay.num_games)
     # Held random actions replace an action repeat, and action values average over chance.
@@ -112,7 +110,7 @@ def _derived(given: dict[str, str], recompose: Recompose) -> list[str]:
     return as_overrides({name: x for name, x in settings.items() if name not in given})
 
 
-def _fitted(stated: set[str], recompose: Recompose) -> tuple[Settings, tuple[float, float]]:
+def _fitted(stated: set[str], recompose: Recompose) -> tuple[Settings, Effort]:
     """Returns the settings and the range of replay ratios that suit the observations."""
 
     def unstated(settings: Settings) -> Settings:
@@ -126,8 +124,7 @@ def _fitted(stated: set[str], recompose: Recompose) -> tuple[Settings, tuple[flo
         spec = make_spec(config.env)
     settings |= _inherited(config) or _network(config, spec, size, stated)
     settings |= observations.training_settings(config, spec)
-    ratios = observations.IMAGE_RATIOS if observations.image_shapes(spec) else RATIOS
-    return unstated(settings), ratios
+    return unstated(settings), observations.effort(spec, size)
 
 
 def _network(config: Config, spec: EnvSpec, size: str, stated: set[str]) -> Settings:
@@ -136,7 +133,7 @@ def _network(config: Config, spec: EnvSpec, size: str, stated: set[str]) -> Sett
     if "learner.novelty_bonus" in stated and config.learner.novelty_bonus > 0.0:
         settings.pop("network.embedding_size", None)  # the bonus needs standardized features
     if "network.encoder" not in stated:
-        settings |= observations.image_encoder(config, spec, size)
+        settings |= observations.image_encoder(config, spec, size, stated)
     return settings
 
 

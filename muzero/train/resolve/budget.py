@@ -2,6 +2,7 @@
 
 import logging
 from collections.abc import Callable, Sequence
+from typing import NamedTuple
 
 from muzero.config.environments import GymConfig
 from muzero.config.schema import Config
@@ -22,6 +23,14 @@ FINAL_PHASE = 0.15
 NUM_EVALUATIONS = 4
 MOST_VIEWED_PLANES = 16
 """The size of an egocentric view grows with the square of the number of planes."""
+
+
+class Effort(NamedTuple):
+    """A range of replay ratios, and the number of learner steps to aim for within it."""
+
+    min_ratio: float
+    max_ratio: float
+    learner_steps: int = MAX_LEARNER_STEPS
 
 
 def fit_to_budget(
@@ -56,7 +65,7 @@ def fit_to_budget(
     if config.env.stochastic is None and config.search.dynamics == "learned":
         no_chance = unless_given({"env.stochastic": "false"})
     chosen += no_chance
-    chosen += unless_given(schedule(recompose(chosen), budget, given, (MIN_RATIO, MAX_RATIO)))
+    chosen += unless_given(schedule(recompose(chosen), budget, given, Effort(MIN_RATIO, MAX_RATIO)))
     candidate = recompose(chosen)
     conflicts = problems(candidate)
     if conflicts and not problems(config):
@@ -100,19 +109,16 @@ def schedule(
     config: Config,
     budget: int,
     given: dict[str, str],
-    ratios: tuple[float, float],
+    effort: Effort,
 ) -> dict[str, object]:
-    """Returns the replay and learner settings that depend on the size of the budget.
-
-    The replay ratio is the one within `ratios` that comes closest to `MAX_LEARNER_STEPS`.
-    """
+    """Returns the replay and learner settings that depend on the size of the budget."""
     batch_size, replay = config.learner.batch_size, config.replay
     min_size, ratio = replay.min_size, replay.samples_per_insert
     if "replay.min_size" not in given:
         min_size = min(min_size, max(budget // 10, batch_size))
     if "replay.samples_per_insert" not in given:
-        affordable = MAX_LEARNER_STEPS * batch_size / budget
-        ratio = round(min(max(affordable, ratios[0]), ratios[1]), 1)
+        affordable = effort.learner_steps * batch_size / budget
+        ratio = round(min(max(affordable, effort.min_ratio), effort.max_ratio), 1)
     num_steps = config.learner.num_steps
     if "learner.num_steps" not in given:
         num_steps = max(round((budget - min_size) * ratio / batch_size * (1 + FINAL_PHASE)), 1)

@@ -8,17 +8,19 @@ from muzero.config.legacy import encoder_of
 from muzero.config.networks import SIZES, MLPConfig
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
-from muzero.train.resolve.budget import MOST_VIEWED_PLANES
+from muzero.train.resolve.budget import MOST_VIEWED_PLANES, Effort
 from muzero.train.resolve.command import Settings
 
 MOST_FEATURES = 256
 """Larger observations get a learned latent state, and larger images also get convolutions."""
-IMAGE_RATIOS = (4.0, 32.0)
-"""Range of the replay ratio with images, where a learner step costs several times as much."""
+VECTOR_EFFORT, IMAGE_EFFORT = Effort(12.0, 128.0), Effort(4.0, 32.0)
+"""For a budget of steps. With images, a learner step costs several times as much."""
+CPU_PIXEL_EFFORT = Effort(3.0, 32.0, 12_000)
+"""Keeps 500,000 steps of Atari within half an hour of one core."""
 IMAGE_HORIZON = 50.0
 """Longest effective horizon with images. Fewer learner steps propagate values less far."""
 IMAGE_TRAINING: Settings = {
-    "replay.samples_per_insert": IMAGE_RATIOS[0],
+    "replay.samples_per_insert": IMAGE_EFFORT.min_ratio,
     # At this ratio, uniform sampling would show the learner few rewards.
     "replay.prioritized": "true",
     "replay.priority_exponent": 0.5,
@@ -83,7 +85,7 @@ def widths(config: Config, spec: EnvSpec, size: str) -> Settings:
     return settings
 
 
-def image_encoder(config: Config, spec: EnvSpec, size: str) -> Settings:
+def image_encoder(config: Config, spec: EnvSpec, size: str, stated: set[str]) -> Settings:
     """Returns the encoder for the largest image, unless there is none or the config names one."""
     from muzero.network.encoders.choice import suited_encoder
 
@@ -93,6 +95,10 @@ def image_encoder(config: Config, spec: EnvSpec, size: str) -> Settings:
     planes, *sides = max(images, key=prod)
     num_frames = spec.num_stacked_frames if network.memory == "none" else 1
     encoder = suited_encoder((planes, *sides), num_frames, has_budget=True)
+    # Augmented images would not match the background, and `glimpse` has no normalization layers.
+    augments = config.learner.max_shift > 0 or config.learner.intensity_noise > 0.0
+    if encoder != "grid" and not augments and "network.norm" not in stated:
+        encoder = "glimpse"
     channels = SIZES[size]["resnet"]["num_channels"]
     settings: Settings = {"network.encoder": encoder, "network.num_channels": channels}
     if encoder != "grid":
@@ -101,6 +107,15 @@ def image_encoder(config: Config, spec: EnvSpec, size: str) -> Settings:
     elif planes * num_frames <= MOST_VIEWED_PLANES:
         settings["network.view_radius"] = 3
     return settings
+
+
+def effort(spec: EnvSpec, size: str) -> Effort:
+    """Returns how much to train on a budget of environment steps."""
+    from muzero.network.encoders.choice import is_grid
+
+    if not (images := image_shapes(spec)):
+        return VECTOR_EFFORT
+    return CPU_PIXEL_EFFORT if size == "small" and not all(map(is_grid, images)) else IMAGE_EFFORT
 
 
 def training_settings(config: Config, spec: EnvSpec) -> Settings:
