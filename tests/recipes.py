@@ -10,6 +10,7 @@ _DM_CONTROL = [
     pytest.mark.skipif(find_spec("shimmy") is None, reason="needs the extra `dmcontrol`"),
 ]
 _MARKS = {
+    "atari_100k_cpu": [pytest.mark.atari],
     "pong": [pytest.mark.atari],
     "boxing": [pytest.mark.atari],
     "dm_control": _DM_CONTROL,
