@@ -119,8 +119,8 @@ class MLPConfig(NetworkConfig):
     `network=mlp` sets `batch`, although the schema's default is `none`.
     """
     num_channels: int = limited(0, AT_LEAST_0)
-    """Channels of the image encoders; 0 uses 32. Unless `encoder` names one,
-    a value above 0 selects `conv`.
+    """Channels of the image encoders; 0 uses 32. Unless `encoder` names one, a value above 0
+    selects `conv`.
     """
     downsample: int = limited(16, Range(4, 16))
     """Factor by which the `conv`, `motion` and `glimpse` encoders downsample: 4, 8 or 16."""
