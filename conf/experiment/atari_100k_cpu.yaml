@@ -3,7 +3,7 @@
 # the consistency loss and the priorities.
 defaults:
   - atari_100k
-  - override /network: mlp
+  - override /network: mlp_glimpse
   - _self_
 
 env:
@@ -12,10 +12,6 @@ env:
   num_stacked_frames: 2
 
 network:
-  encoder: glimpse
-  hidden_sizes: [192]
-  latent_size: 64
-  residual_dynamics: true
   projection_size: 64
   support_transform: false
   value_support_max: 8.0
