@@ -27,8 +27,8 @@ import numpy as np
 import torch
 from gymnasium.envs.box2d.lunar_lander import heuristic
 from torch import nn
+from trials import train_to_end
 
-import muzero
 from muzero.host.literal import quote
 
 ENV_ID = "LunarLander-v3"
@@ -120,7 +120,7 @@ def measure(arguments: argparse.Namespace, seed: int) -> dict[str, list[float]]:
             *("evaluation.games=0", f"seed={seed}", f"run_dir={quote(str(run_dir))}"),
             *arguments.set,
         ]
-    run = muzero.train(*settings)
+    run = train_to_end(*settings)
     print(f"seed {seed}: trained for {time.process_time() - start:.0f} CPU seconds")
     agent = run.agent(batch_size=arguments.episodes)
     return scores | {"offline MuZero": evaluate(agent.act, arguments.episodes)}

@@ -16,6 +16,7 @@ from typing import Any, NamedTuple
 
 import numpy as np
 import torch
+from trials import train_to_end
 
 import muzero
 
@@ -53,7 +54,7 @@ class Race(muzero.Callback):
 def run_muzero(task: str, seed: int, seconds: float, settings: list[str]) -> Race:
     race = Race(GOALS[task].score, seconds)
     with tempfile.TemporaryDirectory() as folder:
-        muzero.train(
+        train_to_end(
             *("env=gym", f"env.id={task}", f"seed={seed}", f"run_dir={folder}/run"),
             f"evaluation.interval={GOALS[task].learner_steps}",
             f"evaluation.games={NUM_EPISODES}",

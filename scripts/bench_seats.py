@@ -17,9 +17,8 @@ from pathlib import Path
 from typing import Any
 
 import torch
-from trials import cpu_clock
+from trials import cpu_clock, train_to_end
 
-import muzero
 from muzero.metrics import read_rows
 
 GOOFSPIEL = "goofspiel(num_cards=4,imp_info=True,points_order=descending)"
@@ -38,7 +37,7 @@ def train(game: str, minutes: float, seed: int, settings: list[str]) -> dict[str
     """Returns the final evaluation of one run."""
     with tempfile.TemporaryDirectory() as folder, cpu_clock():
         own = (f"runtime.minutes={minutes}", f"seed={seed}", f"run_dir={folder}/run")
-        run = muzero.train(*GAMES[game], *QUIET, *own, *settings)
+        run = train_to_end(*GAMES[game], *QUIET, *own, *settings)
         rows = read_rows(run.folder / "metrics.jsonl")
     last = {name: value for row in rows for name, value in row.items()}
     shown = ("/env_steps", "nash_conv", "exploitability", "mean_return", "standard_error")

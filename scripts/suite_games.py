@@ -64,16 +64,15 @@ def points(run_dir: Path, opponent: str, num_simulations: int, num_games: int) -
 
 def measure(run_dir: Path, settings: list[str], options: argparse.Namespace) -> dict[str, Any]:
     """Trains one agent and plays its matches."""
-    from trials import cpu_clock
+    from trials import cpu_clock, train_to_end
 
-    import muzero
     from muzero.host.literal import quote
 
     shutil.rmtree(run_dir, ignore_errors=True)
     start = time.process_time()
     own = ("runtime.overlap=false", "evaluation=none", f"run_dir={quote(str(run_dir))}")
     with cpu_clock():
-        run = muzero.train(*settings, *own)
+        run = train_to_end(*settings, *own)
     seconds, first = time.process_time() - start, options.opponents[0]
     matches = {name: (name, NUM_SIMULATIONS) for name in options.opponents}
     matches[f"{first} without search"] = first, 0

@@ -20,7 +20,7 @@ import numpy as np
 import torch
 from rival_model_free import ModelFree
 from suite_tasks import TASKS, registered_id
-from trials import cpu_clock
+from trials import cpu_clock, train_to_end
 
 import muzero
 from muzero.evaluate.atari import AtariArguments, evaluate_atari
@@ -150,7 +150,7 @@ def run_muzero(trial: Trial, run_dir: Path, overrides: list[str]) -> dict[str, A
         env = ["env=atari", f"env.game={trial.task.id}", "evaluation.games=0"]
     start = time.process_time()
     with cpu_clock():
-        run = muzero.train(
+        run = train_to_end(
             *env, budget, f"seed={trial.seed}", f"run_dir={quote(str(run_dir))}", *overrides
         )
     curve = _curve(read_rows(run_dir / "metrics.jsonl"), time.process_time() - start)

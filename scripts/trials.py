@@ -14,6 +14,8 @@ from typing import Any
 from unittest.mock import patch
 
 import muzero
+from muzero.runs import Run
+from muzero.runtime.signals import was_asked_to_end
 
 
 def options_of(usage: str | None, **defaults: str) -> dict[str, str]:
@@ -24,12 +26,20 @@ def options_of(usage: str | None, **defaults: str) -> dict[str, str]:
     return defaults | given
 
 
+def train_to_end(*settings: str, **arguments: Any) -> Run:
+    """Like `muzero.train`, but exits after Ctrl-C or SIGTERM, so that no partial run is scored."""
+    run = muzero.train(*settings, **arguments)
+    if was_asked_to_end():
+        raise SystemExit("the run was interrupted, so it has no result")
+    return run
+
+
 def last(metric: str, *settings: str) -> float:
     """Trains in a temporary directory and returns the last value of a metric."""
     logging.basicConfig(level=logging.WARNING)
     logging.getLogger().handlers[0].setLevel(logging.WARNING)
     with tempfile.TemporaryDirectory() as folder:
-        run = muzero.train(*settings, f"run_dir={Path(folder) / 'run'}")
+        run = train_to_end(*settings, f"run_dir={Path(folder) / 'run'}")
         return float(run.metrics[metric][-1])
 
 

@@ -5,6 +5,8 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 SCRIPT = Path(__file__).parents[2] / "scripts" / "bench_suite.py"
 
 
@@ -77,3 +79,16 @@ def test_games_of_different_lengths_get_their_own_rows(tmp_path):
     pig["asked"]["settings"].append("network=mlp")
     (tmp_path / "games/Pig/rules_1.json").write_text(json.dumps(pig))
     assert "sets network=mlp" in make_results("--page", page, "--add", tmp_path)
+
+
+@pytest.mark.slow
+def test_interrupted_run_has_no_result(tmp_path):
+    result = tmp_path / "run.json"
+    command = [sys.executable, SCRIPT.with_name("suite_run.py"), result, "Acrobot", "muzero"]
+    with subprocess.Popen(
+        [*command, "time", "1"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+    ) as process:
+        assert any(line.startswith("step ") for line in process.stdout)
+        process.terminate()
+        assert "has no result" in process.communicate(timeout=120)[0]
+    assert process.returncode == 1 and not result.exists()
