@@ -39,10 +39,7 @@ def games_rows(runs: list[Run]) -> list[list[str]]:
     rows = [["Game", "Dynamics", "Minutes", "Seeds", *matches]]
     for seeds in _grouped(runs):
         points = [run["points"] for run in seeds]
-        cells = [
-            "; ".join(f"{100 * x[name]:.0f} %" if name in x else "not run" for x in points)
-            for name in matches
-        ]
+        cells = [_percentages([x.get(name) for x in points]) for name in matches]
         rows.append([seeds[0]["task"], seeds[0]["agent"], *_method(seeds), *cells])
     return rows
 
@@ -56,6 +53,12 @@ def seats_rows(runs: list[Run]) -> list[list[str]]:
             results = "; ".join(_result(run, name) for run in seeds)
             rows.append([f"`{seeds[0]['task']}`", MEASURES[name], *_method(seeds), results])
     return rows
+
+
+def _percentages(points: list[float | None]) -> str:
+    if all(x is None for x in points):
+        return "not run"
+    return "; ".join("not run" if x is None else f"{100 * x:.0f} %" for x in points)
 
 
 def _result(run: Run, name: str) -> str:
