@@ -154,7 +154,7 @@ def _export(module: Graph, inputs: tuple[Tensor, ...]) -> tuple[bytes, Arrays]:
 
     with _quiet():
         program = torch.onnx.export(
-            _with_copies(_trace(module, inputs)),
+            _without_baddbmm(_with_copies(_trace(module, inputs))),
             input_names=module.inputs,
             output_names=module.outputs,
             opset_version=OPSET,
@@ -216,6 +216,19 @@ def _with_copies(program: torch.export.ExportedProgram) -> torch.export.Exported
             clone.meta.update(node.meta)
             node.replace_all_uses_with(clone)
             clone.args = (node,)
+    program.graph_module.recompile()
+    return program
+
+
+def _without_baddbmm(program: torch.export.ExportedProgram) -> torch.export.ExportedProgram:
+    """Splits `baddbmm` into a product and a sum, since it needs fixed sizes in torch 2.6."""
+    graph, aten = program.graph, torch.ops.aten
+    for node in list(graph.nodes):
+        if node.target is aten.baddbmm.default and not node.kwargs:
+            with graph.inserting_before(node):
+                product = graph.call_function(aten.matmul.default, node.args[1:])
+            product.meta.update(node.meta)
+            node.target, node.args = aten.add.Tensor, (product, node.args[0])
     program.graph_module.recompile()
     return program
 

@@ -56,7 +56,9 @@ class FactoredRows(nn.Module):
 
     def forward(self, action: Tensor) -> Tensor:
         """Embeds actions `[B]` (int64) as `[B, W]`."""
-        return torch.addmm(F.embedding(action, self.own), self.choices[action], self.shared)
+        # ONNX Runtime 1.20 optimizes a product with an indexed tensor incorrectly.
+        choices = F.embedding(action, self.choices)
+        return torch.addmm(F.embedding(action, self.own), choices, self.shared)
 
 
 class FactoredLinear(nn.Linear):
