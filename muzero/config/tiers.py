@@ -40,7 +40,7 @@ CORE = {
 EXPERIMENTAL = {
     "network": "scan_size region_planes",
     "search": "forced_playouts pipelined",
-    "selfplay": "progressive_* full_search_fraction fast_simulations reuse_subtree epsilon",
+    "selfplay": "progressive_* full_search_fraction fast_simulations reuse_subtree",
     "targets": "correction td_lambda_warmup",
     "learner": "contrastive_loss_weight sync max_gradient_lag",
     "runtime": "inference num_inference_servers on_lost_server max_workers controller_seconds",

@@ -152,6 +152,19 @@ def test_pixels_on_a_cpu_get_fewer_learner_steps(setting, ratio):
     assert config.replay.samples_per_insert == ratio
 
 
+@pytest.mark.parametrize(
+    ("setting", "epsilon"),
+    [
+        ("", 0.4),
+        ("env.kwargs.side=12", 0.0),
+        ("selfplay.epsilon=0.1", 0.1),
+        ("selfplay.held_action_rate=0", 0.0),
+    ],
+)
+def test_pixels_keep_exploring_unless_the_command_says_otherwise(setting, epsilon):
+    assert adapted(f"{CAMERA} {setting}").selfplay.epsilon == epsilon
+
+
 @pytest.mark.parametrize("with_speed", [False, pytest.param(True, marks=pytest.mark.slow)])
 def test_camera_task_is_learned(tmp_path, with_speed):
     given = [*CAMERA.split(), f"env.kwargs.with_speed={with_speed}", "evaluation.games=40"]

@@ -29,6 +29,8 @@ IMAGE_TRAINING: Settings = {
     "learner.learning_rate": 1e-3,
     "learner.average_decay": 0.95,
 }
+PIXEL_EPSILON = 0.4
+"""Held actions soon become rare, and the policy would keep the first safe move that it finds."""
 FRAME_BYTES = 10**9
 """Limits the replay buffer, which each checkpoint also holds."""
 SMALLEST_MAP = 4
@@ -42,6 +44,13 @@ def image_shapes(spec: EnvSpec) -> list[tuple[int, ...]]:
     """Returns the shapes of the images in a frame that are too large to be read as vectors."""
     parts = [spec.frame_shape] if spec.layout is None else [p.shape for p in spec.layout.parts]
     return [shape for shape in parts if len(shape) == 3 and prod(shape) > MOST_FEATURES]
+
+
+def _has_pixels(spec: EnvSpec) -> bool:
+    """Returns whether a frame has an image that is larger than a grid."""
+    from muzero.network.encoders.choice import is_grid
+
+    return not all(map(is_grid, image_shapes(spec)))
 
 
 def network_size(config: Config, spec: EnvSpec) -> str:
@@ -111,11 +120,9 @@ def image_encoder(config: Config, spec: EnvSpec, size: str, stated: set[str]) ->
 
 def effort(spec: EnvSpec, size: str) -> Effort:
     """Returns how much to train on a budget of environment steps."""
-    from muzero.network.encoders.choice import is_grid
-
-    if not (images := image_shapes(spec)):
+    if not image_shapes(spec):
         return VECTOR_EFFORT
-    return CPU_PIXEL_EFFORT if size == "small" and not all(map(is_grid, images)) else IMAGE_EFFORT
+    return CPU_PIXEL_EFFORT if size == "small" and _has_pixels(spec) else IMAGE_EFFORT
 
 
 def training_settings(config: Config, spec: EnvSpec) -> Settings:
@@ -127,4 +134,8 @@ def training_settings(config: Config, spec: EnvSpec) -> Settings:
     if image_shapes(spec):
         settings["targets.discount"] = discount_for(spec.max_episode_steps, IMAGE_HORIZON)
         settings |= IMAGE_TRAINING
+        # A Gaussian policy explores by itself, and a rate of 0 asks for no random actions.
+        explores = config.selfplay.held_action_rate > 0.0 and not spec.actions.num_coordinates
+        if explores and _has_pixels(spec):
+            settings["selfplay.epsilon"] = PIXEL_EPSILON
     return settings
