@@ -50,7 +50,7 @@ def read_runs(directory: Path) -> list[Run]:
             run |= {name: found[name] for name in (*MEASURED, "overrides") if name in found}
         if overrides := run.pop("overrides"):
             raise SystemExit(f"{path} sets {overrides[0]}; the page shows only the defaults")
-        runs.append({k: round(x, 3) if isinstance(x, float) else x for k, x in run.items()})
+        runs.append({k: round(x, 6) if isinstance(x, float) else x for k, x in run.items()})
     if not runs:
         raise SystemExit(f"{directory} has no results; name the --to directory of bench_suite.py")
     return runs
