@@ -28,6 +28,6 @@ def test_report_controls_work_on_a_phone_screen(tmp_path: Path) -> None:
         browser.press("ArrowRight", "ArrowRight", "ArrowLeft")
         assert browser.text("#status").startswith("after 2 moves")
         assert len(browser.texts("#shown .token")) == 2
-        assert browser.complaints == [] and len(browser.requests) == 1  # only the page itself
+        assert browser.errors == [] and len(browser.requests) == 1  # only the page itself
     finally:
         browser.close()
