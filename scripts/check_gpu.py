@@ -76,6 +76,8 @@ def measure(experiment: str, num_steps: int, overrides: list[str]) -> dict[str, 
             callbacks=[clock],
         )
     stop.set()
+    if (done := max(clock.times, default=0)) < num_steps:  # `train` returns after Ctrl-C
+        sys.exit(f"{experiment} stopped after {done} of {num_steps} steps; rerun, or lower --steps")
     (first, start), *_, (last, end) = (entry for entry in clock.times.items() if entry[0] > 0)
     utilization = [percent for at, percent, _ in samples if start <= at <= end]
     return {
