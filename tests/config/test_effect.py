@@ -194,3 +194,26 @@ def test_setting_that_the_model_ignores_is_reported(model: str, setting: str) ->
     overrides = [*model.split(), setting]
     (warning,) = warnings(compose(overrides), overrides=list(map(for_hydra, overrides)))
     assert warning.startswith(f"{setting} has no effect")
+
+
+@pytest.mark.parametrize(
+    ("model", "is_ignored"),
+    [
+        ("algorithm=action_values network.encoder=grid", True),
+        ("algorithm=action_values network.encoder=glimpse", True),
+        ("algorithm=action_values network.encoder=flat", True),
+        ("algorithm=action_values network.encoder=conv network.memory=gru", True),
+        ("algorithm=action_values network.encoder=conv", False),
+        ("network.encoder=grid", False),
+    ],
+)
+def test_ignored_batch_norm_is_reported_if_the_command_asks_for_it(model, is_ignored):
+    overrides = ["env=gym", "env.id=CartPole-v1", "env.num_stacked_frames=2", *model.split()]
+    config = compose([*overrides, "network.norm=batch"])
+
+    def reported(override):
+        found = warnings(config, overrides=[*overrides, override])
+        return any(line.startswith("network.norm=batch has no effect") for line in found)
+
+    assert reported("network.norm=batch") == is_ignored
+    assert not reported("experiment=my_own_recipe")

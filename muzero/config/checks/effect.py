@@ -80,7 +80,7 @@ def warnings(
         f"{name}={_value(config, name)} has no effect: {reason}"
         for names, reason in _unused(config, facts)
         for name in names
-        if _is_changed(config, name) and (overrides is None or _may_set(overrides, name))
+        if _is_changed(config, name) and _may_set(overrides, name)
     ]
     return idle + list(_likely_mistakes(config, facts))
 
@@ -308,13 +308,18 @@ def _is_changed(config: Config, name: str) -> bool:
     return bool(getattr(part, leaf) != field.default)
 
 
-def _may_set(overrides: Sequence[str], name: str) -> bool:
+def _may_set(overrides: Sequence[str] | None, name: str) -> bool:
     """Whether an override names the setting, or selects a file of the user's that may do so."""
+    # `network=mlp` changes the norm, so its value does not show that the user asked for it.
+    must_be_named = name == "network.norm"
+    if overrides is None:
+        return not must_be_named
     groups = config_groups()
     for override in overrides:
         key, _, value = override.lstrip("+~").partition("=")
         if key in groups:
-            if value.strip("'") not in groups[key]:  # `for_hydra` quotes numbers
+            # `for_hydra` quotes numbers.
+            if value.strip("'") not in groups[key] and not must_be_named:
                 return True
         elif key.replace("/", ".") in (name, name.partition(".")[0]):
             return True

@@ -94,6 +94,10 @@ def _unused_by_encoder(network: MLPConfig, num_frames: int) -> Unused:
     for name, encoders in _READ_BY.items():
         if possible.isdisjoint(encoders):
             yield (name,), f"network.encoder is {' or '.join(sorted(possible))}"
+    is_strided = network.memory == "none" and not possible.isdisjoint(("conv", "motion"))
+    if network.action_values and not is_strided:
+        reason = "action values use it only in the conv and motion encoders, without network.memory"
+        yield ("network.norm",), reason
     if network.encoder == "motion" and (num_frames == 1 or network.memory != "none"):
         yield (
             ("network.encoder",),
