@@ -217,3 +217,11 @@ def test_ignored_batch_norm_is_reported_if_the_command_asks_for_it(model, is_ign
 
     assert reported("network.norm=batch") == is_ignored
     assert not reported("experiment=my_own_recipe")
+
+
+@pytest.mark.parametrize("overrides", [None, ["experiment=my_own_recipe"]])
+def test_batch_norm_with_seats_is_reported_even_if_a_file_sets_it(overrides):
+    config = compose(["env=open_spiel", "env.game=kuhn_poker", "network=mlp"])
+    config.env.seats = True
+    found = warnings(config, overrides=overrides)
+    assert any(line.startswith("network.norm=batch has no effect: env.seats") for line in found)

@@ -80,7 +80,7 @@ def warnings(
         f"{name}={_value(config, name)} has no effect: {reason}"
         for names, reason in _unused(config, facts)
         for name in names
-        if _is_changed(config, name) and _may_set(overrides, name)
+        if _is_changed(config, name) and _is_from_user(config, overrides, name)
     ]
     return idle + list(_likely_mistakes(config, facts))
 
@@ -308,18 +308,21 @@ def _is_changed(config: Config, name: str) -> bool:
     return bool(getattr(part, leaf) != field.default)
 
 
-def _may_set(overrides: Sequence[str] | None, name: str) -> bool:
+def _is_from_user(config: Config, overrides: Sequence[str] | None, name: str) -> bool:
+    """Whether a changed setting may be the user's choice instead of a preset's."""
+    if name == "network.norm" and config.network.has_action_values:
+        # Their preset sets `batch` for every encoder, so only the command shows a choice.
+        return any(each.lstrip("+").startswith(f"{name}=") for each in overrides or ())
+    return overrides is None or _may_set(overrides, name)
+
+
+def _may_set(overrides: Sequence[str], name: str) -> bool:
     """Whether an override names the setting, or selects a file of the user's that may do so."""
-    # `network=mlp` changes the norm, so its value does not show that the user asked for it.
-    must_be_named = name == "network.norm"
-    if overrides is None:
-        return not must_be_named
     groups = config_groups()
     for override in overrides:
         key, _, value = override.lstrip("+~").partition("=")
         if key in groups:
-            # `for_hydra` quotes numbers.
-            if value.strip("'") not in groups[key] and not must_be_named:
+            if value.strip("'") not in groups[key]:  # `for_hydra` quotes numbers
                 return True
         elif key.replace("/", ".") in (name, name.partition(".")[0]):
             return True
