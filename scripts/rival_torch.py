@@ -13,7 +13,7 @@ from torch.nn import functional as F
 
 from muzero.config.learner import LearnerConfig
 from muzero.network.base import MuZeroNetwork
-from muzero.network.chance.base import StochasticNetwork
+from muzero.network.chance import StochasticNetwork
 from muzero.network.step_norm import shared_statistics
 from muzero.replay.batch import Batch
 

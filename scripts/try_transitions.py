@@ -21,8 +21,8 @@ from torch.nn import functional as F
 
 from muzero.config.compose import compose
 from muzero.envs.registry import make_env
-from muzero.network.chance.base import StochasticNetwork
-from muzero.network.frames.frame_model import FrameModel
+from muzero.frozen.networks.frame_model import FrameModel
+from muzero.network.chance import StochasticNetwork
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.devices import configure_torch
 

@@ -25,7 +25,7 @@ from muzero.deploy.policy import Policy
 from muzero.deploy.preprocessing import Preprocessing
 from muzero.deploy.seats import MEANINGS, SeatPolicy, describe_seats, example_inputs
 from muzero.host.extras import install_extra
-from muzero.network.chance.base import StochasticNetwork
+from muzero.network.chance import StochasticNetwork
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.players import make_agent
 

@@ -5,8 +5,7 @@ import torch
 from torch import Tensor
 
 from muzero.diagnosis.trajectories import Trajectories
-from muzero.network.chance.base import StochasticNetwork, nearest_code
-from muzero.network.frames.frame_model import FrameModel
+from muzero.network.chance import StochasticNetwork, nearest_code
 from muzero.report.diagnosis import ChanceStatistics
 
 FRAME_TOLERANCE = 0.3
@@ -33,7 +32,7 @@ def chance_statistics(network: StochasticNetwork, data: Trajectories) -> ChanceS
     real_value, usage = value(network.represent(after)), code.mean(0)
     returns = torch.tensor(data.returns[time, env])
     correct_frames = None
-    if isinstance(network, FrameModel):
+    if network.predicts_frames:
         error = (following - network.represent(after)).abs().amax(1)
         correct_frames = float((error <= FRAME_TOLERANCE).float().mean())
     return ChanceStatistics(

@@ -16,7 +16,7 @@ from muzero.diagnosis.trajectories import Player, collect
 from muzero.diagnosis.unroll_errors import policy_statistics, unroll_errors
 from muzero.diagnosis.verdict import verdict
 from muzero.envs.registry import make_env
-from muzero.network.chance.base import StochasticNetwork
+from muzero.network.chance import StochasticNetwork
 from muzero.report.diagnosis import Diagnosis, Score
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, limited_env

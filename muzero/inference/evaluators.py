@@ -11,7 +11,7 @@ from torch import Tensor
 
 from muzero.accel.interface import Answer, Evaluator, FloatArray, Rows
 from muzero.network.base import MuZeroNetwork
-from muzero.network.chance.base import StochasticNetwork
+from muzero.network.chance import StochasticNetwork
 from muzero.network.folding import folded, load_folded, unfolded
 
 __all__ = ["Evaluator", "ModuleEvaluator", "Rows", "StochasticEvaluator"]

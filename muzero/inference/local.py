@@ -14,19 +14,20 @@ from torch import Tensor
 
 from mcts.base import ROOT_INDEX, FloatArray, ModelOutput, RootOutput, Selection
 from muzero.accel.cuda_graph import ChanceGraphEvaluator, GraphEvaluator
-from muzero.accel.inference.mlp import FusedMLP, FusedStochasticMLP
+from muzero.accel.inference.mlp import FusedMLP
 from muzero.accel.inference.resnet import FusedResNet, is_fusable
 from muzero.accel.interface import Answer, Evaluator, Rows, RowsOfActions
 from muzero.accel.out_of_memory import SEARCH_ADVICE, explain_out_of_memory
 from muzero.accel.standard_layers import has_builtin_layers
+from muzero.frozen.compiled import FusedStochasticMLP
+from muzero.frozen.networks.chance_mlp import StochasticMLP
 from muzero.inference.base import NetworkModel, NodeArray, check_sizes
 from muzero.inference.board_evaluator import BoardEvaluator
 from muzero.inference.evaluators import ModuleEvaluator, StochasticEvaluator
 from muzero.inference.precision import bfloat16_unit
 from muzero.network.base import MuZeroNetwork
 from muzero.network.boards.network import BoardNetwork
-from muzero.network.chance.base import StochasticNetwork
-from muzero.network.chance.mlp import StochasticMLP
+from muzero.network.chance import StochasticNetwork
 from muzero.network.mlp import MLPNetwork
 from muzero.network.resnet import ResNetNetwork
 

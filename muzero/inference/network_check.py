@@ -13,7 +13,7 @@ from torch.nn.modules.batchnorm import _BatchNorm
 from mcts.base import Selection
 from muzero.inference.local import LocalModel
 from muzero.network.base import MuZeroNetwork, NetworkSpec
-from muzero.network.chance.base import StochasticNetwork
+from muzero.network.chance import StochasticNetwork
 from muzero.network.step_norm import StepNorm1d, StepNorm2d, shared_statistics
 from muzero.network.structured import StructuredSpec
 

@@ -9,7 +9,7 @@ from mcts.base import IntArray, ModelOutput, Selection
 from mcts.chance import AfterstateOutput
 from muzero.accel.interface import ChanceEvaluator, too_many_nodes
 from muzero.inference.local import LocalModel
-from muzero.network.chance.base import StochasticNetwork
+from muzero.network.chance import StochasticNetwork
 
 
 class StochasticLocalModel(LocalModel):

@@ -20,6 +20,11 @@ from muzero.network.auxiliary import SimSiam
 from muzero.network.layers import ConvNorm, halve_gradient
 from muzero.network.support import Support
 
+LEAST_LEGAL_LOGIT = -1.0
+"""Moves with a lower logit count as illegal. An untrained network, with 0, allows all moves."""
+ILLEGAL_PENALTY = 100.0
+"""Subtracted from the policy logits of those moves, so that Q-values cannot outweigh it."""
+
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NetworkSpec:
@@ -152,6 +157,11 @@ class MuZeroNetwork(nn.Module, ABC):
     @abstractmethod
     def predict(self, latent: Tensor) -> tuple[Tensor, Tensor]:
         """Prediction f: returns policy logits `[B, A]` and value logits `[B, S_v]` of latents."""
+
+    @property
+    def projected_shape(self) -> tuple[int, ...]:
+        """Shape of the part of a latent state that `project` reads."""
+        return self.latent_shape
 
     def project(self, latent: Tensor, with_predictor: bool) -> Tensor:
         """Applies the SimSiam projection, and optionally its predictor, to latents `[B, *L]`.

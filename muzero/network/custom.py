@@ -6,7 +6,7 @@ from copy import deepcopy
 from muzero.config.networks import CustomNetworkConfig
 from muzero.envs.named_objects import load_named
 from muzero.network.base import MuZeroNetwork, NetworkSpec
-from muzero.network.chance.base import StochasticNetwork
+from muzero.network.chance import StochasticNetwork
 from muzero.network.encoder import CustomEncoder, EncoderNetwork
 from muzero.network.support import Support
 

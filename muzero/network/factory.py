@@ -12,7 +12,6 @@ from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.checks import network_problems
 from muzero.network.models import Choice
 from muzero.network.support import Support
-from muzero.network.value_prefix import ValuePrefixResNet
 
 
 def make_network(config: NetworkConfig, spec: NetworkSpec, seed: int) -> MuZeroNetwork:
@@ -42,12 +41,7 @@ def make_network(config: NetworkConfig, spec: NetworkSpec, seed: int) -> MuZeroN
             norm = config.projection_norm
             if norm == "auto":
                 norm = "batch" if getattr(config, "norm", None) == "batch" else "layer"
-            seen = (
-                network.image_shape
-                if isinstance(network, ValuePrefixResNet)
-                else network.latent_shape
-            )
-            network.simsiam = SimSiam(prod(seen), config.projection_size, norm)
+            network.simsiam = SimSiam(prod(network.projected_shape), config.projection_size, norm)
     return network
 
 

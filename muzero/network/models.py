@@ -6,16 +6,14 @@ from typing import Any
 
 from muzero.config.legacy import transition_of
 from muzero.config.networks import MLPConfig, NetworkConfig
-from muzero.network import custom, encoder, mlp, resnet, seats, value_prefix
+from muzero.frozen.networks import board_model, chance_mlp, chance_resnet, frame_model, value_prefix
+from muzero.network import custom, encoder, mlp, resnet, seats
 from muzero.network.action_values import network as action_values
 from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.boards import counts
 from muzero.network.boards import network as boards
-from muzero.network.chance import mlp as chance_mlp
-from muzero.network.chance import resnet as chance_resnet
 from muzero.network.encoders.choice import choose_encoder, is_packed
 from muzero.network.encoders.images import IMAGE_ENCODERS
-from muzero.network.frames import board_model, frame_model
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,10 +9,10 @@ from torch.nn import functional as F
 
 from muzero.config.compose import compose
 from muzero.envs.registry import make_env
-from muzero.network.frames.board_transition import BoardTransition
-from muzero.network.frames.rays_othello import GATE_GAIN, LineScan, MoveRays
-from muzero.network.frames.regions_go import RegionCounts
-from muzero.network.frames.squares import DIRECTIONS
+from muzero.frozen.networks.board_transition import BoardTransition
+from muzero.frozen.networks.rays_othello import GATE_GAIN, LineScan, MoveRays
+from muzero.frozen.networks.regions_go import RegionCounts
+from muzero.network.squares import DIRECTIONS
 
 HEIGHT, WIDTH = 3, 5
 SQUARES = list(itertools.product(range(HEIGHT), range(WIDTH)))

@@ -6,7 +6,7 @@ from torch.nn import functional as F
 
 from muzero.config.networks import MLPConfig, ResNetConfig
 from muzero.network import NetworkSpec, make_network
-from muzero.network.chance.base import StochasticNetwork, nearest_code
+from muzero.network.chance import StochasticNetwork, nearest_code
 from tests.network.small import moved
 
 NUM_CODES = 6

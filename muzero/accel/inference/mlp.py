@@ -13,15 +13,14 @@ from torch import Tensor
 
 from muzero.accel.inference.mlp_layers import Function, TrunkPair
 from muzero.accel.inference.panels import BFLOAT16_BITS, FLOAT32
-from muzero.accel.interface import Answer, FloatArray, Rows, RowsOfActions, read_answer
-from muzero.network.chance.mlp import StochasticMLP
+from muzero.accel.interface import Answer, Rows, RowsOfActions, read_answer
 from muzero.network.folding import folded, load_folded, unfolded
 from muzero.network.mlp import MLPFunctions, MLPNetwork
 
 _Network = TypeVar("_Network", bound=MLPFunctions)
 
 
-class _Fused(Generic[_Network]):
+class FusedFunctions(Generic[_Network]):
     """Base of the MLP evaluators: holds a copy of the network and compiles the root inference.
 
     Args:
@@ -69,7 +68,7 @@ class _Fused(Generic[_Network]):
         return read_answer(answer, self.network.spec.actions)
 
 
-class FusedMLP(_Fused[MLPNetwork]):
+class FusedMLP(FusedFunctions[MLPNetwork]):
     """Compiled CPU evaluator for an `MLPNetwork`.
 
     Each output is bit-identical regardless of the rest of the batch. With bfloat16, only the matrix
@@ -100,43 +99,3 @@ class FusedMLP(_Fused[MLPNetwork]):
         with torch.inference_mode():
             self._step.write_choices(self.network.action(rows.numbers))
             return read_answer(self._step.call.from_latents(slab, rows), self.network.spec.actions)
-
-
-class FusedStochasticMLP(_Fused[StochasticMLP]):
-    """Compiled CPU evaluator for a `StochasticMLP`, like `FusedMLP`.
-
-    The afterstate dynamics and prediction (phi and psi) form one call, and the state dynamics and
-    prediction (g and f) another. States and afterstates share the latent cache.
-
-    Args:
-        options: `batch_size`, `bfloat16` and `num_threads`.
-    """
-
-    def __init__(self, network: StochasticMLP, **options: Any) -> None:
-        super().__init__(network, **options)
-        own = self.network
-        self._to_afterstate = self._pair(
-            (own.afterstate_dynamics, own.afterstate_dynamics_output),
-            (own.afterstate_prediction, own.afterstate_prediction_output),
-            lambda: own.action.weight,
-        )
-        self._to_state = self._pair(
-            (own.dynamics, own.dynamics_output), self._f, lambda: own.code.weight.t()
-        )
-
-    def afterstates(self, slab: Tensor, rows: Rows) -> tuple[FloatArray, FloatArray]:
-        """Step from states to afterstates and return the chance logits and values."""
-        answer = self._to_afterstate.call.from_latents(slab, rows)
-        return answer.policy_logits, answer.value
-
-    def states(self, slab: Tensor, rows: Rows) -> Answer:
-        """Step from afterstates to states with the chance codes in `rows.action`."""
-        return self._to_state.call.from_latents(slab, rows)
-
-    def recurrent(self, slab: Tensor, rows: Rows) -> Answer:
-        """Run a full step through the most likely chance code, like `StochasticNetwork.step`."""
-        chance_logits, _ = self.afterstates(slab, rows)
-        onward = Rows(len(rows.action), slab.device)
-        onward.source[:] = onward.target[:] = rows.target
-        onward.action[:] = chance_logits.argmax(1)
-        return self.states(slab, onward)

@@ -13,9 +13,8 @@ from muzero.learner.context import NEXT_OBSERVATION
 from muzero.learner.inputs import Inputs
 from muzero.learner.losses.cross_entropy import Part, scaled_sum
 from muzero.learner.losses.standard import MuZeroObjective
-from muzero.network.base import Unrolled
+from muzero.network.base import ILLEGAL_PENALTY, LEAST_LEGAL_LOGIT, Unrolled
 from muzero.network.boards.changes import ChangesNetwork
-from muzero.network.frames.board_model import ILLEGAL_PENALTY, LEAST_LEGAL_LOGIT
 
 LEGAL_WEIGHT = 4.0
 """Of the mean over the actions. A sum would dominate the features that values share."""

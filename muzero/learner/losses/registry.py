@@ -3,16 +3,18 @@
 from typing import Any
 
 from muzero.config.learner import LearnerConfig
+from muzero.frozen.losses.board import BoardObjective
+from muzero.frozen.losses.chance import ChanceObjective
+from muzero.frozen.losses.frames import FrameObjective
+from muzero.frozen.networks.board_model import BoardModel
+from muzero.frozen.networks.frame_model import FrameModel
 from muzero.learner.auxiliary import AuxiliaryLoss, registered_losses
 from muzero.learner.context import NEXT_OBSERVATION, Context
 from muzero.learner.losses.action_gradient import ActionGradient
 from muzero.learner.losses.action_values import ActionValueObjective
 from muzero.learner.losses.afterstates import AfterstateObjective
-from muzero.learner.losses.board import BoardObjective
-from muzero.learner.losses.chance import ChanceObjective
 from muzero.learner.losses.changes import ChangesObjective
 from muzero.learner.losses.contrast import Contrast
-from muzero.learner.losses.frames import FrameObjective
 from muzero.learner.losses.latent import Consistency, LatentPrediction
 from muzero.learner.losses.optional import OptionalLoss
 from muzero.learner.losses.seats import SeatObjective
@@ -21,9 +23,7 @@ from muzero.learner.objective import Objective
 from muzero.network.action_values.network import ActionValueNetwork
 from muzero.network.base import MuZeroNetwork
 from muzero.network.boards.changes import ChangesNetwork
-from muzero.network.chance.base import StochasticNetwork
-from muzero.network.frames.board_model import BoardModel
-from muzero.network.frames.frame_model import FrameModel
+from muzero.network.chance import StochasticNetwork
 from muzero.network.seats import SeatNetwork
 
 OBJECTIVES: dict[tuple[type, bool], type[Objective[Any]]] = {

@@ -12,8 +12,14 @@ import torch
 from torch import Tensor, nn
 
 from muzero.config.networks import NetworkConfig
-from muzero.network.base import MuZeroNetwork, NetworkOutput, NetworkSpec, Unrolled
-from muzero.network.frames.board_model import ILLEGAL_PENALTY, LEAST_LEGAL_LOGIT
+from muzero.network.base import (
+    ILLEGAL_PENALTY,
+    LEAST_LEGAL_LOGIT,
+    MuZeroNetwork,
+    NetworkOutput,
+    NetworkSpec,
+    Unrolled,
+)
 from muzero.network.support import Support
 
 RULE_GAIN = 2.0

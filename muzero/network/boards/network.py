@@ -15,10 +15,10 @@ from muzero.network.base import NetworkSpec
 from muzero.network.boards.changes import RULE_GAIN, ChangesNetwork, Reading, unmet
 from muzero.network.boards.transition import ChangeTransition
 from muzero.network.boards.view import ActionSlots, BoardView
-from muzero.network.frames.squares import to_image, to_squares
 from muzero.network.layers import LatentScaling, ResidualBlock, zero_init
 from muzero.network.mlp import Trunk
 from muzero.network.resnet import resnet_options
+from muzero.network.squares import to_image, to_squares
 from muzero.network.support import Support
 from muzero.network.towers import Towers
 

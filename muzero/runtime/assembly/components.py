@@ -29,7 +29,7 @@ from muzero.learner.learner import Learner
 from muzero.learner.losses.ownership import OwnershipLoss
 from muzero.learner.losses.registry import requirements
 from muzero.network.base import MuZeroNetwork, NetworkSpec
-from muzero.network.chance.base import StochasticNetwork
+from muzero.network.chance import StochasticNetwork
 from muzero.network.factory import make_network
 from muzero.network.models import num_chance_codes
 from muzero.network.seats import SeatNetwork

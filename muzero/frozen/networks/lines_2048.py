@@ -5,7 +5,7 @@ Shapes: `B` batch size, `C, H, W` shape of a board.
 
 from torch import Tensor, nn
 
-from muzero.network.frames.conditioning import ActionGate
+from muzero.frozen.networks.conditioning import ActionGate
 
 
 class LineTransition(nn.Module):

@@ -8,7 +8,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from muzero.network.frames.squares import DIRECTIONS, ray_from
+from muzero.network.squares import DIRECTIONS, ray_from
 
 RAY_HIDDEN_SIZE = 64
 GATE_GAIN = 4.0

@@ -7,7 +7,7 @@ from torch import Tensor, nn
 
 from muzero.config.networks import ResNetConfig
 from muzero.network.base import NetworkSpec
-from muzero.network.chance.base import StochasticNetwork, num_encoder_channels
+from muzero.network.chance import StochasticNetwork, num_encoder_channels
 from muzero.network.resnet import ResNetFunctions, resnet_options
 from muzero.network.support import Support
 from muzero.network.towers import Towers

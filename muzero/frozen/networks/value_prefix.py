@@ -109,6 +109,11 @@ class ValuePrefixResNet(ResNetNetwork):
         """Returns the policy and value logits, computed from the image part of the latent."""
         return super().predict(self._split(latent)[0])
 
+    @property
+    def projected_shape(self) -> tuple[int, ...]:
+        """Shape of the image part of the latent."""
+        return self.image_shape
+
     def project(self, latent: Tensor, with_predictor: bool) -> Tensor:
         """Projects the image part of the latent."""
         return super().project(self._split(latent)[0], with_predictor)

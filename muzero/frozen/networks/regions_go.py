@@ -6,7 +6,7 @@ Shapes: `B` batch size, `N` squares.
 import torch
 from torch import Tensor, nn
 
-from muzero.network.frames.squares import DIRECTIONS, ray_from
+from muzero.network.squares import DIRECTIONS, ray_from
 
 MAX_COUNT = 4
 """`RegionCounts` does not distinguish higher counts."""

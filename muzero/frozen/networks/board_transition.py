@@ -7,9 +7,9 @@ Shapes: `B` batch size, `P` planes of a frame, `H, W` board size, `N = H W` squa
 import torch
 from torch import Tensor, nn
 
-from muzero.network.frames.rays_othello import LineScan, MoveRays
-from muzero.network.frames.regions_go import RegionCounts
-from muzero.network.frames.squares import to_image, to_squares
+from muzero.frozen.networks.rays_othello import LineScan, MoveRays
+from muzero.frozen.networks.regions_go import RegionCounts
+from muzero.network.squares import to_image, to_squares
 
 OUTPUT_GAIN = 3.0
 """With this factor, outputs saturate quickly at the learning rate of the values."""

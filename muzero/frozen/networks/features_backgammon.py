@@ -6,7 +6,7 @@ Shapes: `B` batch size, `F` features of a frame.
 import torch
 from torch import Tensor, nn
 
-from muzero.network.frames.conditioning import ActionGate
+from muzero.frozen.networks.conditioning import ActionGate
 from muzero.network.layers import zero_init
 
 NUM_OPERATORS = 2

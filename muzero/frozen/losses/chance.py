@@ -17,7 +17,7 @@ from muzero.learner.losses.cross_entropy import Part, cross_entropy, masked_mean
 from muzero.learner.losses.standard import MuZeroObjective
 from muzero.learner.objective import Loss
 from muzero.network.base import Unrolled
-from muzero.network.chance.base import StochasticNetwork
+from muzero.network.chance import StochasticNetwork
 from muzero.network.row_actions import entropy
 
 

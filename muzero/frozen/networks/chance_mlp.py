@@ -8,7 +8,7 @@ from torch import Tensor, nn
 
 from muzero.config.networks import MLPConfig
 from muzero.network.base import NetworkSpec
-from muzero.network.chance.base import StochasticNetwork, num_encoder_channels
+from muzero.network.chance import StochasticNetwork, num_encoder_channels
 from muzero.network.factored import action_rows, init_rows
 from muzero.network.layers import zero_init
 from muzero.network.mlp import ACTION_SCALE, MLPFunctions, Trunk, mlp_options

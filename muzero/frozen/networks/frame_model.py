@@ -11,12 +11,12 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.config.networks import MLPConfig
+from muzero.frozen.networks.conditioning import Canonical
+from muzero.frozen.networks.features_backgammon import FeatureTransition
+from muzero.frozen.networks.lines_2048 import LineTransition
 from muzero.network.base import NetworkSpec, Unrolled
-from muzero.network.chance.base import StochasticNetwork
+from muzero.network.chance import StochasticNetwork
 from muzero.network.factored import action_outputs, choices_of
-from muzero.network.frames.conditioning import Canonical
-from muzero.network.frames.features_backgammon import FeatureTransition
-from muzero.network.frames.lines_2048 import LineTransition
 from muzero.network.layers import zero_init
 from muzero.network.mlp import Trunk
 from muzero.network.support import Support
@@ -46,6 +46,7 @@ class FrameModel(StochasticNetwork):
         transition_size: Width of phi. g, whose task is simpler, has half of it.
     """
 
+    predicts_frames = True
     patterns: Tensor
     """`[M, *O]` what each code shows in the chance channels; 0 elsewhere."""
     is_board: Tensor

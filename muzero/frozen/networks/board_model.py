@@ -11,21 +11,23 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.config.networks import ResNetConfig
-from muzero.network.base import MuZeroNetwork, NetworkOutput, NetworkSpec
-from muzero.network.frames.board_transition import BoardTransition
-from muzero.network.frames.squares import to_image, to_squares
+from muzero.frozen.networks.board_transition import BoardTransition
+from muzero.network.base import (
+    ILLEGAL_PENALTY,
+    LEAST_LEGAL_LOGIT,
+    MuZeroNetwork,
+    NetworkOutput,
+    NetworkSpec,
+)
 from muzero.network.layers import scale_latent, zero_init
 from muzero.network.resnet import SQUARE_ACTIONS, acts_on_squares, resnet_options
+from muzero.network.squares import to_image, to_squares
 from muzero.network.support import Support
 from muzero.network.towers import Towers
 
 HEAD_SIZE = 64
 HEAD_GAIN = 4.0
 """Factor of the logits of legal moves and of the game's end, which must saturate quickly."""
-LEAST_LEGAL_LOGIT = -1.0
-"""Moves with a lower logit count as illegal. An untrained network, with 0, allows all moves."""
-ILLEGAL_PENALTY = 100.0
-"""Subtracted from the policy logits of those moves, so that Q-values cannot outweigh it."""
 
 
 class BoardModel(MuZeroNetwork):

@@ -40,6 +40,8 @@ class StochasticNetwork(MuZeroNetwork):
 
     num_chance_codes: int
     """Number of chance codes `M`."""
+    predicts_frames = False
+    """Whether a latent state is a frame, so that a prediction can be compared with the real one."""
 
     @abstractmethod
     def afterstate(self, latent: Tensor, action: Tensor) -> Tensor:

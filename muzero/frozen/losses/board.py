@@ -7,13 +7,13 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from muzero.frozen.losses.chance import following_observations
+from muzero.frozen.networks.board_model import BoardModel
 from muzero.learner.context import NEXT_OBSERVATION
 from muzero.learner.inputs import Inputs
-from muzero.learner.losses.chance import following_observations
 from muzero.learner.losses.cross_entropy import Part, scaled_sum
 from muzero.learner.losses.standard import MuZeroObjective
 from muzero.network.base import Unrolled
-from muzero.network.frames.board_model import BoardModel
 
 FRAME_SAMPLE_STRIDE = 4
 """One sample in this many trains the transition. A frame has hundreds of labels, a value one."""

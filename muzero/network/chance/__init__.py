@@ -1,1 +1,0 @@
-"""Networks that learn chance outcomes as discrete codes (Stochastic MuZero)."""
