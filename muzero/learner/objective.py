@@ -74,6 +74,13 @@ class Objective(ABC, Generic[Outputs]):
     def weights(self) -> dict[str, float]:
         """Returns the weight of each of `terms` and `model_terms`."""
 
+    def weight_buffers(self) -> list[Tensor]:
+        """Returns the buffers that change together with the weights, and are valid only with them.
+
+        Unlike running statistics, they are never taken from a replica with older weights.
+        """
+        return []
+
     def draw(self, inputs: Inputs, rng: torch.Generator) -> dict[str, Tensor]:
         """Samples random numbers on the host, which become `inputs.draws`. Overrides add to them.
 

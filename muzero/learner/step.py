@@ -59,9 +59,11 @@ class TrainingStep:
         self._optimizer = make_optimizer(network, config, objective.undecayed_parameters())
         self._parameters, kept = list(network.parameters()), network.state_dict().keys()
         self._buffers = [buffer for name, buffer in network.named_buffers() if name in kept]
-        self.statistics = [buffer for buffer in self._buffers if buffer.is_floating_point()]
+        floats = [buffer for buffer in self._buffers if buffer.is_floating_point()]
+        tied = objective.weight_buffers()
+        self.statistics = [buffer for buffer in floats if all(buffer is not each for each in tied)]
         """The network's running statistics, such as the means and variances of BatchNorm."""
-        self.shared = [p.detach() for p in self._parameters] + self.statistics
+        self.shared = [p.detach() for p in self._parameters] + floats
         """The tensors that data-parallel replicas may average. They are not copies."""
         self._loss = torch.compile(objective.loss) if config.compile else objective.loss
         self._kernels: Callable[[], AbstractContextManager[None]] = nullcontext

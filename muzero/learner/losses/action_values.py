@@ -101,6 +101,10 @@ class ActionValueObjective(Objective[Predictions]):
             "transition": 1.0,
         }
 
+    def weight_buffers(self) -> list[Tensor]:
+        """The critics' output layer is rescaled whenever `value_scale` changes."""
+        return [self.network.value_scale]
+
     def draw(self, inputs: Inputs, rng: torch.Generator) -> dict[str, Tensor]:
         """Samples the noise of the actions, and the numbers that end rollouts."""
         size, count = len(inputs.weight), len(inputs.weight[self._modelled])
