@@ -3,7 +3,9 @@
 `muzero.accel.interface` describes the methods and the latent cache (slab).
 """
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from contextlib import AbstractContextManager, nullcontext
+from functools import partial
 
 import numpy as np
 import torch
@@ -18,11 +20,20 @@ __all__ = ["Evaluator", "ModuleEvaluator", "Rows", "StochasticEvaluator"]
 
 
 class ModuleEvaluator:
-    """Runs any network in eval mode, with BatchNorm folded and images stored channels-last."""
+    """Runs any network in eval mode, with BatchNorm folded and images stored channels-last.
+
+    A network is converted to `dtype`, unless one of its modules has `needs_float32`. Its inputs,
+    weights and latents then stay in float32, and only matrix multiplications use `dtype`.
+    """
 
     num_spare_rows = 0
 
     def __init__(self, network: MuZeroNetwork, device: torch.device, dtype: torch.dtype):
+        is_mixed = any(getattr(module, "needs_float32", False) for module in network.modules())
+        self._autocast: Callable[[], AbstractContextManager[object]] = nullcontext
+        if is_mixed and dtype != torch.float32:
+            self._autocast = partial(torch.autocast, device.type, dtype, cache_enabled=False)
+            dtype = torch.float32
         self.memory_dtype = dtype
         self._device = device
         shape = network.latent_shape
@@ -42,8 +53,9 @@ class ModuleEvaluator:
     def initial(self, observation: Tensor, slab: Tensor, rows: Rows | None) -> Answer:
         """Run representation and prediction, and store the latents if `rows` is given."""
         network = self._network
-        latent = network.represent(observation)
-        policy_logits, value_logits = network.predict(latent)
+        with self._autocast():
+            latent = network.represent(observation)
+            policy_logits, value_logits = network.predict(latent)
         if rows is not None:
             slab.index_copy_(0, rows.on_device()[1], self._to_memory(latent))
         value = network.value_support.decode(value_logits)
@@ -63,7 +75,8 @@ class ModuleEvaluator:
         """
         network = self._network
         latent = self._from_memory(slab, source)
-        output = network.recurrent_inference(latent, action)
+        with self._autocast():
+            output = network.recurrent_inference(latent, action)
         assert output.reward_logits is not None
         slab.index_copy_(0, target, self._to_memory(output.latent))
         value = network.value_support.decode(output.value_logits)
@@ -84,6 +97,7 @@ class ModuleEvaluator:
         return memory.permute(0, 3, 1, 2) if self._is_image else memory
 
     def _to_memory(self, latent: Tensor) -> Tensor:
+        latent = latent.to(self.memory_dtype)
         return latent.permute(0, 2, 3, 1) if self._is_image else latent
 
 
@@ -94,7 +108,7 @@ class StochasticEvaluator(ModuleEvaluator):
 
     def __init__(self, network: StochasticNetwork, device: torch.device, dtype: torch.dtype):
         super().__init__(network, device, dtype)
-        self._codes = torch.eye(network.num_chance_codes, device=device, dtype=dtype)
+        self._codes = torch.eye(network.num_chance_codes, device=device, dtype=self.memory_dtype)
 
     @torch.inference_mode()
     def afterstates(self, slab: Tensor, rows: Rows) -> tuple[FloatArray, FloatArray]:

@@ -11,6 +11,8 @@ class RunningMoments(nn.Module):
         min_std: Added to the standard deviation, which is 0 for a constant feature.
     """
 
+    needs_float32 = True
+    """bfloat16 would round away a variation that is small compared with the mean."""
     mean: Tensor
     variance: Tensor
 

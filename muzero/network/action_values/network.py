@@ -121,7 +121,7 @@ class ActionValueNetwork(MuZeroNetwork):
     def unscaled(self, value: Tensor) -> Tensor:
         """Converts a critic's outputs to returns."""
         mean, std = self.value_scale.unbind()
-        return torch.addcmul(mean, value, std)
+        return torch.addcmul(mean, value.float(), std)
 
     def model_outputs(self, latent: Tensor, encoded: Tensor) -> Tensor:
         """Returns `[B, L + 2]`: the standardized `changes`, then the logit of continuing."""

@@ -5,6 +5,7 @@ along a side of a glimpse, `Y, X` candidate centers along the height and the wid
 """
 
 from collections.abc import Sequence
+from contextlib import nullcontext
 from math import ceil, log2, prod
 
 import torch
@@ -33,6 +34,7 @@ class Foreground(nn.Module):
     gradient descent. Unlike with BatchNorm, training and inference use the same statistics.
     """
 
+    needs_float32 = True
     mean: Tensor
     variance: Tensor
     num_batches: Tensor
@@ -109,7 +111,11 @@ class Glimpses(nn.Module):
         return torch.stack(rows, 1), torch.stack(columns, 1)
 
     def _blurred(self, image: Tensor) -> Tensor:
-        return self.rows.blur @ (image @ self.columns.blur.T)
+        # bfloat16 cannot resolve `TIE_BREAK`, so the learner would crop elsewhere than the actors.
+        device = image.device.type
+        is_mixed = torch.is_autocast_enabled(device)
+        with torch.autocast(device, enabled=False) if is_mixed else nullcontext():
+            return self.rows.blur @ (image @ self.columns.blur.T)
 
     def forward(self, images: Tensor) -> Tensor:
         """Maps foregrounds `[B, P, H, W]` to the crops and their coordinates `[B, num_outputs]`."""
