@@ -228,6 +228,7 @@ def _faults(spec: EnvSpec, batch_size: int, step: TimeStep) -> list[str]:
         "idle": (row, np.bool_),
         "final_frame": frame,
         "final_to_play": (row, np.int32),
+        "final_legal": ((batch_size, spec.num_actions), np.bool_),
         "info": ((batch_size, spec.info_size), np.float32),
     }
     faults = []
