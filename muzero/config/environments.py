@@ -112,8 +112,9 @@ class GymConfig(EnvConfig):
     """
     channels: str = one_of("detect", "first", "last", "auto", default="detect")
     """Channel axis of three-dimensional observations: `first`, `last`, or `detect` (last if it is
-    the shortest axis or the other two form a square; logged at the start). `auto` is the rule that
-    older runs were trained with: last only if it is the shortest axis and at most 4.
+    a shortest axis or the other two form a square, or as random games of a board game show; logged
+    at the start). `auto` is the rule that older runs were trained with: last only if it is the
+    shortest axis and at most 4.
     """
     preprocessing: str = one_of("space", "dtype", default="space")
     """Scale observations by the bounds of their `space`, or only by their `dtype` (uint8 by 1/255,

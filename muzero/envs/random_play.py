@@ -174,7 +174,8 @@ def no_reward_warning(config: EnvConfig, moves: str, num_episodes: int) -> str:
     causes = [
         "the reward is too rare to find by chance (add intermediate rewards or start closer to the "
         "goal)",
-        "episodes are truncated before it comes (raise env.max_episode_steps or the time limit)",
+        "episodes are truncated before it comes (raise env.max_episode_steps or the time limit in "
+        "a new run)",
     ]
     if isinstance(config, GymConfig):
         causes.append("step() does not return it, or a wrapper drops it")

@@ -168,7 +168,8 @@ class SelfPlay:
             version=self.model.version,
             sampled=is_searched,
         )
-        self.totals.env_steps += len(rows)
+        # A simulator spends a step on its idle games too, so they count against the budget.
+        self.totals.env_steps += int(np.count_nonzero(is_searched | ~step.playing))
         self.totals.opening_steps += int(np.count_nonzero(is_opening & step.playing))
         after = self.env.step(action)
         self.totals.rewarded_steps += int(np.count_nonzero(after.score))

@@ -280,7 +280,9 @@ class GymFrames:
         elif is_known:
             return True
         else:
-            is_last = is_shortest or shape[0] == shape[1] != shape[2]
+            # Gymnasium's convention decides a tie. Seats save no layout, and flatten it anyway.
+            is_tie = shape[0] == shape[2] < shape[1] and not config.seats
+            is_last = is_shortest or is_tie or shape[0] == shape[1] != shape[2]
         form, other = "[channels, height, width]", "last"
         if is_last:
             form, other = "[height, width, channels]", "first"
@@ -330,9 +332,14 @@ def leaves_of(name: str, space: Space[Any], path: _Path = ()) -> Iterator[Leaf]:
         )
     if isinstance(space, spaces.Box):
         if len(space.shape) > 3:
+            count = space.shape[0]
+            stacked = (
+                f". If these are {count} stacked frames, as from FrameStackObservation, remove "
+                f"that wrapper and set env.num_stacked_frames={count}"
+            )
             raise ValueError(
                 f"env.id={name} has observations of the shape {space.shape}; they must be flat or "
-                "[channels, height, width]"
+                f"[channels, height, width]{stacked if len(space.shape) == 4 else ''}"
             )
     elif spaces.flatdim(space) > _MOST_FEATURES:
         raise ValueError(
