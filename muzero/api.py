@@ -37,11 +37,10 @@ def make_env(env: "str | gymnasium.Env[Any, Any]", *settings: str) -> "gymnasium
     Raises:
         ValueError: The environment does not exist, or a setting is invalid.
     """
-    from muzero.config.compose import compose
     from muzero.config.store import config_groups
+    from muzero.envs.from_settings import compose_env
     from muzero.envs.gym.pettingzoo import adapted
     from muzero.envs.gym.wrappers import with_masks
-    from muzero.envs.registry import why_seats
     from muzero.envs.single import make_single
 
     if isinstance(env, type):
@@ -57,9 +56,8 @@ def make_env(env: "str | gymnasium.Env[Any, Any]", *settings: str) -> "gymnasium
         return with_masks(adapted(env))
     is_ours = env in config_groups()["env"]
     chosen = [f"env={env}"] if is_ours else ["env=gym", f"env.id={env}"]
-    config = compose([*chosen, *settings]).env
-    config.seats = config.seats or why_seats(config) is not None
-    return make_single(config)
+    config, _ = compose_env([*chosen, *settings])
+    return make_single(config.env)
 
 
 def train(

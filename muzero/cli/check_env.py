@@ -24,14 +24,13 @@ def main(arguments: Sequence[str] | None = None) -> None:
 
 def _check(settings: Sequence[str]) -> None:
     """Prints the problems of the configured environment, and fails if there are any."""
-    from muzero.config.compose import compose
     from muzero.envs.check import check_env, copy_problem, observation_warnings
-    from muzero.envs.registry import describe_env, make_env, make_spec, why_seats
+    from muzero.envs.from_settings import compose_env
+    from muzero.envs.registry import describe_env, make_env, make_spec
 
-    config = compose(settings)
-    if not config.env.seats and (reason := why_seats(config.env)):
+    config, reason = compose_env(settings)
+    if reason and config.env.seats:
         print(f"{config.env.name}: {reason}, so it is checked with env.seats=true")
-        config.env.seats = True
     env = describe_env(config.env)
     spec = make_spec(env)
     for note in spec.notes:
@@ -54,6 +53,8 @@ def _check(settings: Sequence[str]) -> None:
     if problems:
         fail(f"{env.kind}: {len(problems)} problem(s) found")
     warnings = observation_warnings(env)
+    if reason:
+        warnings.append(f"{reason}, which needs env.seats=true")
     for warning in warnings:
         print(f"- WARNING: {warning}")
     print(f"{len(warnings)} warning(s); training is possible" if warnings else "no problem found")

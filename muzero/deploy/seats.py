@@ -11,6 +11,7 @@ import numpy as np
 import torch
 from torch import Tensor, nn
 
+from muzero.config.environments import GymConfig
 from muzero.envs.registry import make_env
 from muzero.envs.seats import sample_actions
 from muzero.network.base import MuZeroNetwork
@@ -20,14 +21,21 @@ MEANINGS = {
     "observation": "An observation of muzero.make_env: what the seat to move sees, followed by the "
     "env.num_stacked_frames - 1 earlier observations of that seat (newest first, zeros at the "
     "start) and by the one-hot seat. For OpenSpiel, a seat sees its information-state tensor, or "
-    "else its observation tensor. For PettingZoo, it sees its observation, scaled by the bounds, "
-    "flattened with channels first, and padded with zeros to the longest of any agent.",
+    "else its observation tensor. For PettingZoo, it sees its observation, converted as the "
+    "entry of `agents` says, and padded with zeros to the longest of any agent.",
     "action_mask": "True for legal actions.",
     "probabilities": "The policy. Sample from it: always playing the most likely action can be "
     "exploited.",
     "expected_return": "Discounted return of the seat to move.",
 }
 """A description of each input and output."""
+_AGENTS = (
+    "One entry per seat. Concatenate the observation's flattened `parts` in this order, with "
+    "discrete ones one-hot; a single Box keeps its shape. Subtract `offset`, divide by `divisor`, "
+    "move the last axis first if `channels_last`, and flatten. Only the first `num_actions` "
+    "actions are legal. An action's digits in the mixed radix `action_sizes`, most significant "
+    "first, select evenly spaced values between the bounds of each dimension of `action_space`."
+)
 
 
 class SeatPolicy(nn.Module):
@@ -58,7 +66,7 @@ def example_inputs(builder: Builder) -> tuple[Tensor, Tensor]:
 
 def describe_seats(builder: Builder, step: int) -> dict[str, Any]:
     """Returns the contents of `agent.json`, without the models."""
-    spec = builder.spec
+    spec, env = builder.spec, builder.config.env
     return {
         "format_version": 1,
         "learner_step": step,
@@ -66,4 +74,28 @@ def describe_seats(builder: Builder, step: int) -> dict[str, Any]:
         "num_seats": spec.num_seats,
         "num_actions": spec.num_actions,
         "frame": {"description": MEANINGS["observation"], "shape": list(spec.frame_shape)},
-    }
+    } | (_describe_agents(env) if isinstance(env, GymConfig) else {})
+
+
+def _describe_agents(config: GymConfig) -> dict[str, Any]:
+    """Returns how each PettingZoo agent's observations and actions were converted in training."""
+    from muzero.envs.gym.pettingzoo_seats import agent_spaces  # other games need no Gymnasium
+    from muzero.envs.gym.spaces import compact
+
+    spaces, agents = agent_spaces(config), []
+    for described, frames, actions in zip(
+        spaces.described, spaces.frames, spaces.actions, strict=True
+    ):
+        offset, divisor = frames.scaling or (np.zeros(1), np.full(1, 1 / frames.observation_scale))
+        agents.append(
+            dict(zip(("name", "observation_space", "action_space"), described, strict=True))
+            | {
+                "parts": [list(map(str, path)) for path, _ in frames.leaves],
+                "offset": compact(offset),
+                "divisor": compact(divisor),
+                "channels_last": frames.channels_last,
+                "action_sizes": list(actions.sizes),
+                "num_actions": actions.num_actions,
+            }
+        )
+    return {"agents_description": _AGENTS, "agents": agents}

@@ -83,7 +83,7 @@ def describe_env(config: AnyConfig) -> AnyConfig:
     inherited = saved_interface(config).get(INHERITED)
     config = replace(config, interface=None)
     module, _ = _adapter(config)
-    if isinstance(config, GymConfig):
+    if isinstance(config, GymConfig) or config.seats:
         config = module.describe_env(config)
     if inherited:
         config = with_interface(config, **inherited, **{INHERITED: inherited})

@@ -12,16 +12,36 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from muzero.config.environments import EnvConfig
+from muzero.config.environments import EnvConfig, GymConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.adapter_checks import check_actions, check_batch_size, digests
 from muzero.envs.base import BatchedEnv, BoolArray, EnvSpec, FloatArray, TimeStep
+from muzero.envs.interface import saved_interface
 
 PLAYING, TERMINATED, TRUNCATED = 0, 1, 2
 """The values of `TimeStep.seat_ends`."""
 LONGEST_REPLAY = 100_000
 """Most actions kept per game for `restore` to replay."""
+STEPS_PER_ROUND = "steps_per_round"
+"""Entry of `env.interface`: the environment's steps in which every seat can move once."""
+STANDARDIZES = "standardizes"
+"""Entry of `env.interface`: whether the network standardizes observations."""
 _BITS = 2**64 - 1
+
+
+def counts_moves(config: EnvConfig) -> bool:
+    """Returns whether this is an older run, whose limits count moves instead of steps.
+
+    Such a run also bootstraps truncated seats without their final observations.
+    """
+    return config.interface is not None and STEPS_PER_ROUND not in saved_interface(config)
+
+
+def standardizes(config: EnvConfig) -> bool:
+    """Returns whether the network standardizes observations. Those of older runs do not."""
+    if config.interface is None:
+        return isinstance(config, GymConfig)
+    return bool(saved_interface(config).get(STANDARDIZES))
 
 
 def next_seed(seed: int) -> int:
@@ -40,8 +60,10 @@ class SeatGame(ABC):
     left: Sequence[tuple[int, int]] = ()
     """The seats whose episodes the last move ended, each with `TERMINATED` or `TRUNCATED`.
 
-    At the end of a game, all others count as terminated.
+    At the end of a game, all others count as terminated. A seat that has left may still be paid.
     """
+    has_stepped = True
+    """Whether the environment took a step; false while a joint action is incomplete."""
 
     @abstractmethod
     def reset(self, seed: int) -> None:
@@ -54,6 +76,14 @@ class SeatGame(ABC):
     @abstractmethod
     def observe(self, features: FloatArray, legal: BoolArray) -> None:
         """Writes what the seat to move sees, and its legal actions, to zeroed `[F]` and `[A]`."""
+
+    def truncate(self) -> Sequence[float] | None:
+        """Ends the game at a limit. Returns the rewards `[P]` not yet paid, and extends `left`."""
+        return None
+
+    def observe_final(self, seat: int, features: FloatArray) -> bool:
+        """Writes the observation from which a truncated seat would move next, if that is known."""
+        return False
 
     def close(self) -> None:  # noqa: B027  (optional)
         """Releases the game's resources."""
@@ -82,11 +112,16 @@ class SeatFrames:
         """Size `F`. The newest observation comes first in a frame."""
         self._seen: dict[int, deque[FloatArray]] = {}
 
-    def complete(self, frame: FloatArray, seat: int) -> None:
-        """Completes a frame that holds only the newest observation of `seat`."""
+    def complete(self, frame: FloatArray, seat: int, *, is_final: bool = False) -> None:
+        """Completes a frame that holds only the newest observation of `seat`.
+
+        Args:
+            is_final: The seat does not move here, so later frames omit this observation.
+        """
         frame[self._seat_offset + seat] = 1.0
         if self.num_stacked > 1:
             seen = self._seen.setdefault(seat, deque(maxlen=self.num_stacked))
+            seen = seen.copy() if is_final else seen
             seen.appendleft(frame[: self.num_features].copy())
             frame[: len(seen) * self.num_features] = np.concatenate(seen)
 
@@ -96,18 +131,21 @@ class SeatFrames:
 
 
 class SeatBatch:
-    """A `BatchedEnv` of games with seats. `to_play` is the seat, and there are no final frames.
+    """A `BatchedEnv` of games with seats. `to_play` is the seat.
 
+    `final_frame` is `[B, P, *frame]`, with zeros for the seats that have no final observation.
     The state of a game is its seed and the actions since its start, which `restore` replays.
     """
 
     def __init__(self, config: EnvConfig, spec: EnvSpec, games: Sequence[SeatGame]) -> None:
         self.spec, self.batch_size, self._games = spec, len(games), games
         self._frames = [SeatFrames(spec, config.num_stacked_frames) for _ in games]
-        self._max_steps = config.max_episode_steps
+        self._max_steps, self._counts_moves = config.max_episode_steps, counts_moves(config)
         self._seeds = [0] * len(games)
         self._actions: list[list[int]] = [[] for _ in games]
-        self._num_steps = [0] * len(games)
+        self._num_moves, self._num_steps = [0] * len(games), [0] * len(games)
+        self.at_limit = np.zeros(len(games), np.bool_)
+        """`[B]` games that `env.max_episode_steps` truncated in the last `step`."""
 
     def reset(self, seed: int) -> TimeStep:
         """Starts `B` new games. The deals of game `i` derive from `seed` and `i`."""
@@ -121,18 +159,23 @@ class SeatBatch:
         check_actions(self.spec, self._legal, actions)
         rewards = np.zeros((self.batch_size, self.spec.num_seats), np.float32)
         ends, is_over = np.zeros(rewards.shape, np.int8), np.zeros(self.batch_size, np.bool_)
+        self.at_limit = np.zeros_like(is_over)
+        self._final: FloatArray | None = None
         for row, (game, action) in enumerate(zip(self._games, actions.tolist(), strict=True)):
-            if (gained := game.step(action)) is not None:
+            if (gained := self._move(row, action)) is not None:
                 rewards[row] = gained
-            self._num_steps[row] += 1
-            if self._num_steps[row] <= LONGEST_REPLAY:
-                self._actions[row].append(action)
-            has_ended = game.seat < 0 or self._num_steps[row] == self._max_steps
-            if has_ended:
-                ends[row], is_over[row] = TERMINATED if game.seat < 0 else TRUNCATED, True
+            is_cut = game.seat >= 0 and self._num_steps[row] == self._max_steps
+            if is_cut:
+                ends[row], is_over[row], self.at_limit[row] = TRUNCATED, True, True
+                if (pending := game.truncate()) is not None:
+                    rewards[row] += pending
+            elif game.seat < 0:
+                ends[row], is_over[row] = TERMINATED, True
             for seat, end in game.left:
                 ends[row, seat] = end
-            if has_ended:
+            if (is_cut or game.left) and not self._counts_moves and TRUNCATED in ends[row]:
+                self._observe_final(row, ends[row])
+            if is_cut or game.seat < 0:
                 self._start(row, next_seed(self._seeds[row] ^ _BITS))
         if not np.isfinite(rewards).all():
             raise ValueError(f"{self.spec.name}: a reward is NaN or infinite")
@@ -147,6 +190,7 @@ class SeatBatch:
             score=reward.copy(),
             terminated=is_over & ~truncated,
             truncated=truncated,
+            final_frame=self._final,
             seat_rewards=rewards,
             seat_ends=ends,
         )
@@ -156,7 +200,7 @@ class SeatBatch:
         return {
             "seeds": list(self._seeds),
             "actions": [list(actions) for actions in self._actions],
-            "num_steps": list(self._num_steps),
+            "num_steps": list(self._num_moves),
             "digests": digests(self._frame),
         }
 
@@ -177,10 +221,9 @@ class SeatBatch:
                 game.observe(frame, legal)
                 self._frames[row].complete(frame, game.seat)
                 if legal[action]:
-                    game.step(action)
+                    self._move(row, action)
                 if not legal[action] or game.seat < 0:
                     raise differs
-            self._actions[row], self._num_steps[row] = list(actions), len(actions)
         step = self._standing()
         if digests(step.frame) != state["digests"]:
             raise differs
@@ -190,6 +233,23 @@ class SeatBatch:
         """Closes the games."""
         for game in self._games:
             game.close()
+
+    def _move(self, row: int, action: int) -> Sequence[float] | None:
+        game = self._games[row]
+        rewards = game.step(action)
+        self._num_moves[row] += 1
+        self._num_steps[row] += game.has_stepped or self._counts_moves
+        if self._num_moves[row] <= LONGEST_REPLAY:
+            self._actions[row].append(action)
+        return rewards
+
+    def _observe_final(self, row: int, ends: npt.NDArray[np.int8]) -> None:
+        if self._final is None:
+            shape = (self.batch_size, self.spec.num_seats, *self.spec.frame_shape)
+            self._final = np.zeros(shape, np.float32)
+        for seat in np.flatnonzero(ends == TRUNCATED).tolist():
+            if self._games[row].observe_final(seat, frame := self._final[row, seat]):
+                self._frames[row].complete(frame, seat, is_final=True)
 
     def _start(self, row: int, seed: int) -> None:
         game = self._games[row]
@@ -202,7 +262,8 @@ class SeatBatch:
             else:
                 raise ValueError(f"{self.spec.name}: games end before any player has moved")
         self._frames[row].forget()
-        self._seeds[row], self._actions[row], self._num_steps[row] = seed, [], 0
+        self._seeds[row], self._actions[row] = seed, []
+        self._num_moves[row] = self._num_steps[row] = 0
 
     def _standing(self) -> TimeStep:
         self._observe()

@@ -14,6 +14,8 @@ from muzero.replay.episode import Segment
 
 _OPEN, _LAST = -1, -2
 _STORED = ("frame", "legal", "policy", "action", "root_value", "version")
+LEAST_WEIGHT = 1e-3
+"""Discount of a late reward below which the last move of a seat that has left stops waiting."""
 
 
 class Moves(NamedTuple):
@@ -34,9 +36,12 @@ class Moves(NamedTuple):
 class SeatRecorder:
     """Records `B` games, and computes each seat's Retrace returns after every `length` steps.
 
-    A move is open, and collects its seat's rewards, until that seat moves again or leaves. Open
-    moves wait for the next window, and earlier moves bootstrap from their values. A truncated seat
-    has no final position of its own, so its last move bootstraps from where it was made.
+    A move is open, and collects its seat's rewards, until that seat moves again or the game ends.
+    Open moves wait for the next window, and earlier moves bootstrap from their values. A truncated
+    seat bootstraps from its final observation, or else from where its last move was made.
+
+    The rewards of a seat that has left are discounted once per round, as they would be if it still
+    moved. A round ends when a seat moves for the second time, or leaves.
 
     The segments hold unrelated moves. Each is terminal, with its whole return as the reward.
     """
@@ -61,6 +66,9 @@ class SeatRecorder:
             "next": np.full(size, _OPEN, np.int64),  # the index of the seat's next move
         }
         self._open = np.full((batch_size, spec.num_seats), _OPEN, np.int64)
+        self._weights = np.ones(self._open.shape, np.float32)  # of each seat's next reward
+        self._has_left = np.zeros(self._open.shape, np.bool_)
+        self._has_moved = np.zeros(self._open.shape, np.bool_)  # in this round
         self._end = self._num_carried
 
     def record(
@@ -68,9 +76,13 @@ class SeatRecorder:
         before: TimeStep,
         after: TimeStep,
         moves: Moves,
+        final_values: FloatArray | None = None,
     ) -> list[Segment]:
-        """Records one move of every game, and returns the segments of a completed window."""
-        assert after.seat_rewards is not None and after.seat_ends is not None
+        """Records one move of every game, and returns the segments of a completed window.
+
+        Args:
+            final_values: `[B, P]` values of the seats' final observations; NaN if unknown.
+        """
         columns, games = self._columns, np.arange(self._batch_size)
         new = slice(self._end, self._end + self._batch_size)
         # The learner takes the actions with a positive probability as the legal ones.
@@ -79,17 +91,40 @@ class SeatRecorder:
         for name, values in (stored | {"reward": 0.0, "next": _OPEN}).items():
             columns[name][new] = values
         previous = self._open[games, before.to_play]
-        columns["next"][previous[previous >= 0]] = self._end + games[previous >= 0]
+        # A seat that returns after it has left starts another episode.
+        following = np.where(self._has_left[games, before.to_play], _LAST, self._end + games)
+        columns["next"][previous[previous >= 0]] = following[previous >= 0]
         self._open[games, before.to_play] = self._end + games
-        is_open = self._open >= 0
-        columns["reward"][self._open[is_open]] += after.seat_rewards[is_open]
-        cut = self._open[is_open & (after.seat_ends == TRUNCATED)]
-        columns["reward"][cut] += self._discount * columns["root_value"][cut]
-        has_left = is_open & (after.seat_ends != PLAYING)
-        columns["next"][self._open[has_left]] = _LAST
-        self._open[has_left] = _OPEN
+        self._count_round(before.to_play)
+        self._collect(after, final_values)
         self._end = new.stop
         return self._finish_window() if self._end == len(columns["next"]) else []
+
+    def _collect(self, after: TimeStep, final_values: FloatArray | None) -> None:
+        """Adds the rewards to the open moves, and closes those that can earn no more."""
+        assert after.seat_rewards is not None and after.seat_ends is not None
+        columns, is_open, has_ended = self._columns, self._open >= 0, after.seat_ends != PLAYING
+        columns["reward"][self._open[is_open]] += (self._weights * after.seat_rewards)[is_open]
+        leaves = is_open & has_ended & ~self._has_left
+        is_cut = leaves & (after.seat_ends == TRUNCATED)
+        value = columns["root_value"][cut := self._open[is_cut]]
+        if final_values is not None:
+            value = np.where(np.isnan(final_values[is_cut]), value, final_values[is_cut])
+        columns["reward"][cut] += self._discount * value
+        self._has_left |= leaves
+        self._has_moved |= leaves.any(axis=1, keepdims=True)
+        is_over = has_ended.all(axis=1, keepdims=True)
+        closes = self._has_left & (is_over | (self._weights < LEAST_WEIGHT))
+        columns["next"][self._open[closes]] = _LAST
+        self._open[closes], self._has_left[closes], self._weights[closes] = _OPEN, False, 1.0
+
+    def _count_round(self, seats: IntArray) -> None:
+        """Notes that `seats` `[B]` move, and discounts late rewards where that starts a round."""
+        mover = np.arange(self._batch_size), seats
+        is_new = self._has_moved[mover][:, None]
+        self._weights[self._has_left & is_new] *= self._discount
+        self._has_moved &= ~is_new
+        self._has_moved[mover], self._has_left[mover], self._weights[mover] = True, False, 1.0
 
     def _finish_window(self) -> list[Segment]:
         columns, size = self._columns, self._batch_size
@@ -128,7 +163,8 @@ class SeatRecorder:
     def state(self) -> dict[str, npt.NDArray[Any]]:
         """Returns the arrays for `restore`."""
         arrays = {name: column[: self._end].copy() for name, column in self._columns.items()}
-        return arrays | {"open": self._open.copy()}
+        seats = {"open": self._open} | self._rounds()
+        return arrays | {name: array.copy() for name, array in seats.items()}
 
     def restore(self, arrays: dict[str, npt.NDArray[Any]]) -> None:
         """Restores the result of `state`. Raises ValueError if it does not fit."""
@@ -138,3 +174,8 @@ class SeatRecorder:
         for name, column in self._columns.items():
             column[:end] = arrays[name]
         self._open[:], self._end = arrays["open"], end
+        for name, array in self._rounds().items():
+            array[:] = arrays.get(name, array)  # older checkpoints have no seat that waits
+
+    def _rounds(self) -> dict[str, npt.NDArray[Any]]:
+        return {"weights": self._weights, "has_left": self._has_left, "has_moved": self._has_moved}

@@ -42,6 +42,12 @@ class SeatModel:
         action_values = heads.value[:, None] + network.advantage_unit() * heads.advantages
         return heads.log_policy.exp().numpy(), heads.value.numpy(), action_values.numpy()
 
+    @torch.inference_mode()
+    def values(self, frame: FloatArray) -> FloatArray:
+        """Returns only the values `[B]` of frames."""
+        _, value = self._network.predict(self._network.represent(torch.tensor(frame)))
+        return value[:, 0].numpy()
+
 
 class SeatPlay:
     """Plays `B` games in lockstep, with the methods of `SelfPlay` that the runtimes use.
@@ -84,7 +90,16 @@ class SeatPlay:
         self.totals.games += int(ended.sum())
         self.totals.rewarded_steps += int(after.seat_rewards.any(axis=1).sum())
         self._explorers[ended] = self._draw_explorers(int(ended.sum()))
-        return self._recorder.record(before, after, moves)
+        return self._recorder.record(before, after, moves, self._final_values(after))
+
+    def _final_values(self, step: TimeStep) -> FloatArray | None:
+        """Returns the values `[B, P]` of the seats' final frames; NaN where there is none."""
+        if step.final_frame is None:
+            return None
+        is_known = step.final_frame.any(axis=2)
+        values = np.full(is_known.shape, np.nan, np.float32)
+        values[is_known] = self.model.values(step.final_frame[is_known])
+        return values
 
     def _draw_explorers(self, count: int) -> npt.NDArray[np.int64]:
         """Returns the seat that explores in each of `count` games; negative if none does."""

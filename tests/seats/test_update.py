@@ -41,13 +41,13 @@ def test_a_move_collects_its_seats_rewards_until_that_seat_moves_again():
         (0, (1, 100), GOES_ON, 1.0),  # seat 1 has no move yet to which 100 could belong
         (1, (2, 3), GOES_ON, 1.0),
         (0, (4, 5), (TERMINATED, PLAYING), 0.5),
-        (1, (99, 6), (TERMINATED, TRUNCATED), 1.0),
+        (1, (98, 6), (TERMINATED, TRUNCATED), 1.0),  # seat 0 is paid one round after it left
     ]
-    last = 6 + 0.5 * 40
+    last, late = 6 + 0.5 * 40, 4 + 0.5 * 98
     assert returns_of(script, length=4) == {
-        1: 3 + 0.5 * (30 + 0.5 * 0.5 * (4 - 32)),
+        1: 3 + 0.5 * (30 + 0.5 * 0.5 * (late - 32)),
         2: 8 + 0.5 * (40 + 0.5 * (last - 42)),
-        3: 4,
+        3: late,
         4: last,
     }
 

@@ -35,7 +35,14 @@ class GymActions:
     also has choices, each of its dimensions is discretized into evenly spaced values.
     """
 
-    def __init__(self, name: str, space: Space, num_bins: int | None = None):
+    def __init__(
+        self,
+        name: str,
+        space: Space,
+        num_bins: int | None = None,
+        *,
+        most_counted: int = MOST_COUNTED,
+    ):
         """Raises ValueError, with a suggested fix, if the space is not supported."""
         self.name, self.space = name, space
         self.first_action = int(space.start) if isinstance(space, spaces.Discrete) else 0
@@ -49,7 +56,7 @@ class GymActions:
         """The value of `EnvSpec.action_factors`."""
         if not all(self.sizes):
             self.form = ActionSpec(num_coordinates=len(sizes))
-        elif self.num_actions > MOST_COUNTED and not isinstance(space, spaces.Discrete):
+        elif self.num_actions > most_counted and not isinstance(space, spaces.Discrete):
             self.form = ActionSpec(choices=self.sizes)
         elif len(sizes) > 1 and self.num_actions >= LEAST_SHARED:
             self.factors = self.sizes

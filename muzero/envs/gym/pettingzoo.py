@@ -91,11 +91,27 @@ def is_pettingzoo(env: Any) -> bool:
     return module is not None and isinstance(env, module.AECEnv | module.ParallelEnv)
 
 
+def possible_agents(game: Any) -> list[Any]:
+    """Returns all agents of a PettingZoo game. Raises ValueError if it does not list them."""
+    if not (agents := list(getattr(game, "possible_agents", None) or ())):
+        raise ValueError(
+            f"{type(game.unwrapped).__name__} has no possible_agents; set self.possible_agents in "
+            "its __init__ to a list of every agent that may ever join a game"
+        )
+    return agents
+
+
+def is_simultaneous(game: Any) -> bool:
+    """Returns whether a PettingZoo game declares that its players move at the same time."""
+    is_parallel = isinstance(game, sys.modules["pettingzoo"].ParallelEnv)
+    return is_parallel or bool((getattr(game, "metadata", None) or {}).get("is_parallelizable"))
+
+
 def why_not_two_player(game: Any) -> str | None:
     """Returns the reason why `AECAdapter` cannot adapt a PettingZoo game; None if it can."""
     if isinstance(game, sys.modules["pettingzoo"].ParallelEnv):
         return "it is a PettingZoo ParallelEnv, whose players move simultaneously"
-    players = list(game.possible_agents)
+    players = possible_agents(game)
     if len(players) != 2:
         return f"this PettingZoo game has {len(players)} players"
     for kind in ("observation_space", "action_space"):

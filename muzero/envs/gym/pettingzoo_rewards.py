@@ -1,6 +1,8 @@
 """Finds the rewards of one move in the two dictionaries that a PettingZoo game keeps them in."""
 
+from collections import defaultdict
 from collections.abc import Sequence
+from math import isclose
 from typing import Any, NamedTuple
 
 Pair = tuple[float, float]
@@ -66,3 +68,49 @@ class RewardRecord(NamedTuple):
 def _pair(values: Any, players: Sequence[Any]) -> Pair:
     first, second = (float(values.get(player, 0.0)) for player in players)
     return first, second
+
+
+class RewardLedger:
+    """Pays each agent of an AEC game what it has earned in this episode, exactly once.
+
+    The cumulative reward that `last()` returns is trusted, unless the game never fills it or never
+    zeroes it. The sum of `rewards` since the agent's last payment is then paid instead.
+    """
+
+    def __init__(self) -> None:
+        self._total: dict[Any, float] = defaultdict(float)
+        self._unpaid: dict[Any, float] = defaultdict(float)
+        self._has_set_rewards = self._has_accumulated = self._has_zeroed = False
+
+    def update(self, game: Any) -> None:
+        """Records the move that a live agent has just made."""
+        for agent, reward in getattr(game, "rewards", {}).items():
+            if reward:
+                self._total[agent] += float(reward)
+                self._unpaid[agent] += float(reward)
+                self._has_set_rewards = True
+        self._has_accumulated = self._has_accumulated or any(_cumulative(game).values())
+
+    def pay(self, agent: Any, cumulative: float) -> float:
+        """Returns the reward of an agent whose turn has come, given that of `last()`."""
+        unpaid = self._unpaid.pop(agent, 0.0)
+        if not (self._has_accumulated or cumulative):
+            return unpaid
+        if not isclose(cumulative, self._total[agent], rel_tol=1e-5, abs_tol=1e-5 * abs(unpaid)):
+            self._has_zeroed = True
+        return cumulative if self._has_zeroed else unpaid
+
+    def pay_out_of_turn(self, game: Any, agent: Any) -> float:
+        """Returns the reward of an agent that has no further turn."""
+        cumulative = _cumulative(game)
+        if agent not in cumulative:
+            return self._unpaid.pop(agent, 0.0)
+        reward, cumulative[agent] = float(cumulative[agent]), 0  # as its next step would
+        # A converted Parallel game keeps the paid reward until the round ends.
+        is_paid = self._has_set_rewards and not self._unpaid[agent]
+        return 0.0 if is_paid else self.pay(agent, reward)
+
+
+def _cumulative(game: Any) -> dict[Any, Any]:
+    """Returns the dictionary from which `last()` takes an agent's reward."""
+    return getattr(game, "_cumulative_rewards", {})

@@ -1,15 +1,9 @@
-"""PettingZoo's AEC and Parallel environments as games with seats, one for each possible agent.
-
-Agents may have different spaces: observations are flattened and padded to the longest, and actions
-that an agent lacks are illegal for it.
-"""
+"""PettingZoo's AEC and Parallel environments as games with seats, one for each possible agent."""
 
 import sys
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from contextlib import closing
 from copy import deepcopy
-from dataclasses import replace
-from math import prod
 from typing import Any
 
 import gymnasium
@@ -17,15 +11,29 @@ import numpy as np
 
 from muzero.config.environments import GymConfig
 from muzero.envs.base import BoolArray, EnvSpec, FloatArray
-from muzero.envs.gym.actions import MOST_COUNTED, GymActions
+from muzero.envs.gym.actions import GymActions
+from muzero.envs.gym.agent_spaces import AGENTS, AgentSpaces
 from muzero.envs.gym.creation import describe_error, import_id, prepare_rendering
-from muzero.envs.gym.frames import MASK, GymFrames
-from muzero.envs.gym.pettingzoo import AECAdapter, find_creator, is_pettingzoo, why_not_two_player
-from muzero.envs.gym.pettingzoo_rewards import NotZeroSum
-from muzero.envs.gym.spaces import describe_space
-from muzero.envs.interface import changed_error, saved_interface, with_interface
+from muzero.envs.gym.frames import MASK
+from muzero.envs.gym.pettingzoo import (
+    AECAdapter,
+    find_creator,
+    is_pettingzoo,
+    is_simultaneous,
+    why_not_two_player,
+)
+from muzero.envs.gym.pettingzoo_rewards import NotZeroSum, RewardLedger
+from muzero.envs.interface import changed_error, changed_warning, saved_interface, with_interface
 from muzero.envs.named_objects import load_named
-from muzero.envs.seats import TERMINATED, TRUNCATED, SeatBatch, SeatGame, seat_spec
+from muzero.envs.seats import (
+    STANDARDIZES,
+    STEPS_PER_ROUND,
+    TERMINATED,
+    TRUNCATED,
+    SeatBatch,
+    SeatGame,
+    seat_spec,
+)
 
 NUM_PROBE_MOVES = 200
 """Random moves in which a two-player game may show that it is not zero-sum."""
@@ -66,7 +74,11 @@ def why_seats(config: GymConfig) -> str | None:
     with closing(env):
         if any(kind.__name__ == "RLCardBase" for kind in type(env.unwrapped).__mro__):
             return "players have hidden cards"
-        return why_not_two_player(env) or _why_not_zero_sum(AECAdapter(env), config)
+        if reason := why_not_two_player(env):
+            return reason
+        if is_simultaneous(env):
+            return 'players move simultaneously (metadata["is_parallelizable"])'
+        return _why_not_zero_sum(AECAdapter(env), config)
 
 
 def _why_not_zero_sum(env: AECAdapter, config: GymConfig) -> str | None:
@@ -89,54 +101,12 @@ def _why_not_zero_sum(env: AECAdapter, config: GymConfig) -> str | None:
     return None
 
 
-class AgentSpaces:
-    """Converts the observations and actions of each agent.
-
-    Raises:
-        ValueError: A space is not supported.
-    """
-
-    def __init__(self, config: GymConfig, env: Any) -> None:
-        self.name, self.agents = config.id, list(env.possible_agents)
-        self.seat_of = {agent: seat for seat, agent in enumerate(self.agents)}
-        pairs = [(env.observation_space(agent), env.action_space(agent)) for agent in self.agents]
-        self.described = [
-            [str(agent), *map(describe_space, pair)]
-            for agent, pair in zip(self.agents, pairs, strict=True)
-        ]
-        """The agents and their spaces, for `env.interface`."""
-        plain = replace(config, num_players=1, interface=None, previous_action=False)
-        self._frames = [GymFrames(seen, plain) for seen, _ in pairs]
-        self.actions = [GymActions(config.id, space, config.action_bins) for _, space in pairs]
-        for actions in self.actions:
-            if actions.form.is_row:
-                raise ValueError(
-                    f"env.id={config.id} has the action space {actions.space}, but games with "
-                    f"seats need discrete actions, or at most {MOST_COUNTED:,} combinations of "
-                    "choices; discretize continuous ones, such as with env.action_bins=3"
-                )
-        self.num_features = max(prod(frames.frame_shape) for frames in self._frames)
-        self.num_actions = max(actions.num_actions for actions in self.actions)
-
-    def read(
-        self, seat: int, observation: Any, info: Any, features: FloatArray, legal: BoolArray
-    ) -> None:
-        """Like `SeatGame.observe`, for an agent's observation and `info`."""
-        frames, actions = self._frames[seat], self.actions[seat]
-        frame = frames.frame(observation)
-        features[: frame.size] = frame.ravel() * frames.observation_scale
-        if not frames.is_finite(frame):
-            raise ValueError(f"{self.name}: for {self.agents[seat]}, {frames.non_finite(frame)}")
-        holder = info if MASK in info else observation
-        has_mask = isinstance(holder, Mapping) and MASK in holder
-        legal[: actions.num_actions] = actions.legal(holder[MASK], MASK) if has_mask else True
-
-
 class _PettingZooSeats(SeatGame):
     """The parts that both APIs share."""
 
     def __init__(self, env: Any, spaces: AgentSpaces) -> None:
         self._env, self._spaces = env, spaces
+        self._observations: dict[Any, Any] = {}
 
     def reset(self, seed: int) -> None:
         self._call(self._reset, seed % 2**31)
@@ -146,8 +116,19 @@ class _PettingZooSeats(SeatGame):
         rewards = self._call(self._step, self._spaces.actions[self.seat].to_env(action))
         return rewards
 
+    def observe_final(self, seat: int, features: FloatArray) -> bool:
+        observation = self._observations.get(self._spaces.agents[seat])
+        if observation is not None:
+            self._spaces.read_features(seat, observation, features)
+        return observation is not None
+
     def close(self) -> None:
         self._env.close()
+
+    def _seat_of(self, agent: Any) -> int:
+        if agent not in self._spaces.seat_of:
+            raise ValueError(f"{agent!r} is not in possible_agents, which must list every agent")
+        return self._spaces.seat_of[agent]
 
     def _reset(self, seed: int) -> None:
         raise NotImplementedError
@@ -166,14 +147,20 @@ class _PettingZooSeats(SeatGame):
 
 
 class AECSeats(_PettingZooSeats):
-    """An AEC environment. An agent gets its rewards from `last`, when its turn comes again."""
+    """An AEC environment. An agent gets its rewards when its turn comes again.
+
+    One that has left, or whose game is truncated, has no such turn and gets them at once. Only
+    where moves are simultaneous does every agent's final observation show the start of its turn.
+    """
 
     def _reset(self, seed: int) -> None:
         self._env.reset(seed=seed)
+        self._ledger, self._is_simultaneous = RewardLedger(), is_simultaneous(self._env)
         self._settle()
 
     def _step(self, action: Any) -> Sequence[float]:
         self._env.step(action)
+        self._ledger.update(self._env)
         return self._settle()
 
     def observe(self, features: FloatArray, legal: BoolArray) -> None:
@@ -181,24 +168,43 @@ class AECSeats(_PettingZooSeats):
         env, agent = self._env, self._env.agent_selection
         self._spaces.read(self.seat, env.observe(agent), env.infos[agent], features, legal)
 
+    def truncate(self) -> Sequence[float]:
+        """Pays the waiting agents, some of which may have terminated before their turn."""
+        env, rewards = self._env, [0.0] * len(self._spaces.agents)
+        for agent in env.agents:
+            seat = self._seat_of(agent)
+            if seat != self.seat:
+                rewards[seat] = self._ledger.pay_out_of_turn(env, agent)
+            if env.terminations[agent]:
+                self.left = [*self.left, (seat, TERMINATED)]
+            elif self._is_simultaneous or seat == self.seat:
+                self._observations[agent] = env.observe(agent)
+        return rewards
+
     def _settle(self) -> list[float]:
         """Removes the agents that have finished, until a live one is selected."""
         env, rewards = self._env, [0.0] * len(self._spaces.agents)
         left: list[tuple[int, int]] = []
-        self.left, self.seat = left, -1
+        self.left, self.seat, self._observations = left, -1, {}
+        if len(env.agents) < len(rewards):
+            for seat, agent in enumerate(self._spaces.agents):
+                if agent not in env.agents:
+                    rewards[seat] = self._ledger.pay_out_of_turn(env, agent)
         while env.agents:
-            seat = self._spaces.seat_of[env.agent_selection]
+            agent = env.agent_selection
+            seat = self._seat_of(agent)
             _, reward, terminated, truncated, _ = env.last(observe=False)
+            if seat in dict(left) and (terminated or truncated):  # it would be selected forever
+                raise ValueError(
+                    f"{agent} has finished, but step(None) does not remove it from agents; call "
+                    "self._was_dead_step(action) for such an agent"
+                )
+            rewards[seat] += self._ledger.pay(agent, float(reward))
             if not (terminated or truncated):
-                rewards[seat] += float(reward)
                 self.seat = seat
                 break
-            if seat in dict(left):  # it would be selected forever
-                raise ValueError(
-                    f"{env.agent_selection} has finished, but step(None) does not remove it from "
-                    "agents; call self._was_dead_step(action) for such an agent"
-                )
-            rewards[seat] += float(reward)
+            if not terminated and self._is_simultaneous:
+                self._observations[agent] = env.observe(agent)
             left.append((seat, TERMINATED if terminated else TRUNCATED))
             env.step(None)
         return rewards
@@ -212,15 +218,16 @@ class ParallelSeats(_PettingZooSeats):
         self._begin_round(list(self._env.agents))
 
     def _step(self, action: Any) -> Sequence[float] | None:
-        seat_of, chosen, waiting = self._spaces.seat_of, self._chosen, self._agents
+        seat_of, chosen, waiting = self._seat_of, self._chosen, self._agents
         chosen[waiting[len(chosen)]], self.left = action, ()
-        if len(chosen) < len(waiting):
-            self.seat = seat_of[waiting[len(chosen)]]
+        self.has_stepped = len(chosen) == len(waiting)
+        if not self.has_stepped:
+            self.seat = seat_of(waiting[len(chosen)])
             return None
         self._observations, rewards, terminated, truncated, self._infos = self._env.step(chosen)
         ends = {agent: TRUNCATED for agent, has_ended in truncated.items() if has_ended}
         ends |= {agent: TERMINATED for agent, has_ended in terminated.items() if has_ended}
-        self.left = [(seat_of[agent], end) for agent, end in ends.items()]
+        self.left = [(seat_of(agent), end) for agent, end in ends.items()]
         self._begin_round([agent for agent in self._env.agents if agent not in ends])
         return [float(rewards.get(agent, 0.0)) for agent in self._spaces.agents]
 
@@ -233,7 +240,7 @@ class ParallelSeats(_PettingZooSeats):
     def _begin_round(self, agents: list[Any]) -> None:
         self._agents = agents
         self._chosen: dict[Any, Any] = {}
-        self.seat = self._spaces.seat_of[agents[0]] if agents else -1
+        self.seat = self._seat_of(agents[0]) if agents else -1
 
 
 def _required(config: GymConfig) -> Any:
@@ -245,20 +252,30 @@ def _required(config: GymConfig) -> Any:
     return env
 
 
+def _is_aec(env: Any) -> bool:
+    return isinstance(env, sys.modules["pettingzoo"].AECEnv)
+
+
 def agent_spaces(config: GymConfig) -> AgentSpaces:
-    """Returns the converters of the environment. Raises ValueError if a saved run had others."""
-    with closing(_required(config)) as env:
-        spaces = AgentSpaces(config, env)
-    saved = saved_interface(config).get("agents", spaces.described)
-    if saved != spaces.described:
-        change = f"the agents and their spaces were {saved} and are now {spaces.described}"
-        raise changed_error(config, [change], _spec(config, spaces).frame_shape, spaces.num_actions)
+    """Returns the converters with the saved spaces. Raises ValueError if those no longer fit."""
+    spaces = compared_spaces(config, saved_interface(config).get(AGENTS))
+    if errors := spaces.changes.errors:
+        raise changed_error(config, errors, _spec(config, spaces).frame_shape, spaces.num_actions)
     return spaces
+
+
+def compared_spaces(config: GymConfig, saved: list[Any] | None) -> AgentSpaces:
+    """Returns the converters, whose `changes` compare the environment with the `saved` agents."""
+    with closing(_required(config)) as env:
+        return AgentSpaces(config, env, saved)
 
 
 def describe_env(config: GymConfig) -> GymConfig:
     """Returns `config` with the agents and their spaces saved in `env.interface`."""
-    return with_interface(config, agents=agent_spaces(config).described)
+    with closing(_required(config)) as env:
+        agents = AgentSpaces(config, env).described
+        steps = len(agents) if _is_aec(env) else 1
+    return with_interface(config, **{AGENTS: agents, STANDARDIZES: True, STEPS_PER_ROUND: steps})
 
 
 def make_spec(config: GymConfig) -> EnvSpec:
@@ -272,7 +289,9 @@ def _spec(config: GymConfig, spaces: AgentSpaces) -> EnvSpec:
         num_features=spaces.num_features,
         num_seats=len(spaces.agents),
         num_actions=spaces.num_actions,
+        action_factors=spaces.action_factors,
         max_episode_steps=config.max_episode_steps,
+        warnings=tuple(map(changed_warning, spaces.changes.warnings)),
     )
 
 
@@ -284,5 +303,5 @@ def make_batch(config: GymConfig, batch_size: int) -> SeatBatch:
             f"{config.id} returns the same environment at every call, but a run steps many of "
             "them at once; create it inside the function"
         )
-    kind = AECSeats if isinstance(envs[0], sys.modules["pettingzoo"].AECEnv) else ParallelSeats
+    kind = AECSeats if _is_aec(envs[0]) else ParallelSeats
     return SeatBatch(config, _spec(config, spaces), [kind(env, spaces) for env in envs])

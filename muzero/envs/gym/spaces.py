@@ -133,6 +133,13 @@ class SpaceChanges:
         return spaces.Box(low.astype(dtype), high.astype(dtype), current.shape, dtype)
 
 
+def key_order(space: Space[Any]) -> list[Any]:
+    """Returns the keys of all Dicts in `space`, in the order of their parts."""
+    if isinstance(space, spaces.Dict):
+        return [(key, key_order(part)) for key, part in space.spaces.items()]
+    return list(map(key_order, space.spaces)) if isinstance(space, spaces.Tuple) else []
+
+
 def _entries(space: spaces.Dict) -> list[tuple[Any, Space[Any]]]:
     """The entries of a Dict except for the action mask, which the network does not see."""
     return [(key, part) for key, part in space.spaces.items() if key != MASK]

@@ -3,15 +3,26 @@
 from collections.abc import Sequence
 from typing import Any
 
+import numpy as np
 import pyspiel
 from open_spiel.python.observation import INFO_STATE_OBS_TYPE, make_observation
 
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.base import BoolArray, EnvSpec, FloatArray
-from muzero.envs.open_spiel.loading import load_game
-from muzero.envs.seats import SeatBatch, SeatGame, next_seed, seat_spec
+from muzero.envs.interface import with_interface
+from muzero.envs.open_spiel.loading import load_any_game, load_game
+from muzero.envs.seats import (
+    STANDARDIZES,
+    STEPS_PER_ROUND,
+    SeatBatch,
+    SeatGame,
+    next_seed,
+    sample_actions,
+    seat_spec,
+)
 
 _CHANCE, _TERMINAL = int(pyspiel.PlayerId.CHANCE), int(pyspiel.PlayerId.TERMINAL)
+_NUM_PROBE_GAMES, _NUM_PROBE_MOVES = 4, 100
 
 
 class SeatView:
@@ -53,6 +64,7 @@ class OpenSpielSeats(SeatGame):
         self._view = view
         model = view.game.get_type().reward_model
         self._rewards_at_end = model == pyspiel.GameType.RewardModel.TERMINAL
+        self._is_converted = view.game.get_type().short_name == "turn_based_simultaneous_game"
 
     def reset(self, seed: int) -> None:
         """Starts a game. The seed alone gives the random number of its n-th chance event."""
@@ -62,7 +74,13 @@ class OpenSpielSeats(SeatGame):
 
     def step(self, action: int) -> Sequence[float] | None:
         """Plays an action. Rewards are differences of returns, as in `OpenSpielEnv`."""
-        self.state.apply_action(action)
+        if self._is_converted:
+            joint: Any = self.state.simultaneous_game_state()  # type: ignore[attr-defined]
+            number = joint.move_number()
+            self.state.apply_action(action)
+            self.has_stepped = joint.move_number() > number
+        else:
+            self.state.apply_action(action)
         self._settle()
         if self._rewards_at_end and self.seat >= 0:
             return None
@@ -73,6 +91,12 @@ class OpenSpielSeats(SeatGame):
     def observe(self, features: FloatArray, legal: BoolArray) -> None:
         """Writes the mover's tensor and legal actions."""
         self._view.read(self.state, self.seat, features, legal)
+
+    def observe_final(self, seat: int, features: FloatArray) -> bool:
+        """Writes the mover's tensor. The other seats would see more before their next moves."""
+        if seat == self.seat:
+            self.observe(features, np.zeros(self._view.game.num_distinct_actions(), np.bool_))
+        return seat == self.seat
 
     def _settle(self) -> None:
         state = self.state
@@ -85,6 +109,21 @@ class OpenSpielSeats(SeatGame):
                     break
             state.apply_action(action)
         self.seat = -1 if player == _TERMINAL else player
+
+
+def describe_env(config: OpenSpielConfig) -> OpenSpielConfig:
+    """Returns `config` with the entries of `env.interface` that a game with seats needs.
+
+    Most tensors hold only 0 and 1, and standardizing them would only cost time.
+    """
+    env, rng, is_binary = make_batch(config, _NUM_PROBE_GAMES), np.random.default_rng(0), True
+    step = env.reset(0)
+    for _ in range(_NUM_PROBE_MOVES):
+        is_binary &= bool(((step.frame == 0.0) | (step.frame == 1.0)).all())
+        step = env.step(sample_actions(step.legal, rng))
+    is_converted = load_any_game(config).get_type().dynamics != pyspiel.GameType.Dynamics.SEQUENTIAL
+    steps = 1 if is_converted else env.spec.num_seats
+    return with_interface(config, **{STANDARDIZES: not is_binary, STEPS_PER_ROUND: steps})
 
 
 def make_spec(config: OpenSpielConfig) -> EnvSpec:

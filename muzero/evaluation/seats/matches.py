@@ -3,6 +3,7 @@
 Shapes: `N` deals, `P` seats, `B` games at once, `A` actions.
 """
 
+from collections import Counter
 from collections.abc import Callable, Sequence
 from typing import Any
 
@@ -10,7 +11,7 @@ import numpy as np
 import numpy.typing as npt
 
 from muzero.envs.base import BatchedEnv, BoolArray
-from muzero.envs.seats import sample_actions
+from muzero.envs.seats import SeatBatch, sample_actions
 
 Policy = Callable[[npt.NDArray[Any], BoolArray], npt.NDArray[Any]]
 """Maps frames and legal actions to the weights `[B, A]` of the actions. It never sees a state."""
@@ -22,9 +23,19 @@ def uniform(frame: npt.NDArray[Any], legal: BoolArray) -> BoolArray:
 
 
 def play_deals(
-    env: BatchedEnv, policies: Sequence[Policy], num_deals: int, seed: int
+    env: BatchedEnv,
+    policies: Sequence[Policy],
+    num_deals: int,
+    seed: int,
+    ends: Counter[str] | None = None,
 ) -> npt.NDArray[np.float64]:
-    """Returns the returns `[N, P]` with one policy per seat. Equal seeds give equal deals."""
+    """Returns the returns `[N, P]` with one policy per seat. Equal seeds give equal deals.
+
+    Args:
+        ends: Counts the games that were `truncated`, and those of them `at_step_limit`.
+    """
+    assert isinstance(env, SeatBatch)
+    ends = Counter() if ends is None else ends
     rng, rounds = np.random.default_rng(seed), []
     for first in range(0, num_deals, env.batch_size):
         step = env.reset(seed + first)
@@ -38,18 +49,27 @@ def play_deals(
             step = env.step(sample_actions(weights, rng))
             assert step.seat_rewards is not None
             returns[is_running] += step.seat_rewards[is_running]
+            ends["truncated"] += int((is_running & step.truncated).sum())
+            ends["at_step_limit"] += int((is_running & env.at_limit).sum())
             is_running &= ~(step.terminated | step.truncated)
         rounds.append(returns)
     return np.concatenate(rounds)[:num_deals]
 
 
 def rotate(
-    env: BatchedEnv, agent: Policy, opponent: Policy, num_deals: int, seed: int
+    env: BatchedEnv,
+    agent: Policy,
+    opponent: Policy,
+    num_deals: int,
+    seed: int,
+    ends: Counter[str] | None = None,
 ) -> npt.NDArray[np.float64]:
     """Returns the agent's returns `[N, P]` in each seat, while the opponent has all the others."""
     seats = range(env.spec.num_seats)
     tables = ([agent if other == seat else opponent for other in seats] for seat in seats)
-    own = [play_deals(env, table, num_deals, seed)[:, seat] for seat, table in enumerate(tables)]
+    own = [
+        play_deals(env, table, num_deals, seed, ends)[:, seat] for seat, table in enumerate(tables)
+    ]
     return np.stack(own, axis=1)
 
 

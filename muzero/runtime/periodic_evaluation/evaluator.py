@@ -10,7 +10,9 @@ from torch import Tensor
 
 from muzero.config.environments import AtariConfig, EnvConfig, OpenSpielConfig
 from muzero.config.schema import Config, EvaluationConfig
+from muzero.envs.interface import saved_interface
 from muzero.envs.registry import make_env
+from muzero.envs.seats import STEPS_PER_ROUND
 from muzero.evaluation.agent import Agent
 from muzero.evaluation.arena import short_name
 from muzero.evaluation.episodes import evaluate_episodes, evaluate_versus_random
@@ -25,7 +27,7 @@ from muzero.runtime.players import agent_player, load_player
 PICTURE = "policies/network_and_search"
 """TensorBoard tag of the policy images."""
 STEP_LIMIT = 2_000
-"""Moves after which an evaluation episode is truncated if it has no other limit."""
+"""Moves (rounds, with seats) after which an evaluation episode without a limit is truncated."""
 _MAX_ROWS = 256
 _PICTURE_BRANCH = 2**31 + 1  # of the evaluation seed; the ladder uses 2**31
 _RATES = {"wins": "win_rate", "draws": "draw_rate", "losses": "loss_rate"}
@@ -102,8 +104,10 @@ class RunEvaluator:
 
     def _reports(self, folder: Path | None, seed: int) -> list[dict[str, Any]]:
         builder, config = self._builder, self._config
+        own_limit = step_limit(builder)
+        fallback = {} if own_limit is None else {"step_limit": own_limit}
         if self._seats is not None:
-            return self._seats.reports(seed)
+            return [report | fallback for report in self._seats.reports(seed)]
         if self._board:
             return evaluate_opponents(
                 self._player,
@@ -116,7 +120,7 @@ class RunEvaluator:
                 max_moves=config.max_episode_steps,
                 folder=folder,
             )
-        own_limit, env_config = step_limit(builder), limited_env(builder)
+        env_config = limited_env(builder)
         env = make_env(env_config, self._agent.batch_size)
         first: list[int] = []
         try:
@@ -131,13 +135,14 @@ class RunEvaluator:
         if first and folder is not None:
             version = self._agent.model.version
             keep_strip(folder.parent / STRIP, env_config, env.spec, seed, first, version)
-        return [report if own_limit is None else report | {"step_limit": own_limit}]
+        return [report | fallback]
 
 
 def step_limit(builder: Builder) -> int | None:
     """Returns the fallback episode limit, or None if a time limit is already configured."""
     is_limited = builder.spec.max_episode_steps or builder.config.evaluation.max_episode_steps
-    return None if is_limited else STEP_LIMIT
+    steps_per_round: int = saved_interface(builder.config.env).get(STEPS_PER_ROUND, 1)
+    return None if is_limited else STEP_LIMIT * steps_per_round
 
 
 def limited_env(builder: Builder) -> EnvConfig:
@@ -254,8 +259,9 @@ def cut_short(report: Mapping[str, Any]) -> str | None:
     number = report.get("at_step_limit", 0)
     if "step_limit" not in report or number == 0:
         return None
+    unit = "steps" if "mean_return" in report else "moves"
     return (
-        f"{number} evaluation episodes were truncated after {report['step_limit']:,} moves: the "
+        f"{number} evaluation episodes were truncated after {report['step_limit']:,} {unit}: the "
         "environment has no time limit, and an agent without noise may loop forever. Set "
         "evaluation.max_episode_steps=... to change this limit, or env.max_episode_steps=... in a "
         "new run to limit training episodes too"

@@ -1,5 +1,7 @@
 """Evaluates the agent of a game with seats: exactly if the game is small, and in matches."""
 
+import json
+from collections import Counter, defaultdict
 from collections.abc import Mapping
 from contextlib import closing
 from functools import cached_property
@@ -8,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.config.schema import Config
+from muzero.envs.interface import saved_interface
 from muzero.envs.registry import make_env
 from muzero.evaluation.agent import Agent
 from muzero.evaluation.seats.agent import SeatAgent
@@ -50,11 +53,19 @@ class SeatEvaluator:
     def _opponent(self, name: str) -> Policy:
         if name == "random":
             return uniform
-        own, other = _game(self._builder.config), _game(load_config_for_inference(name))
+        configs = self._builder.config, load_config_for_inference(name)
+        own, other = map(_game, configs)
         if own != other:
             raise ValueError(
                 f"the opponent {name} was trained with {other}, but this run with {own}; choose a "
                 "run with the same settings"
+            )
+        # As text, because equal dictionaries may order their keys differently.
+        if len({json.dumps(saved_interface(each.env).get("agents")) for each in configs}) > 1:
+            raise ValueError(
+                f"the opponent {name} was trained with other bounds, or another order of agents or "
+                "keys (env.interface), so it would misread this run's observations; choose a run "
+                "of the same version of the environment"
             )
         agent = load_agent(Path(name), device="cpu")
         assert isinstance(agent, SeatAgent)
@@ -75,18 +86,21 @@ class SeatEvaluator:
         reports = [] if self._table is None else [self._table.report(policy)]
         if num_deals == 0:
             return reports
+        ends: dict[str, Counter[str]] = defaultdict(Counter)
         with closing(make_env(self._env, min(num_deals, _MOST_GAMES))) as env:
             results = {
-                name: rotate(env, policy, opponent, num_deals, seed)
+                name: rotate(env, policy, opponent, num_deals, seed, ends[name])
                 for name, opponent in self._opponents.items()
                 if env.spec.num_seats > 1
             }
             if not self._is_constant_sum:  # otherwise the mean over the seats is known
                 for name, everyone in ((SELF, policy), (BASELINE, uniform)):
                     results[name] = play_deals(
-                        env, [everyone] * env.spec.num_seats, num_deals, seed
+                        env, [everyone] * env.spec.num_seats, num_deals, seed, ends[name]
                     )
-        return reports + [{"opponent": name} | summarize(each) for name, each in results.items()]
+        return reports + [
+            {"opponent": name} | summarize(each) | ends[name] for name, each in results.items()
+        ]
 
 
 def _game(config: Config) -> dict[str, Any]:
@@ -94,7 +108,8 @@ def _game(config: Config) -> dict[str, Any]:
     env = config.env
     settings: dict[str, Any] = {"seats": env.seats, "num_stacked_frames": env.num_stacked_frames}
     if isinstance(env, GymConfig):
-        return settings | {"id": env.id, "kwargs": env.kwargs, "action_bins": env.action_bins}
+        names = ("id", "kwargs", "action_bins", "channels", "preprocessing")
+        return settings | {name: getattr(env, name) for name in names}
     if isinstance(env, OpenSpielConfig):
         from muzero.envs.open_spiel.loading import load_any_game
 
@@ -130,7 +145,10 @@ def describe_seats(report: Mapping[str, Any]) -> str:
     titles = {SELF: "the agent in every seat", BASELINE: "random play in every seat"}
     title = titles.get(report["opponent"], f"against {report['opponent']}, in each seat in turn")
     by_seat = ", ".join(f"{value:.4g}" for value in report["return_by_seat"])
+    number = report.get("at_step_limit")
+    truncated = f"; {number:,} games were truncated at the step limit" if number else ""
     return (
         f"{title}: mean return {report['mean_return']:.4g}, standard error "
         f"{report['standard_error']:.2g}, over {report['deals']:,} deals; by seat {by_seat}"
+        f"{truncated}"
     )
