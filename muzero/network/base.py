@@ -62,6 +62,8 @@ class NetworkSpec:
     """1 or 2."""
     num_seats: int = 0
     """Players of a game with `env.seats`; otherwise 0."""
+    standardized_features: int = 0
+    """Size of one observation of a seat, if the network standardizes them; otherwise 0."""
     has_turn_head: bool = False
     """Whether a player may move twice in a row, so that the network predicts who moves next."""
     return_bounds: tuple[float, float] | None = None

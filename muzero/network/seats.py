@@ -13,6 +13,7 @@ from torch import Tensor, nn
 from muzero.config.networks import MLPConfig
 from muzero.network.action_values.network import Scalar
 from muzero.network.base import MuZeroNetwork, NetworkSpec
+from muzero.network.seat_inputs import SeatInputs
 
 SMALLEST_UNIT = 0.01
 """Lower limit of the advantages' unit, in standard deviations of the returns."""
@@ -31,6 +32,24 @@ class Heads(NamedTuple):
     """`[B, A]` in units of `advantage_unit`, with a mean of 0 under the policy."""
 
 
+class FactoredHead(nn.Linear):
+    """Has an output for each value of each choice, and returns their sums for all combinations.
+
+    Among many thousands of combinations, an output of its own would be trained too rarely.
+    """
+
+    def __init__(self, num_inputs: int, factors: tuple[int, ...]) -> None:
+        super().__init__(num_inputs, sum(factors))
+        self._factors = list(factors)
+
+    def forward(self, latent: Tensor) -> Tensor:
+        """Maps `[B, L]` to `[B, A]`, with the first choice most significant."""
+        sums, *parts = torch.split(super().forward(latent), self._factors, 1)
+        for part in parts:
+            sums = (sums[:, :, None] + part[:, None]).flatten(1)
+        return sums
+
+
 class SeatNetwork(MuZeroNetwork):
     """An MLP that all seats share. An action's value is the state's value plus its advantage.
 
@@ -47,13 +66,20 @@ class SeatNetwork(MuZeroNetwork):
         super().__init__()
         self.spec, self.latent_shape = spec, (hidden_sizes[-1],)
         self.value_support = self.reward_support = Scalar()
+        self.inputs = None
+        if spec.standardized_features:
+            self.inputs = SeatInputs(spec.num_seats, spec.standardized_features)
         self.trunk = nn.Sequential()
         for inputs, outputs in pairwise([*spec.observation_shape, *hidden_sizes]):
             # LayerNorm, because some games put unscaled counts of chips in their tensors.
             norm = nn.LayerNorm(outputs, elementwise_affine=False)
             self.trunk.extend([nn.Linear(inputs, outputs), norm, nn.ReLU()])
-        self.policy = nn.Linear(hidden_sizes[-1], spec.num_actions)
-        self.advantages = nn.Linear(hidden_sizes[-1], spec.num_actions)
+        self.policy, self.advantages = (
+            FactoredHead(hidden_sizes[-1], spec.action_factors)
+            if spec.action_factors
+            else nn.Linear(hidden_sizes[-1], spec.num_actions)
+            for _ in range(2)
+        )
         self.value = nn.Linear(hidden_sizes[-1], 1)
         for head in (self.policy, self.advantages, self.value):
             for parameter in head.parameters():
@@ -63,6 +89,8 @@ class SeatNetwork(MuZeroNetwork):
 
     def represent(self, observation: Tensor) -> Tensor:
         """Maps frames `[B, F]` to latent states `[B, L]`."""
+        if self.inputs is not None:
+            observation = self.inputs(observation)
         latent: Tensor = self.trunk(self.scaled(observation, self.value.weight.dtype))
         return latent
 
@@ -83,7 +111,9 @@ class SeatNetwork(MuZeroNetwork):
 
     def return_std(self) -> Tensor:
         """Returns the unit of the value head, which is above 0 even if all returns are equal."""
-        return self.moments[1].sqrt() + 1e-6
+        mean, std = self.moments[0].abs(), self.moments[1].sqrt()
+        # The margin shrinks with tiny returns, which it would otherwise hide.
+        return std + (1e-3 * std + 1e-6 * mean).clamp(1e-18, 1e-6)
 
     def step(self, latent: Tensor, action: Tensor) -> tuple[Tensor, Tensor, None]:
         """Raises ValueError: a seat's next observation depends on what is hidden from it."""

@@ -60,6 +60,7 @@ class SeatObjective(Objective[Predictions]):
     def __init__(self, context: Context, auxiliary: Mapping[str, AuxiliaryLoss]) -> None:
         super().__init__(context, auxiliary)
         self._magnet = deepcopy(self.network).requires_grad_(False)
+        self._magnet.inputs = self.network.inputs
         self.state |= {f"magnet.{name}": p for name, p in self._magnet.named_parameters()}
         self.state["squared_error"] = torch.tensor(torch.inf, device=self.network.device)
         self._pairs = list(zip(self._magnet.parameters(), self.network.parameters(), strict=True))
@@ -78,7 +79,9 @@ class SeatObjective(Objective[Predictions]):
 
     @torch.no_grad()
     def prepare(self, inputs: Inputs) -> Inputs:
-        """Moves the magnet, and the moments of the returns."""
+        """Moves the magnet, and the moments of the observations and returns."""
+        if self.network.inputs is not None:
+            self.network.inputs.update(inputs.observation)
         for average, parameter in self._pairs:
             average.lerp_(parameter, inputs.draws["schedule"][1])
         self.network.num_updates += 1

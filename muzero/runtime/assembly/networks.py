@@ -5,6 +5,7 @@ from typing import Any
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.envs.layout import FrameLayout, ObservationPart
+from muzero.envs.seats import SeatFrames, standardizes
 from muzero.envs.states import AFTERSTATE
 from muzero.network.base import NetworkSpec
 from muzero.network.structured import StructuredSpec
@@ -32,6 +33,9 @@ def network_spec(config: Config, spec: EnvSpec) -> NetworkSpec:
         has_turn_head=spec.turn_order == "repeated" or bool(config.network.turn_head),
         return_bounds=spec.return_bounds,
     )
+    if spec.num_seats and standardizes(config.env):
+        frames = SeatFrames(spec, config.env.num_stacked_frames)
+        fields["standardized_features"] = frames.num_features
     layout = spec.layout
     if layout is None and getattr(config.network, "memory", "none") != "none":
         dtype, scale = spec.frame_dtype.name, spec.observation_scale
