@@ -66,6 +66,8 @@ class NetworkSpec:
     """Size of one observation of a seat, if the network standardizes them; otherwise 0."""
     has_turn_head: bool = False
     """Whether a player may move twice in a row, so that the network predicts who moves next."""
+    takes_mask: bool = False
+    """Whether the network's `root` uses action masks, so that a search has to pass them."""
     return_bounds: tuple[float, float] | None = None
     """Lowest and highest return, in training units. Supports without a set range fit them."""
 
@@ -208,6 +210,10 @@ class MuZeroNetwork(nn.Module, ABC):
         latent = self.represent(observation)
         policy_logits, value_logits = self.predict(latent)
         return NetworkOutput(latent, None, value_logits, policy_logits, None)
+
+    def root(self, observation: Tensor, legal: Tensor) -> NetworkOutput:
+        """Like `initial_inference`, given the masks `[B, A]`; all False where they are unknown."""
+        return self.initial_inference(observation)
 
     def recurrent_inference(self, latent: Tensor, action: Tensor) -> NetworkOutput:
         """Applies dynamics, then prediction, to latents `[B, *L]` and actions."""
