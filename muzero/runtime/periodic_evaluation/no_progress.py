@@ -24,9 +24,8 @@ MIN_STEPS = 500
 SAME_SCORE = 0.01
 """Scores count as equal if their standard deviation is below this fraction of their size."""
 _EXPLORATION = (
-    "The likely cause is exploration: no reward guides the agent to a goal. Train for longer, add "
-    "intermediate rewards, or raise env.action_repeat; see 'If the agent does not learn' in "
-    "docs/tuning.md"
+    "The likely cause is exploration: no reward guides the agent to a goal. Train for longer, or "
+    "add intermediate rewards; see 'If the agent does not learn' in docs/tuning.md"
 )
 _ADVICE = (
     "it is no better than random moves. First check the environment with muzero-check-env and the "
