@@ -15,6 +15,7 @@ import numpy.typing as npt
 from muzero.config.environments import AtariConfig, EnvConfig, GymConfig
 from muzero.envs.base import BoolArray, EnvSpec, TimeStep
 from muzero.envs.states import State
+from muzero.envs.whole_games import whole_games
 
 Image = npt.NDArray[np.uint8]
 ATARI_FRAMES_PER_SECOND = 60
@@ -121,11 +122,13 @@ class GymStage:
         )
 
     def step(self, action: Any, *, draws: bool = True) -> Scene:
-        """Plays a move, and renders the result if `draws` is set."""
+        """Plays a move, and renders the result if `draws` is set or the episode ends."""
         self._num_steps += 1
         frame, score, terminated, truncated, info = self._env.step(action)
         is_over = terminated or truncated or self._num_steps == self._limit
-        return replace(self._scene(frame, info, draws=draws), score=score, is_over=is_over)
+        return replace(
+            self._scene(frame, info, draws=draws or is_over), score=score, is_over=is_over
+        )
 
     def close(self) -> None:
         """Closes the environment."""
@@ -200,7 +203,7 @@ class AtariStage:
         """Raises ValueError for an invalid setting."""
         from muzero.envs.atari import AtariEnv  # needs ale-py
 
-        whole = replace(config, episodic_life=False)
+        whole = whole_games(config)
         self._env = AtariEnv(whole, 1)
         self._coloured = AtariEnv(replace(whole, grayscale=False, screen_size=210), 1)
         self.steps_per_second = ATARI_FRAMES_PER_SECOND / config.frame_skip

@@ -4,7 +4,7 @@ import base64
 import json
 import logging
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +13,8 @@ import numpy as np
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.base import EnvSpec
 from muzero.envs.rendering import Scene, Stage, make_stage
+from muzero.envs.stacking import FrameStack
+from muzero.evaluation.agent import BatchedAgent
 from muzero.host.durable import replace_file
 from muzero.metrics.png import encode_png
 
@@ -24,14 +26,23 @@ MAX_IMAGES = 40
 _MAX_PIXELS = 240  # length of the longer side
 # simulators can be slow: without a GPU, MuJoCo renders about ten frames per second
 _MAX_SECONDS = 5.0
+_Choose = Callable[[int, Scene], Any]
+"""Returns the action for a move's number and position."""
 
 
 def keep_strip(
-    path: Path, config: EnvConfig, spec: EnvSpec, seed: int, actions: Sequence[Any], step: int
+    path: Path,
+    config: EnvConfig,
+    spec: EnvSpec,
+    seed: int,
+    actions: Sequence[Any],
+    step: int,
+    agent: BatchedAgent | None = None,
 ) -> None:
     """Replay the first episode of an evaluation and save snapshots of it.
 
-    Any error is logged as a warning and only loses the snapshots.
+    An episode of a batched simulator can depend on the rest of its batch, so `agent` plays a new
+    one, of at most the same length. Any error is logged as a warning and only loses the snapshots.
 
     Args:
         path: JSON file to write.
@@ -40,13 +51,19 @@ def keep_strip(
         seed: Seed with which the batch of environments was reset.
         actions: Actions of the first episode of the first environment.
         step: Learner step of the agent.
+        agent: The evaluated agent; needed only for a batched simulator.
     """
     try:
+        title = f"the first evaluated episode of learner step {step}"
         if isinstance(config, OpenSpielConfig):
             positions = _play_game(config, seed, actions)
         else:
-            positions = _play(make_stage(config, spec), _stage_seed(config, seed), actions)
-        title = f"the first evaluated episode of learner step {step}"
+            if spec.is_batched:
+                title, choose = f"an episode of learner step {step}", _live(spec, agent)
+            else:
+                choose = _recorded(spec, actions)
+            stage = make_stage(config, spec)
+            positions = _play(stage, _stage_seed(config, seed), choose, len(actions))
         path.parent.mkdir(parents=True, exist_ok=True)
         # Write atomically, because the run's report reads this file.
         replace_file(path, json.dumps({"title": title, "positions": positions}).encode())
@@ -63,18 +80,43 @@ def _stage_seed(config: EnvConfig, seed: int) -> int:
     return episode_seed(seed, row=0, episode=0)
 
 
-def _play(stage: Stage, seed: int, actions: Sequence[Any]) -> list[dict[str, Any]]:
-    shown, end = _shown(actions), time.monotonic() + _MAX_SECONDS
+def _recorded(spec: EnvSpec, actions: Sequence[Any]) -> _Choose:
+    def choose(number: int, scene: Scene) -> Any:
+        if not spec.actions.is_valid(scene.legal[None], np.array([actions[number]]))[0]:
+            raise ValueError(
+                f"the same seed and actions gave another episode, in which move {number} is illegal"
+            )
+        return actions[number]
+
+    return choose
+
+
+def _live(spec: EnvSpec, agent: BatchedAgent | None) -> _Choose:
+    if agent is None:
+        raise ValueError("an episode of a batched simulator cannot be replayed without its agent")
+    stack = FrameStack(spec, 1)
+
+    def choose(number: int, scene: Scene) -> Any:
+        stack.push(scene.frame[None])
+        stack.reset_rows(np.array([number == 0]), scene.frame[None])
+        return agent.act(stack.observation, scene.legal[None], None)[0].tolist()
+
+    return choose
+
+
+def _play(stage: Stage, seed: int, choose: _Choose, length: int) -> list[dict[str, Any]]:
+    shown, end = _shown(length), time.monotonic() + _MAX_SECONDS
     score, positions = 0.0, []
     try:
         scene = stage.reset(seed)
-        for number, action in enumerate(actions):
+        for number in range(length):
+            action = choose(number, scene)
             if number in shown:
                 positions.append(_picture(scene) | _caption(number, score, stage.named(action)))
-            is_last = number + 1 == len(actions) or time.monotonic() > end
+            is_last = number + 1 == length or time.monotonic() > end
             scene = stage.step(action, draws=is_last or number + 1 in shown)
             score += scene.score
-            if is_last:
+            if is_last or scene.is_over:
                 break
         positions.append(_picture(scene) | _caption(number + 1, score))
     finally:
@@ -87,7 +129,7 @@ def _play_game(config: OpenSpielConfig, seed: int, actions: Sequence[Any]) -> li
     # keeps OpenSpiel optional for other environments
     from muzero.envs.open_spiel.batched import OpenSpielEnv
 
-    shown, env = _shown(actions), OpenSpielEnv(config, 1)
+    shown, env = _shown(len(actions)), OpenSpielEnv(config, 1)
     score, positions = 0.0, []
     env.reset(seed)
     for number, action in enumerate(actions):
@@ -99,9 +141,9 @@ def _play_game(config: OpenSpielConfig, seed: int, actions: Sequence[Any]) -> li
     return positions
 
 
-def _shown(actions: Sequence[Any]) -> set[int]:
+def _shown(length: int) -> set[int]:
     """Return the evenly spaced steps to show."""
-    return set(np.linspace(0, len(actions) - 1, MAX_IMAGES).round().astype(int).tolist())
+    return set(np.linspace(0, length - 1, MAX_IMAGES).round().astype(int).tolist())
 
 
 def _caption(number: int, score: float, move: str = "") -> dict[str, str]:

@@ -31,7 +31,7 @@ def prepare(config: Config) -> "Runtime":
     """
     _precompile(config)
     # These take seconds to import, which would slow down `--help`.
-    from muzero.config.store import save_changes
+    from muzero.config.store import CONFIG_FILE, save_changes
     from muzero.config.validate import check
     from muzero.runtime.assembly.components import Builder
     from muzero.runtime.custom_network import check_custom_network
@@ -39,6 +39,7 @@ def prepare(config: Config) -> "Runtime":
     from muzero.runtime.launch import make_runtime
     from muzero.runtime.memory import GIGABYTE, check_memory
     from muzero.runtime.periodic_evaluation.evaluator import step_limit, unfit_settings
+    from muzero.train.whole_simulators import with_whole_simulators
 
     run_dir = Path(config.run_dir)
     if getattr(config.env, "normalize_observations", False) and config.env.interface is None:
@@ -47,7 +48,9 @@ def prepare(config: Config) -> "Runtime":
             "muzero-train or muzero.train(...)"
         )
     builder = Builder.of(config)
-    spec = builder.spec
+    spec, wanted = builder.spec, config
+    if (config := with_whole_simulators(wanted, spec)) is not wanted:
+        builder = Builder.of(config)
     if unfit := unfit_settings(builder):
         if not config.resume:
             raise ValueError(unfit)
@@ -107,6 +110,8 @@ def prepare(config: Config) -> "Runtime":
     if checkpoint is not None:
         for change in save_changes(config, run_dir, checkpoint.step):
             logger.info("changed from now on: %s", change)
+    elif config is not wanted and (run_dir / CONFIG_FILE).is_file():
+        save_changes(config, run_dir, 0)
     return runtime
 
 

@@ -25,6 +25,7 @@ from muzero.envs.gym.simulator import FirstOfBatch, Simulator
 from muzero.envs.gym.wrappers import repeated
 from muzero.envs.named_objects import load_named
 from muzero.envs.user_modules import import_user_module
+from muzero.envs.whole_games import whole_games
 from muzero.host.extras import install_extra
 
 _EXTRAS = {"shimmy": "dmcontrol", "minatar": "minatar", "pettingzoo": "pettingzoo"}
@@ -34,10 +35,12 @@ _EXTRAS = {"shimmy": "dmcontrol", "minatar": "minatar", "pettingzoo": "pettingzo
 def make_gym(config: GymConfig) -> gymnasium.Env[Any, Any]:
     """Creates the environment with its action repeat; raises ValueError if that fails.
 
-    Of a batched simulator, it returns the first environment.
+    Of a batched simulator, it returns the first environment, which plays `whole_games`.
     """
-    env = _make(config, 1)
-    return repeated(FirstOfBatch(env) if isinstance(env, Simulator) else env, config.action_repeat)
+    env = _make(whole_games(config), 1)
+    if isinstance(env, Simulator):
+        env = FirstOfBatch(env, config)
+    return repeated(env, config.action_repeat)
 
 
 def make_simulator(config: GymConfig, num_envs: int) -> Simulator:

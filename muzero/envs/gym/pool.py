@@ -10,7 +10,7 @@ from gymnasium.vector import AutoresetMode, VectorEnv
 from gymnasium.vector.utils import batch_space
 
 from muzero.envs.gym.frames import MASK
-from muzero.envs.gym.simulator import Info, map_arrays
+from muzero.envs.gym.simulator import Info, take
 from muzero.host.extras import install_extra
 
 _NO_LIMIT = 2**31 - 1
@@ -41,6 +41,8 @@ class Pool(VectorEnv[Any, Any, Any]):
             raise TypeError(f"the trainer sets {taken[0]}; use selfplay.num_games and seed instead")
         self._create = partial(envpool.make_gymnasium, task, num_envs=num_envs, **kwargs)
         self._open(seed=0)
+        self._has_ended = np.zeros(num_envs, np.bool_)
+        self._actions: Any = None
         if self._pool.config["max_num_players"] > 1:
             raise TypeError("the task has several players; for board games, use env=open_spiel")
         self.num_envs, self.render_mode = num_envs, kwargs.get("render_mode")
@@ -63,22 +65,29 @@ class Pool(VectorEnv[Any, Any, Any]):
             self._pool.close()
             self._open(seed)
         if options is None:
+            self._has_ended[:] = False
             observation, info = self._pool.reset()
             return observation, _with_mask(info)
-        rows = np.flatnonzero(options["reset_mask"]).astype(np.int32)
-
-        def spread(part: Any) -> Any:
-            full = np.repeat(part[:1], self.num_envs, axis=0)
-            full[rows] = part
-            return full
-
-        observation, info = self._pool.reset(rows)
-        masks = {key: value for key, value in _with_mask(info).items() if key == MASK}
-        return map_arrays(spread, observation), map_arrays(spread, masks)
+        wanted, results = options["reset_mask"], []
+        # A step after an episode's end is EnvPool's own reset. Unlike a forced one, it continues
+        # the game after a lost life (`episodic_life`).
+        if len(rows := np.flatnonzero(wanted & self._has_ended).astype(np.int32)):
+            observation, *_, info = self._pool.step(take(self._actions, rows), rows)
+            results.append((observation, info))
+        if len(rows := np.flatnonzero(wanted & ~self._has_ended).astype(np.int32)):
+            results.append(self._pool.reset(rows))
+        self._has_ended &= ~wanted
+        ids = np.concatenate([info["env_id"] for _, info in results])
+        index = np.zeros(self.num_envs, np.intp)
+        index[ids] = np.arange(len(ids))
+        masks = [_with_mask(info).get(MASK) for _, info in results]
+        observation = take(_joined([observation for observation, _ in results]), index)
+        return observation, {} if masks[0] is None else {MASK: take(_joined(masks), index)}
 
     def step(self, actions: Any) -> tuple[Any, Any, Any, Any, Info]:
         """Steps all environments."""
         observation, reward, terminated, truncated, info = self._pool.step(actions)
+        self._actions, self._has_ended = actions, terminated | truncated
         return observation, reward, terminated, truncated, _with_mask(info)
 
     def render(self) -> Any:
@@ -88,6 +97,13 @@ class Pool(VectorEnv[Any, Any, Any]):
     def close_extras(self, **kwargs: Any) -> None:
         """Closes the pool."""
         self._pool.close()
+
+
+def _joined(batches: list[Any]) -> Any:
+    """Concatenates arrays, or nested dicts of them."""
+    if isinstance(batches[0], dict):
+        return {key: _joined([batch[key] for batch in batches]) for key in batches[0]}
+    return np.concatenate(batches)
 
 
 def _with_mask(info: Info) -> Info:

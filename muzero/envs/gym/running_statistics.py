@@ -9,11 +9,13 @@ from collections.abc import Iterator
 from typing import Any
 
 import gymnasium
-from gymnasium.vector import SyncVectorEnv, VectorWrapper
+from gymnasium.vector import AsyncVectorEnv, SyncVectorEnv, VectorWrapper
 from gymnasium.wrappers import NormalizeObservation, NormalizeReward, vector
 
 from muzero.envs.gym.simulator import FirstOfBatch
 
+_OF_OBSERVATIONS = (NormalizeObservation, vector.NormalizeObservation)
+_OF_REWARDS = (NormalizeReward, vector.NormalizeReward)
 FIX_OBSERVATIONS = (
     "set env.normalize_observations=true, whose statistics are shared by all actors and saved "
     "with the agent"
@@ -26,19 +28,16 @@ FIX_REWARDS = (
 def running_statistics(outermost: gymnasium.Env[Any, Any]) -> list[str]:
     """Returns one message, with the fix, for each wrapper that updates its statistics."""
     found = []
-    for env in _wrappers(outermost):
-        name = type(env).__name__
-        if (
-            isinstance(env, NormalizeObservation | vector.NormalizeObservation)
-            and env.update_running_mean
-        ):
+    for kind in dict.fromkeys(_updating_wrappers(outermost)):
+        name = kind.__name__
+        if issubclass(kind, _OF_OBSERVATIONS):
             found.append(
                 f"the wrapper {name} keeps running statistics that differ between copies of the "
                 "environment and are not saved, so the agent would see different observations in "
                 "training, in evaluation and after export. Remove the wrapper, and any clipping "
                 f"that follows it, and {FIX_OBSERVATIONS}"
             )
-        elif isinstance(env, NormalizeReward | vector.NormalizeReward) and env.update_running_mean:
+        else:
             found.append(
                 f"the wrapper {name} keeps running statistics that differ between copies of the "
                 "environment and are not saved, so stored rewards and reported scores would have "
@@ -48,12 +47,20 @@ def running_statistics(outermost: gymnasium.Env[Any, Any]) -> list[str]:
     return found
 
 
-def _wrappers(env: Any) -> Iterator[Any]:
-    """Yields all wrappers, including those of a simulator and of its first environment."""
+def _updating_wrappers(env: Any) -> Iterator[type]:
+    """Yields the classes of these wrappers, also those of a simulator and of its environments."""
     while isinstance(env, gymnasium.Wrapper | VectorWrapper):
-        yield env
+        if isinstance(env, (*_OF_OBSERVATIONS, *_OF_REWARDS)) and env.update_running_mean:
+            yield type(env)
         env = env.env
     if isinstance(env, FirstOfBatch):
-        yield from _wrappers(env.simulator.env)
+        yield from _updating_wrappers(env.simulator.env)
     elif isinstance(env, SyncVectorEnv):
-        yield from _wrappers(env.envs[0])
+        for member in env.envs:
+            yield from _updating_wrappers(member)
+    elif isinstance(env, AsyncVectorEnv):  # other processes show only their attributes
+        flag = "update_running_mean"
+        if all(env.call("has_wrapper_attr", flag)) and any(env.get_attr(flag)):
+            for name, kind in (("obs_rms", NormalizeObservation), ("return_rms", NormalizeReward)):
+                if any(env.call("has_wrapper_attr", name)):
+                    yield kind

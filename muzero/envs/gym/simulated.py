@@ -3,8 +3,10 @@
 Shapes: `B` environments in all, `N` environments of one simulator, `*F` shape of one frame.
 """
 
+import logging
 from collections.abc import Callable, Sequence
 from dataclasses import fields
+from itertools import accumulate
 from typing import Any, NoReturn, TypeVar
 
 import numpy as np
@@ -18,16 +20,26 @@ from muzero.envs.base import BoolArray, EnvSpec, FloatArray, TimeStep
 from muzero.envs.gym.adapter import Row
 from muzero.envs.gym.creation import describe_error, make_simulator
 from muzero.envs.gym.parts import encode_action
-from muzero.envs.gym.simulator import Info, Simulator, Stepped, final_observations, info_of, take
-from muzero.envs.gym.simulator_arrays import batch_actions, batch_frames, batch_legal
+from muzero.envs.gym.simulator import (
+    Info,
+    Masks,
+    Simulator,
+    Stepped,
+    final_observations,
+    info_of,
+    take,
+    to_numpy,
+)
+from muzero.envs.gym.simulator_arrays import batch_actions, batch_frames, write_legal
 
+_logger = logging.getLogger(__name__)
 _Result = TypeVar("_Result")
+_LARGEST_REWARD = np.finfo(np.float32).max
 _DECLARE = 'set metadata["autoreset_mode"] to the gymnasium.vector.AutoresetMode that it implements'
 
 
 def check_simulator(config: GymConfig, simulator: Simulator) -> list[str]:
     """Returns notes on how a simulator is used. Raises ValueError for an unsupported setting."""
-    resets_some = simulator.mode is AutoresetMode.DISABLED
     for is_set, setting, fix in (
         (config.num_players == 2, "num_players=2", "use a single environment"),
         (
@@ -37,7 +49,7 @@ def check_simulator(config: GymConfig, simulator: Simulator) -> list[str]:
         ),
         (config.max_restarts > 0, f"max_restarts={config.max_restarts}", "set it to 0"),
         (config.vectorization == "async", "vectorization=async", "leave it out"),
-        (config.staggered and not resets_some, "staggered=true", "disable its autoreset"),
+        (config.staggered and not simulator.resets_some, "staggered=true", "disable its autoreset"),
     ):
         if is_set:
             raise ValueError(
@@ -48,11 +60,27 @@ def check_simulator(config: GymConfig, simulator: Simulator) -> list[str]:
     return [f"assuming Gymnasium's default, next-step autoreset; {_DECLARE}"]
 
 
+def _simulators(config: GymConfig, batch_size: int) -> list[Simulator]:
+    """Creates simulators with `batch_size` environments in all, and as few more as possible."""
+    simulators: list[Simulator] = []
+    left, most = batch_size, batch_size
+    while left > 0:
+        simulator = make_simulator(config, min(left, most))
+        if simulator.size > left and min(left, most) > 1:
+            # The factory rounds `num_envs` up, or multiplies it. Use its smallest simulators.
+            simulator.env.close()
+            most = 1
+            continue
+        simulators.append(simulator)
+        left -= simulator.size
+    return simulators
+
+
 class SimulatedEnv:
     """`B` environments of batched simulators.
 
-    There is one simulator, unless a factory fixes its size. There are then as many as `B` needs,
-    and surplus environments play their first legal action.
+    There is one simulator, unless a factory fixes its size. There are then as many as `B` needs.
+    Surplus environments play their first legal action; `whole_batch` gives a `B` without any.
 
     Unlike in other batches, the environments may share a random generator, and cannot be restored.
 
@@ -63,12 +91,8 @@ class SimulatedEnv:
     def __init__(self, config: GymConfig, batch_size: int, spec: EnvSpec, row: Row) -> None:
         """Raises ValueError if a simulator cannot be created."""
         self.spec, self.batch_size = spec, batch_size
-        self._blocks: list[_Block] = []
-        self._starts = [0]
-        while self._starts[-1] < batch_size:
-            simulator = make_simulator(config, batch_size - self._starts[-1])
-            self._blocks.append(_Block(simulator, config, spec, row))
-            self._starts.append(self._starts[-1] + simulator.size)
+        self._blocks = [_Block(each, config, spec, row) for each in _simulators(config, batch_size)]
+        self._starts = [0, *accumulate(block.simulator.size for block in self._blocks)]
         self._is_whole = self._starts == [0, batch_size]
 
     def reset(self, seed: int) -> TimeStep:
@@ -121,10 +145,10 @@ class SimulatedEnv:
 class _Block:
     """Steps one simulator and translates its episode boundaries.
 
-    Only a simulator without autoreset can reset chosen environments. With next-step autoreset, an
-    environment is therefore idle (`TimeStep.idle`) during the step that resets it. And once the
-    trainer's own step limit truncates an episode, each environment stays idle from the end of its
-    episode until all are, and the whole simulator is reset.
+    Not every simulator can reset chosen environments. With next-step autoreset, an environment is
+    then idle (`TimeStep.idle`) during the step that resets it. And once the trainer's own step
+    limit truncates an episode, each environment stays idle from the end of its episode until all
+    are, and the whole simulator is reset.
     """
 
     def __init__(self, simulator: Simulator, config: GymConfig, spec: EnvSpec, row: Row) -> None:
@@ -137,13 +161,16 @@ class _Block:
         self._is_idle = np.zeros(self._size, np.bool_)
         self._is_draining = False
         self._rng: np.random.Generator
-        self.legal: BoolArray
+        self.legal = np.ones((self._size, spec.num_actions), np.bool_)
+        self._has_mask = np.zeros(self._size, np.bool_)  # at the current position
+        self._had_mask = np.zeros(self._size, np.bool_)
+        self._has_warned = False
 
     def reset(self, seed: int) -> TimeStep:
         self._rng = np.random.default_rng(seed)
-        frame, self.legal = self._reset_all()
+        frame = self._reset_all()
         self._num_steps[:] = self._steps_at_start
-        self._check(frame, self._is_idle)
+        self._complete(frame, ~self._is_idle)
         return TimeStep.standing(frame, self.legal, np.zeros(self._size, np.int32))
 
     def step(self, actions: ActionArray) -> TimeStep:
@@ -164,28 +191,29 @@ class _Block:
         self._num_steps[ended] = 0
         was_reset = own_end if mode is AutoresetMode.SAME_STEP else was_idle
         frame = self._frames(stepped.observation, None, previous, was_reset)
-        legal = self._legal(stepped.observation, stepped.info)
+        is_over = ended & ~was_reset  # these positions belong to no episode that goes on
+        # An environment that waits for the others is still stepped, and needs legal actions.
+        needs_mask = ~own_end | (mode is AutoresetMode.SAME_STEP)
+        self._read_masks(stepped.observation, stepped.info, needs_mask)
         info = self._info(stepped.info, own_end)
         final_frame = frame.copy() if truncated.any() else None
         if mode is AutoresetMode.SAME_STEP and final_frame is not None:
             rows = np.flatnonzero(truncated & own_end & ~was_idle)
             if len(rows):
                 final_frame[rows] = self._frames(self._final(stepped.info), rows, previous)
-        if mode is AutoresetMode.DISABLED:
-            if ended.any():
-                observation, fresh = self._call("reset", self.simulator.reset_some, ended)
-                frame[ended] = self._frames(observation, np.flatnonzero(ended))
-                legal[ended] = self._legal(observation, fresh)[ended]
+        if self.simulator.resets_some:
+            if is_over.any():
+                observation, fresh = self._call("reset", self.simulator.reset_some, is_over)
+                frame[is_over] = self._frames(observation, np.flatnonzero(is_over))
+                self._read_masks(observation, fresh, is_over)
+                needs_mask[:] = True
         else:
-            self._is_draining |= bool((ended & ~own_end & ~was_idle).any())
-            if self._is_draining:
-                self._is_idle = ended
-            elif mode is AutoresetMode.NEXT_STEP:
-                self._is_idle = own_end & ~was_idle
-            if self._is_idle.all():
-                frame, legal = self._reset_all()
-        self.legal = legal
-        self._check(frame, self._is_idle)
+            self._is_draining |= bool((is_over & ~own_end).any())
+            self._is_idle = ended if self._is_draining else is_over
+            # Otherwise the simulator resets itself, which may continue a game after a lost life.
+            if self._is_draining and self._is_idle.all():
+                frame, needs_mask[:] = self._reset_all(), True
+        self._complete(frame, needs_mask)
         if final_frame is not None:
             self._check_finite(final_frame)
         return TimeStep(
@@ -202,11 +230,12 @@ class _Block:
             idle=self._is_idle.copy() if self._is_idle.any() else None,
         )
 
-    def _reset_all(self) -> tuple[npt.NDArray[Any], BoolArray]:
+    def _reset_all(self) -> npt.NDArray[Any]:
         self._is_idle, self._is_draining = np.zeros(self._size, np.bool_), False
         seed = int(self._rng.integers(2**30))
         observation, info = self._call("reset", self.simulator.reset, seed)
-        return self._frames(observation), self._legal(observation, info)
+        self._read_masks(observation, info, ~self._is_idle)
+        return self._frames(observation)
 
     def _call(self, name: str, method: Callable[[Any], _Result], argument: Any) -> _Result:
         try:
@@ -235,8 +264,19 @@ class _Block:
             ]
         return batch_frames(self._row.frames, observation, self._size, rows, previous)
 
-    def _legal(self, observation: Any, info: Info) -> BoolArray:
-        return batch_legal(self._row.actions, self._size, *self.simulator.masks(observation, info))
+    def _read_masks(self, observation: Any, info: Info, rows: BoolArray) -> None:
+        """Takes the masks of `rows` from results that the next call may overwrite."""
+        self.legal[rows], self._has_mask[rows] = True, False
+        self._write_masks(self.simulator.masks_in, observation, info, rows)
+
+    def _write_masks(self, find: Callable[..., list[Masks]], *arguments: Any) -> None:
+        try:
+            found = find(*arguments)
+        except ValueError as error:
+            raise ValueError(f"{self._spec.name}: {error}") from error
+        for masks in found:
+            write_legal(self._row.actions, masks, self.legal)
+            self._has_mask |= masks.rows
 
     def _final(self, info: Info) -> Any:
         if (final := final_observations(info)) is None:
@@ -271,9 +311,14 @@ class _Block:
                     f"{name} are {array.dtype} {array.shape}; they must be one number for each of "
                     f"the {self._size} environments"
                 )
-        if not np.isfinite(stepped.reward).all():
-            row = int(np.argmin(np.isfinite(stepped.reward)))
+        if not (is_finite := np.abs(stepped.reward) <= _LARGEST_REWARD).all():
+            row = int(np.argmin(is_finite))
             self._fail(f"a reward is not finite: it is {stepped.reward[row]} in environment {row}")
+        if "to_play" in stepped.info and np.any(to_numpy(stepped.info["to_play"])):
+            self._fail(
+                'info["to_play"] names a second player, which a batched simulator cannot have; use '
+                "a single environment"
+            )
         if self.simulator.mode is not AutoresetMode.NEXT_STEP or self._is_draining:
             return
         # Wrappers may transform the reward of a reset, so it is evidence only without a mode.
@@ -286,13 +331,22 @@ class _Block:
                 f"requires; {_DECLARE}"
             )
 
-    def _check(self, frame: npt.NDArray[Any], is_idle: BoolArray) -> None:
-        """Checks the current positions, and allows all actions where an idle one has none."""
+    def _complete(self, frame: npt.NDArray[Any], needs_mask: BoolArray) -> None:
+        """Adds the masks of `action_masks()` and checks the positions."""
         self._check_finite(frame)
-        if self.legal.all():
-            return
+        playing = ~self._is_idle
+        self._write_masks(self.simulator.masks_of_method, needs_mask & ~self._has_mask)
+        self._had_mask |= self._has_mask
+        if not self._has_warned and (lacks := self._had_mask & playing & ~self._has_mask).any():
+            self._has_warned = True
+            _logger.warning(
+                "%s: an action_mask was given earlier, but none now for environment %d. Without "
+                "one, all actions count as legal; return it from every reset and step",
+                self._spec.name,
+                np.argmax(lacks),
+            )
         has_none = ~self.legal.any(axis=1)
-        if (is_stuck := has_none & ~is_idle).any():
+        if (is_stuck := has_none & playing).any():
             self._fail(
                 f"the mask of environment {int(np.argmax(is_stuck))} allows no action, but its "
                 "episode has not ended"

@@ -15,7 +15,7 @@ from muzero.envs.base import BoolArray
 from muzero.envs.gym.actions import GymActions
 from muzero.envs.gym.frames import ACTION_PATH, GymFrames
 from muzero.envs.gym.parts import PackedFrames
-from muzero.envs.gym.simulator import take, to_numpy
+from muzero.envs.gym.simulator import Masks, take, to_numpy
 
 
 def batch_frames(
@@ -84,33 +84,19 @@ def _values(frames: GymFrames, observation: Any, size: int) -> npt.NDArray[Any] 
     return np.concatenate([part.reshape(size, -1) for part in parts], axis=1)
 
 
-def batch_legal(
-    actions: GymActions, size: int, source: str, masks: Any, is_present: BoolArray | None
-) -> BoolArray:
-    """Returns new `[N, A]` legal actions; all True where there is no mask.
+def write_legal(actions: GymActions, masks: Masks, legal: BoolArray) -> None:
+    """Writes the legal actions of the environments that `masks` covers to `legal` `[N, A]`.
 
     Raises:
         ValueError: A mask does not fit the action space.
     """
-    legal = np.ones((size, actions.num_actions), np.bool_)
-    if masks is None:
-        return legal
-    is_array = isinstance(masks, np.ndarray)
-    if is_array and masks.shape[:1] != (size,):
-        raise ValueError(
-            f"{actions.name}: {source} has the shape {masks.shape}; it needs one mask for each of "
-            f"the {size} environments"
-        )
-    is_plain = isinstance(actions.space, spaces.Discrete) and is_array and masks.dtype.kind in "biu"
-    if is_plain and masks.shape == legal.shape:
-        np.not_equal(masks, 0, out=legal, where=True if is_present is None else is_present[:, None])
-        return legal
-    for row in range(size) if is_present is None else np.flatnonzero(is_present).tolist():
-        mask = take(masks, row)
-        if isinstance(mask, dict):  # without Gymnasium's flags for the entries that are present
-            mask = {key: part for key, part in mask.items() if not str(key).startswith("_")}
-        legal[row] = actions.legal(mask, source)
-    return legal
+    batch = masks.batch
+    is_plain = isinstance(actions.space, spaces.Discrete) and isinstance(batch, np.ndarray)
+    if is_plain and batch.dtype.kind in "biu" and batch.shape == legal.shape:
+        np.not_equal(batch, 0, out=legal, where=masks.rows[:, None])
+        return
+    for row in np.flatnonzero(masks.rows).tolist():
+        legal[row] = actions.legal(masks.of(row), masks.source)
 
 
 def batch_actions(actions: GymActions, chosen: ActionArray) -> Any:

@@ -3,12 +3,14 @@
 import logging
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import cached_property
 
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.config.schema import Config
 from muzero.envs.check import copy_problem, state_across_resets
 from muzero.envs.random_play import NUM_MOVES, NUM_ROWS, RandomPlay, omitted_state, play_randomly
 from muzero.envs.registry import make_spec
+from muzero.envs.whole_batches import simulator_size, whole_batch
 
 logger = logging.getLogger(__name__)
 
@@ -38,10 +40,17 @@ class Probe:
         self._budget = None if budget is None else int(BUDGET_FRACTION * budget)
         self._num_moves = min(NUM_MOVES, MOVES_PER_WARMUP_MOVE * config.replay.min_size)
         self._num_rows = min(NUM_ROWS, config.selfplay.num_games)
+        self._env = config.env
         self._results: dict[int, RandomPlay] = {}
         # If `env.stochastic` is unset, choosing it checks the copies.
         is_set = isinstance(config.env, GymConfig) and config.env.stochastic is not None
         self._checks_copies = is_set and config.search.dynamics == "rules"
+
+    @cached_property
+    def _size(self) -> int:
+        """The fewest environments that can be stepped."""
+        is_gym = isinstance(self._env, GymConfig)
+        return simulator_size(self._env, make_spec(self._env)) if is_gym else 1
 
     def result(self, env: EnvConfig, discount: float = 1.0) -> RandomPlay:
         """Returns the results of random play in `env`, over whole episodes if affordable."""
@@ -72,10 +81,11 @@ class Probe:
         if isinstance(env, GymConfig):
             # Some state changes only when an episode ends.
             num_moves = min(played.longest, LONGEST_RESET_CHECK) + RESET_CHECK_MOVES
+            cost = 3 * _repeat(env) * self._size
             if self._budget is not None:
-                num_moves = min(num_moves, self._left // (3 * _repeat(env)))
+                num_moves = min(num_moves, self._left // cost)
             if num_moves >= RESET_CHECK_MOVES:
-                self.num_steps += 3 * num_moves * _repeat(env)
+                self.num_steps += num_moves * cost
                 if warning := state_across_resets(env, num_moves):
                     logger.warning("%s", warning)
         logger.info(
@@ -127,17 +137,20 @@ class Probe:
 
     def _whole_episodes(self, env: EnvConfig) -> RandomPlay:
         if self._budget is not None:
-            # One game at a time leaves the fewest episodes unfinished.
-            left = max(self._left // _repeat(env), 1)
-            limit = make_spec(env).max_episode_steps or LONG_PROBE * self._num_moves
+            left, spec = max(self._left // _repeat(env), 1), make_spec(env)
+            limit = min(spec.max_episode_steps or LONG_PROBE * self._num_moves, LONGEST_EPISODE)
             num_moves = min(self._num_moves, max(left // 2, 1))
-            return self._play(env, num_moves, 1, min(left, limit, LONGEST_EPISODE))
-        played = self._play(env, self._num_moves, self._num_rows)
+            # One game at a time leaves the fewest episodes unfinished, but the environments of a
+            # simulator may differ.
+            rows = max(min(self._num_rows, num_moves // limit), 1) if spec.is_batched else 1
+            rows = whole_batch(rows, self._size)
+            return self._play(env, num_moves, rows, min(left, rows * limit))
+        played = self._play(env, self._num_moves, whole_batch(self._num_rows, self._size))
         if played.finished >= 0.5:
             return played
         most = LONG_PROBE * self._num_moves
         limit = min(make_spec(env).max_episode_steps or most, LONGEST_EPISODE)
-        rows = max(1, min(self._num_rows, most // limit))
+        rows = whole_batch(max(1, min(self._num_rows, most // limit)), self._size)
         return self._play(env, self._num_moves, rows, rows * limit)
 
     def _play(
