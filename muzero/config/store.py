@@ -20,6 +20,7 @@ from omegaconf.errors import OmegaConfBaseException, ValidationError
 
 from muzero.config.downloaded import check_literal, is_downloaded, restrict
 from muzero.config.legacy import listed
+from muzero.config.new_run import new_run_command
 from muzero.config.schema import VARIANTS, Config
 from muzero.config.sources import maximize_in_optuna, read_yaml, register_sources
 from muzero.config.suggest import explain_unknown
@@ -33,6 +34,10 @@ FIXED_SECTIONS = ("env", "network")
 NEVER_FIXED = ("env.max_restarts", "env.vectorization")
 """Exceptions to `FIXED_SECTIONS`, which do not affect the episodes."""
 CONFIG_FILE = "config.yaml"
+_ADVICE = re.compile(
+    rf"\b(?:[Ss]et|needs) (?P<override>(?P<key>(?:{'|'.join(FIXED_SECTIONS)})\.\w+)"
+    r"=(?:\[[^\]\s]*\]|[\w.-]*\w))"
+)
 _NOT_SAVED = ("run_dir", "resume", "init_from")  # these belong to a command and are not saved
 
 
@@ -173,6 +178,24 @@ def history(run_dir: str | Path) -> list[str]:
     ]
 
 
+def new_run_hint(run_dir: Path, error: BaseException) -> str | None:
+    """Returns how to follow an error's advice if a resumed run would reject it, otherwise None.
+
+    Advice has the form `set env.turn_order=repeated`. It is read from the message, which is all
+    that remains of an error in another process.
+    """
+    advice = [
+        found["override"]
+        for found in _ADVICE.finditer(str(error))
+        if found["key"] not in NEVER_FIXED
+    ]
+    if not advice or not (run_dir / CONFIG_FILE).is_file():
+        return None
+    command = new_run_command(run_dir, history(run_dir), advice[:1])
+    start = f"A resumed run cannot take {advice[0]}, so start a"
+    return f"{start} new one" if command is None else f"{start}\nnew run:   {command}"
+
+
 def plain_settings(config: Config) -> dict[str, Any]:
     """Returns the settings as a dict, without `run_dir`, `resume` and `init_from`."""
     return {key: value for key, value in asdict(config).items() if key not in _NOT_SAVED}
@@ -214,7 +237,7 @@ def load_config(run_dir: str | Path, overrides: Sequence[str] = ()) -> Config:
     if absent := [str(name) for name in merged if name not in saved and name not in _NOT_SAVED]:
         _warn_if_truncated(run, *absent)
     for override in overrides:
-        _apply(merged, override, run)
+        _apply(merged, override, run, overrides)
     config = to_config(merged)
     # Set last, so that `${...}` in a path is not interpolated.
     config.run_dir = config.run_dir or str(run)
@@ -328,8 +351,8 @@ def _typed_settings(*chosen: str) -> DictConfig:
     return schema
 
 
-def _apply(config: DictConfig, text: str, run: Path) -> None:
-    """Applies one override to `config`."""
+def _apply(config: DictConfig, text: str, run: Path, overrides: Sequence[str]) -> None:
+    """Applies `text`, one of `overrides`, to `config`."""
     if text.startswith("init_from="):
         raise ValueError(
             f"init_from= starts a new run, but {run} has weights of its own; omit init_from= or "
@@ -361,9 +384,12 @@ def _apply(config: DictConfig, text: str, run: Path) -> None:
         or OmegaConf.is_dict(OmegaConf.select(config, key))
         or key not in _settings(config)
     ):
+        # A downloaded agent's header is a stranger's text.
+        command = None if is_downloaded(run) else new_run_command(run, history(run), overrides)
         raise ValueError(
             f"{key} cannot change for the run in {run}: {' and '.join(FIXED_SECTIONS)} are fixed, "
             "and of the other sections only single settings can change"
+            + ("" if command is None else f". To train with it, start a\nnew run:   {command}")
         )
     try:
         OmegaConf.update(config, key, override.value())

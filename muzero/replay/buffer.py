@@ -476,7 +476,7 @@ class ReplayBuffer:
                 raise ValueError(
                     f"the saved replay holds {meta['head']} positions before the sampled ones of a "
                     f"segment, but these settings need {self._head}; "
-                    "lower env.num_stacked_frames, or start a new run"
+                    "restore env.num_stacked_frames in its config.yaml, or start a new run"
                 )
             arrays, storage = resized(arrays, meta["storage"], self.storage.capacity)
             self.storage.restore(arrays, storage)

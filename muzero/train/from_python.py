@@ -14,7 +14,7 @@ from muzero.config.checks.effect import warnings
 from muzero.config.compose import compose_unchecked
 from muzero.config.overrides import with_adapter, with_recipe
 from muzero.config.schema import Config
-from muzero.config.store import folder_name, load_config, parse_override, save_config
+from muzero.config.store import folder_name, load_config, new_run_hint, parse_override, save_config
 from muzero.config.validate import check
 from muzero.envs.named_objects import is_anonymous, name_of
 from muzero.host import user_code
@@ -84,7 +84,13 @@ def _resume(run_dir: Path, config: Config, settings: Sequence[str], callbacks: C
 def _train(config: Config, settings: Sequence[str], callbacks: Callbacks) -> Run:
     for warning in warnings(config, overrides=settings):
         logger.warning(warning)
-    prepare(config).train(callbacks)
+    runtime = prepare(config)
+    try:
+        runtime.train(callbacks)
+    except Exception as error:
+        if hint := new_run_hint(Path(config.run_dir), error):
+            error.args = (f"{error}\n{hint}",)
+        raise
     return Run(config.run_dir)
 
 

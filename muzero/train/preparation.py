@@ -166,19 +166,18 @@ def _further_targets(checkpoint: "Checkpoint", builder: "Builder") -> str | None
     )
 
 
-def resume_hint(run_dir: Path) -> str:
-    """Returns a message that says how to resume a run after an error."""
+def resume_hint(run_dir: Path, error: BaseException | None = None) -> str:
+    """Returns a message that says how to continue after an error, and how to follow its advice."""
     from muzero.checkpoint import CheckpointManager
+    from muzero.config.store import new_run_hint
 
     steps = CheckpointManager(run_dir / "checkpoints", owner=False).steps()
+    new_run = None if error is None else new_run_hint(run_dir, error)
+    start = f"checkpoints are in {run_dir}/checkpoints"
     if not steps:
-        return (
-            f"checkpoints are in {run_dir}/checkpoints: there is none yet, so start the run again"
-        )
-    return (
-        f"checkpoints are in {run_dir}/checkpoints: the last one is from learner step {steps[-1]}\n"
-        f"resume:    {command_line('muzero-train', resume=run_dir)}"
-    )
+        return new_run or f"{start}: there is none yet, so start the run again"
+    resume = f"resume:    {command_line('muzero-train', resume=run_dir)}"
+    return f"{start}: the last one is from learner step {steps[-1]}\n{new_run or resume}"
 
 
 def _newest(builder: "Builder", run_dir: Path) -> "Checkpoint":

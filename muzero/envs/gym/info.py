@@ -24,7 +24,7 @@ class InfoReader:
     def from_example(cls, name: str, keys: Sequence[str], info: Mapping[str, Any]) -> "InfoReader":
         """Returns a reader that expects the shapes found in `info`."""
         where = "at the first step"
-        return cls(name, tuple((key, _entry(name, key, info, where).shape) for key in keys))
+        return cls(name, tuple((key, _entry(name, key, info, where, keys).shape) for key in keys))
 
     def read(self, info: Mapping[str, Any], where: str) -> FloatArray:
         """Returns the flattened entries, `[size]`.
@@ -37,7 +37,7 @@ class InfoReader:
         """
         values = []
         for key, shape in self.shapes:
-            value = _entry(self.name, key, info, where)
+            value = _entry(self.name, key, info, where, [each for each, _ in self.shapes])
             if value.shape != shape:
                 raise ValueError(
                     f"{self.name}: info[{key!r}] has the shape {list(value.shape)} {where}, but "
@@ -52,12 +52,15 @@ class InfoReader:
         return np.full(self.size, np.nan, np.float32)
 
 
-def _entry(name: str, key: str, info: Mapping[str, Any], where: str) -> npt.NDArray[np.float32]:
+def _entry(
+    name: str, key: str, info: Mapping[str, Any], where: str, keys: Sequence[str]
+) -> npt.NDArray[np.float32]:
     if key not in info:
+        others = ",".join(each for each in keys if each != key)
         raise ValueError(
             f"{name}: env.info_keys names {key!r}, but the info of step() {where} has only the "
             f"keys {list(info)}. Return it from every step, including an episode's last, or remove "
-            "it from env.info_keys"
+            f"it from env.info_keys: set env.info_keys=[{others}]"
         )
     value: npt.NDArray[np.float32] | None
     try:

@@ -59,7 +59,7 @@ class MaskReader:
         if self._form.num_coordinates:
             raise ValueError(
                 f"{self._name}: {source} cannot mask the continuous actions of {self._space}; "
-                "remove the mask, or discretize the actions with env.action_bins"
+                "remove the mask, or discretize the actions with env.action_bins in a new run"
             )
         if self.is_reordered and not isinstance(mask, Mapping):
             raise ValueError(
