@@ -23,6 +23,13 @@ _WITH_VALUE = {
 }
 _GYM_ID = re.compile(r"(\w+:)?([\w.-]+/)?[\w.-]+-v\d+")
 _ATARI_ID = re.compile(r"(?:ale_py:)?ALE/(\w+?)(?:-v\d+)?")
+_ID_EXAMPLES = {
+    "gym": "CartPole-v1",
+    "minatar": "MinAtar/Breakout-v1",
+    "envpool": "Breakout-v5",
+    "pettingzoo": "pettingzoo.classic:connect_four_v3",
+}
+"""The presets in which `env.id` selects the game."""
 _NUMBER = re.compile(r"(?<=[=,])\d+(?=,|$)")
 # A game with parameters, which Hydra would parse as a function call.
 _GAME = re.compile(r"env\.game=((?!choice\()[\w.:]+\(.*\))")
@@ -147,11 +154,28 @@ def explain_adapter(arguments: Sequence[str]) -> str | None:
     for name in names:
         kinds = [each for each, schema in ENVS.items() if name in schema.__dataclass_fields__]
         if kinds and kind not in kinds:
+            if fix := _same_choice(given, name, kind):
+                return f"{group}={given[group]} has no setting env.{name}; {fix}"
             return (
                 f"env.{name} is a setting of {' and '.join(f'env={each}' for each in kinds)}, but "
                 f"{group}={given[group]} uses the {kind} adapter; select env={kinds[0]}, or leave "
                 f"env.{name} out"
             )
+    return None
+
+
+def _same_choice(given: Mapping[str, str], name: str, kind: str) -> str | None:
+    """Returns advice if `env.game` or `env.id` is given where the other one selects the game."""
+    preset, value = given.get("env"), given.get(f"env.{name}", "")
+    if name == "game" and preset in _ID_EXAMPLES:
+        example = _ID_EXAMPLES[preset]
+        if preset == "minatar" and not _GYM_ID.fullmatch(value):
+            value = (
+                f"MinAtar/{''.join(part[:1].upper() + part[1:] for part in value.split('_'))}-v1"
+            )
+        return f"select the game with env.id={value if _GYM_ID.fullmatch(value) else example}"
+    if name == "id" and kind == "atari" and (atari := atari_setting(value)):
+        return f"select the game with {atari}"
     return None
 
 
