@@ -19,6 +19,7 @@ from muzero.envs.boards.counts import Counts, find_counts
 from muzero.envs.boards.games import Games, play_games
 from muzero.envs.boards.layouts import Layout, Moves
 from muzero.envs.boards.planes import (
+    MIN_SIDE,
     Mirror,
     Planes,
     arrangements,
@@ -28,10 +29,14 @@ from muzero.envs.boards.planes import (
     with_constants,
 )
 from muzero.envs.boards.symmetries import find_symmetries
+from muzero.envs.interface import saved_interface
 from muzero.envs.registry import make_env
 from muzero.envs.symmetry import IndexArray, Symmetries
 
 logger = logging.getLogger(__name__)
+
+CLEARLY_MORE_HITS = 0.05
+"""Gain in the fraction of moves that change their square, for which the axes are swapped."""
 
 
 class Derived(NamedTuple):
@@ -110,6 +115,33 @@ def derive(config: EnvConfig) -> Derived:
         parts.append("player 1 sees it with the sides swapped")
     board, branching = _board(planes, view, handover, layout), float(games.legal.sum(1).mean())
     return Derived(length, board, symmetries, "; ".join(parts), branching_factor=branching)
+
+
+def find_channels(config: EnvConfig) -> str | None:
+    """Returns the `env.channels` under which a game's moves fit its board better than as detected.
+
+    The shape alone cannot tell 3x9 squares with 4 planes from 3 planes of 9x4 squares.
+    """
+    if not isinstance(config, GymConfig) or config.channels != "detect":
+        return None
+    is_last = saved_interface(config).get("channels_last")
+    with closing(make_env(replace(config, staggered=False), 1)) as env:
+        shape, num_actions = env.spec.frame_shape, env.spec.num_actions
+        detected = next(arrangements(shape, num_actions), None) if len(shape) == 3 else None
+        if detected is None:
+            return None
+        other = detected.transpose((1, 2, 0) if is_last else (2, 0, 1))
+        planes, height, width = detected.shape
+        if min(other.shape[1:]) < MIN_SIDE or height == width != planes:
+            return None
+        games = play_games(env)
+    if not len(games.continued) or _declaration(config) is not None:
+        return None
+    readings = (_read(config.name, each, games, None, None, shape) for each in (detected, other))
+    rate, other_rate = (reading.hit_rate if reading else 0.0 for reading in readings)
+    if other_rate <= rate + CLEARLY_MORE_HITS:
+        return None
+    return "first" if is_last else "last"
 
 
 def _read(
