@@ -33,10 +33,8 @@ class Answer(NamedTuple):
     """`[n]`."""
     reward: FloatArray | None
     """`[n]` reward of the incoming edge. None at a root."""
-    turn_logit: FloatArray | None
-    """`[n]` logit that the same player moves again. None at a root or without a turn head."""
-    continuation: FloatArray | None = None
-    """`[n]` factor of the edge's discount. None at a root, or if the network predicts none."""
+    discount: FloatArray | None
+    """`[n]` its signed discount, for gamma = 1. None at a root."""
 
 
 class Rows:

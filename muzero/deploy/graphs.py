@@ -82,19 +82,7 @@ class RecurrentInference(nn.Module):
 
     def forward(self, latent: Tensor, action: Tensor) -> tuple[Tensor, ...]:
         """Returns the `outputs` for latents `[B, *L]` and one action for each."""
-        network = self.network
-        output = network.recurrent_inference(latent, action)
-        assert output.reward_logits is not None
-        value = network.value_support.decode(output.value_logits)
-        discount = torch.full_like(value, self._discount)
-        if output.turn_logit is not None:
-            discount = torch.where(output.turn_logit > 0.0, discount, -discount)
-        elif network.spec.num_players == 2:
-            discount = -discount
-        reward, continuation = network.edge(latent, output.reward_logits)
-        if continuation is not None:
-            discount = discount * continuation
-        return output.latent, reward, discount, output.policy_logits, value
+        return tuple(self.network.expand(latent, action, self._discount))
 
 
 def make_exportable(network: MuZeroNetwork) -> None:

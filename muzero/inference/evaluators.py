@@ -12,7 +12,7 @@ import torch
 from torch import Tensor
 
 from muzero.accel.interface import Answer, Evaluator, FloatArray, Rows
-from muzero.network.base import MuZeroNetwork
+from muzero.network.base import Edge, MuZeroNetwork, NetworkOutput
 from muzero.network.chance import StochasticNetwork
 from muzero.network.folding import folded, load_folded, unfolded
 
@@ -77,20 +77,20 @@ class ModuleEvaluator:
         latent = self._from_memory(slab, source)
         with self._autocast():
             output = network.recurrent_inference(latent, action)
-        assert output.reward_logits is not None
-        slab.index_copy_(0, target, self._to_memory(output.latent))
-        value = network.value_support.decode(output.value_logits)
-        reward, continuation = network.edge(latent, output.reward_logits)
-        return _pack(output.policy_logits, value, reward, output.turn_logit, continuation)
+        return self._store(network.decode(latent, output), slab, target)
+
+    def _store(self, edge: Edge, slab: Tensor, target: Tensor) -> Tensor:
+        """Write the next states to the slab, and return the other outputs as one flat tensor."""
+        slab.index_copy_(0, target, self._to_memory(edge.latent))
+        outputs = edge.policy_logits, edge.value, edge.reward, edge.discount
+        return torch.cat([part.float().flatten() for part in outputs])
 
     def read(self, outputs: FloatArray, num_rows: int, num_wanted: int) -> Answer:
         """Unpack the first `num_wanted` of the `num_rows` results of `step` on the host."""
         spec = self._network.spec
         logits, others = np.split(outputs, [num_rows * spec.num_actions])
-        value, reward, *further = others.reshape(-1, num_rows)[:, :num_wanted]
         logits = logits.reshape(num_rows, spec.num_actions)[:num_wanted]
-        turn_logit = further.pop(0) if spec.has_turn_head else None
-        return Answer(logits, value, reward, turn_logit, *further)
+        return Answer(logits, *others.reshape(3, num_rows)[:, :num_wanted])
 
     def _from_memory(self, slab: Tensor, source: Tensor) -> Tensor:
         memory = slab.index_select(0, source)
@@ -135,18 +135,11 @@ class StochasticEvaluator(ModuleEvaluator):
 
     def outcome_step(self, slab: Tensor, source: Tensor, target: Tensor, code: Tensor) -> Tensor:
         """Like `step`, from afterstates by chance codes."""
-        network = self._network
-        latent, reward_logits, turn_logit = network.outcome(
-            self._from_memory(slab, source), self._codes[code]
-        )
-        slab.index_copy_(0, target, self._to_memory(latent))
+        network, afterstate = self._network, self._from_memory(slab, source)
+        latent, reward_logits, turn_logit = network.outcome(afterstate, self._codes[code])
         policy_logits, value_logits = network.predict(latent)
-        value = network.value_support.decode(value_logits)
-        return _pack(policy_logits, value, network.reward_support.decode(reward_logits), turn_logit)
-
-
-def _pack(*outputs: Tensor | None) -> Tensor:
-    return torch.cat([part.float().flatten() for part in outputs if part is not None])
+        output = NetworkOutput(latent, reward_logits, value_logits, policy_logits, turn_logit)
+        return self._store(network.decode(afterstate, output), slab, target)
 
 
 def _to_array(tensor: Tensor) -> FloatArray:

@@ -103,10 +103,6 @@ class LocalModel(NetworkModel):
         """Latent cache in the evaluator's format. Tree `b` starts at index `b * num_nodes`."""
         self._first_node = np.arange(batch_size, dtype=np.int64) * num_nodes
         self._rows: dict[int, Rows] = {}
-        # Reuse the output object when the evaluator reuses its arrays.
-        self._outputs: dict[int, tuple[Answer, ModelOutput]] = {}
-        sign = 1.0 if self.spec.num_players == 1 else -1.0
-        self._edge_discount = np.full(batch_size, sign * discount, np.float32)
 
     def load(self, state: Mapping[str, Tensor], version: int) -> None:
         """Load a training network's state dict and record its version."""
@@ -130,22 +126,14 @@ class LocalModel(NetworkModel):
 
     def recurrent(self, selection: Selection) -> ModelOutput:
         """Run one dynamics step and prediction, as `mcts.Model` specifies."""
-        num_rows = len(selection.action)
-        rows = self._rows_of(num_rows)
+        rows = self._rows_of(len(selection.action))
         rows.fill(selection, self.num_nodes)
-        answer = self.evaluator.recurrent(self.slab, rows)
-        known = self._outputs.get(num_rows)
-        if known is None or known[0] is not answer:
-            assert answer.reward is not None
-            discount = self._edge_discount[:num_rows]
-            output = ModelOutput(answer.reward, discount, answer.policy_logits, answer.value)
-            known = self._outputs[num_rows] = answer, output
-        if answer.turn_logit is not None:
-            stays = self.discount
-            known[1].discount[:] = np.where(answer.turn_logit > 0.0, stays, -stays)
-        if answer.continuation is not None:
-            np.multiply(answer.continuation, self.discount, out=known[1].discount)
-        return known[1]
+        return self._output(self.evaluator.recurrent(self.slab, rows))
+
+    def _output(self, answer: Answer) -> ModelOutput:
+        assert answer.reward is not None and answer.discount is not None
+        discount = answer.discount * np.float32(self.discount)
+        return ModelOutput(answer.reward, discount, answer.policy_logits, answer.value)
 
     @property
     def latent_format(self) -> str:

@@ -71,17 +71,9 @@ class StochasticLocalModel(LocalModel):
 
     def states(self, selection: Selection) -> ModelOutput:
         """Step from afterstates to states, as `mcts.chance.StochasticModel` specifies."""
-        num_edges = len(selection.row)
-        rows = self._rows_of(num_edges)
+        rows = self._rows_of(len(selection.row))
         rows.fill(selection, self.num_nodes)
-        answer = self.evaluator.states(self.slab, rows)
-        assert answer.reward is not None
-        discount = self._edge_discount[:num_edges].copy()
-        if answer.turn_logit is not None:
-            discount = np.where(answer.turn_logit > 0.0, self.discount, -self.discount)
-        return ModelOutput(
-            answer.reward, discount.astype(np.float32), answer.policy_logits, answer.value
-        )
+        return self._output(self.evaluator.states(self.slab, rows))
 
     def move_nodes(self, source: IntArray, num_nodes: IntArray) -> None:
         """Move the latents and the afterstate flags to match `Search.keep_subtrees`."""

@@ -6,7 +6,7 @@ parts that custom networks need. The optional kernels in `muzero.accel` are appl
 from outside.
 """
 
-from muzero.network.base import MuZeroNetwork, NetworkOutput, NetworkSpec, Unrolled
+from muzero.network.base import Edge, MuZeroNetwork, NetworkOutput, NetworkSpec, Unrolled
 from muzero.network.encoder import EncoderNetwork
 from muzero.network.factory import make_network
 from muzero.network.layers import scale_latent, zero_init
@@ -16,6 +16,7 @@ from muzero.network.structured import StructuredSpec
 from muzero.network.support import Support
 
 __all__ = [
+    "Edge",
     "EncoderNetwork",
     "MuZeroNetwork",
     "NetworkOutput",

@@ -87,6 +87,24 @@ class NetworkOutput(NamedTuple):
     """`[B]` logit that the player who acted moves again. None at a root or without a turn head."""
 
 
+class Edge(NamedTuple):
+    """All that a search needs to know about an action, like mctx's `RecurrentFnOutput`.
+
+    The action is worth `reward + discount * value` to the player who takes it.
+    """
+
+    latent: Tensor
+    """`[B, *L]` the next state."""
+    reward: Tensor
+    """`[B]` for the player who acts."""
+    discount: Tensor
+    """`[B]` signed discount: negative if the opponent moves next, and 0 if the episode ends."""
+    policy_logits: Tensor
+    """`[B, A]` of the next state. Actions that are predicted to be illegal there are masked."""
+    value: Tensor
+    """`[B]` of the next state, for its player to move."""
+
+
 class ChanceUnrolled(NamedTuple):
     """Additional outputs of an unroll with `M` chance codes (Stochastic MuZero)."""
 
@@ -188,7 +206,7 @@ class MuZeroNetwork(nn.Module, ABC):
         return self.reward_support.decode(reward_logits)
 
     def edge(self, latent: Tensor, reward_logits: Tensor) -> tuple[Tensor, Tensor | None]:
-        """Returns the rewards `[B]` that a search backs up, and any factors of their discounts."""
+        """Returns the rewards `[B]` of `expand`, and any probabilities of continuing."""
         return self.reward(latent, reward_logits), None
 
     def reward_targets(self, reward: Tensor) -> Tensor:
@@ -221,16 +239,28 @@ class MuZeroNetwork(nn.Module, ABC):
         policy_logits, value_logits = self.predict(latent)
         return NetworkOutput(latent, reward_logits, value_logits, policy_logits, turn_logit)
 
-    def action_value(self, latent: Tensor, action: Tensor, discount: float) -> Tensor:
-        """Returns the `[B]` one-step Q-values of the model, for the player who acts."""
-        output = self.recurrent_inference(latent, action)
+    def expand(self, latent: Tensor, action: Tensor, discount: float = 1.0) -> Edge:
+        """Returns the edges that leave latents `[B, *L]`, given the discount per step (gamma)."""
+        return self.decode(latent, self.recurrent_inference(latent, action), discount)
+
+    def decode(self, latent: Tensor, output: NetworkOutput, discount: float = 1.0) -> Edge:
+        """Converts the `output` of a step from `latent` to an edge."""
         assert output.reward_logits is not None
         value = self.value_support.decode(output.value_logits)
+        reward, continues = self.edge(latent, output.reward_logits)
+        signed = torch.full_like(value, discount)
         if output.turn_logit is not None:
-            value = torch.where(output.turn_logit > 0.0, value, -value)
+            signed = torch.where(output.turn_logit > 0.0, signed, -signed)
         elif self.spec.num_players == 2:
-            value = -value
-        return self.reward(latent, output.reward_logits) + discount * value
+            signed = -signed
+        if continues is not None:
+            signed = signed * continues
+        return Edge(output.latent, reward, signed, output.policy_logits, value)
+
+    def action_value(self, latent: Tensor, action: Tensor, discount: float) -> Tensor:
+        """Returns the `[B]` one-step Q-values of the model, for the player who acts."""
+        edge = self.expand(latent, action, discount)
+        return edge.reward + edge.discount * edge.value
 
     def unroll(self, observation: Tensor, action: Tensor) -> Unrolled:
         """Unrolls the model for training, from observations `[B, *O]` along `K` actions.

@@ -38,10 +38,13 @@ class CompiledCall:
     Args:
         workers: Each thread's plan, holding the fields that are the same in every call.
         min_rows: Minimum number of rows per thread.
+        num_players: Decides the sign of the discounts, unless the plan has a turn head.
     """
 
-    def __init__(self, workers: list[Records], *, min_rows: int) -> None:
+    def __init__(self, workers: list[Records], *, min_rows: int, num_players: int = 1) -> None:
         self._workers, self._min_rows = workers, min_rows
+        self._has_turns = bool(workers[0]["turn_at"] >= 0)
+        self._sign = 1.0 if num_players == 1 else -1.0
         self._capacity = 0
         self._by_batch_size: dict[int, tuple[list[Part], Answer]] = {}
         self._pool = (
@@ -76,6 +79,8 @@ class CompiledCall:
             shift = part.shift
             part.places[:] = memory, memory, source + shift, target + shift, action + shift
         self._run(parts)
+        if self._has_turns and (turn := answer.discount) is not None:  # the kernel wrote logits
+            turn[:] = np.where(turn > 0.0, 1.0, -1.0)
         return answer
 
     def _run(self, parts: list[Part]) -> None:
@@ -96,13 +101,9 @@ class CompiledCall:
             if num_rows > self._capacity:
                 self._grow(num_rows)
             logits, value, reward, turn = (array[:num_rows] for array in self._memory)
-            plan = self._workers[0]
-            answer = Answer(
-                logits,
-                value,
-                reward if plan["reward_first"] >= 0 else None,
-                turn if plan["turn_at"] >= 0 else None,
-            )
+            turn[:] = self._sign
+            edge = (reward, turn) if self._workers[0]["reward_first"] >= 0 else (None, None)
+            answer = Answer(logits, value, *edge)
             found = self._by_batch_size[num_rows] = self._parts(num_rows), answer
         return found
 

@@ -93,7 +93,9 @@ class TrunkPair:
             )
             for program in programs
         ]
-        self.call = CompiledCall(workers, min_rows=MIN_ROWS_PER_THREAD)
+        self.call = CompiledCall(
+            workers, min_rows=MIN_ROWS_PER_THREAD, num_players=network.spec.num_players
+        )
         self.pack()
 
     def _make_program(self, space: Workspace, dtype: Number) -> Records:

@@ -113,7 +113,9 @@ class ResNetLayers:
         workers = [self._worker(network) for _ in range(num_threads)]
         roots, steps = zip(*workers, strict=True)
         root = CompiledCall(list(roots), min_rows=MIN_ROWS_PER_THREAD)
-        return root, CompiledCall(list(steps), min_rows=MIN_ROWS_PER_THREAD)
+        return root, CompiledCall(
+            list(steps), min_rows=MIN_ROWS_PER_THREAD, num_players=network.spec.num_players
+        )
 
     def _worker(self, network: ResNetNetwork) -> tuple[Records, Records]:
         """Return one thread's root and step plans, which use that thread's own buffers."""
