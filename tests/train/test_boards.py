@@ -14,6 +14,7 @@ from muzero.config.store import load_config
 from muzero.config.validate import check
 from muzero.envs.boards.games import play_games
 from muzero.envs.registry import make_env, make_spec
+from muzero.network.transition import Outcome
 from muzero.runtime.assembly.components import Builder
 from muzero.train.resolve import boards
 from muzero.train.resolve.order import complete
@@ -164,8 +165,9 @@ def test_transition_learns_the_moves_of_unseen_games():
     optimizer = torch.optim.Adam(transition.parameters(), 3e-3)
     for moves in batches * 40:
         optimizer.zero_grad()
-        prediction, _ = transition(position[moves], player[moves], action[moves])
-        transition.losses(prediction, position[moves + 1]).mean().backward()
+        prediction = transition(position[moves], player[moves], action[moves])
+        losses = transition.losses(prediction, Outcome(position[moves + 1]))["next_frame"]
+        (losses.mean() / position[0].numel()).backward()
         optimizer.step()
     latent = network.represent(torch.tensor(games.frames))
     predicted = network.eval().recurrent_inference(latent[unseen], action[unseen]).latent

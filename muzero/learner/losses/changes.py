@@ -1,6 +1,6 @@
 """The objective of a `ChangesNetwork`, which learns the changes, legal moves and ends of games.
 
-Shapes: `B` batch size, `K` unroll steps, `A` actions, `N` squares, `P` planes.
+Shapes: `B` batch size, `K` unroll steps, `A` actions.
 """
 
 from typing import Any, NamedTuple
@@ -14,7 +14,8 @@ from muzero.learner.inputs import Inputs
 from muzero.learner.losses.cross_entropy import Part, scaled_sum
 from muzero.learner.losses.standard import MuZeroObjective
 from muzero.network.base import ILLEGAL_PENALTY, LEAST_LEGAL_LOGIT, Unrolled
-from muzero.network.boards.changes import ChangesNetwork
+from muzero.network.boards.changes import Change, ChangesNetwork
+from muzero.network.transition import Outcome
 
 LEGAL_WEIGHT = 4.0
 """Of the mean over the actions. A sum would dominate the features that values share."""
@@ -33,8 +34,8 @@ class BoardUnrolled(NamedTuple):
     """`[B, A]` at the root."""
     end_logits: Tensor
     """`[K, B]`."""
-    prediction: Tensor
-    """`[B, N, P]` of the first move."""
+    prediction: Change
+    """The transition's prediction of the first move."""
 
 
 class ChangesObjective(MuZeroObjective):
@@ -77,12 +78,13 @@ class ChangesObjective(MuZeroObjective):
         assert isinstance(unrolled, BoardUnrolled) and inputs.legal is not None
         legal = _cross_entropy(unrolled.legal_logits, inputs.legal.float()).sum(1)[None]
         end = _cross_entropy(unrolled.end_logits, 1.0 - inputs.observation_mask)
-        frame, goes_on = (
-            self._frame_losses(unrolled.prediction, inputs),
-            inputs.observation_mask[:1],
-        )
+        losses = self.network.transition.losses(unrolled.prediction, self._first_outcome(inputs))
+        continues = inputs.observation_mask[:1]
         return {
-            "next_frame": Part(*scaled_sum(frame[None], scale[:1] * goes_on), goes_on),
+            **{
+                name: Part(*scaled_sum(each[None], scale[:1] * continues), continues)
+                for name, each in losses.items()
+            },
             "frame_legal": Part(*scaled_sum(legal, scale[:1]), torch.ones_like(legal)),
             "frame_end": Part(*scaled_sum(end, scale[1:] * inputs.reward_mask), inputs.reward_mask),
         }
@@ -91,13 +93,11 @@ class ChangesObjective(MuZeroObjective):
         """Returns the transition's: its labels have no noise, so decay would only add a bias."""
         return list(self.network.transition.parameters())
 
-    def _frame_losses(self, prediction: Tensor, inputs: Inputs) -> Tensor:
-        """Returns the `[B]` losses of the first move's prediction, summed over the board."""
+    def _first_outcome(self, inputs: Inputs) -> Outcome:
+        """Returns the real result of the first move."""
         assert inputs.next_observation is not None
-        network = self.network
-        following, _ = network.observe(inputs.next_observation[: len(prediction)])
-        target = network.hand_over(following, (inputs.turn[0] == 0.0).long())
-        return network.transition.losses(prediction, target).flatten(1).sum(1)
+        following, _ = self.network.observe(inputs.next_observation[: len(inputs.weight)])
+        return Outcome(self.network.hand_over(following, (inputs.turn[0] == 0.0).long()))
 
 
 def _cross_entropy(logits: Tensor, target: Tensor) -> Tensor:

@@ -6,10 +6,10 @@ is `[B, N, P]`, and `player` is `[B]` (int64).
 
 from abc import abstractmethod
 from collections.abc import Iterator, Mapping
-from typing import NamedTuple, Protocol
+from typing import NamedTuple
 
 import torch
-from torch import Tensor, nn
+from torch import Tensor
 
 from muzero.config.networks import NetworkConfig
 from muzero.network.base import (
@@ -21,6 +21,7 @@ from muzero.network.base import (
     Unrolled,
 )
 from muzero.network.support import Support
+from muzero.network.transition import Outcome, Transition
 
 RULE_GAIN = 2.0
 """Factor of the logits of legal moves and of the game's end, which must saturate."""
@@ -42,20 +43,13 @@ class Reading(NamedTuple):
     """`[B]` that this move ended the game."""
 
 
-class Transition(Protocol):
-    """A module that predicts the position after a move, still in the mover's view."""
+class Change(NamedTuple):
+    """What the transition of a board game predicts."""
 
-    def __call__(self, position: Tensor, player: Tensor, action: Tensor) -> tuple[Tensor, Tensor]:
-        """Returns a prediction, and the logits `[B]` that the same player moves again."""
-
-    def rounded(self, prediction: Tensor) -> Tensor:
-        """Returns the most likely positions."""
-
-    def losses(self, prediction: Tensor, target: Tensor) -> Tensor:
-        """Returns the losses `[B, N, P]` of a prediction of the positions `target`."""
-
-    def parameters(self) -> Iterator[nn.Parameter]:
-        """Yields its weights."""
+    position: Tensor
+    """`[B, N, ...]` the next position in the mover's view, in a form of the transition's choice."""
+    turn: Tensor
+    """`[B]` logits that the same player moves again."""
 
 
 class ChangesNetwork(MuZeroNetwork):
@@ -71,7 +65,7 @@ class ChangesNetwork(MuZeroNetwork):
         shape: `(N, P)`.
     """
 
-    transition: Transition
+    transition: Transition[Change]
 
     def __init__(
         self,
@@ -96,15 +90,11 @@ class ChangesNetwork(MuZeroNetwork):
     def hand_over(self, position: Tensor, passes: Tensor) -> Tensor:
         """Shows the positions where `passes` `[B]` (int64) is 1 in the other player's view."""
 
-    def after(self, prediction: Tensor, player: Tensor, stays: Tensor) -> tuple[Tensor, Tensor]:
-        """Returns the positions and players after a `prediction` of the transition.
-
-        Args:
-            stays: `[B]` (bool) whether the same player moves again; ignored if turns alternate.
-        """
-        passes = (~stays).long() if self.spec.has_turn_head else torch.ones_like(player)
-        position = self.transition.rounded(prediction.detach())
-        return self.hand_over(position, passes), (player + passes) % 2
+    def after(self, outcome: Outcome, player: Tensor) -> tuple[Tensor, Tensor]:
+        """Returns the positions and players after an outcome of the transition."""
+        assert outcome.stays is not None
+        passes = (~outcome.stays).long() if self.spec.has_turn_head else torch.ones_like(player)
+        return self.hand_over(outcome.state, passes), (player + passes) % 2
 
     def represent(self, observation: Tensor) -> Tensor:
         """Returns the latents `[B, N P + 2]` of games that have not ended."""
@@ -129,8 +119,8 @@ class ChangesNetwork(MuZeroNetwork):
         Nothing is trained on those moves. Roots need no mask, because their legal moves are known.
         """
         position, player, phase = self._unpacked(latent)
-        prediction, turn = self.transition(position, player, action)
-        position, player = self.after(prediction, player, turn > 0.0)
+        change = self.transition(position, player, action)
+        position, player = self.after(self.transition.outcome(change), player)
         reading, is_playing = self.read(position, player), phase == PLAYING
         phase = torch.where(is_playing, ENDED * (reading.end > 0.0), PAST_THE_END)
         return NetworkOutput(
@@ -138,7 +128,7 @@ class ChangesNetwork(MuZeroNetwork):
             reading.reward * is_playing[:, None],
             reading.value * is_playing[:, None],
             reading.policy - ILLEGAL_PENALTY * (reading.legal < LEAST_LEGAL_LOGIT),
-            turn if self.spec.has_turn_head else None,
+            change.turn if self.spec.has_turn_head else None,
         )
 
     def unroll(self, observation: Tensor, action: Tensor) -> Unrolled:
@@ -147,7 +137,7 @@ class ChangesNetwork(MuZeroNetwork):
 
     def unroll_rules(
         self, observation: Tensor, action: Tensor, stays: Tensor | None = None
-    ) -> tuple[Unrolled, Reading, Tensor]:
+    ) -> tuple[Unrolled, Reading, Change]:
         """Predicts the positions along the actions `[K, B]`, and evaluates them all at once.
 
         Args:
@@ -159,17 +149,17 @@ class ChangesNetwork(MuZeroNetwork):
                 the transition's prediction of the first move.
         """
         positions, players = ([each] for each in self.observe(observation))
-        predictions, turns = [], []
+        changes = []
         for step, played in enumerate(action):
-            prediction, turn = self.transition(positions[-1], players[-1], played)
-            same = turn > 0.0
+            change = self.transition(positions[-1], players[-1], played)
+            outcome = self.transition.outcome(change._replace(position=change.position.float()))
             if stays is not None:
-                same = torch.where(stays[step] < 0.0, same, stays[step] > 0.0)
-            position, player = self.after(prediction.float(), players[-1], same)
+                same = torch.where(stays[step] < 0.0, change.turn, stays[step]) > 0.0
+                outcome = outcome._replace(stays=same)
+            position, player = self.after(outcome, players[-1])
+            changes.append(change)
             positions.append(position)
             players.append(player)
-            predictions.append(prediction)
-            turns.append(turn)
         position, player = torch.cat(positions), torch.cat(players)
         steps = len(positions), len(observation)
         reading = Reading(*(each.unflatten(0, steps) for each in self.read(position, player)))
@@ -178,9 +168,9 @@ class ChangesNetwork(MuZeroNetwork):
             reading.policy,
             reading.value,
             reading.reward[1:],
-            torch.stack(turns) if self.spec.has_turn_head else None,
+            torch.stack([change.turn for change in changes]) if self.spec.has_turn_head else None,
         )
-        return unrolled, reading, predictions[0]
+        return unrolled, reading, changes[0]
 
     def _unpacked(self, latent: Tensor) -> tuple[Tensor, Tensor, Tensor]:
         position = latent[:, :-2].unflatten(1, self._shape)

@@ -13,11 +13,12 @@ from torch.nn import functional as F
 from muzero.config.networks import MLPConfig
 from muzero.envs.boards.counts import Counts
 from muzero.network.base import NetworkSpec
-from muzero.network.boards.changes import RULE_GAIN, ChangesNetwork, Reading, unmet
+from muzero.network.boards.changes import RULE_GAIN, Change, ChangesNetwork, Reading, unmet
 from muzero.network.boards.transition import COPY_LOGIT, GAIN, HIDDEN_SIZE
 from muzero.network.layers import zero_init
 from muzero.network.mlp import Trunk
 from muzero.network.support import Support
+from muzero.network.transition import Outcome
 
 MAX_LEVELS = 16
 """The lowest values of a count get a feature each, since rules depend on exact numbers."""
@@ -63,29 +64,27 @@ class CountTransition(nn.Module):
         self.hidden = nn.Linear(HIDDEN_SIZE, HIDDEN_SIZE)
         self.change = zero_init(nn.Linear(HIDDEN_SIZE, 2 * len(counts.factors) + 1))
 
-    def forward(self, position: Tensor, player: Tensor, action: Tensor) -> tuple[Tensor, Tensor]:
-        """Plays the actions `[B]`.
-
-        Returns:
-            `[B, F, 2]` the logit that a count is 0 and its value otherwise, and the logits `[B]`
-                that the same player moves again.
-        """
+    def forward(self, position: Tensor, player: Tensor | None, action: Tensor) -> Change:
+        """Predicts `[B, F, 2]`: the logit that a count is 0, and its value otherwise."""
+        assert player is not None
         scale, shift = self.action(2 * action + player).chunk(2, 1)
         x = torch.addcmul(shift, self.read(self.features(position, player)), 1.0 + scale).relu()
         counts, size = position[..., 0], position.shape[1]
         empties, change, turn = self.change(x + self.hidden(x).relu()).split((size, size, 1), 1)
         empties = GAIN * empties + COPY_LOGIT * (0.5 - counts.abs()).sign()
-        return torch.stack((empties, counts + change), 2), turn[:, 0]
+        return Change(torch.stack((empties, counts + change), 2), turn[:, 0])
 
-    def rounded(self, prediction: Tensor) -> Tensor:
-        """Converts the first result of `forward` to positions."""
-        return prediction[..., 1:].round() * (prediction[..., :1] <= 0.0)
+    def outcome(self, prediction: Change) -> Outcome:
+        """Returns the most likely positions and turns."""
+        logits, counts = prediction.position.detach().chunk(2, 2)
+        return Outcome(counts.round() * (logits <= 0.0), stays=prediction.turn > 0.0)
 
-    def losses(self, prediction: Tensor, target: Tensor) -> Tensor:
-        """Returns the losses `[B, F, 1]` of a prediction of the positions `target`."""
-        (logits, counts), is_zero = prediction.chunk(2, 2), (target == 0.0).float()
-        error = F.smooth_l1_loss(counts, target, reduction="none", beta=0.5) * (1.0 - is_zero)
-        return error + F.binary_cross_entropy_with_logits(logits, is_zero, reduction="none")
+    def losses(self, prediction: Change, real: Outcome) -> dict[str, Tensor]:
+        """Returns the loss of the next position, summed over the counts."""
+        (logits, counts), is_zero = prediction.position.chunk(2, 2), (real.state == 0.0).float()
+        error = F.smooth_l1_loss(counts, real.state, reduction="none", beta=0.5) * (1.0 - is_zero)
+        each = error + F.binary_cross_entropy_with_logits(logits, is_zero, reduction="none")
+        return {"next_frame": each.flatten(1).sum(1)}
 
 
 class CountNetwork(ChangesNetwork):

@@ -10,7 +10,9 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.envs.boards.board import Board
+from muzero.network.boards.changes import Change
 from muzero.network.layers import zero_init
+from muzero.network.transition import Outcome
 
 MAX_RADIUS = 8
 """The window reaches this many squares from the move in each direction."""
@@ -67,13 +69,9 @@ class ChangeTransition(nn.Module):
             stays = STAY_LOGIT / MIXING_GAIN * torch.eye(size)
             self.mixing = nn.Parameter(stays.repeat(num_options, 1, 1))
 
-    def forward(self, position: Tensor, player: Tensor, action: Tensor) -> tuple[Tensor, Tensor]:
-        """Plays the actions `[B]` of the players `[B]`.
-
-        Returns:
-            The next positions, as logits for binary planes and as values for the others, and the
-                logits `[B]` that the same player moves again.
-        """
+    def forward(self, position: Tensor, player: Tensor | None, action: Tensor) -> Change:
+        """Plays the actions `[B]` of the players `[B]`. Binary planes are predicted as logits."""
+        assert player is not None
         square, option = self.squares[player, action], self.options[player, action]
         seen = _gather(F.pad(position, (0, 0, 0, 1)), self.window[square])
         scale, shift = self.option(2 * option + player).chunk(2, 1)
@@ -89,18 +87,20 @@ class ChangeTransition(nn.Module):
         if self.mixing is not None:
             weights = (MIXING_GAIN * self.mixing).softmax(-1).index_select(0, option)
             result = weights @ result
-        return result, turn[:, 0]
+        return Change(result, turn[:, 0])
 
-    def rounded(self, prediction: Tensor) -> Tensor:
-        """Converts the first result of `forward` to positions."""
-        return torch.where(self.is_binary, (prediction > 0.0).to(prediction.dtype), prediction)
+    def outcome(self, prediction: Change) -> Outcome:
+        """Returns the most likely positions and turns."""
+        planes = prediction.position.detach()
+        position = torch.where(self.is_binary, (planes > 0.0).to(planes.dtype), planes)
+        return Outcome(position, stays=prediction.turn > 0.0)
 
-    def losses(self, prediction: Tensor, target: Tensor) -> Tensor:
-        """Returns the losses `[B, N, P]` of a prediction of the positions `target`."""
-        labels = target.clamp(0.0, 1.0)
-        binary = F.binary_cross_entropy_with_logits(prediction, labels, reduction="none")
-        numeric = F.smooth_l1_loss(prediction, target, reduction="none", beta=0.1)
-        return torch.where(self.is_binary, binary, numeric)
+    def losses(self, prediction: Change, real: Outcome) -> dict[str, Tensor]:
+        """Returns the loss of the next position, summed over the board."""
+        planes, labels = prediction.position, real.state.clamp(0.0, 1.0)
+        binary = F.binary_cross_entropy_with_logits(planes, labels, reduction="none")
+        numeric = F.smooth_l1_loss(planes, real.state, reduction="none", beta=0.1)
+        return {"next_frame": torch.where(self.is_binary, binary, numeric).flatten(1).sum(1)}
 
 
 def _gather(x: Tensor, index: Tensor) -> Tensor:

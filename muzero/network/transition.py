@@ -1,0 +1,41 @@
+"""The interface of a learned transition, which is supervised by real steps.
+
+Shapes: `B` batch size, `*S` state shape.
+"""
+
+from collections.abc import Iterator
+from typing import NamedTuple, Protocol, TypeVar
+
+from torch import Tensor, nn
+
+Prediction = TypeVar("Prediction")
+"""The raw outputs of a transition: a tensor, or a `NamedTuple` of them."""
+
+
+class Outcome(NamedTuple):
+    """The real or predicted result of an action. A transition leaves out what it does not model."""
+
+    state: Tensor
+    """`[B, *S]` the next state, in the view of the player who acted."""
+    reward: Tensor | None = None
+    """`[B]` for that player."""
+    continues: Tensor | None = None
+    """`[B]` the probability that the episode continues."""
+    stays: Tensor | None = None
+    """`[B]` (bool) whether the same player moves again."""
+
+
+class Transition(Protocol[Prediction]):
+    """A module that predicts the result of an action, and knows how to be trained."""
+
+    def __call__(self, state: Tensor, player: Tensor | None, action: Tensor) -> Prediction:
+        """Predicts the result of the actions of the players `[B]`, who are None if there is one."""
+
+    def outcome(self, prediction: Prediction) -> Outcome:
+        """Converts a prediction to the outcome that a search continues from."""
+
+    def losses(self, prediction: Prediction, real: Outcome) -> dict[str, Tensor]:
+        """Returns the `[B]` losses of a prediction by name. Each is logged as `<name>_loss`."""
+
+    def parameters(self) -> Iterator[nn.Parameter]:
+        """Yields its weights."""
