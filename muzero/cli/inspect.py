@@ -274,8 +274,9 @@ def _tree(run_dir: Path, arguments: InspectArguments) -> None:
     agent.model.load(*acting_weights(open_checkpoint(run_dir, arguments.step), builder))
     player = agent_player(builder, agent)
     search = builder.search(1, agent.settings)
-    root = plant_roots(agent.model, player.observations([state]), [state])
-    output = run(search, agent.model, root, player.legal([state]))
+    legal = player.legal([state])
+    root = plant_roots(agent.model, player.observations([state]), [state], legal)
+    output = run(search, agent.model, root, legal)
     # Deeper moves come from the model and may be illegal, so only root actions are named.
     names = {action: state.action_to_string(action) for action in state.legal_actions()}
     tree, depth = search.tree, arguments.depth

@@ -141,6 +141,15 @@ class MLPConfig(NetworkConfig):
     """With `action_values`: size of a [learned latent state](action_values.md#latent-states), which
     new runs choose for images and wide observations. 0 uses the standardized features themselves.
     """
+    observes_mask: bool | None = None
+    """With `action_values`: add the [action mask](action_values.md#action-masks) to the latent
+    state. With null, a new run does so if random play meets an illegal action; older runs do not.
+    """
+    relative_scales: bool | None = None
+    """With `action_values`: standardize features and rewards [however small they
+    are](action_values.md#units). False treats standard deviations below 0.001 as noise. Null means
+    true in a new run, and false in older ones.
+    """
     residual_dynamics: bool = False
     """Add the previous latent state to the output of the dynamics before it is scaled."""
     transition_size: int = limited(0, AT_LEAST_0)
@@ -240,6 +249,10 @@ class CustomNetworkConfig(NetworkConfig):
     hidden_sizes: list[int] = limited_list([128, 128], AT_LEAST_1)
     """With `action_values`: as for `network=mlp`."""
     embedding_size: int = limited(0, AT_LEAST_0)
+    """With `action_values`: as for `network=mlp`."""
+    observes_mask: bool | None = None
+    """With `action_values`: as for `network=mlp`."""
+    relative_scales: bool | None = None
     """With `action_values`: as for `network=mlp`."""
 
     def __getstate__(self) -> Any:

@@ -4,6 +4,7 @@ from dataclasses import asdict
 from typing import Any
 
 from muzero.config.environments import OpenSpielConfig
+from muzero.config.schema import Config
 from muzero.deploy.preprocessing import Preprocessing
 from muzero.envs.interface import interface_settings
 from muzero.envs.normalization import LINEAR_RANGE
@@ -25,7 +26,20 @@ MEANINGS = {
     "discount": "Factor for the next value; negative if the opponent moves next.",
 }
 """A description of each input and output."""
-_POLICY_MEANINGS = MEANINGS | {
+_ACTION_VALUE_MEANINGS = {
+    "action_mask": "True for legal actions, with one entry for each of policy_logits.",
+    "policy_logits": "For discrete actions: advantages of the Q-values divided by a temperature, "
+    "concatenated by choice if multi-discrete. They are unmasked, except that recurrent_inference "
+    "lowers those of actions that it predicts to be illegal. For continuous actions: means, then "
+    "log standard deviations, of a Gaussian before tanh.",
+    "value": "Q-value of the policy's best action, in scaled training rewards.",
+    "reward": "Not the environment's reward, but the term that a search backs up: (1 - w) * Q + "
+    "w * predicted reward, in scaled training rewards, where w is model_weight. The action is "
+    "worth reward + discount * value.",
+    "discount": "Factor for the next value: w * the task's discount * the predicted probability "
+    "that the episode continues. It is 0 if the model has no weight.",
+}
+_POLICY_MEANINGS = {
     "observation": "The environment's observation, or this part of it, unchanged. With stacked "
     "frames, the axis after the batch holds the recent ones, oldest first; at the start of an "
     "episode the first is repeated.",
@@ -80,9 +94,10 @@ _MOVER_VIEW = (
 )
 
 
-def meaning(model: str, name: str) -> str:
-    """Returns the description of an input or output of a model."""
-    return (_POLICY_MEANINGS if model == "policy" else MEANINGS)[name.partition(".")[0]]
+def meanings(model: str, config: Config) -> dict[str, str]:
+    """Returns the description of each input and output of a run's model, by name."""
+    texts = MEANINGS | (_ACTION_VALUE_MEANINGS if config.network.has_action_values else {})
+    return texts | _POLICY_MEANINGS if model == "policy" else texts
 
 
 def describe(

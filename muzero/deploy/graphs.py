@@ -10,6 +10,7 @@ import torch
 from torch import Tensor, nn
 
 from muzero.envs.layout import FrameLayout
+from muzero.network.action_values.network import ActionValueNetwork
 from muzero.network.base import MuZeroNetwork
 from muzero.network.step_norm import StepNorm1d, StepNorm2d
 
@@ -17,22 +18,26 @@ _BATCH_NORMS = (nn.BatchNorm1d, nn.BatchNorm2d, nn.BatchNorm3d, StepNorm1d, Step
 
 
 class InitialInference(nn.Module):
-    """Representation and prediction."""
+    """Representation and prediction. A network that observes the action mask also takes that."""
 
-    inputs = ("observation",)
     outputs = ("latent", "policy_logits", "value")
 
     def __init__(self, network: MuZeroNetwork) -> None:
         super().__init__()
         self.network = network
+        observes_mask = isinstance(network, ActionValueNetwork) and network.masks is not None
+        self.inputs = ("observation", "action_mask") if observes_mask else ("observation",)
         layout: FrameLayout | None = getattr(network.spec, "layout", None)
         self.unpack = _Unpack(layout) if layout is not None and layout.is_packed else None
 
-    def forward(self, observation: Tensor) -> tuple[Tensor, ...]:
+    def forward(self, observation: Tensor, legal: Tensor | None = None) -> tuple[Tensor, ...]:
         """Returns the `outputs` for observations `[B, *O]`, or for the values of packed parts."""
         if self.unpack is not None and observation.dtype == torch.uint8:
             observation = self.unpack(observation)
-        output = self.network.initial_inference(observation)
+        if legal is None:
+            shape = observation.shape[0], self.network.spec.num_actions
+            legal = observation.new_zeros(shape, dtype=torch.bool)
+        output = self.network.root(observation, legal)
         value = self.network.value_support.decode(output.value_logits)
         return output.latent, output.policy_logits, value
 

@@ -18,13 +18,14 @@ import numpy.typing as npt
 import torch
 from torch import Tensor
 
-from muzero.deploy.description import describe, meaning
+from muzero.deploy.description import describe, meanings
 from muzero.deploy.graphs import InitialInference, RecurrentInference, make_exportable
 from muzero.deploy.playthrough import Playthrough, play_through
 from muzero.deploy.policy import Policy
 from muzero.deploy.preprocessing import Preprocessing
 from muzero.deploy.seats import MEANINGS, SeatPolicy, describe_seats, example_inputs
 from muzero.host.extras import install_extra
+from muzero.network.action_values.network import SEARCH_TRUST, ActionValueNetwork
 from muzero.network.chance import StochasticNetwork
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.players import make_agent
@@ -63,9 +64,10 @@ def onnx_files(builder: Builder, weights: Mapping[str, Tensor], step: int) -> di
     observation, action = _network_inputs(builder, played)
     initial, policy = InitialInference(network), Policy(network, steps, played.mask_layout)
     recurrent = RecurrentInference(network, builder.config.targets.gamma)
-    latent = initial(observation)[0].contiguous()
+    legal = torch.tensor(played.legal)
+    latent = initial(observation, legal)[0].contiguous()
     graphs: dict[str, tuple[Graph, tuple[Tensor, ...]]] = {
-        "initial_inference": (initial, (observation,)),
+        "initial_inference": (initial, (observation, legal)[: len(initial.inputs)]),
         "recurrent_inference": (recurrent, (latent, action)),
         "policy": (policy, tuple(torch.tensor(played.inputs[name]) for name in policy.inputs)),
     }
@@ -75,12 +77,15 @@ def onnx_files(builder: Builder, weights: Mapping[str, Tensor], step: int) -> di
             files[f"{name}.onnx"], outputs = _export(module.eval(), inputs)
             if module is policy:
                 _compare_with_agent(policy, outputs, played, latent)
+        texts = meanings(name, builder.config)
         models[name] = {
             "file": f"{name}.onnx",
-            "inputs": _signature(name, _arrays(module.inputs, inputs)),
-            "outputs": _signature(name, outputs),
+            "inputs": _signature(texts, _arrays(module.inputs, inputs)),
+            "outputs": _signature(texts, outputs),
         }
     description = describe(builder, step, steps, played.mask_layout) | {"models": models}
+    if isinstance(network, ActionValueNetwork):
+        description["model_weight"] = SEARCH_TRUST * float(network.model_trust())
     return files | _described(description)
 
 
@@ -90,8 +95,8 @@ def _seat_files(builder: Builder, policy: SeatPolicy, step: int) -> dict[str, by
         model, outputs = _export(policy.eval(), inputs)
     signature = {
         "file": "policy.onnx",
-        "inputs": _signature("seats", _arrays(policy.inputs, inputs)),
-        "outputs": _signature("seats", outputs),
+        "inputs": _signature(MEANINGS, _arrays(policy.inputs, inputs)),
+        "outputs": _signature(MEANINGS, outputs),
     }
     description = describe_seats(builder, step) | {"models": {"policy": signature}}
     return {"policy.onnx": model} | _described(description)
@@ -272,12 +277,12 @@ def _arrays(names: Sequence[str], tensors: Sequence[Tensor]) -> dict[str, npt.ND
     return {name: tensor.numpy() for name, tensor in zip(names, tensors, strict=True)}
 
 
-def _signature(model: str, arrays: Arrays) -> dict[str, Any]:
+def _signature(texts: Mapping[str, str], arrays: Arrays) -> dict[str, Any]:
     return {
         name: {
             "dtype": array.dtype.name,
             "shape": ["batch", *array.shape[1:]],
-            "description": MEANINGS[name] if model == "seats" else meaning(model, name),
+            "description": texts[name.partition(".")[0]],
         }
         for name, array in arrays.items()
     }

@@ -37,6 +37,8 @@ class Playthrough:
     """That of the input `action_mask`; None if the environment gave no mask."""
     observation: npt.NDArray[Any]
     """`[N, *O]` what the agent passed to its network."""
+    legal: npt.NDArray[np.bool_]
+    """`[N, A]` the masks that it passed with them."""
     outputs: Arrays
     """The agent's results, named as the outputs of `policy.onnx`."""
 
@@ -55,7 +57,7 @@ def play_through(agent: Agent, env: Any, steps: Preprocessing) -> Playthrough:
     rng, num_frames = np.random.default_rng(0), steps.spec.num_stacked_frames
     inputs: list[Arrays] = []
     outputs: list[Arrays] = []
-    observations, masks = [], []
+    observations, masks, legal = [], [], []
     while len(inputs) < NUM_POSITIONS:
         observation, info = env.reset(seed=len(inputs))
         agent.reset()
@@ -67,14 +69,12 @@ def play_through(agent: Agent, env: Any, steps: Preprocessing) -> Playthrough:
             inputs.append(frame if num_frames == 1 else _stacked(recent))
             masks.append(_mask(steps, observation, info))
             observations.append(frames.newest)
+            legal.append(_legal(steps, observation, info))
+            root = plant_roots(agent.model, frames.newest, None, legal[-1][None])
             outputs.append(
                 {field.name: field.of(choice.action) for field in steps.action_fields}
                 | {"expected_return": np.array(choice.value)}
-                | {
-                    "policy_logits": plant_roots(agent.model, frames.newest, None)
-                    .prior_logits[0]
-                    .copy()
-                }
+                | {"policy_logits": root.prior_logits[0].copy()}
             )
             action = choice.action
             if isinstance(env.action_space, spaces.Discrete) and rng.random() < 0.5:
@@ -86,7 +86,9 @@ def play_through(agent: Agent, env: Any, steps: Preprocessing) -> Playthrough:
     if first := next(filter(None, masks), None):
         layout, everything = first[0], np.ones_like(first[1])
         given[MASK] = np.stack([everything if mask is None else mask[1] for mask in masks])
-    return Playthrough(given, layout, np.concatenate(observations), _stacked(outputs))
+    return Playthrough(
+        given, layout, np.concatenate(observations), np.stack(legal), _stacked(outputs)
+    )
 
 
 def _frame_inputs(
@@ -103,12 +105,23 @@ def _frame_inputs(
     return arrays
 
 
+def _given_mask(observation: Any, info: Mapping[str, Any]) -> Any:
+    mask = info.get(MASK)
+    return observation.get(MASK) if mask is None and isinstance(observation, Mapping) else mask
+
+
+def _legal(
+    steps: Preprocessing, observation: Any, info: Mapping[str, Any]
+) -> npt.NDArray[np.bool_]:
+    if (mask := _given_mask(observation, info)) is None:
+        return np.ones(steps.spec.num_actions, np.bool_)
+    return steps.actions.legal(mask, MASK)
+
+
 def _mask(
     steps: Preprocessing, observation: Any, info: Mapping[str, Any]
 ) -> tuple[str, npt.NDArray[np.bool_]] | None:
-    mask = info.get(MASK)
-    if mask is None and isinstance(observation, Mapping):
-        mask = observation.get(MASK)
+    mask = _given_mask(observation, info)
     return None if mask is None else steps.actions.masks.flattened(mask, MASK)
 
 

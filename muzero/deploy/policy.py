@@ -52,7 +52,13 @@ class Policy(nn.Module):
     def forward(self, *tensors: Tensor) -> tuple[Tensor, ...]:
         """Returns the `outputs` for the `inputs`."""
         given = dict(zip(self.inputs, tensors, strict=True))
-        latent, logits, value = self.initial(self._observation(given))
+        observation = self._observation(given)
+        if MASK in given:
+            legal = self.actions.legal(given[MASK])
+        else:
+            shape = observation.shape[0], self.network.spec.num_actions
+            legal = observation.new_ones(shape, dtype=torch.bool)
+        latent, logits, value = self.initial(observation, legal)
         return *self.actions(logits, given), value * self._unit, latent, logits
 
     def _observation(self, given: Mapping[str, Tensor]) -> Tensor:
@@ -177,7 +183,7 @@ class ActionDecoder(nn.Module):
             is_second = given["observation"].flatten(1)[:, -1:] == 1
             logits = torch.where(is_second, logits.index_select(1, self.mirror), logits)
         if self._mask_layout is not None:
-            logits = torch.where(self._legal(given[MASK]), logits, -math.inf)
+            logits = torch.where(self.legal(given[MASK]), logits, -math.inf)
         if self._has_choices:
             return torch.stack([part.argmax(1) for part in _split(logits, self._sizes)], 1)
         index, numbers = logits.argmax(1), []
@@ -186,7 +192,8 @@ class ActionDecoder(nn.Module):
             index = index // size
         return torch.stack([index, *reversed(numbers)], 1)
 
-    def _legal(self, mask: Tensor) -> Tensor:
+    def legal(self, mask: Tensor) -> Tensor:
+        """Converts the input `action_mask` to the network's `[B, A]`."""
         if self._has_choices or self._mask_layout == "joint":
             return mask
         legal, *others = _split(mask, self._sizes)

@@ -90,6 +90,6 @@ def _candidates(player: Player, rng: np.random.Generator) -> tuple[list[ActionAr
 @torch.inference_mode()
 def _predicted(network: MuZeroNetwork, player: Player, action: ActionArray) -> FloatArray:
     """Returns the `[B]` Q-values that one step of the learned model gives."""
-    latent = network.represent(torch.tensor(player.observation))
+    latent = network.root(torch.tensor(player.observation), torch.tensor(player.legal)).latent
     taken = as_tensor(action, network.spec.actions)
     return network.action_value(latent, taken, player.discount).numpy()

@@ -16,6 +16,8 @@ from muzero.envs.base import BatchedEnv, TimeStep
 from muzero.envs.stacking import FrameStack
 from muzero.envs.states import states_of
 from muzero.evaluation.agent import Agent
+from muzero.inference.masks import with_mask
+from muzero.inference.rules import RulesModel
 
 MAX_OPENING_MOVES = 4
 """Two-player games start with up to this many random moves; otherwise they would be identical."""
@@ -91,7 +93,14 @@ class Player:
             frame[step.truncated] = step.final_frame[step.truncated]
             to_play[step.truncated] = step.final_to_play[step.truncated]
         self._stack.push(frame)
-        next_value = self.agent.model.values(self.observation).copy()
+        legal = step.legal & ~step.truncated[:, None]
+        if step.final_legal is not None:
+            legal[step.truncated] = step.final_legal[step.truncated]
+        model = self.agent.model
+        inputs = self.observation
+        if not isinstance(model, RulesModel):
+            inputs = with_mask(model.spec, inputs, legal)
+        next_value = model.values(inputs).copy()
         ended = step.terminated | step.truncated
         self._stack.reset_rows(ended, step.frame)
         self._now = step

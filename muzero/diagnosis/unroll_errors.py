@@ -9,7 +9,7 @@ from torch import Tensor
 from mcts.base import BoolArray, FloatArray
 from muzero.diagnosis.trajectories import Trajectories
 from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
-from muzero.network.base import MuZeroNetwork
+from muzero.network.base import MuZeroNetwork, NetworkOutput
 from muzero.network.row_actions import entropy
 from muzero.report.diagnosis import DepthErrors, PolicyStatistics
 
@@ -29,8 +29,8 @@ def unroll_errors(network: MuZeroNetwork, data: Trajectories, max_depth: int) ->
     """
     found: list[dict[str, list[FloatArray]]] = [defaultdict(list) for _ in range(max_depth + 1)]
     for env in range(data.reward.shape[1]):
-        latent = network.represent(torch.tensor(data.observation[:, env]))
-        real_value = network.value_support.decode(network.predict(latent)[1]).numpy()
+        root = _roots(network, data, env)
+        latent, real_value = root.latent, network.value_support.decode(root.value_logits).numpy()
         action = as_tensor(data.action[:, env], network.spec.actions)
         time = np.arange(len(action))
         continues = ~data.ended[:, env] & (time < len(action) - 1)
@@ -43,7 +43,11 @@ def unroll_errors(network: MuZeroNetwork, data: Trajectories, max_depth: int) ->
                 time, latent = time[continues[time]] + 1, following[continues[time]]
             if len(time) == 0:
                 break
-            policy, value_logits = network.predict(latent)
+            policy, value_logits = (
+                network.predict(latent)
+                if depth
+                else (root.policy_logits[time], root.value_logits[time])
+            )
             value = network.value_support.decode(value_logits).numpy()
             errors["value"].append(value - data.returns[time, env])
             errors["drift"].append(value - real_value[time])
@@ -70,7 +74,7 @@ def policy_statistics(network: MuZeroNetwork, data: Trajectories) -> PolicyStati
     for env in range(data.reward.shape[1]):
         legal = data.legal[:, env]
         has_choice = data.is_searched[:, env] & (actions.is_row | (legal.sum(1) > 1))
-        policy, _ = network.predict(network.represent(torch.tensor(data.observation[:, env])))
+        policy = _roots(network, data, env).policy_logits
         overruled.append(_differs(network, policy, legal, data.action[:, env])[has_choice])
         if not actions.is_row:
             masked = policy.masked_fill(torch.tensor(~legal), -1e9)
@@ -88,6 +92,10 @@ def policy_statistics(network: MuZeroNetwork, data: Trajectories) -> PolicyStati
 def as_tensor(action: ActionArray, actions: ActionSpec) -> Tensor:
     """Converts actions to the dtype that `MuZeroNetwork.step` takes."""
     return torch.tensor(action, dtype=torch.float32 if actions.num_coordinates else torch.int64)
+
+
+def _roots(network: MuZeroNetwork, data: Trajectories, env: int) -> NetworkOutput:
+    return network.root(torch.tensor(data.observation[:, env]), torch.tensor(data.legal[:, env]))
 
 
 def _differs(

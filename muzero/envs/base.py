@@ -169,6 +169,8 @@ class TimeStep:
     """
     final_to_play: IntArray | None = None
     """`[B]` player to move at `final_frame`; valid under the same conditions."""
+    final_legal: BoolArray | None = None
+    """`[B, A]` legal actions at `final_frame`, likewise. None, or all False, if unknown."""
     info: FloatArray | None = None
     """`[B, EnvSpec.info_size]` flattened `info` entries of the last move; NaN where unknown.
 

@@ -39,6 +39,8 @@ class RandomPlay:
     """Whether a discrete action had different outcomes at one observation; False with stacking."""
     num_aliased: int
     """Positions whose observation had been seen before with different legal actions."""
+    has_illegal_actions: bool
+    """Whether a mask excluded an action in any position."""
     moments: Moments | None
     """Frame statistics, if `env.normalize_observations` is set."""
 
@@ -103,7 +105,7 @@ def play_randomly(
     num_again = num_different = num_aliased = 0
     stack = FrameStack(env.spec, num_rows)
     normalizes = isinstance(config, GymConfig) and config.normalize_observations
-    moments = None
+    moments, has_illegal_actions = None, False
     try:
         now = env.reset(seed=0)
         if normalizes:
@@ -119,6 +121,7 @@ def play_randomly(
             for key, legal in zip(compress(seen, playing), now.legal[playing], strict=True):
                 mask = hash(legal.tobytes())
                 num_aliased += masks.setdefault(key, mask) != mask
+            has_illegal_actions |= not now.legal[playing].all()
             if moments is not None:
                 moments.add(frame_values(env.spec.layout, frame[playing]))
             actions = env.spec.actions.random_moves(now.legal, rng)
@@ -148,6 +151,7 @@ def play_randomly(
         num_ends=num_ends,
         stochastic=num_different > RARE_CHANCE * num_again,
         num_aliased=num_aliased,
+        has_illegal_actions=has_illegal_actions,
         moments=moments,
     )
 

@@ -227,7 +227,7 @@ class Agent:
             legal = np.ones((1, self.num_actions), np.bool_)
         if not legal.any():
             raise ValueError("there is no legal action here: the episode is over")
-        root = plant_roots(self.model, self.frames.see(seen.observation[0]), seen.states)
+        root = plant_roots(self.model, self.frames.see(seen.observation[0]), seen.states, legal)
         first, tree = self.translator.first_action, None
         if self._search is None:
             best, value = self._without_search(root.prior_logits, legal), root.value[0]
@@ -334,7 +334,7 @@ class Agent:
         if self._search is None:
             raise ValueError("an agent that plays without a search has no search policy")
         seen, legal = self._read(observation, legal, states, None)
-        root = plant_roots(self.model, seen.observation, seen.states)
+        root = plant_roots(self.model, seen.observation, seen.states, legal)
         network = seen.numbering.columns(masked_softmax(root.prior_logits, legal), seen.to_play)
         searched = run(self._search, self.model, root, legal).policy
         return network, seen.numbering.columns(searched, seen.to_play)
@@ -376,7 +376,7 @@ class Agent:
                 "a position without a legal action cannot be played; the environment's `legal` is "
                 "all False"
             )
-        root = plant_roots(self.model, observation, states)
+        root = plant_roots(self.model, observation, states, legal)
         if self._search is None:
             return self._without_search(root.prior_logits, legal), root.value
         output = self._run(self._search, root, legal)

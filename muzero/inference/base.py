@@ -10,6 +10,7 @@ import numpy as np
 import numpy.typing as npt
 
 from mcts.base import FloatArray, IntArray, RootOutput
+from muzero.inference.masks import input_shape
 from muzero.network.base import NetworkSpec
 
 NodeArray = npt.NDArray[np.integer]
@@ -19,7 +20,7 @@ class NetworkModel(ABC):
     """Base class that adds chunked prediction and whole-tree access to latents.
 
     Subclasses implement prediction for one batch and access to individual nodes. A row is the index
-    of a tree in the batch.
+    of a tree in the batch. In place of observations, all methods take the result of `with_mask`.
     """
 
     spec: NetworkSpec
@@ -84,7 +85,7 @@ class NetworkModel(ABC):
     def _check(self, observation: npt.NDArray[Any]) -> None:
         """Raise ValueError if the observations have the wrong shape."""
         shape = self.spec.observation_shape
-        if observation.shape[1:] != shape:
+        if observation.shape[1:] not in (shape, input_shape(self.spec)):
             raise ValueError(
                 f"observations have shape {list(observation.shape[1:])}; "
                 f"the network expects {list(shape)}"

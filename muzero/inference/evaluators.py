@@ -12,6 +12,7 @@ import torch
 from torch import Tensor
 
 from muzero.accel.interface import Answer, Evaluator, FloatArray, Rows
+from muzero.inference.masks import root_output
 from muzero.network.base import Edge, MuZeroNetwork, NetworkOutput
 from muzero.network.chance import StochasticNetwork
 from muzero.network.folding import folded, load_folded, unfolded
@@ -54,12 +55,11 @@ class ModuleEvaluator:
         """Run representation and prediction, and store the latents if `rows` is given."""
         network = self._network
         with self._autocast():
-            latent = network.represent(observation)
-            policy_logits, value_logits = network.predict(latent)
+            output = root_output(network, observation)
         if rows is not None:
-            slab.index_copy_(0, rows.on_device()[1], self._to_memory(latent))
-        value = network.value_support.decode(value_logits)
-        return Answer(_to_array(policy_logits), _to_array(value), None, None)
+            slab.index_copy_(0, rows.on_device()[1], self._to_memory(output.latent))
+        value = network.value_support.decode(output.value_logits)
+        return Answer(_to_array(output.policy_logits), _to_array(value), None, None)
 
     @torch.inference_mode()
     def recurrent(self, slab: Tensor, rows: Rows) -> Answer:

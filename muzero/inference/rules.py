@@ -10,12 +10,21 @@ import numpy as np
 import numpy.typing as npt
 from torch import Tensor
 
-from mcts.base import ROOT_INDEX, FloatArray, IntArray, ModelOutput, RootOutput, Selection
+from mcts.base import (
+    ROOT_INDEX,
+    BoolArray,
+    FloatArray,
+    IntArray,
+    ModelOutput,
+    RootOutput,
+    Selection,
+)
 from muzero.accel.interface import too_many_nodes
 from muzero.envs.states import GameRules, Moves, State
 from muzero.inference.base import check_sizes
 from muzero.inference.central.remote import RemoteModel
 from muzero.inference.local import LocalModel
+from muzero.inference.masks import with_mask
 from muzero.inference.pair import ModelPair
 from muzero.inference.valuation import NetworkValuation, Valuation
 
@@ -270,14 +279,18 @@ def plant_roots(
     model: LocalModel | RemoteModel | ModelPair | RulesModel,
     observation: npt.NDArray[Any],
     states: Sequence[State] | None,
+    legal: BoolArray | None = None,
 ) -> RootOutput:
     """Initialize the roots of any kind of model. Only a `RulesModel` needs `states`.
+
+    Args:
+        legal: `[B, A]` action masks. If None, a network that uses them has to predict them.
 
     Raises:
         ValueError: If the model is a `RulesModel` and `states` is None.
     """
     if not isinstance(model, RulesModel):
-        return model.roots(observation)
+        return model.roots(with_mask(model.spec, observation, legal))
     if states is None:
         raise ValueError(
             "search.dynamics=rules needs the game states of the positions, but none were given; "

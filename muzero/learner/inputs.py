@@ -56,6 +56,8 @@ class Inputs(NamedTuple):
     """`[K, B]` 1 where `info` is real; None without `env.info_keys`."""
     legal: Tensor | None = None
     """`[B, A]` 1 for the legal actions at step 0; None if the batch has none."""
+    next_legal: Tensor | None = None
+    """`[K, B, A]` booleans for `next_observation`, all False if unknown; None likewise."""
     draws: Mapping[str, Tensor] = MappingProxyType({})
     """The random numbers of this learner step, from the augmentation and `Objective.draw`."""
 
@@ -95,6 +97,8 @@ def to_inputs(
                 "build the replay buffer with with_next_observation=True"
             )
         arrays["next_observation"] = batch.next_observation
+        if batch.next_legal is not None:
+            arrays["next_legal"] = batch.next_legal
     info_keys: tuple[str, ...] = ()
     if batch.info is not None:
         info_keys = batch.info.dtype.names or ()
@@ -123,6 +127,7 @@ def to_inputs(
         info={key: tensors[f"info/{key}"] for key in info_keys},
         info_mask=tensors.get("info_mask"),
         legal=tensors.get("legal"),
+        next_legal=tensors.get("next_legal"),
         draws={},
         **{name: tensors[name] for name in _STEP_FIELDS},
     )

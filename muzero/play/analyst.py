@@ -189,12 +189,11 @@ class Analyst:
                 player, states = self._board_player(), [seen]
                 numbering, mover = player.numbering, int(player.to_play(states)[0])
                 seen = AgentInput(player.observations(states), player.legal(states), states)
+            root = plant_roots(model, seen.observation, seen.states, seen.legal)
             if allowed is not None:
                 mask = np.isin(np.arange(seen.legal.shape[1]), allowed)
                 seen = seen._replace(legal=seen.legal & numbering.columns(mask, mover))
-            root, legal = slots.roots(
-                plant_roots(model, seen.observation, seen.states), seen.legal, None
-            )
+            root, legal = slots.roots(root, seen.legal, None)
             search.begin(root, legal, self._noise.draw(search.settings, legal))
             while (selection := search.select()) is not None:
                 search.update(slots.model.recurrent(selection))
@@ -245,7 +244,8 @@ class Analyst:
         with self._exclusive():
             self._load(step)
             model, predictions = self._unroller, []
-            plant_roots(model, self._board_player().observations([state]), [state])
+            player = self._board_player()
+            plant_roots(model, player.observations([state]), [state], player.legal([state]))
             node = ROOT_INDEX
             for move in moves[:MAX_UNROLL]:
                 action = int(self._board_player().numbering.actions(move.action, move.player))

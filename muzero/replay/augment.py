@@ -36,7 +36,7 @@ class SymmetryAugmenter:
     def turn(self, batch: Batch, which: npt.NDArray[np.integer]) -> Batch:
         """Return the batch with symmetry `which[b]` applied to sample `b`."""
         actions = self._symmetries.actions[which]
-        permutation = self._permutations[which]
+        permutation, inverse = self._permutations[which], self._inverse[which]
 
         def transformed(observation: npt.NDArray[Any] | None) -> npt.NDArray[Any] | None:
             return None if observation is None else _reordered(observation, permutation)
@@ -54,8 +54,9 @@ class SymmetryAugmenter:
             next_observation=transformed(batch.next_observation),
             bootstrap_observation=transformed(batch.bootstrap_observation),
             action=np.take_along_axis(actions, batch.action, axis=1),
-            policy=_reordered(batch.policy, self._inverse[which]),
-            legal=None if batch.legal is None else _reordered(batch.legal, self._inverse[which]),
+            policy=_reordered(batch.policy, inverse),
+            legal=None if batch.legal is None else _reordered(batch.legal, inverse),
+            next_legal=None if batch.next_legal is None else _reordered(batch.next_legal, inverse),
         )
 
     def state(self) -> dict[str, Any]:

@@ -84,3 +84,5 @@ class Batch:
 
     None without `next_observation`, and if actions are continuous.
     """
+    next_legal: npt.NDArray[np.bool_] | None = None
+    """`[B, K, A]` legal actions at `next_observation`, all False if unknown. None as `legal` is."""

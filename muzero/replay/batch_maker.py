@@ -168,9 +168,11 @@ class BatchMaker:
         if "info" in columns:
             info, is_known = storage.info(unrolled.row[:, :-1])
             info_mask = (is_known & unrolled.real_action).astype(np.float32)
-        legal = None
+        legal = next_legal = None
         if self._with_next_observation and stored_action.dtype.kind != "f":
             legal = storage.legal(slot).astype(np.float32)
+            following = unrolled.row[:, 1:]
+            next_legal = storage.legal(following.ravel()).reshape(*following.shape, -1)
         return Batch(
             **self._observations(slot, unrolled),
             action=np.where(is_real, stored_action, random_action),
@@ -193,6 +195,7 @@ class BatchMaker:
             info=info,
             info_mask=info_mask,
             legal=legal,
+            next_legal=next_legal,
         )
 
     def _mix_in_played_actions(self, unrolled: UnrolledTargets) -> None:

@@ -122,6 +122,7 @@ class Recorder:
         truncated: npt.NDArray[np.bool_],
         final_frame: npt.NDArray[Any] | None,
         final_value: npt.NDArray[np.floating] | None,
+        final_legal: npt.NDArray[np.bool_] | None = None,
         info: npt.NDArray[np.floating] | None = None,
     ) -> list[Segment]:
         """Record the results of the moves and return the completed segments, in game order.
@@ -131,6 +132,7 @@ class Recorder:
             next_to_play: `[B]` player to move next. If truncated, the player in the final state.
             final_frame: `[B, *F]` frame of the final state. Required where `truncated`.
             final_value: `[B]` value of that state for its player to move. Required likewise.
+            final_legal: `[B, A]` legal actions in that state. If None, none is stored as legal.
             info: `[B, info_size]` values returned for the moves. Required if `info_size > 0`.
         """
         at = (self._rows, self._length - 1)
@@ -157,6 +159,8 @@ class Recorder:
                 if final_frame is None or final_value is None:
                     raise AssertionError("a truncated episode needs its final frame and value")
                 self._append_final_state(row, final_frame[row], next_to_play[row], final_value[row])
+                if final_legal is not None:
+                    columns["legal"][row, self._length[row] - 1] = final_legal[row]
             if count > 0:
                 segments.append(self._make_segment(row, count))
             self._length[row] = self._start[row] = 0

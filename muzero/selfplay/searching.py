@@ -164,7 +164,7 @@ class MoveSearcher:
         if len(batch) < len(legal):
             observation, legal = observation[batch], legal[batch]
         self._count_roots(len(batch))
-        root = plant_roots(self.model, observation, states_of(batch))
+        root = plant_roots(self.model, observation, states_of(batch), legal)
         is_needed = np.isin(batch, rows) if self._reuses else np.ones(len(batch), np.bool_)
         is_full, options = self._caps(is_needed, num_simulations, rng)
         root, legal = self._slots.roots(root, legal, rng)

@@ -18,6 +18,7 @@ from muzero.envs.actions import ActionArray
 from muzero.envs.base import OWNERSHIP, BatchedEnv, TimeStep
 from muzero.envs.stacking import FrameStack
 from muzero.envs.states import SpotCheckedEnv, State, states_of
+from muzero.inference.masks import with_mask
 from muzero.inference.pair import ModelPair
 from muzero.inference.rules import RulesModel, SearchModel
 from muzero.inference.slots import EveryAction, Slots
@@ -313,6 +314,8 @@ class SelfPlay:
             truncated=after.truncated,
             final_frame=after.final_frame,
             final_value=final_value,
+            # A stored mask would also make reanalyze search the final state.
+            final_legal=after.final_legal if self.model.spec.takes_mask else None,
             info=after.info,
         )
         if OWNERSHIP in dict(self.env.spec.info_shapes):
@@ -347,7 +350,8 @@ class SelfPlay:
             [observation[truncated_rows][:, channels:], after.final_frame[truncated_rows]], axis=1
         )
         value = np.zeros(len(after.truncated), np.float32)
-        value[truncated_rows] = self.model.values(following)
+        legal = None if after.final_legal is None else after.final_legal[truncated_rows]
+        value[truncated_rows] = self.model.values(with_mask(self.model.spec, following, legal))
         return value, np.where(after.truncated, after.final_to_play, after.to_play)
 
     def _temperature(

@@ -300,7 +300,7 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
     ) -> tuple[Observation, Info]:
         """Returns the frame and the entries of `info` that are kept."""
         kept: Info = {}
-        source, mask = self._mask(observation, info, ended=ended)
+        source, mask = self._mask(observation, info, ended=ended, terminated=terminated)
         if mask is not None:
             kept[MASK] = mask = self.actions.legal(mask, source)
             if not ended and not np.count_nonzero(mask):
@@ -308,7 +308,9 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
                     f"{self.name}: {source} allows no action, but the episode has not ended"
                 )
             self._has_masks, self._has_only_frames = True, False
-        elif self._has_masks and not ended and not self._has_warned:
+        elif self._has_masks and ended:
+            kept[MASK] = np.zeros(self.num_actions, np.bool_)  # unknown, for a bootstrap
+        elif self._has_masks and not self._has_warned:
             self._has_warned = True
             _logger.warning(
                 "%s: an action_mask was given earlier, but none at step %d of an episode. "
@@ -330,17 +332,21 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
             )
         return self.frames.frame(observation, kept.get("to_play", 0), self._previous_action), kept
 
-    def _mask(self, observation: Any, info: Info, *, ended: bool) -> tuple[str, Any]:
+    def _mask(
+        self, observation: Any, info: Info, *, ended: bool, terminated: bool
+    ) -> tuple[str, Any]:
         """Returns the source of the environment's action mask, and the mask or None."""
         if MASK in info:
             return f'info["{MASK}"]', info[MASK]
         if isinstance(observation, dict) and MASK in observation:
             return f'observation["{MASK}"]', observation[MASK]
-        if self._masks is None or ended:
+        if self._masks is None or terminated:
             return "", None
         try:
             return METHOD, self._masks()
         except Exception as error:
+            if ended:  # the interface does not promise a mask after a truncation
+                return "", None
             raise ValueError(self._failure(error, "action_masks")) from error
 
     def _failure(self, error: Exception, call: str) -> str:

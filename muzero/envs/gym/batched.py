@@ -206,6 +206,7 @@ class GymEnv:
             truncated=truncated,
             final_frame=after.frame if is_truncated else None,
             final_to_play=after.to_play if is_truncated else None,
+            final_legal=after.legal if is_truncated else None,
             info=info,
         )
 

@@ -101,11 +101,13 @@ class OpenSpielEnv:
             truncated = (self._num_steps >= self._max_steps) & ~terminated
         to_play = self._frames.to_play(states)
         check_turns(self.spec, self._to_play, to_play, terminated)
-        final_frame, now_to_play = None, to_play
+        final_frame, final_legal, now_to_play = None, None, to_play
         if truncated.any():
             cut = np.flatnonzero(truncated)
             final_frame = np.zeros((self.batch_size, *self.spec.frame_shape), self.spec.frame_dtype)
             final_frame[cut] = self._frames.frames([states[row] for row in cut])
+            final_legal = np.zeros((self.batch_size, self.spec.num_actions), np.bool_)
+            final_legal[cut] = self._frames.legal([states[row] for row in cut])
             for row in cut.tolist():
                 self._start(row)
             now_to_play = self._frames.to_play(states)
@@ -121,6 +123,7 @@ class OpenSpielEnv:
             truncated=truncated,
             final_frame=final_frame,
             final_to_play=None if final_frame is None else to_play,
+            final_legal=final_legal,
             info=info,
         )
 

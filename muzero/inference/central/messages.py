@@ -16,6 +16,7 @@ import numpy as np
 import numpy.typing as npt
 
 from muzero.inference.central.ring import Bytes, ServerLost, Slots, Ticket, align
+from muzero.inference.masks import input_shape
 from muzero.network.base import NetworkSpec
 
 Array = npt.NDArray[Any]
@@ -74,7 +75,7 @@ class ServerInfo:
         """Return the array layouts of a request for `count` rows or nodes."""
         match kind:
             case Kind.ROOTS | Kind.PREDICT:
-                return [Layout((count, *self.spec.observation_shape), self.observation_dtype)]
+                return [Layout((count, *input_shape(self.spec)), self.observation_dtype)]
             case Kind.RECURRENT:
                 return [Layout((4, count), np.int32)]
             case Kind.MOVE:

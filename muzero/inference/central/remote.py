@@ -26,6 +26,7 @@ from muzero.inference.central.messages import (
     Transport,
 )
 from muzero.inference.central.ring import ClientRing
+from muzero.inference.masks import with_mask
 
 
 class RingTransport:
@@ -170,7 +171,7 @@ class RemoteModel(NetworkModel):
         """Return the weights version, logits and values. The next call overwrites the arrays."""
         count = len(observation)
         (sent,) = self._transport.prepare(kind, count)
-        sent[:] = observation
+        sent[:] = with_mask(self.spec, observation, None)
         version, (logits, value) = self._transport.ask(kind, count)
         return version, logits, value
 

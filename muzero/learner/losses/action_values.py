@@ -52,6 +52,15 @@ class Targets(NamedTuple):
     """`[2, P]` real one-step returns, and the model's predictions of them."""
 
 
+class Ends(NamedTuple):
+    """Real states that returns bootstrap from."""
+
+    latent: Tensor
+    """`[n, L]`."""
+    legal: Tensor | None
+    """`[n, A]` masks, all False if unknown; None if the batch has none."""
+
+
 class Predictions(NamedTuple):
     """The outputs of the network."""
 
@@ -117,21 +126,30 @@ class ActionValueObjective(Objective[Predictions]):
     def prepare(self, inputs: Inputs) -> Inputs:
         """Computes the targets with the target network, and updates the running statistics."""
         network, target, size = self.network, self._target, len(inputs.weight)
+        inputs = inputs._replace(reward=network.to_unit(inputs.reward))
         has_outcomes = (inputs.reward[0] != inputs.reward[0, 0]) | (inputs.observation_mask[0] == 0)
         network.num_updates.add_(
             torch.stack([torch.ones_like(has_outcomes[0]), has_outcomes.any()])
         )
         first_rate = 1.0 / network.num_updates[0]
         rate = first_rate.clamp(min=INPUT_RATE)
-        reward, discount, last_observation = self._n_step(inputs)
+        reward, discount, index = self._n_step(inputs)
         assert inputs.next_observation is not None
         rows = self._modelled
         observations = [inputs.observation[rows], inputs.next_observation[:size][rows]]
         count = len(observations[0])
-        features = target.encoder(torch.cat([*observations, last_observation]))
+        observations.append(inputs.next_observation.index_select(0, index))
+        features = target.encoder(torch.cat(observations))
         if network.features is not None:
             network.features.update(features[:count], rate)
-        latents = target.embedded(network.standardized(features))
+        masks = following_legal = last_legal = None
+        if inputs.legal is not None and inputs.next_legal is not None:
+            following_legal = inputs.next_legal[0, rows]
+            last_legal = inputs.next_legal.flatten(0, 1).index_select(0, index)
+            if network.masks is not None:
+                network.masks.update(inputs.legal, rate)
+                masks = torch.cat([inputs.legal[rows] > 0.0, following_legal, last_legal])
+        latents = network.with_mask(target.embedded(network.standardized(features)), masks)
         latent, following, last = latents.split([count, count, size])
         action = network.critic.encode(inputs.action[0], latent)
         if self._imagines:
@@ -139,10 +157,17 @@ class ActionValueObjective(Objective[Predictions]):
             change = torch.cat([change, inputs.reward[0, rows, None]], 1)
             network.changes.update(change, rate)
             self._targets = self._with_imagined(
-                inputs, latent, action, following, (reward, discount, last), network.changes(change)
+                inputs,
+                latent,
+                action,
+                Ends(following, following_legal),
+                (reward, discount, Ends(last, last_legal)),
+                network.changes(change),
             )
         else:
-            value = self._iteration.evaluate(last, inputs.draws["noise"][:2, :size]).value
+            value = self._iteration.evaluate(
+                last, last_legal, inputs.draws["noise"][:2, :size]
+            ).value
             self._targets = Targets(
                 None, action, self._return(reward, discount, last, value), None, None
             )
@@ -150,21 +175,17 @@ class ActionValueObjective(Objective[Predictions]):
         return inputs
 
     def _n_step(self, inputs: Inputs) -> tuple[Tensor, Tensor, Tensor]:
-        """Returns the rewards and discounts `[B]` of the returns, and their last observations.
+        """Returns the rewards and discounts `[B]` of the returns, and where they end.
 
         A return stops before a step without a policy target: a random action or the episode's end.
+        The ends are indices of `inputs.next_observation`.
         """
-        size, following = len(inputs.weight), inputs.next_observation
-        assert following is not None
+        size = len(inputs.weight)
         is_included = F.pad(inputs.policy_mask[1:-1].cumprod(0), (0, 0, 1, 0), value=1.0)
         reward = (self._discounts[None, :-1] @ (inputs.reward * is_included))[0]
         length = is_included.sum(0).long()
         last = (length - 1) * size + torch.arange(size, device=length.device)
-        return (
-            reward,
-            self._discounts[length] * inputs.observation_mask.take(last),
-            following.index_select(0, last),
-        )
+        return reward, self._discounts[length] * inputs.observation_mask.take(last), last
 
     def _return(self, reward: Tensor, discount: Tensor, latent: Tensor, value: Tensor) -> Tensor:
         """Returns `reward + discount * value`, with a bonus for bootstrapping from unusual states.
@@ -175,7 +196,7 @@ class ActionValueObjective(Objective[Predictions]):
         network, value = self.network, self._target.unscaled(value)
         if self.config.novelty_bonus > 0.0 and network.embedding is None:
             decay = (network.num_updates[1] / -NOVELTY_BATCHES).exp()
-            novelty = latent.square().mean(1).log1p() - TYPICAL_NOVELTY
+            novelty = latent[:, : network.num_observed].square().mean(1).log1p() - TYPICAL_NOVELTY
             # In proportion to the steps taken, whose discount also includes any chance of ending.
             span = (1.0 - discount).clamp(
                 max=1.0 - self.context.discount**self.config.num_unroll_steps
@@ -189,8 +210,8 @@ class ActionValueObjective(Objective[Predictions]):
         inputs: Inputs,
         latent: Tensor,
         action: Tensor,
-        following: Tensor,
-        n_step: tuple[Tensor, Tensor, Tensor],
+        following: Ends,
+        n_step: tuple[Tensor, Tensor, Ends],
         change: Tensor,
     ) -> Targets:
         """Advances the rollouts by one step, and returns the targets of real and imagined steps.
@@ -198,7 +219,7 @@ class ActionValueObjective(Objective[Predictions]):
         The model also predicts `P` real transitions, in the same calls.
         """
         (reward, discount, last), gamma = n_step, self.context.discount
-        size, modelled = len(last), len(latent)
+        size, modelled = len(last.latent), len(latent)
         rollouts, count = self.state["rollouts"][:modelled], len(_probes(latent))
         played, paid, went_on = (
             _probes(each[self._modelled])
@@ -208,10 +229,14 @@ class ActionValueObjective(Objective[Predictions]):
         reached, gained, continues = self._target.imagine(
             torch.cat([start, _probes(latent)]), torch.cat([move, played])
         )
-        ends = torch.cat([last, reached, _probes(following)])
+        ends, legal = torch.cat([last.latent, reached, _probes(following.latent)]), None
+        if last.legal is not None and following.legal is not None:
+            unknown = last.legal.new_zeros(len(reached), last.legal.shape[1])
+            legal = torch.cat([last.legal, unknown, _probes(following.legal)])
         noise = inputs.draws["noise"][:2]
         # A probe and its prediction share their noise, so that it is not taken for model error.
-        evaluation = self._iteration.evaluate(ends, torch.cat([noise, *[noise[:, :count]] * 2], 1))
+        noise = torch.cat([noise, *[noise[:, :count]] * 2], 1)
+        evaluation = self._iteration.evaluate(ends, legal, noise)
         returns = self._return(
             torch.cat([reward, gained, paid]),
             torch.cat([discount, gamma * continues, gamma * went_on]),
@@ -231,7 +256,8 @@ class ActionValueObjective(Objective[Predictions]):
     def unroll(self, inputs: Inputs) -> Predictions:
         """Runs the critics and the policy on all steps, and the model on the real ones."""
         network, targets, model = self.network, self._targets, None
-        states = latent = network.represent(inputs.observation)
+        legal = None if network.masks is None or inputs.legal is None else inputs.legal > 0.0
+        states = latent = network.represent(inputs.observation, legal)
         if targets.imagined is not None:
             states = torch.cat([latent, targets.imagined])
             # The model's losses also shape a learned latent state, as in MR.Q.
@@ -283,18 +309,22 @@ class ActionValueObjective(Objective[Predictions]):
     def _real_values(self, loss: Loss) -> tuple[Tensor, Tensor]:
         size = loss.unrolled.latents.shape[1]
         value = self.network.unscaled(loss.unrolled.values[:, :size].mean(0))
-        return value, self._targets.value[:size]
+        return self.network.from_unit(value), self.network.from_unit(self._targets.value[:size])
 
     def metrics(self, loss: Loss, inputs: Inputs) -> dict[str, Tensor]:
         """Returns the losses, the accuracy of the values and of the model, and the entropy."""
         network, (value, target) = self.network, self._real_values(loss)
         variance = target.var(correction=0)
         unexplained = (target - value).var(correction=0) / variance.clamp(min=1e-12)
-        policy = network.critic.predict(loss.unrolled.latents[0])[0]
+        legal = None if inputs.legal is None else inputs.legal > 0.0
+        policy = network.critic.predict(loss.unrolled.latents[0], legal)[0]
+        if legal is not None:
+            policy = policy.masked_fill(~legal, -1e9)
         metrics = {f"{name}_loss": part.each.mean() for name, part in loss.parts.items()}
         if loss.unrolled.model is not None:
             reward = network.changes.invert(loss.unrolled.model[:, :-1])[:, -1]
-            metrics["reward_error"] = (reward - inputs.reward[0, self._modelled]).abs().mean()
+            error = (reward - inputs.reward[0, self._modelled]).abs().mean()
+            metrics["reward_error"] = network.from_unit(error)
         return metrics | {
             "value_error": (target - value).abs().mean(),
             "value_mean": value.mean(),

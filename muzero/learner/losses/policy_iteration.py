@@ -16,7 +16,7 @@ from muzero.network.action_values.critics import (
     ContinuousCritic,
     Critic,
     DiscreteCritic,
-    penalty,
+    barrier,
 )
 
 ACTION_NOISE = 0.3
@@ -38,8 +38,12 @@ class Evaluation(NamedTuple):
 class PolicyIteration(Protocol):
     """Policy evaluation and improvement. `noise` `[2, B, A]` is standard normal."""
 
-    def evaluate(self, latent: Tensor, noise: Tensor) -> Evaluation:
-        """Returns the values that returns bootstrap from, and the actions to imagine next."""
+    def evaluate(self, latent: Tensor, legal: Tensor | None, noise: Tensor) -> Evaluation:
+        """Returns the values that returns bootstrap from, and the actions to imagine next.
+
+        Args:
+            legal: `[B, A]` masks, all False for a predicted state; None if there are none.
+        """
 
     def improve(
         self, latent: Tensor, action: Tensor, legal: Tensor | None, noise: Tensor
@@ -57,15 +61,15 @@ class QLearning:
     def __init__(self, critic: DiscreteCritic, target: DiscreteCritic) -> None:
         self._critic, self._target = critic, target
 
-    def evaluate(self, latent: Tensor, noise: Tensor) -> Evaluation:
+    def evaluate(self, latent: Tensor, legal: Tensor | None, noise: Tensor) -> Evaluation:
         """Returns the values of the greedy actions, and actions of which half are random."""
-        value, advantage, legal = self._target.mean_outputs(latent)
-        barrier = penalty(legal)
-        best = self._target.best(advantage + barrier)
+        value, advantage, legal_logits = self._target.mean_outputs(latent)
+        excluded = barrier(legal_logits, legal)
+        best = self._target.best(advantage + excluded)
         value = value + (advantage * best).sum(-1)
         is_random = noise[0, :, :1] < 0.0
         return Evaluation(
-            value, torch.where(is_random, self._target.best(noise[1] + barrier), best)
+            value, torch.where(is_random, self._target.best(noise[1] + excluded), best)
         )
 
     def improve(
@@ -89,7 +93,7 @@ class ActorCritic:
     def __init__(self, critic: ContinuousCritic, target: ContinuousCritic) -> None:
         self._critic, self._target = critic, target
 
-    def evaluate(self, latent: Tensor, noise: Tensor) -> Evaluation:
+    def evaluate(self, latent: Tensor, legal: Tensor | None, noise: Tensor) -> Evaluation:
         """Returns the lowest value of a sampled action, and that action with added noise."""
         mean, log_std = self._critic.policy(latent).chunk(2, 1)
         action = torch.addcmul(mean, log_std.exp(), noise[0]).tanh()

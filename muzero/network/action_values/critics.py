@@ -44,8 +44,13 @@ class Critic(nn.Module, ABC):
         """Returns the values `[E, B]` of encoded actions."""
 
     @abstractmethod
-    def predict(self, latent: Tensor) -> tuple[Tensor, Tensor]:
-        """Returns the policy's parameters `[B, A]`, and the value `[B]` of its best action."""
+    def predict(self, latent: Tensor, legal: Tensor | None = None) -> tuple[Tensor, Tensor]:
+        """Returns the policy's parameters `[B, A]`, and the value `[B]` of its best action.
+
+        Args:
+            legal: `[B, A]` masks of real states, as for `barrier`. The caller then also has to mask
+                the policy, which otherwise avoids the actions that appear illegal.
+        """
 
     @torch.no_grad()
     def rescale(self, factor: Tensor, offset: Tensor) -> None:
@@ -109,16 +114,24 @@ class DiscreteCritic(Critic):
             index = torch.stack([part.argmax(-1) for part in parts], -1) + self.offsets
         return torch.zeros_like(scores).scatter(-1, index, 1.0)
 
-    def predict(self, latent: Tensor) -> tuple[Tensor, Tensor]:
-        """Returns logits `[B, A]`, and the value `[B]` of the best action that appears legal."""
-        value, advantage, legal = self.mean_outputs(latent)
-        scores = advantage + penalty(legal)
-        return scores / TEMPERATURE, value + (advantage * self.best(scores)).sum(-1)
+    def predict(self, latent: Tensor, legal: Tensor | None = None) -> tuple[Tensor, Tensor]:
+        """Returns logits `[B, A]`, and the value `[B]` of the best legal action."""
+        value, advantage, legal_logits = self.mean_outputs(latent)
+        scores = advantage + barrier(legal_logits, legal)
+        logits = (scores if legal is None else advantage) / TEMPERATURE
+        return logits, value + (advantage * self.best(scores)).sum(-1)
 
 
-def penalty(legal_logits: Tensor) -> Tensor:
-    """Returns a term that keeps actions that appear illegal from being chosen."""
-    return ILLEGAL_PENALTY * legal_logits.clamp(max=0.0)
+def barrier(legal_logits: Tensor, legal: Tensor | None) -> Tensor:
+    """Returns a term `[B, A]` that keeps illegal actions from being chosen.
+
+    Args:
+        legal: The true masks. The logits decide only where they are unknown: None, or all False.
+    """
+    penalty = ILLEGAL_PENALTY * legal_logits.clamp(max=0.0)
+    if legal is None:
+        return penalty
+    return torch.where(legal.any(-1, keepdim=True), torch.where(legal, 0.0, -torch.inf), penalty)
 
 
 class ContinuousCritic(Critic):
@@ -149,7 +162,7 @@ class ContinuousCritic(Critic):
         """Returns the means and log standard deviations `[B, 2 D]` before squashing."""
         return read_policy(self.actions, self.actor(latent).squeeze(0))
 
-    def predict(self, latent: Tensor) -> tuple[Tensor, Tensor]:
+    def predict(self, latent: Tensor, legal: Tensor | None = None) -> tuple[Tensor, Tensor]:
         """Returns the policy's parameters `[B, 2 D]`, and the value `[B]` of its squashed mean."""
         policy = self.policy(latent)
         action = F.tanh(policy[:, : self.action_size])

@@ -4,7 +4,7 @@ Shapes: `B` batch size, `L` latent size, `A` policy outputs, `*O` observation sh
 """
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 import torch
 from torch import Tensor, nn
@@ -14,7 +14,7 @@ from muzero.config.networks import CustomNetworkConfig, MLPConfig, NetworkConfig
 from muzero.network.action_values.critics import ContinuousCritic, Critic, DiscreteCritic
 from muzero.network.action_values.ensemble import EnsembleMLP
 from muzero.network.action_values.moments import RunningMoments
-from muzero.network.base import MuZeroNetwork, NetworkSpec
+from muzero.network.base import MuZeroNetwork, NetworkOutput, NetworkSpec
 from muzero.network.custom import build_encoder
 from muzero.network.encoders.observation import make_encoder
 from muzero.network.support import Support
@@ -22,6 +22,12 @@ from muzero.network.support import Support
 LARGEST_FEATURE = 10.0
 """Standardized features are clamped to this, since a rare one has almost no variance."""
 MIN_STD = 1e-3
+SMALLEST_UNIT = 1e-12
+"""Of rewards. If far larger ones follow, their squares must still fit float32."""
+MIN_MASK_STD = 0.1
+"""Keeps the entries of a standardized mask within `LARGEST_FEATURE`."""
+MASK_WEIGHT = 16
+"""A mask has at most the total variance of the other features, or of this many."""
 TRUST_EXPONENT = 4
 """A model must be far better than the critics, since its errors are biases that do not cancel."""
 SEARCH_TRUST = 0.5
@@ -56,6 +62,8 @@ class ActionValueNetwork(MuZeroNetwork):
         encoder: Maps observations `[B, *O]`, as they are stored, to features `[B, num_features]`.
         hidden_sizes: Widths of the hidden layers of the critics, the policy and the model.
         embedding_size: If above 0, a linear layer and LayerNorm map the features to this size.
+        observes_mask: Whether the latent state ends with the standardized action mask.
+        relative_scales: Whether features and rewards are standardized however small they are.
     """
 
     value_scale: Tensor
@@ -64,6 +72,8 @@ class ActionValueNetwork(MuZeroNetwork):
     """Running mean squared errors of the model and of the critics, against one-step returns."""
     num_updates: Tensor
     """Batches that the statistics have seen, and those of them in which the outcomes differed."""
+    reward_unit: Tensor | None
+    """The unit of all rewards and values inside the network; 0 until a reward has been seen."""
 
     def __init__(
         self,
@@ -73,9 +83,17 @@ class ActionValueNetwork(MuZeroNetwork):
         num_features: int,
         hidden_sizes: Sequence[int] = (128, 128),
         embedding_size: int = 0,
+        observes_mask: bool = False,
+        relative_scales: bool = False,
     ) -> None:
         super().__init__()
+        spec = replace(spec, takes_mask=not spec.actions.num_coordinates)
         size = embedding_size or num_features
+        self.num_observed = size
+        """Number of leading entries of a latent state that come from the observation."""
+        self.masks = RunningMoments(spec.num_actions, MIN_MASK_STD) if observes_mask else None
+        self._mask_gain = min(max(size, MASK_WEIGHT) / spec.num_actions, 1.0) ** 0.5
+        size += spec.num_actions * observes_mask
         self.spec, self.encoder, self.latent_shape = spec, encoder, (size,)
         self.value_support, self.reward_support = Scalar(), Scalar(size=3)
         self.critic: Critic = (
@@ -85,20 +103,38 @@ class ActionValueNetwork(MuZeroNetwork):
         )
         self.dynamics = EnsembleMLP(1, [size + self.critic.action_size, *hidden_sizes, size + 2])
         self.dynamics.zero_output()
-        self.embedding = nn.Linear(num_features, size) if embedding_size else None
+        self.embedding = nn.Linear(num_features, embedding_size) if embedding_size else None
         # Learned features would move faster than their running statistics.
         is_learned = embedding_size > 0 and any(p.requires_grad for p in encoder.parameters())
-        self.features = None if is_learned else RunningMoments(num_features, MIN_STD)
+        self.features = (
+            None if is_learned else RunningMoments(num_features, MIN_STD, relative=relative_scales)
+        )
         self.changes = RunningMoments(size + 1, MIN_STD)
         """Moments of the change of the latent state, followed by the reward."""
         self.returns = RunningMoments(1, MIN_STD)
         self.register_buffer("value_scale", torch.tensor([0.0, 1.0]))
         self.register_buffer("errors", torch.zeros(2))
         self.register_buffer("num_updates", torch.zeros(2, dtype=torch.int64))
+        self.register_buffer("reward_unit", torch.zeros(()) if relative_scales else None)
 
-    def represent(self, observation: Tensor) -> Tensor:
-        """Maps observations `[B, *O]` of any dtype to latent states `[B, L]`."""
-        return self.embedded(self.standardized(self.encoder(observation)))
+    def represent(self, observation: Tensor, legal: Tensor | None = None) -> Tensor:
+        """Maps observations `[B, *O]` of any dtype, and their masks, to latent states `[B, L]`."""
+        return self.with_mask(self.embedded(self.standardized(self.encoder(observation))), legal)
+
+    def root(self, observation: Tensor, legal: Tensor) -> NetworkOutput:
+        """Returns unmasked logits, and the value of the best action that `legal` allows."""
+        latent = self.represent(observation, legal)
+        policy, value = self.predict(latent, legal)
+        return NetworkOutput(latent, None, value, policy, None)
+
+    def with_mask(self, embedded: Tensor, legal: Tensor | None) -> Tensor:
+        """Appends the masks `[B, A]` if they are observed. An unknown one is the mean mask."""
+        if self.masks is None:
+            return embedded
+        if legal is None:
+            return F.pad(embedded, (0, self.spec.num_actions))
+        mask = self._mask_gain * self.masks(legal.float()) * legal.any(1, keepdim=True)
+        return torch.cat([embedded, mask], 1)
 
     def standardized(self, features: Tensor) -> Tensor:
         """Applies the running statistics, if there are any, to the encoder's features."""
@@ -108,20 +144,38 @@ class ActionValueNetwork(MuZeroNetwork):
         return scaled.clamp(-LARGEST_FEATURE, LARGEST_FEATURE)
 
     def embedded(self, features: Tensor) -> Tensor:
-        """Maps standardized features to latent states `[B, L]`."""
+        """Maps standardized features to `[B, num_observed]`."""
         if self.embedding is None:
             return features
-        return F.layer_norm(self.embedding(features), self.latent_shape)
+        return F.layer_norm(self.embedding(features), (self.num_observed,))
 
-    def predict(self, latent: Tensor) -> tuple[Tensor, Tensor]:
+    def predict(self, latent: Tensor, legal: Tensor | None = None) -> tuple[Tensor, Tensor]:
         """Returns the policy's parameters `[B, A]` and the values `[B, 1]` of latent states."""
-        policy, value = self.critic.predict(latent)
-        return policy, self.unscaled(value).unsqueeze(1)
+        policy, value = self.critic.predict(latent, legal)
+        return policy, self.from_unit(self.unscaled(value)).unsqueeze(1)
 
     def unscaled(self, value: Tensor) -> Tensor:
-        """Converts a critic's outputs to returns."""
+        """Converts a critic's outputs to returns, in `reward_unit`."""
         mean, std = self.value_scale.unbind()
         return torch.addcmul(mean, value.float(), std)
+
+    def from_unit(self, x: Tensor) -> Tensor:
+        """Converts rewards or values from `reward_unit` to the units of training."""
+        unit = self.reward_unit
+        return x if unit is None else x * torch.where(unit > 0.0, unit, 1.0)
+
+    def to_unit(self, reward: Tensor) -> Tensor:
+        """Converts a batch's rewards to `reward_unit`, which the first nonzero ones set.
+
+        Until then the values consist of the novelty bonus, which would drown tiny rewards. Larger
+        ones need no unit, because the moments of the returns grow quickly.
+        """
+        if (unit := self.reward_unit) is None:
+            return reward
+        largest = reward.abs().max()
+        first = largest.clamp(min=SMALLEST_UNIT).masked_fill(largest >= MIN_STD, 1.0)
+        unit.copy_(torch.where(unit > 0.0, unit, first * largest.sign()))
+        return reward / torch.where(unit > 0.0, unit, 1.0)
 
     def model_outputs(self, latent: Tensor, encoded: Tensor) -> Tensor:
         """Returns `[B, L + 2]`: the standardized `changes`, then the logit of continuing."""
@@ -145,6 +199,7 @@ class ActionValueNetwork(MuZeroNetwork):
         encoded = self.critic.encode(action, latent)
         following, reward, continues = self.imagine(latent, encoded)
         value = self.unscaled(self.critic.action_values(latent, encoded).mean(0))
+        reward, value = self.from_unit(reward), self.from_unit(value)
         return following, torch.stack([reward, value, continues], 1), None
 
     def edge(self, latent: Tensor, reward_logits: Tensor) -> tuple[Tensor, Tensor]:
@@ -182,6 +237,8 @@ def build(
         num_features=encoder.num_features,
         hidden_sizes=config.hidden_sizes,
         embedding_size=config.embedding_size,
+        observes_mask=bool(config.observes_mask),
+        relative_scales=bool(config.relative_scales),
     )
 
 
@@ -191,4 +248,9 @@ def problems(config: NetworkConfig, spec: NetworkSpec) -> Iterator[str]:
         yield (
             "network.action_values is True; it needs one player and no env.afterstates: set "
             "network.action_values=false"
+        )
+    if getattr(config, "observes_mask", None) and spec.actions.num_coordinates:
+        yield (
+            "network.observes_mask is True, but continuous actions have no mask; set "
+            "network.observes_mask=false"
         )

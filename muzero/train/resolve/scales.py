@@ -17,6 +17,7 @@ from muzero.config.validate import problems
 from muzero.envs.interface import with_interface
 from muzero.envs.random_play import RandomPlay
 from muzero.envs.registry import make_spec
+from muzero.network.action_values.network import SMALLEST_UNIT
 from muzero.network.checks import network_problems
 from muzero.runtime.assembly.networks import network_spec
 from muzero.train.resolve.probe import Probe
@@ -133,7 +134,7 @@ def fit_scales(config: Config, probe: Probe | None = None) -> tuple[Config, str 
         chosen.append(f"chance outcomes are learned as network.num_chance_codes={number}")
     if scale is None and config.network.has_action_values:
         # Running statistics follow the returns, so their scale only has to start out reasonable.
-        scale = _round(1.0 / (played.largest_return or 1.0))
+        scale = _round(1.0 / max(played.largest_return or 1.0, SMALLEST_UNIT))
         config = replace(config, env=replace(env, reward_scale=scale))
         chosen.append(f"rewards are multiplied by env.reward_scale={scale:g}")
     elif scale is None:
