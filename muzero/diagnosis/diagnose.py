@@ -9,6 +9,7 @@ from pathlib import Path
 import numpy as np
 from torch import Tensor
 
+from muzero.config.legacy import transition_of
 from muzero.config.store import load_config
 from muzero.diagnosis.action_values import action_values
 from muzero.diagnosis.chance import chance_statistics
@@ -90,6 +91,9 @@ def diagnose(
             notes.append("The search uses the rules of the game, so no dynamics were measured.")
     max_depth = max(config.learner.num_unroll_steps, MIN_DEPTH) if is_learned else 0
     trained_edges, chance = config.learner.num_unroll_steps, None
+    model = "changes" if transition_of(config.network) == "changes" else "latent"
+    if config.network.has_action_values:  # its unroll length is that of the returns
+        model, trained_edges = "action_values", 1
     policy = policy_statistics(network, data)
     if isinstance(network, StochasticNetwork):
         trained_edges *= 2  # each step of the environment is two edges of the tree
@@ -104,6 +108,7 @@ def diagnose(
         action_values=values,
         chance=chance,
         searches_beyond_unroll=is_learned and (config.search.max_depth or math.inf) > trained_edges,
+        model=model,
         notes=notes,
     )
     return replace(diagnosis, verdict=verdict(diagnosis))

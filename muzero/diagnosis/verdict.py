@@ -1,6 +1,7 @@
 """Turns the measurements of a diagnosis into a statement of what limits the agent."""
 
 import math
+from typing import NamedTuple
 
 from muzero.report.diagnosis import Diagnosis, Score
 
@@ -10,6 +11,43 @@ COLLAPSED_ENTROPY, COLLAPSED_OVERRULE_RATE = 0.15, 0.02
 COLLAPSED_CODE_ENTROPY, FEW_CORRECT_FRAMES = 0.05, 0.9
 LOW_CORRELATION = 0.5
 """Below this, an estimate explains less than a quarter of the differences between actions."""
+
+
+class Advice(NamedTuple):
+    """What to try against each limit, with settings that the model uses."""
+
+    depth: str
+    policy: str | None
+    """None if the policy is greedy by design."""
+    dynamics: str
+    values: str
+    exploration: str
+
+
+_LATENT = Advice(
+    depth="Set search.max_depth to learner.num_unroll_steps, or train with a longer unroll.",
+    policy="Lower search.value_scale, or with reanalyze, reanalyze.prior_weight.",
+    dynamics="Train longer, use a deeper or convolutional network, or set "
+    "learner.latent_loss_weight.",
+    values="Collect more data, use reanalyze=sampled, or lower targets.discount.",
+    exploration="collect more data, or set selfplay.epsilon.",
+)
+ADVICE = {
+    "latent": _LATENT,
+    "changes": _LATENT._replace(
+        policy="Lower search.value_scale.",
+        dynamics="Train longer, or use network.size=large.",
+        values="Collect more data, or lower targets.discount.",
+    ),
+    "action_values": Advice(
+        depth="Set search.max_depth=1.",
+        policy=None,
+        dynamics="Train longer, raise replay.samples_per_insert, or use network.size=large.",
+        values="Collect more data, raise targets.td_steps, or lower targets.discount.",
+        exploration="collect more data, or raise selfplay.held_action_rate.",
+    ),
+}
+"""By `Diagnosis.model`."""
 
 
 def verdict(diagnosis: Diagnosis) -> list[str]:
@@ -53,33 +91,34 @@ def _too_deep(diagnosis: Diagnosis) -> str | None:
         return None
     return (
         "The limit is the depth of the model: the score falls with more simulations, which can go "
-        "deeper than it was trained to unroll. Set search.max_depth to learner.num_unroll_steps, "
-        "or train with a longer unroll."
+        f"deeper than it was trained to unroll. {ADVICE[diagnosis.model].depth}"
     )
 
 
 def _limit(diagnosis: Diagnosis, *, search_helps: bool) -> str:
-    policy, values = diagnosis.policy, diagnosis.action_values
+    policy, values, advice = diagnosis.policy, diagnosis.action_values, ADVICE[diagnosis.model]
     if (
-        policy.relative_entropy is not None
+        advice.policy is not None
+        and policy.relative_entropy is not None
         and policy.relative_entropy < COLLAPSED_ENTROPY
         and policy.overrule_rate < COLLAPSED_OVERRULE_RATE
     ):
         return (
             "Unless the task is solved, the limit is the policy: its entropy has collapsed and "
-            "the search cannot overrule it. Lower reanalyze.prior_weight or search.value_scale."
+            f"the search cannot overrule it. {advice.policy}"
         )
     if values is not None and _is_low(values.model_vs_one_step):
+        limit = "the dynamics: the model ranks"
+        if diagnosis.model == "action_values":
+            limit = "the fit of the Q-values: they rank"
         return (
-            "The limit is the dynamics: the model ranks actions differently from a real step "
-            "followed by the same value function. Train longer, use a deeper or convolutional "
-            "network, or set learner.latent_loss_weight."
+            f"The limit is {limit} actions differently from a real step followed by the same "
+            f"value function. {advice.dynamics}"
         )
     if values is not None and _is_low(values.one_step_vs_rollout) and not search_helps:
         return (
             "Unless the task is solved, the limit is the value function: even after a real step "
-            "it does not predict which action leads to the higher return. Collect more data, "
-            "use reanalyze=sampled, or lower targets.discount."
+            f"it does not predict which action leads to the higher return. {advice.values}"
         )
     if search_helps:
         return (
@@ -88,7 +127,7 @@ def _limit(diagnosis: Diagnosis, *, search_helps: bool) -> str:
         )
     return (
         "No fault was found in the model. Unless the task is solved, the limit is probably "
-        "exploration: collect more data, or set selfplay.epsilon."
+        f"exploration: {advice.exploration}"
     )
 
 

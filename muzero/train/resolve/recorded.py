@@ -57,7 +57,7 @@ def fit_to_data(
         return config
     check(config)
     given = set(given_settings(overrides))
-    if config.data.offline:
+    if config.data.offline and not config.network.has_action_values:
         config = _with_offline_preset(config, given, recompose)
     paths = absolute_paths(config.data.paths)
     if any("${" in path for path in paths):
@@ -235,6 +235,8 @@ def _schedule(config: Config, summary: Summary, given: Collection[str]) -> dict[
 
 def _bootstrap(config: Config, summary: Summary, given: Collection[str]) -> dict[str, Any]:
     """Returns the settings with which truncated episodes bootstrap from the network's value."""
+    if config.network.has_action_values:  # they never bootstrap from a stored value
+        return {}
     targets, count = config.targets, summary.num_without_final_value
     if count == 0 or targets.bootstrap == "target_network" or config.reanalyze.searches_samples:
         return {}
