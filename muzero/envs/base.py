@@ -166,6 +166,8 @@ class TimeStep:
     """
     final_frame: npt.NDArray[Any] | None = None
     """`[B, *F]` last frame of a truncated episode; valid only where `truncated`. None if none is.
+
+    With seats it is `[B, EnvSpec.num_seats, *F]`, and zeros where a seat has none.
     """
     final_to_play: IntArray | None = None
     """`[B]` player to move at `final_frame`; valid under the same conditions."""

@@ -23,7 +23,7 @@ from muzero.envs.gym.masks import METHOD
 from muzero.envs.gym.minatar import is_minatar
 from muzero.envs.gym.parts import encode_action, make_frames
 from muzero.envs.gym.running_statistics import running_statistics
-from muzero.envs.gym.spaces import SpaceChanges, describe_space
+from muzero.envs.gym.spaces import SpaceChanges, describe_space, key_order
 from muzero.envs.interface import changed_error, changed_warning, reading_interface, saved_interface
 from muzero.envs.states import RunningEnv
 
@@ -82,7 +82,7 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         masks = self.actions.masks
         masks.layout, masks.prefers_joint = config.mask_layout, config.interface is None
         masks.warns = index == 0  # warn once per batch
-        masks.is_reordered = _key_order(action_space) != _key_order(env.action_space)
+        masks.is_reordered = key_order(action_space) != key_order(env.action_space)
         self.frames = make_frames(
             observation_space, action_space, config, channels_last=is_minatar(env)
         )
@@ -363,13 +363,6 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         if array.size != 1 or array.dtype.kind not in "fiub":
             raise ValueError(f"{self.name}: a reward is {reward!r}, it must be one number")
         return float(array.item())
-
-
-def _key_order(space: gymnasium.Space[Any]) -> list[Any]:
-    """Returns the keys of all Dicts in `space`, in the order of their parts."""
-    if isinstance(space, gymnasium.spaces.Dict):
-        return [(key, _key_order(part)) for key, part in space.spaces.items()]
-    return list(map(_key_order, space.spaces)) if isinstance(space, gymnasium.spaces.Tuple) else []
 
 
 def not_deterministic(name: str, what: str) -> str:

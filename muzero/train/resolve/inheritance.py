@@ -21,6 +21,7 @@ from muzero.envs.interface import (
     with_interface,
 )
 from muzero.envs.registry import describe_env, make_spec
+from muzero.envs.seats import STANDARDIZES, standardizes
 from muzero.storage.runs import run_folder
 from muzero.train.resolve.command import Recompose, given_settings
 from muzero.train.resolve.probe import Probe
@@ -87,7 +88,7 @@ def inherit(
     return [*added, *overrides], with_source
 
 
-def report_differences(config: Config, probe: Probe) -> None:
+def report_differences(config: Config, probe: Probe | None = None) -> None:
     """Warns of each way in which a completed config's interface differs from the source's."""
     assert config.init_from is not None
     source = _source_config(source_folder(config.init_from))
@@ -102,7 +103,7 @@ def report_differences(config: Config, probe: Probe) -> None:
         logger.warning("init_from: the agent may not play as its source does:%s", listed)
     for warning in make_spec(config.env).warnings:
         logger.warning("init_from: %s (%s)", warning, _OPT_OUT)
-    if isinstance(config.env, GymConfig) and not config.data.offline:
+    if probe is not None and isinstance(config.env, GymConfig) and not config.data.offline:
         largest = probe.result(config.env, config.targets.gamma).largest_return
         largest *= config.env.reward_scale or 1.0
         reach = fit_supports(config.network, _return_bounds(config))[0].reach
@@ -122,7 +123,7 @@ def _source_config(folder: Path) -> Config | None:
 def _is_related(source: Config, config: Config) -> bool:
     """Whether the source's settings suit this environment, which may be a variant of its own."""
     theirs, ours = source.env, config.env
-    if theirs.kind != ours.kind:
+    if (theirs.kind, theirs.seats) != (ours.kind, ours.seats):
         return False
     if isinstance(theirs, GymConfig) and isinstance(ours, GymConfig):
         is_same = (theirs.id, theirs.factory) == (ours.id, ours.factory)
@@ -138,6 +139,11 @@ def _fitting_spaces(source: Config, env: GymConfig) -> list[str]:
     saved, sides = saved_interface(source.env), []
     if not saved:
         return []
+    if env.seats:
+        from muzero.envs.gym.pettingzoo_seats import compared_spaces
+
+        changes = compared_spaces(env, saved.get("agents")).changes
+        return [] if changes.errors or changes.hides_parts else ["observation", "action"]
     with closing(make_gym(env)) as made, reading_interface():
         for side in ("observation", "action"):
             changes, space = SpaceChanges(), getattr(made, f"{side}_space", None)
@@ -184,6 +190,12 @@ def _supports_fit(source: Config, config: Config) -> bool:
 def _interface_to_take(source: Config, config: Config) -> str | None:
     """Returns a provisional `env.interface` with the saved entries that fit the environment."""
     env, saved = config.env, saved_interface(source.env)
+    if env.seats:
+        entries: dict[str, Any] = {STANDARDIZES: standardizes(source.env)}
+        if isinstance(env, GymConfig) and _fitting_spaces(source, env):
+            entries["agents"] = saved["agents"]
+        inheriting = with_interface(replace(env, interface=None), **{INHERITED: entries})
+        return with_interface(describe_env(inheriting), spec=None).interface
     if not isinstance(env, GymConfig):
         return None
     sides = _fitting_spaces(source, env)
@@ -209,7 +221,7 @@ def _differences(source: Config, config: Config) -> list[str]:
         if now[key] != value
     ]
     before, now = saved_interface(source.env), saved_interface(config.env)
-    for name in (*_OBSERVATION_ENTRIES, "action_space", "action_meanings"):
+    for name in (*_OBSERVATION_ENTRIES, "action_space", "action_meanings", "agents"):
         if before.get(name) is not None and before[name] != now.get(name):
             differences.append(f"its {name} (env.interface) differs, and is not used")
     return differences
