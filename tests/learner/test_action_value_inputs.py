@@ -47,7 +47,8 @@ def test_roots_use_the_true_mask(observes_mask):
     set_values(network)
     model = LocalModel(network, batch_size=4, num_nodes=2, discount=GAMMA)
     root = plant_roots(model, STATES[[0] * 4], None, MASKS)
-    assert root.value.tolist() == [5, 1, 0, 1] and (root.prior_logits.argmax(1) == 2).all()
+    assert (root.prior_logits.argmax(1) == 2).all()
+    assert root.value.tolist() == ([5, 1, 0, 1] if observes_mask else [1, 1, 1, 1])
 
 
 @pytest.mark.parametrize("imagination", [0.0, 1.0])

@@ -122,9 +122,15 @@ class ActionValueNetwork(MuZeroNetwork):
         return self.with_mask(self.embedded(self.standardized(self.encoder(observation))), legal)
 
     def root(self, observation: Tensor, legal: Tensor) -> NetworkOutput:
-        """Returns unmasked logits, and the value of the best action that `legal` allows."""
+        """Returns unmasked logits, so that only the true mask limits the choice.
+
+        The value is that of the best legal action. A network that does not observe masks reports
+        the best that appears legal, as saved agents always have.
+        """
         latent = self.represent(observation, legal)
-        policy, value = self.predict(latent, legal)
+        policy, value = self.predict(
+            latent, torch.zeros_like(legal) if self.masks is None else legal
+        )
         return NetworkOutput(latent, None, value, policy, None)
 
     def with_mask(self, embedded: Tensor, legal: Tensor | None) -> Tensor:
