@@ -17,6 +17,7 @@ MODULES = (
     "muzero.checkpoint",
     "muzero.config.compose",
     "muzero.config.environments",
+    "muzero.deploy.export",
     "muzero.envs",
     "muzero.envs.registry",
     "muzero.evaluate",

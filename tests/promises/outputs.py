@@ -1,7 +1,7 @@
 """Computes what the agent and the network of a saved run return for fixed inputs.
 
-Running `python -m tests.promises.outputs DIRECTORY` with a released version writes these outputs,
-for all runs in the directory, to `outputs.json`.
+Running `python -m tests.promises.outputs DIRECTORY outputs|decisions` with a released version
+writes that function's results, for all runs in the directory, to `outputs.json`.
 """
 
 import json
@@ -38,7 +38,22 @@ def outputs(run: Path) -> dict[str, list[float]]:
     return found
 
 
+def decisions(run: Path) -> dict[str, list[float]]:
+    """Returns the agent's value and policy in the first position, without and with a search.
+
+    The search runs the model, so its results depend on the transition's weights too.
+    """
+    found = {}
+    for num_simulations in (0,) if load_config(run).env.seats else (0, 8):
+        agent = muzero.load_agent(run, num_simulations=num_simulations)
+        move = agent.choose(*agent.make_env().reset(seed=0))
+        found[f"value_{num_simulations}"] = [move.value]
+        found[f"policy_{num_simulations}"] = list(move.policy.values())
+    return found
+
+
 if __name__ == "__main__":
     directory = Path(sys.argv[1])
     runs = sorted(path for path in directory.iterdir() if path.is_dir())
-    (directory / "outputs.json").write_text(json.dumps({run.name: outputs(run) for run in runs}))
+    compute = {"outputs": outputs, "decisions": decisions}[sys.argv[2]]
+    (directory / "outputs.json").write_text(json.dumps({run.name: compute(run) for run in runs}))

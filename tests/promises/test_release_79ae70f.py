@@ -1,0 +1,58 @@
+"""Runs saved by release 79ae70f open and resume: action values, boards, counts and seats.
+
+Each stopped at learner step 10. The first line of its `config.yaml` is the command that made it.
+"""
+
+import importlib.util
+import json
+import math
+import tarfile
+from pathlib import Path
+
+import pytest
+
+import muzero
+from muzero.metrics import read_rows
+from tests.promises.outputs import decisions
+
+NAMES = [
+    "q_discrete",
+    "q_continuous",
+    "q_embedding_and_masks",
+    pytest.param(
+        "q_grid",
+        marks=pytest.mark.skipif(not importlib.util.find_spec("minatar"), reason="needs minatar"),
+    ),
+    pytest.param("q_glimpse", marks=[pytest.mark.atari, pytest.mark.slow]),
+    "board_changes",
+    "board_counts",
+    "seats",
+]
+
+
+@pytest.fixture
+def runs(tmp_path: Path) -> Path:
+    with tarfile.open(Path(__file__).with_name("format_1_79ae70f.tar.xz")) as archive:
+        archive.extraction_filter = getattr(tarfile, "data_filter", None)  # Python 3.11.4 and newer
+        archive.extractall(tmp_path)
+    return tmp_path
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_agent_decides_as_it_did(runs: Path, name: str) -> None:
+    found, recorded = decisions(runs / name), json.loads((runs / "outputs.json").read_text())[name]
+    for key, values in recorded.items():
+        assert found[key] == pytest.approx(values, rel=1e-3, abs=1e-5), key
+
+
+@pytest.mark.parametrize("name", NAMES)
+def test_run_resumes_with_its_data_and_loss_terms(runs: Path, name: str) -> None:
+    before = read_rows(runs / name / "metrics.jsonl")
+    muzero.train(f"resume={runs / name}", "learner.num_steps=15")
+    *kept, added = read_rows(runs / name / "metrics.jsonl")
+    assert kept == before and added["learner_step"] == 15
+    assert added["learner/skipped_steps"] == 0
+    assert added["replay/size"] >= before[-1]["replay/size"]
+    terms = {key for row in before for key in row if "loss" in key}
+    assert terms == {key for key in added if "loss" in key}
+    assert all(math.isfinite(added[key]) for key in terms)
