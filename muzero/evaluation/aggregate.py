@@ -3,6 +3,7 @@
 Shapes: `G` games, `R` runs of a game (may vary between games), `T` thresholds.
 """
 
+import math
 from collections.abc import Callable, Sequence
 
 import numpy as np
@@ -26,10 +27,20 @@ def median(scores: Sequence[FloatArray]) -> FloatArray:
 
 
 def iqm(scores: Sequence[FloatArray]) -> FloatArray:
-    """Return the interquartile mean (IQM): the mean of the middle half of all runs and games."""
-    ordered = np.sort(np.concatenate(scores, -1), -1)
-    cut = ordered.shape[-1] // 4
-    return np.asarray(ordered[..., cut : ordered.shape[-1] - cut].mean(-1))
+    """Return the interquartile mean (IQM): the mean of the middle half of all runs.
+
+    All games have equal weight: each game's runs count as if they were repeated until all games
+    have equally many.
+    """
+    counts = [game.shape[-1] for game in scores]
+    common = math.lcm(*counts)
+    total = common * len(counts)
+    pooled = np.concatenate(scores, -1)
+    order = np.argsort(pooled, -1)
+    repeats = np.repeat([common / count for count in counts], counts)[order]
+    ends = np.clip(repeats.cumsum(-1), total // 4, total - total // 4)
+    weights = np.diff(ends, axis=-1, prepend=total // 4)
+    return np.asarray(np.average(np.take_along_axis(pooled, order, -1), -1, weights))
 
 
 def optimality_gap(scores: Sequence[FloatArray]) -> FloatArray:

@@ -24,6 +24,13 @@ def test_aggregates_match_their_definitions():
 
 
 @pytest.mark.parametrize("name", STATISTICS)
+def test_games_have_equal_weight_whatever_their_number_of_runs(name):
+    uneven = [game[:count] for game, count in zip(SCORES, (1, 1, 3, 2, 3, 1, 3), strict=True)]
+    repeated = [np.repeat(game, 6 // len(game)) for game in uneven]
+    assert STATISTICS[name](uneven) == pytest.approx(STATISTICS[name](repeated))
+
+
+@pytest.mark.parametrize("name", STATISTICS)
 def test_intervals_equal_those_of_scipys_bootstrap(name):
     """SciPy also resamples within each of several samples."""
 
