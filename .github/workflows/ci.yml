@@ -30,6 +30,11 @@ jobs:
       # .ci/run installs these only as root, and their tests are skipped without them.
       - name: Install the game engines
         run: sudo apt-get update && sudo apt-get install -y --no-install-recommends gnugo grhino gnubg
+      # Without this, the tests that audit Ray's connections in a network namespace are skipped.
+      - name: Allow unprivileged user namespaces
+        run: |
+          sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+          unshare --net --map-root-user ip link set lo up
       - run: .ci/run
 
   slow:
@@ -45,4 +50,9 @@ jobs:
           python-version: "3.12"
       - name: Install the game engines
         run: sudo apt-get update && sudo apt-get install -y --no-install-recommends gnugo grhino gnubg
+      # Without this, the tests that audit Ray's connections in a network namespace are skipped.
+      - name: Allow unprivileged user namespaces
+        run: |
+          sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+          unshare --net --map-root-user ip link set lo up
       - run: make test-slow
