@@ -5,6 +5,7 @@ Shapes: `B` environments in all, `N` environments of one simulator, `*F` shape o
 
 import logging
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from dataclasses import fields
 from itertools import accumulate
 from typing import Any, NoReturn, TypeVar
@@ -25,6 +26,7 @@ from muzero.envs.gym.simulator import (
     Masks,
     Simulator,
     Stepped,
+    final_mask,
     final_observations,
     info_of,
     take,
@@ -197,6 +199,9 @@ class _Block:
         self._read_masks(stepped.observation, stepped.info, needs_mask)
         info = self._info(stepped.info, own_end)
         final_frame = frame.copy() if truncated.any() else None
+        final_legal = None
+        if final_frame is not None:
+            final_legal = self._final_legal(stepped, truncated & ~was_idle, was_reset)
         if mode is AutoresetMode.SAME_STEP and final_frame is not None:
             rows = np.flatnonzero(truncated & own_end & ~was_idle)
             if len(rows):
@@ -226,6 +231,7 @@ class _Block:
             truncated=truncated,
             final_frame=final_frame,
             final_to_play=None if final_frame is None else np.zeros(self._size, np.int32),
+            final_legal=final_legal,
             info=info,
             idle=self._is_idle.copy() if self._is_idle.any() else None,
         )
@@ -285,6 +291,24 @@ class _Block:
                 "it must hold the last observation, from which the value is bootstrapped"
             )
         return final
+
+    def _final_legal(self, stepped: Stepped, rows: BoolArray, was_reset: BoolArray) -> BoolArray:
+        """Returns the `[N, A]` legal actions where `rows` were truncated; none if unknown."""
+        simulator, actions = self.simulator, self._row.actions
+        legal = np.zeros_like(self.legal)
+        legal[~(self._had_mask | self._has_mask)] = True
+        missing = rows & ~was_reset
+        found = simulator.masks_in(stepped.observation, stepped.info, missing)
+        for masks in found:
+            missing = missing & ~masks.rows
+        with suppress(ValueError):  # the method need not work after an episode's end
+            found += simulator.masks_of_method(missing)
+        for masks in found:
+            write_legal(actions, masks, legal)
+        for row in np.flatnonzero(rows & was_reset).tolist():
+            if (mask := final_mask(stepped.info, row)) is not None:
+                legal[row] = actions.legal(mask, "the action_mask of a final state")
+        return legal
 
     def _info(self, info: Info, own_end: BoolArray) -> FloatArray | None:
         """Returns the `[N, info_size]` values of `env.info_keys`."""

@@ -311,6 +311,15 @@ def final_observations(info: Info) -> Any:
     return to_numpy(info.get("final_obs", info.get("final_observation")))
 
 
+def final_mask(info: Info, row: int) -> Any:
+    """Returns the last mask of an episode that a same-step autoreset ended, or None."""
+    if "final_info" in info and MASK in (final := info_of(info, row, is_final=True)):
+        return final[MASK]
+    observations = final_observations(info)
+    observation = None if observations is None else take(observations, row)
+    return observation.get(MASK) if isinstance(observation, Mapping) else None
+
+
 def info_of(info: Mapping[str, Any], row: int, *, is_final: bool = False) -> Info:
     """Returns one environment's info; with `is_final`, that from before a same-step autoreset."""
     if is_final and "final_info" in info:
