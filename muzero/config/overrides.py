@@ -166,7 +166,7 @@ def explain_adapter(arguments: Sequence[str]) -> str | None:
 
 def _same_choice(given: Mapping[str, str], name: str, kind: str) -> str | None:
     """Returns advice if `env.game` or `env.id` is given where the other one selects the game."""
-    preset, value = given.get("env"), given.get(f"env.{name}", "")
+    preset, value = given.get("env", given.get("experiment")), given.get(f"env.{name}", "")
     if name == "game" and preset in _ID_EXAMPLES:
         example = _ID_EXAMPLES[preset]
         if preset == "minatar" and not _GYM_ID.fullmatch(value):

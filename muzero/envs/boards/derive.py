@@ -19,6 +19,7 @@ from muzero.envs.boards.counts import Counts, find_counts
 from muzero.envs.boards.games import Games, play_games
 from muzero.envs.boards.layouts import Layout, Moves
 from muzero.envs.boards.planes import (
+    MAX_FLAT_SIDE,
     MIN_SIDE,
     Mirror,
     Planes,
@@ -62,6 +63,8 @@ class _Reading(NamedTuple):
     handover: Mirror
     layout: Layout
     hit_rate: float
+    is_observed: bool
+    """Whether the layout follows no usual numbering. Even a misread frame may have such a one."""
 
 
 def derive(config: EnvConfig) -> Derived:
@@ -101,7 +104,7 @@ def derive(config: EnvConfig) -> Derived:
                 summary = f"a position is {len(counts.factors)} counts, without a board"
                 return Derived(length, summary=summary, counts=counts)
             return Derived(length)
-        planes, handover, layout, rate = max(readings, key=lambda reading: reading.hit_rate)
+        planes, handover, layout, rate, _ = max(readings, key=lambda reading: reading.hit_rate)
         symmetries = None if spec.symmetries else find_symmetries(env, games, planes, layout)
     view = Mirror(*(np.arange(len(each)) for each in handover))
     if handover.is_identity:
@@ -131,15 +134,14 @@ def find_channels(config: EnvConfig) -> str | None:
         if detected is None:
             return None
         other = detected.transpose((1, 2, 0) if is_last else (2, 0, 1))
-        planes, height, width = detected.shape
-        if min(other.shape[1:]) < MIN_SIDE or height == width != planes:
+        if not all(MIN_SIDE <= side <= MAX_FLAT_SIDE for side in other.shape[1:]):
             return None
         games = play_games(env)
     if not len(games.continued) or _declaration(config) is not None:
         return None
     readings = (_read(config.name, each, games, None, None, shape) for each in (detected, other))
-    rate, other_rate = (reading.hit_rate if reading else 0.0 for reading in readings)
-    if other_rate <= rate + CLEARLY_MORE_HITS:
+    fit, other_fit = (each.hit_rate + (not each.is_observed) if each else 0.0 for each in readings)
+    if other_fit <= fit + CLEARLY_MORE_HITS:
         return None
     return "first" if is_last else "last"
 
@@ -171,9 +173,11 @@ def _read(
                 layouts.ATTRIBUTE,
             )
     layout = layout or layouts.numbered_layout(planes.height, planes.width, num_actions, moves)
-    if layout is None and len(frame_shape) == 3:
+    if is_observed := layout is None and len(frame_shape) == 3:
         layout = layouts.observed_layout(planes.width, num_actions, moves)
-    return layout and _Reading(planes, handover, layout, layouts.hit_rate(layout, moves))
+    return layout and _Reading(
+        planes, handover, layout, layouts.hit_rate(layout, moves), is_observed
+    )
 
 
 def _moves(boards: FloatArray, handover: Mirror, games: Games) -> Moves:
