@@ -1,0 +1,147 @@
+"""Advice that a resumed run rejects comes with a command that works as it is printed."""
+
+import re
+import shlex
+from pathlib import Path
+
+import gymnasium
+import numpy as np
+import pytest
+from gymnasium import spaces
+
+import muzero
+from muzero.config.compose import compose
+from muzero.config.store import load_config, new_run_hint, save_config
+from muzero.envs.adapter_checks import check_turns
+from muzero.envs.base import EnvSpec
+from muzero.envs.gym.info import InfoReader
+from muzero.train.preparation import resume_hint
+
+QUIET = (
+    *("debug=smoke", "logger.progress=none", "logger.tensorboard=false"),
+    *("evaluation.games=0", "evaluation.interval=0", "runtime.checkpoint_interval=2"),
+)
+
+
+class Surprise(gymnasium.Env):
+    """A game of four moves, which shows `event` once `is_late` is set."""
+
+    observation_space, action_space = spaces.Box(0, 4, (1,), np.float32), spaces.Discrete(2)
+    is_late = False
+
+    def __init__(self, event):
+        self.event = event
+
+    def reset(self, *, seed=None, options=None):
+        self.time = self.player = 0
+        return np.zeros(1, np.float32), {"to_play": 0}
+
+    def step(self, action):
+        self.time, is_odd = self.time + 1, Surprise.is_late and self.time == 1
+        if self.event == "second_move" and not is_odd:
+            self.player = 1 - self.player
+        info = {"to_play": int(is_odd) if self.event == "second_player" else self.player, "a": 1.0}
+        if not (self.event == "lost_entry" and is_odd):
+            info["b"] = 2.0
+        reward = float(action) if self.time == 4 else 0.0
+        return np.array([self.time], np.float32), reward, self.time == 4, False, info
+
+
+class StartSurprises(muzero.Callback):
+    def on_checkpoint(self, *arguments):
+        Surprise.is_late = True
+
+
+def printed_command(message):
+    program, *settings = shlex.split(re.search(r"^new run: +(.*)$", str(message), re.M)[1])
+    assert program == "muzero-train"
+    return settings
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("event", "settings", "advice", "keeps_weights"),
+    [
+        ("second_move", ["env.num_players=2"], "env.turn_order=repeated", True),
+        ("lost_entry", ["env.info_keys=[a,b]"], "env.info_keys=[a]", True),
+        ("second_player", [], "env.num_players=2", False),
+    ],
+)
+def test_stopped_run_continues_as_its_error_says(
+    tmp_path, monkeypatch, event, settings, advice, keeps_weights
+):
+    monkeypatch.setattr(Surprise, "is_late", False)
+    settings = [*QUIET, *settings, f"env.kwargs.event={event}", f"run_dir={tmp_path}/first"]
+    with pytest.raises(ValueError, match="A resumed run cannot take") as raised:
+        muzero.train(*settings, env=Surprise, callbacks=[StartSurprises()])
+    command = printed_command(raised.value)
+    assert advice in command
+    assert (f"init_from={tmp_path}/first" in command) == keeps_weights
+    run = muzero.train(*command, f"run_dir={tmp_path}/second")
+    assert (Path(run.folder) / "checkpoints").is_dir()
+
+
+@pytest.fixture
+def run(tmp_path):
+    settings = ["env=tictactoe", "env.turn_order=alternating", "seed=3", "run_dir=elsewhere"]
+    folder = tmp_path / "my run"
+    save_config(compose(settings[:3]), folder, header=shlex.join(["muzero-train", *settings]))
+    return folder
+
+
+def second_move():
+    spec = EnvSpec(
+        name="game",
+        frame_shape=(1,),
+        frame_dtype=np.dtype(np.float32),
+        num_actions=2,
+        num_players=2,
+        turn_order="alternating",
+    )
+    check_turns(spec, np.zeros(1, np.int32), np.zeros(1, np.int32), np.zeros(1, bool))
+
+
+def lost_entry():
+    InfoReader("game", (("a", ()), ("b", ()), ("c", ()))).read({"a": 1, "c": 1}, "")
+
+
+@pytest.mark.parametrize(
+    ("fail", "advice"),
+    [(second_move, "env.turn_order=repeated"), (lost_entry, "env.info_keys=[a,c]")],
+)
+def test_hint_replaces_the_resume_command(run, fail, advice):
+    with pytest.raises(ValueError, match=re.escape(advice)) as raised:
+        fail()
+    assert printed_command(resume_hint(run, raised.value))[-1] == advice
+    (run / "checkpoints" / "step_000000005").mkdir(parents=True)
+    hint = resume_hint(run, RuntimeError(f"worker 3 failed: {raised.value}"))
+    assert printed_command(hint)[-2:] == [advice, f"init_from={run}"]
+    assert "resume=" not in hint
+
+
+@pytest.mark.parametrize(
+    "message",
+    ["set env.max_restarts=10", "set search.dynamics=learned", "env.num_players=2 needs to_play"],
+)
+def test_other_errors_get_no_new_run(run, message):
+    assert new_run_hint(run, ValueError(message)) is None
+
+
+@pytest.mark.parametrize(
+    ("given", "expected"),
+    [
+        ("env.turn_order=repeated seed=4", "env=tictactoe env.turn_order=repeated seed=4"),
+        ("reanalyze=off", "env=tictactoe env.turn_order=alternating seed=3 reanalyze=off"),
+    ],
+)
+def test_rejected_change_names_the_command_of_a_new_run(run, given, expected):
+    with pytest.raises(ValueError, match="cannot change") as raised:
+        load_config(run, [f"resume='{run}'", *given.split()])
+    assert printed_command(raised.value) == expected.split()
+    compose(printed_command(raised.value))
+
+
+def test_game_that_needs_seats_starts_without_the_weights(run):
+    (run / "checkpoints" / "step_000000005").mkdir(parents=True)
+    hint = new_run_hint(run, ValueError("it is not zero-sum, or set env.seats=true; with ..."))
+    assert printed_command(hint)[-1] == "env.seats=true"
