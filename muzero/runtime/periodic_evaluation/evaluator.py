@@ -8,11 +8,13 @@ from typing import Any
 import numpy as np
 from torch import Tensor
 
-from muzero.config.environments import AtariConfig, EnvConfig, OpenSpielConfig
+from muzero.config.environments import EnvConfig, OpenSpielConfig
 from muzero.config.schema import Config, EvaluationConfig
 from muzero.envs.interface import saved_interface
 from muzero.envs.registry import make_env
 from muzero.envs.seats import STEPS_PER_ROUND
+from muzero.envs.whole_batches import simulator_size, whole_batch
+from muzero.envs.whole_games import whole_games
 from muzero.evaluation.agent import Agent
 from muzero.evaluation.arena import short_name
 from muzero.evaluation.episodes import evaluate_episodes, evaluate_versus_random
@@ -53,7 +55,9 @@ class RunEvaluator:
         env = builder.config.env
         self._board = isinstance(env, OpenSpielConfig) and builder.spec.num_players == 2
         rows = _MAX_ROWS if self._board else min(max(self._config.games, 1), _MAX_ROWS)
-        self._agent: Agent = builder.agent(rows)
+        size = simulator_size(env, builder.spec)  # all its environments are scored equally often
+        self._num_episodes = whole_batch(self._config.games, size)
+        self._agent: Agent = builder.agent(whole_batch(rows, size))
         self._seats = None
         if builder.spec.num_seats:
             self._seats = SeatEvaluator(builder, self._agent, limited_env(builder))
@@ -128,13 +132,15 @@ class RunEvaluator:
                 report = evaluate_versus_random(env, self._agent, games=config.games, seed=seed)
             else:
                 report = evaluate_episodes(
-                    env, self._agent, episodes=config.games, seed=seed, first=first
+                    env, self._agent, episodes=self._num_episodes, seed=seed, first=first
                 )
         finally:
             env.close()
         if first and folder is not None:
             version = self._agent.model.version
-            keep_strip(folder.parent / STRIP, env_config, env.spec, seed, first, version)
+            keep_strip(
+                folder.parent / STRIP, env_config, env.spec, seed, first, version, self._agent
+            )
         return [report | fallback]
 
 
@@ -176,10 +182,7 @@ def unfit_settings(builder: Builder) -> str | None:
 
 def evaluated_env(config: Config) -> EnvConfig:
     """Returns the settings of the environment that a run is evaluated in."""
-    env = replace(config.env, staggered=False)
-    if isinstance(env, AtariConfig):
-        # Scores are for whole games, even if training ends an episode at each lost life.
-        env = replace(env, episodic_life=False)
+    env = whole_games(replace(config.env, staggered=False))
     if config.evaluation.max_episode_steps is not None:
         env = replace(env, max_episode_steps=config.evaluation.max_episode_steps)
     return env

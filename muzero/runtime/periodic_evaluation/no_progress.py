@@ -12,6 +12,7 @@ from mcts.base import BoolArray
 from muzero.envs.actions import ActionArray, ActionSpec
 from muzero.envs.registry import make_env
 from muzero.envs.states import State
+from muzero.envs.whole_batches import simulator_size, whole_batch
 from muzero.evaluation.episodes import evaluate_episodes
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation.evaluator import limited_env
@@ -84,8 +85,10 @@ class ProgressCheck:
     @cached_property
     def _random_score(self) -> tuple[float, float]:
         """Mean score and standard error of random play over as many episodes as an evaluation."""
-        episodes = self._builder.config.evaluation.games
-        env = make_env(limited_env(self._builder), min(episodes, 16))
+        config = limited_env(self._builder)
+        size = simulator_size(config, self._builder.spec)
+        episodes = whole_batch(self._builder.config.evaluation.games, size)
+        env = make_env(config, whole_batch(min(episodes, 16), size))
         try:
             report = evaluate_episodes(
                 env, _RandomAgent(env.spec.actions), episodes=episodes, seed=0
