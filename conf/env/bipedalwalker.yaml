@@ -7,6 +7,7 @@ defaults:
 env:
   action_repeat: 1
   id: BipedalWalker-v3
+  normalize_observations: false
   reward_scale: 0.01
 
 network:

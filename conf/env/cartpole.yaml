@@ -7,6 +7,7 @@ defaults:
 env:
   action_repeat: 1
   id: CartPole-v1
+  normalize_observations: false
   return_bounds: [0.0, 500.0]
 
 evaluation:

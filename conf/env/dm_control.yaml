@@ -7,6 +7,7 @@ defaults:
 
 env:
   id: shimmy:dm_control/cartpole-swingup-v0
+  normalize_observations: false
   action_repeat: 1
   reward_scale: 0.02
 

@@ -3,7 +3,7 @@
 # These are the latent model's settings; a single-player task adds algorithm=action_values to them.
 # Settings that are null are chosen from the longest episode and a random-policy probe: the action
 # repeat, the discount, the reward scale and supports (or from env.return_bounds), the minimum value
-# range of the search, and whether chance is modeled.
+# range of the search, whether chance is modeled, and whether observations are rescaled.
 defaults:
   - /schema/env/gym@env
   - _self_
@@ -16,6 +16,7 @@ env:
   reward_scale: null
   stochastic: null
   previous_action: null
+  normalize_observations: null
   structured_observations: true
 
 search:

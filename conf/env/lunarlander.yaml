@@ -8,6 +8,7 @@ defaults:
 env:
   action_repeat: 1
   id: LunarLander-v3
+  normalize_observations: false
   reward_scale: 0.01
 
 network:

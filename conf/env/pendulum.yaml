@@ -8,6 +8,7 @@ defaults:
 env:
   action_repeat: 1
   id: Pendulum-v1
+  normalize_observations: false
   reward_scale: 0.02
 
 network:

@@ -130,10 +130,12 @@ class GymConfig(EnvConfig):
     """Add the action that led to each frame to that frame: discrete choices one-hot, and zeros at
     the start of an episode. With null, a new run enables it if `network.memory` is set.
     """
-    normalize_observations: bool = False
+    normalize_observations: bool | None = False
     """Standardize observations with the mean and standard deviation of random play. The statistics
     are fixed before training, shared by all actors and saved with the agent. Discrete, bool and
-    uint8 parts are left as they are.
+    uint8 parts are left as they are. With null, which `env=gym` sets, a new run rescales a part by
+    its range in random play, and only if a feature or channel is too small, too large or too far
+    from 0 for the network.
     """
     mask_layout: str | None = field(default=None, metadata={"choices": ("per_choice", "joint")})
     """Flat action masks of an action with several choices: `per_choice` has one entry per value of

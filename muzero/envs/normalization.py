@@ -6,7 +6,7 @@ buffer, evaluation and an exported agent agree on what a frame means.
 Shapes: `B` batch, `*F` shape of one frame.
 """
 
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
@@ -25,13 +25,31 @@ _CONSTANT = 1e-6
 """Relative standard deviation below which a feature is constant up to float32 rounding."""
 
 
+class Tolerance(NamedTuple):
+    """The inputs that a network learns from without rescaling."""
+
+    smallest: float
+    """Variation of a feature."""
+    largest: float
+    """Absolute value."""
+    offset: float
+    """Absolute value, relative to the variation."""
+
+
+ORDER_OF_ONE = Tolerance(0.05, 20.0, 20.0)
+FLOAT32 = Tolerance(1e-12, 1e12, 1e4)
+"""For a network that standardizes its inputs: their squares and differences must fit float32."""
+
+
 class Moments:
-    """Running mean and variance of each element of a frame."""
+    """Running mean, variance and range of each element of a frame."""
 
     def __init__(self, shape: tuple[int, ...]) -> None:
         self.count = 0
         self.mean: _Numbers = np.zeros(shape)
         self.variance: _Numbers = np.zeros(shape)
+        self.low: _Numbers = np.full(shape, np.inf)
+        self.high: _Numbers = np.full(shape, -np.inf)
 
     def add(self, frames: npt.NDArray[Any]) -> None:
         """Includes `frames` `[B, *F]`."""
@@ -41,13 +59,15 @@ class Moments:
         self.mean += weight * shift
         self.variance *= 1.0 - weight
         self.variance += weight * (batch.var(axis=0) + (1.0 - weight) * shift**2)
+        np.minimum(self.low, batch.min(axis=0), out=self.low)
+        np.maximum(self.high, batch.max(axis=0), out=self.high)
 
     def section(self, start: int, shape: tuple[int, ...]) -> "Moments":
         """Returns the moments of the flat elements from `start` on, in the given shape."""
         part = Moments(shape)
         stop, part.count = start + part.mean.size, self.count
-        part.mean = self.mean[start:stop].reshape(shape)
-        part.variance = self.variance[start:stop].reshape(shape)
+        for name in ("mean", "variance", "low", "high"):
+            setattr(part, name, getattr(self, name)[start:stop].reshape(shape))
         return part
 
 
@@ -68,6 +88,35 @@ def statistics(moments: Moments, selected: npt.NDArray[np.bool_]) -> dict[str, A
     return {
         "mean": np.where(selected, mean, 0.0).tolist(),
         "std": np.where(selected, std, 1.0).tolist(),
+    }
+
+
+def rescaling(
+    low: _Numbers, high: _Numbers, selected: npt.NDArray[np.bool_], tolerance: Tolerance
+) -> dict[str, Any] | None:
+    """Returns `statistics` that map the ranges of the `selected` elements into [-1, 1].
+
+    The range serves instead of the standard deviation, so that sparse features become 0 and 1.
+    Images get one scale per channel, which convolutions need.
+
+    Returns:
+        None if all of them are within the `tolerance`.
+    """
+    if selected.ndim == 3:
+        low, high = low.min(axis=(1, 2), keepdims=True), high.max(axis=(1, 2), keepdims=True)
+        selected = selected[:, :1, :1]
+    offset = np.clip(0.0, low, high)
+    size, magnitude = np.maximum(high - offset, offset - low), np.maximum(high, -low)
+    varies = selected & (size > 0.0)
+    is_faint = (size < tolerance.smallest) | (magnitude > tolerance.offset * size)
+    if not ((varies & is_faint) | (selected & (magnitude > tolerance.largest))).any():
+        return None
+    # A feature that random play never changed probably has the units of the others.
+    unknown = min(size[varies].max(), 1.0) if varies.any() else 1.0
+    size = np.where(varies, size, np.maximum(magnitude, unknown))
+    return {
+        "mean": np.where(selected, offset, 0.0).tolist(),
+        "std": np.where(selected, size, 1.0).tolist(),
     }
 
 

@@ -42,7 +42,7 @@ class RandomPlay:
     has_illegal_actions: bool
     """Whether a mask excluded an action in any position."""
     moments: Moments | None
-    """Frame statistics, if `env.normalize_observations` is set."""
+    """Frame statistics, unless `env.normalize_observations` is false."""
 
     @property
     def num_steps(self) -> int:
@@ -104,7 +104,7 @@ def play_randomly(
     compares = config.num_stacked_frames == 1 and not env.spec.actions.is_row
     num_again = num_different = num_aliased = 0
     stack = FrameStack(env.spec, num_rows)
-    normalizes = isinstance(config, GymConfig) and config.normalize_observations
+    normalizes = isinstance(config, GymConfig) and config.normalize_observations is not False
     moments, has_illegal_actions = None, False
     try:
         now = env.reset(seed=0)
@@ -122,7 +122,7 @@ def play_randomly(
                 mask = hash(legal.tobytes())
                 num_aliased += masks.setdefault(key, mask) != mask
             has_illegal_actions |= not now.legal[playing].all()
-            if moments is not None:
+            if moments is not None and playing.any():
                 moments.add(frame_values(env.spec.layout, frame[playing]))
             actions = env.spec.actions.random_moves(now.legal, rng)
             now = env.step(actions)
@@ -167,9 +167,9 @@ def omitted_state(config: EnvConfig, played: RandomPlay) -> str | None:
     return (
         f"{config.name}: observations omit part of the state. In {played.num_aliased:,} of "
         f"{played.num_steps:,} random positions, an observation that had been seen before had "
-        "different legal actions. The network cannot tell such positions apart, which limits how "
-        f"well it can play. {fix}, or raise env.num_stacked_frames if recent frames reveal that "
-        "state"
+        "different legal actions. Unless the network observes the mask, as that of action values "
+        f"does, it cannot tell such positions apart, which limits how well it can play. {fix}, or "
+        "raise env.num_stacked_frames if recent frames reveal that state"
     )
 
 

@@ -13,7 +13,7 @@ from gymnasium import Space, spaces
 from muzero.config.environments import GymConfig
 from muzero.envs.interface import reading_interface, saved_interface
 from muzero.envs.layout import FrameLayout, ObservationPart
-from muzero.envs.normalization import Moments, Normalizer, statistics
+from muzero.envs.normalization import Moments, Normalizer, Tolerance, rescaling, statistics
 
 MASK = "action_mask"
 _NO_BOUND = 2.0**31 - 1  # the largest int32, which spaces use to mean "unbounded"
@@ -93,6 +93,7 @@ class GymFrames:
             offset, divisor = np.zeros_like(low), np.full_like(low, 255.0 if are_bytes else 1.0)
         # Keep uint8, at a quarter of the memory, if the network can scale it by one factor.
         stay = are_bytes and not offset.any() and bool((divisor == divisor[0]).all())
+        stay = stay and "normalization" not in saved
         self.frame_dtype: np.dtype[Any] = np.dtype(np.uint8 if stay else np.float32)
         self.observation_scale = float(1.0 / divisor[0]) if stay else 1.0
         """The value of `EnvSpec.observation_scale`."""
@@ -155,9 +156,16 @@ class GymFrames:
     @property
     def normalizable(self) -> npt.NDArray[np.bool_]:
         """`[*F]` mask of the elements `env.normalize_observations` affects, without the player."""
+        return self._elements_except((np.uint8, np.bool_))
+
+    @property
+    def rescalable(self) -> npt.NDArray[np.bool_]:
+        """Like `normalizable`, for `rescaling`, which also applies to bytes."""
+        return self._elements_except((np.bool_,))
+
+    def _elements_except(self, dtypes: tuple[type, ...]) -> npt.NDArray[np.bool_]:
         flags = [
-            path != ACTION_PATH and not _is_discrete(part, (np.uint8, np.bool_))
-            for path, part in self.leaves
+            path != ACTION_PATH and not _is_discrete(part, dtypes) for path, part in self.leaves
         ]
         sizes = [spaces.flatdim(part) for _, part in self.leaves]
         return np.repeat(flags, sizes).reshape(self.shape)
@@ -165,6 +173,15 @@ class GymFrames:
     def normalization(self, moments: Moments) -> dict[str, Any]:
         """Returns the statistics to save in `env.interface`, given the moments of the frames."""
         return statistics(moments, self.normalizable)
+
+    def rescaling(self, moments: Moments, tolerance: Tolerance) -> dict[str, Any] | None:
+        """Like `normalization`, by the ranges of the frames; None if they need no rescaling."""
+        low, high = (
+            each[: self.shape[0]] * self.observation_scale for each in (moments.low, moments.high)
+        )
+        if (known := self.normalizer) is not None:
+            low, high = (each * known.std + known.mean for each in (low, high))
+        return rescaling(low, high, self.rescalable, tolerance)
 
     def is_finite(self, frames: npt.NDArray[Any]) -> bool:
         """Returns whether frames hold no NaN or infinity."""

@@ -3,7 +3,7 @@
 Shapes: `B` frames, `R` bytes in a packed frame, `N` values in all parts together.
 """
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -15,7 +15,7 @@ from muzero.config.environments import GymConfig
 from muzero.envs.gym.frames import ACTION_PATH, GymFrames, Leaf, leaves_of, part_names
 from muzero.envs.interface import reading_interface, saved_interface
 from muzero.envs.layout import FrameLayout, ObservationPart
-from muzero.envs.normalization import Moments
+from muzero.envs.normalization import Moments, Tolerance
 
 _Numbers = npt.NDArray[np.float64]
 
@@ -146,12 +146,30 @@ class PackedFrames:
         """`[N]` mask of the values that `env.normalize_observations` affects."""
         return np.concatenate([each.normalizable for each in self._converters.values()], axis=None)
 
+    @property
+    def rescalable(self) -> npt.NDArray[np.bool_]:
+        """Like `normalizable`, for `rescaling`."""
+        return np.concatenate([each.rescalable for each in self._converters.values()], axis=None)
+
     def normalization(self, moments: Moments) -> dict[str, Any]:
         """Returns the statistics to save for each part, given the moments of all `[N]` values."""
-        saved, start = {}, 0
+        return {
+            name: converter.normalization(section)
+            for name, converter, section in self._sections(moments)
+            if converter.normalizable.any()
+        }
+
+    def rescaling(self, moments: Moments, tolerance: Tolerance) -> dict[str, Any] | None:
+        """Like `normalization`, for the parts that need rescaling; None if there are none."""
+        return {
+            name: saved
+            for name, converter, section in self._sections(moments)
+            if (saved := converter.rescaling(section, tolerance))
+        } or None
+
+    def _sections(self, moments: Moments) -> Iterator[tuple[str, GymFrames, Moments]]:
+        start = 0
         for name, converter in self._converters.items():
-            selected = converter.normalizable
-            if selected.any():
-                saved[name] = converter.normalization(moments.section(start, selected.shape))
-            start += selected.size
-        return saved
+            section = moments.section(start, converter.shape)
+            yield name, converter, section
+            start += section.mean.size

@@ -5,9 +5,8 @@ from dataclasses import replace
 from muzero.config.environments import AtariConfig
 from muzero.config.networks import CustomNetworkConfig, MLPConfig
 from muzero.config.schema import Config
-from muzero.data.dataset import Dataset
 from muzero.envs.registry import make_spec
-from muzero.runtime.assembly.samples import with_samples
+from muzero.train.resolve import recorded
 from muzero.train.resolve.command import source_config
 from muzero.train.resolve.probe import Probe
 
@@ -39,7 +38,6 @@ def _has_illegal_actions(config: Config, probe: Probe) -> bool:
     spec = make_spec(config.env)
     if spec.actions.num_coordinates or isinstance(config.env, AtariConfig):
         return False
-    if not config.data.offline:
-        return probe.result(config.env).has_illegal_actions
-    episodes = Dataset(config, with_samples(spec, config.search)).episodes("measuring")
-    return any(not each.segment.legal[each.segment.has_action].all() for each in episodes)
+    if config.data.offline:
+        return recorded.has_illegal_actions(config)
+    return probe.result(config.env).has_illegal_actions

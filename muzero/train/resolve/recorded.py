@@ -16,7 +16,7 @@ from muzero.data.dataset import Dataset
 from muzero.data.sources import absolute_paths, find_sources
 from muzero.data.summary import Summary, summarize
 from muzero.envs.base import EnvSpec
-from muzero.envs.interface import saved_interface, with_interface
+from muzero.envs.interface import saved_interface
 from muzero.envs.layout import frame_values
 from muzero.envs.normalization import Moments
 from muzero.envs.registry import describe_env, make_spec
@@ -24,6 +24,7 @@ from muzero.runtime.assembly.samples import with_samples
 from muzero.train.resolve import scales
 from muzero.train.resolve.budget import NUM_EVALUATIONS, OPT_OUTS, preset_groups
 from muzero.train.resolve.command import given_settings
+from muzero.train.resolve.rescaling import fit_rescaling, with_statistics
 
 logger = logging.getLogger(__name__)
 
@@ -62,9 +63,10 @@ def fit_to_data(
     paths = absolute_paths(config.data.paths)
     if any("${" in path for path in paths):
         raise ValueError(f"data.paths={paths}: a config cannot hold '${{'; rename the directory")
-    config = _with_recorded_timing(replace(config, data=replace(config.data, paths=paths)))
+    config = _with_recorded_frames(replace(config, data=replace(config.data, paths=paths)))
     config = scales.fit_previous_action(config)
     described = replace(config, env=describe_env(config.env))
+    described = _with_source_statistics(described) or described
     spec = _spec(described)
     described = fit_discount(described, spec.max_episode_steps)
     dataset = Dataset(described, spec, reports=True)
@@ -91,27 +93,54 @@ def fit_normalization(config: Config) -> Config | None:
     run measures the data, and any other returns None to measure random play.
     """
     env = config.env
-    if not (config.data.paths and isinstance(env, GymConfig) and env.normalize_observations):
+    if not config.data.paths or not isinstance(env, GymConfig):
         return None
-    for source in _source_runs(config):
-        if (statistics := saved_interface(source.env).get("normalization")) is not None:
-            return replace(config, env=with_interface(env, normalization=statistics))
+    if env.normalize_observations is False:
+        return None
+    if adopted := _with_source_statistics(config):
+        return adopted
     if not config.data.offline:
         return None
+    if env.normalize_observations is None:
+        config, reason = fit_rescaling(config, _data_moments)
+        if reason is not None:
+            logger.info("recorded data: %s", reason)
+        return config
     from muzero.envs.gym.adapter import make_row  # other environments need no Gymnasium
 
     with make_row(env) as row:
         frames = row.frames
     if not frames.normalizable.any():
         return config
+    logger.info("observations are normalized with fixed statistics from the recorded data")
+    return with_statistics(config, frames.normalization(_data_moments(config)))
+
+
+def has_illegal_actions(config: Config) -> bool:
+    """Returns whether a mask in the recorded data excludes an action."""
+    config = _with_source_statistics(config) or config
+    episodes = Dataset(config, _spec(config)).episodes("measuring")
+    return any(not each.segment.legal[each.segment.has_action].all() for each in episodes)
+
+
+def _with_source_statistics(config: Config) -> Config | None:
+    """Returns `config` with the normalization of a run among its data, if it needs one."""
+    is_normalized = getattr(config.env, "normalize_observations", False)
+    if is_normalized and "normalization" not in saved_interface(config.env):
+        for source in _source_runs(config):
+            if (statistics := saved_interface(source.env).get("normalization")) is not None:
+                return with_statistics(config, statistics)
+    return None
+
+
+def _data_moments(config: Config) -> Moments:
     spec, moments = _spec(config), None
     for episode in Dataset(config, spec).episodes("measuring"):
         values = frame_values(spec.layout, episode.segment.frame)
         moments = moments or Moments(values.shape[1:])
         moments.add(values)
     assert moments is not None
-    logger.info("observations are normalized with fixed statistics from the recorded data")
-    return replace(config, env=with_interface(env, normalization=frames.normalization(moments)))
+    return moments
 
 
 def _spec(config: Config) -> EnvSpec:
@@ -150,13 +179,17 @@ def _with_offline_preset(
     return candidate
 
 
-def _with_recorded_timing(config: Config) -> Config:
-    """Takes an unset action repeat from the data, instead of from random play."""
+def _with_recorded_frames(config: Config) -> Config:
+    """Takes an unset action repeat and normalization from the data, instead of from random play."""
     env = config.env
-    if not isinstance(env, GymConfig) or env.action_repeat is not None:
+    if not isinstance(env, GymConfig):
         return config
-    repeats = [getattr(source.env, "action_repeat", 1) or 1 for source in _source_runs(config)]
-    return replace(config, env=replace(env, action_repeat=next(iter(repeats), 1)))
+    source = next((run.env for run in _source_runs(config)), None)
+    if env.action_repeat is None:
+        env = replace(env, action_repeat=getattr(source, "action_repeat", 1) or 1)
+    if env.normalize_observations is None and isinstance(source, GymConfig):
+        env = replace(env, normalize_observations=source.normalize_observations)
+    return replace(config, env=env)
 
 
 def _log_summary(config: Config, dataset: Dataset, summary: Summary) -> None:

@@ -6,6 +6,7 @@ value differences between moves.
 
 import logging
 import math
+from collections.abc import Callable
 from dataclasses import replace
 
 from muzero.config.environments import GymConfig
@@ -14,13 +15,15 @@ from muzero.config.networks import NUM_CHANCE_CODES
 from muzero.config.schema import Config
 from muzero.config.supports import LARGEST_PLAIN, transform
 from muzero.config.validate import problems
-from muzero.envs.interface import with_interface
+from muzero.envs.interface import saved_interface, with_interface
+from muzero.envs.normalization import Moments
 from muzero.envs.random_play import RandomPlay
 from muzero.envs.registry import make_spec
 from muzero.network.action_values.network import SMALLEST_UNIT
 from muzero.network.checks import network_problems
 from muzero.runtime.assembly.networks import network_spec
 from muzero.train.resolve.probe import Probe
+from muzero.train.resolve.rescaling import fit_rescaling
 
 logger = logging.getLogger(__name__)
 
@@ -80,8 +83,10 @@ def fit_action_repeat(config: Config, probe: Probe | None = None) -> tuple[Confi
 def fit_normalization(config: Config, probe: Probe | None = None) -> tuple[Config, str | None]:
     """Returns `config` with the statistics for `env.normalize_observations`, and a log message."""
     env = config.env
-    if not isinstance(env, GymConfig) or not env.normalize_observations:
+    if not isinstance(env, GymConfig) or env.normalize_observations is False:
         return config, None
+    if env.normalize_observations is None:
+        return fit_rescaling(config, _random_moments(probe or Probe(config)))
     from muzero.envs.gym.adapter import make_row  # Gymnasium is imported only here
 
     with make_row(env) as row:
@@ -98,6 +103,20 @@ def fit_normalization(config: Config, probe: Probe | None = None) -> tuple[Confi
     return replace(config, env=env), (
         f"observations are normalized with fixed statistics from {moments.count:,} random moves"
     )
+
+
+def _random_moments(probe: Probe) -> Callable[[Config], Moments]:
+    def measure(config: Config) -> Moments:
+        if "normalization" in saved_interface(config.env):  # the probe's results lack it
+            again = Probe(config)
+            moments = again.result(config.env).moments
+            probe.num_steps += again.num_steps
+        else:
+            moments = probe.result(config.env).moments
+        assert moments is not None
+        return moments
+
+    return measure
 
 
 def fit_scales(config: Config, probe: Probe | None = None) -> tuple[Config, str | None]:

@@ -1,0 +1,124 @@
+"""Resolves `env.normalize_observations=null`, so that learning does not depend on units.
+
+Declared bounds often only stand for "no bound", so the measured range of each feature decides.
+"""
+
+import logging
+from collections.abc import Callable
+from dataclasses import replace
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+
+from muzero.config.environments import GymConfig
+from muzero.config.legacy import transition_of
+from muzero.config.networks import MLPConfig
+from muzero.config.schema import Config
+from muzero.envs.boards.board import to_plain
+from muzero.envs.boards.derive import derive
+from muzero.envs.interface import DERIVED, describe_spec, saved_interface, with_interface
+from muzero.envs.normalization import FLOAT32, ORDER_OF_ONE, Moments, Tolerance
+from muzero.envs.registry import make_spec
+from muzero.network.encoders.choice import choose_encoder, reads_parts
+from muzero.runtime.assembly.networks import network_spec
+
+if TYPE_CHECKING:
+    from muzero.envs.gym.frames import GymFrames
+    from muzero.envs.gym.parts import PackedFrames
+
+logger = logging.getLogger(__name__)
+
+COARSE = 1e-5
+"""A float32 frame resolves a range below this fraction of its values into at most 100 steps."""
+
+
+def fit_rescaling(
+    config: Config, measure: Callable[[Config], Moments]
+) -> tuple[Config, str | None]:
+    """Rescales the observations if the network could not learn from them as they are.
+
+    Args:
+        measure: Returns the moments of a config's frames.
+
+    Returns:
+        The config with `env.normalize_observations` set, and a log message if it is true.
+    """
+    assert isinstance(config.env, GymConfig)
+    unchanged = replace(config, env=replace(config.env, normalize_observations=False))
+    frames = _frames(config)
+    if config.env.preprocessing == "dtype" or not frames.rescalable.any():
+        return unchanged, None
+    if (tolerance := _tolerance(config)) is None:
+        return unchanged, None
+    moments = measure(config)
+    is_coarse = _is_coarse(moments)
+    # Values that differ only beyond float32 look constant, until their offset is removed.
+    statistics = frames.rescaling(moments, ORDER_OF_ONE if is_coarse else tolerance)
+    if is_coarse and statistics is not None:
+        centered = with_statistics(config, statistics)
+        statistics = _frames(centered).rescaling(measure(centered), tolerance)
+    if statistics is None:
+        return unchanged, None
+    if (rescaled := _with_new_board(with_statistics(config, statistics))) is None:
+        logger.warning(
+            "%s: observations are far from the order of 1, which slows learning down, and "
+            "rescaling them would hide the board. Declare their true bounds in observation_space",
+            config.env.name,
+        )
+        return unchanged, None
+    return rescaled, (
+        "some observations are far from the order of 1 after scaling by their declared bounds, so "
+        f"they are rescaled by their range in {moments.count:,} steps and stored as float32 "
+        "(env.normalize_observations=false keeps them)"
+    )
+
+
+def with_statistics(config: Config, statistics: dict[str, Any]) -> Config:
+    """Returns `config` with this normalization, which may turn frames of bytes into floats."""
+    assert isinstance(config.env, GymConfig)
+    env = replace(config.env, normalize_observations=True)
+    env = with_interface(env, normalization=statistics, spec=None)
+    return replace(config, env=with_interface(env, spec=describe_spec(env, make_spec(env))))
+
+
+def _frames(config: Config) -> "GymFrames | PackedFrames":
+    from muzero.envs.gym.adapter import make_row  # other environments need no Gymnasium
+
+    assert isinstance(config.env, GymConfig)
+    with make_row(config.env) as row:
+        return row.frames
+
+
+def _tolerance(config: Config) -> Tolerance | None:
+    """Returns the inputs that the network can learn from; None if it has no need for units."""
+    network, spec = config.network, network_spec(config, make_spec(config.env))
+    is_symbolic = spec.counts is not None or (spec.board is not None and spec.board.is_binary.all())
+    if is_symbolic and transition_of(network) == "changes":
+        return None
+    standardizes = (
+        isinstance(network, MLPConfig)
+        and network.action_values
+        and network.relative_scales is not False
+        and not reads_parts(network, spec)
+        and choose_encoder(network, spec) == "flat"
+    )
+    return FLOAT32 if standardizes else ORDER_OF_ONE
+
+
+def _is_coarse(moments: Moments) -> bool:
+    """Whether a feature may vary by less than its frames show."""
+    size, magnitude = moments.high - moments.low, np.maximum(moments.high, -moments.low)
+    may_vary = (size > 0.0) | (magnitude > 1.0 / COARSE)
+    return bool((may_vary & (size < COARSE * magnitude)).any())
+
+
+def _with_new_board(config: Config) -> Config | None:
+    """Derives a game's board again, since it lists the values of frames; None if that fails."""
+    if not (before := saved_interface(config.env).get(DERIVED)):
+        return config
+    found = derive(config.env)
+    parts = {name: getattr(found, name) for name in before}
+    if any(part is None for part in parts.values()):
+        return None
+    described = {name: to_plain(part) for name, part in parts.items()}
+    return replace(config, env=with_interface(config.env, **{DERIVED: described}))
