@@ -27,7 +27,7 @@ validation:
   unrecognized_links: warn
   anchors: warn
 
-hooks: [scripts/mkdocs_hooks.py]
+hooks: [scripts/manual/mkdocs_hooks.py]
 
 plugins:
   - search:
@@ -37,7 +37,7 @@ plugins:
         python:
           paths: [.]
           options:
-            extensions: [scripts/mkdocs_hooks.py:DoctestExamples]
+            extensions: [scripts/manual/mkdocs_hooks.py:DoctestExamples]
             # Types are in the signatures, and one `Args` entry may describe several arguments.
             docstring_options: { warn_missing_types: false, warn_unknown_params: false }
             docstring_section_style: list
@@ -61,7 +61,7 @@ markdown_extensions:
       # The same anchors as on GitHub
       slugify: !!python/object/apply:pymdownx.slugs.slugify { kwds: { case: lower } }
 
-# scripts/mkdocs_hooks.py adds the pages under repository/ from outside docs/.
+# scripts/manual/mkdocs_hooks.py adds the pages under repository/ from outside docs/.
 nav:
   - Home:
       - Contents: README.md

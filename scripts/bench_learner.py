@@ -137,7 +137,7 @@ def measure(case: str, overrides: list[str], arguments: argparse.Namespace) -> d
         loop.step()
     memory = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss - before
 
-    baseline = importlib.import_module("rival_torch").PlainLearner(
+    baseline = importlib.import_module("baselines.rival_torch").PlainLearner(
         builder.network(), loop.learner.config
     )
     batch = loop.sample()

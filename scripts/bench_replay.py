@@ -62,7 +62,7 @@ def main() -> None:
     parser.add_argument("--item-bytes", type=int, default=4096, help="--against: item size")
     arguments = parser.parse_args()
     if arguments.against is not None:
-        measured = importlib.import_module("rival_cpprb").compare(
+        measured = importlib.import_module("baselines.rival_cpprb").compare(
             make_segment,
             capacity=arguments.items,
             item_bytes=arguments.item_bytes,

@@ -65,7 +65,7 @@ def run_muzero(task: str, seed: int, seconds: float, settings: list[str]) -> Rac
 
 
 def run_ppo(task: str, seed: int, seconds: float) -> Race:
-    from rival_sb3 import TASKS, make_envs
+    from baselines.rival_sb3 import TASKS, make_envs
     from stable_baselines3.common.evaluation import evaluate_policy
 
     race, tuned = Race(GOALS[task].score, seconds), TASKS[task]

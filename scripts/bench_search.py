@@ -189,7 +189,7 @@ def time_mctx(
     with tempfile.TemporaryDirectory() as folder:
         table_path, output_path = Path(folder) / "table.npz", Path(folder) / "output.npz"
         table.save(table_path, roots)
-        measured = importlib.import_module("rivals").report_of(
+        measured = importlib.import_module("baselines").report_of(
             sys.executable, "rival_mctx.py", table_path, output_path, "--policy", case.policy,
             "--simulations", case.simulations, "--repeats", case.repeats, "--seconds", case.seconds,
         )  # fmt: skip

@@ -166,7 +166,7 @@ def main() -> None:
         )  # fmt: skip
     before: dict[str, Any] = {}
     if command:
-        report_of = importlib.import_module("rivals").report_of
+        report_of = importlib.import_module("baselines").report_of
         before = report_of(*command, "--seconds", arguments.seconds)
     builder = Builder.of(config)
     sizes = network_sizes(builder)

@@ -293,7 +293,7 @@ def main() -> None:
                 task = process.submit(measure, workload, arguments.steps, arguments.overrides)
             result[name] = task.result()
         if arguments.against:
-            result[name][arguments.against] = importlib.import_module("rivals").report_of(
+            result[name][arguments.against] = importlib.import_module("baselines").report_of(
                 arguments.rival_python, f"rival_{arguments.against}.py", workload.environment,
                 "--score", workload.score, "--minutes", arguments.minutes,
             )  # fmt: skip

@@ -17,8 +17,8 @@ from typing import Any
 
 import numpy as np
 from bench_suite import Results, normalized
-from results_figure import draw
-from results_games import games_rows, read_game, read_seats, seats_rows
+from manual.results_figure import draw
+from manual.results_games import games_rows, read_game, read_seats, seats_rows
 from suite_tasks import GROUPS, TASKS
 
 from muzero.evaluation.aggregate import iqm

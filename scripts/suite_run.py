@@ -18,7 +18,7 @@ from typing import Any
 import gymnasium
 import numpy as np
 import torch
-from rival_model_free import ModelFree
+from baselines.rival_model_free import ModelFree
 from suite_tasks import TASKS, registered_id
 from trials import cpu_clock, train_to_end
 

@@ -21,7 +21,9 @@ SCRIPTS = Path(__file__).parents[2] / "scripts"
     [MLPConfig(), MLPConfig(num_chance_codes=4), ResNetConfig(num_channels=4, num_blocks=1)],
 )
 def test_baseline_matches_the_learner(config: NetworkConfig, make_batch):
-    spec = importlib.util.spec_from_file_location("rival_torch", SCRIPTS / "rival_torch.py")
+    spec = importlib.util.spec_from_file_location(
+        "rival_torch", SCRIPTS / "baselines/rival_torch.py"
+    )
     rival = importlib.util.module_from_spec(spec)
     spec.loader.exec_module(rival)
     settings = LearnerConfig(bfloat16=False, weight_decay=0.0, max_gradient_norm=0.5)

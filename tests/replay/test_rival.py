@@ -22,7 +22,7 @@ def load(name: str):
 def test_both_buffers_store_the_same_items_and_sample_the_same_distribution():
     from muzero.envs.base import EnvSpec
 
-    bench, baseline = load("bench_replay"), load("rival_cpprb")
+    bench, baseline = load("bench_replay"), load("baselines/rival_cpprb")
     spec = EnvSpec(
         name="items",
         frame_shape=(8,),

@@ -16,7 +16,7 @@ from mkdocs.config.defaults import MkDocsConfig
 from mkdocs.structure.files import File, Files, InclusionLevel
 from mkdocs.structure.pages import Page
 
-ROOT = Path(__file__).resolve().parents[1]
+ROOT = Path(__file__).resolve().parents[2]
 INCLUDED = ("*.md", "LICENSE", "CITATION.cff", "examples/*.py", "examples/*.ipynb")
 LANGUAGES = {".py": "python", ".cff": "yaml"}
 _CODE_OR_LINK = re.compile(r"```.*?```|\]\((?!\w+:)([^)#\s]+)(#[^)\s]*)?\)", re.DOTALL)

@@ -1,6 +1,6 @@
 """Measures mctx's search speed on a lookup-table model, for bench_search.py.
 
-    python scripts/rival_mctx.py TABLE.npz OUTPUT.npz --policy puct --simulations 50
+    python scripts/baselines/rival_mctx.py TABLE.npz OUTPUT.npz --policy puct --simulations 50
 
 Uses mctx's standard policies with their defaults, and excludes compilation time. OUTPUT receives
 the root visits and the root noise (`gumbel`) or noisy root logits (`root_logits`), so that another

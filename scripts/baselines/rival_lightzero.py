@@ -1,6 +1,6 @@
 """Records the CartPole learning curve of LightZero's MuZero, for `bench_system.py --score`.
 
-    python scripts/rival_lightzero.py CartPole-v1 --score 475 --minutes 30
+    python scripts/baselines/rival_lightzero.py CartPole-v1 --score 475 --minutes 30
 
 Needs an interpreter with LightZero 0.2.0. Its old pins prevent a normal installation, so run
 `pip install --no-deps LightZero DI-engine` and then install what they import.

@@ -1,6 +1,6 @@
 """Measures the self-play speed of mujax 0.1.3 (extra `rivals`), for bench_selfplay.py.
 
-    python scripts/rival_mujax.py --environment CartPole-v1 --environments 16 --simulations 50
+    python scripts/baselines/rival_mujax.py --environment CartPole-v1 --environments 16
 
 Runs mujax's environment loop, Gumbel MuZero and replay buffer with an untrained network and no
 learner. Compilation time is excluded, and CPU time is summed over all threads.

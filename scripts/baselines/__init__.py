@@ -1,4 +1,4 @@
-"""Runs the baseline scripts, `rival_*.py`, in a subprocess and possibly another interpreter."""
+"""Other libraries and plain implementations that the benchmarks compare the trainer with."""
 
 import json
 import subprocess
@@ -7,7 +7,7 @@ from typing import Any
 
 
 def report_of(python: str, script: str, *arguments: object) -> dict[str, Any]:
-    """Returns a script's JSON result. Exits if the script fails; it prints its own error."""
+    """Runs a script of this directory in the interpreter `python`, and returns its JSON result."""
     command = [python, str(Path(__file__).with_name(script)), *map(str, arguments)]
     done = subprocess.run(command, stdout=subprocess.PIPE, text=True)
     if done.returncode != 0:

@@ -1,6 +1,6 @@
 """Measures the self-play speed of a muzero-general checkout, for bench_selfplay.py.
 
-    python scripts/rival_muzero_general.py CHECKOUT tictactoe --seconds 10
+    python scripts/baselines/rival_muzero_general.py CHECKOUT tictactoe --seconds 10
 
 Runs its self-play class with its own settings and an untrained network, on one thread and without
 starting Ray. An adapter provides the pre-0.26 Gym interface that it expects.
