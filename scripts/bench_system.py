@@ -296,6 +296,7 @@ def main() -> None:
             result[name][arguments.against] = importlib.import_module("baselines").report_of(
                 arguments.rival_python, f"rival_{arguments.against}.py", workload.environment,
                 "--score", workload.score, "--minutes", arguments.minutes,
+                *(["--clock", "wall"] if arguments.against == "sb3" else []),  # as in time_to_score
             )  # fmt: skip
         print(name)
         for figure, value in result[name].items():

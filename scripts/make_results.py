@@ -5,8 +5,9 @@
 
 A table follows a comment `<!-- generated: BUDGET GROUP... -->`. It shows every recorded seed of
 every agent that ran these groups of tasks with this budget. `<!-- generated: games -->` and
-`<!-- generated: seats -->` show all runs of `suite_games.py` and `bench_seats.py`. `--figure`
-also draws the README's docs/images/untuned.svg.
+`<!-- generated: seats -->` show all runs of games with several players, and
+`<!-- generated: good -->` the source of each good score. `--figure` also draws the README's
+docs/images/untuned.svg.
 """
 
 import argparse
@@ -16,10 +17,10 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-from bench_suite import Results, normalized
 from manual.results_figure import draw
-from manual.results_games import games_rows, read_game, read_seats, seats_rows
-from suite_tasks import GROUPS, TASKS
+from manual.results_games import MEASURES, games_rows, read_game, read_seats, seats_rows
+from suite.report import Results, normalized
+from suite.tasks import GROUPS, TASKS
 
 from muzero.evaluation.aggregate import iqm
 
@@ -31,7 +32,8 @@ COLUMNS = {
     "sac_dqn": "SAC or DQN",
 }
 KEY = ("budget", "task", "agent", "seed")
-MEASURED = ("score", "score_without_search", "env_steps", "seconds")
+MEASURED = ("score", "score_without_search", "env_steps", "seconds", "points", *MEASURES)
+MEASURED += tuple(name.replace("mean_return", "standard_error") for name in MEASURES)
 Run = dict[str, Any]
 
 
@@ -42,13 +44,13 @@ def read_runs(directory: Path) -> list[Run]:
         budget, task, _ = path.parts[-3:]
         found, (agent, _, seed) = json.loads(path.read_text()), path.stem.rpartition("_")
         run: Run = dict(zip(KEY, (budget, task, agent, int(seed)), strict=True))
-        if budget == "games":
+        if budget == "games":  # release 79ae70f saved this and the next kind in their own formats
             run |= read_game(found)
         elif budget == "seats":
             run |= read_seats(found, minutes=agent)
         else:
             run |= {name: found[name] for name in (*MEASURED, "overrides") if name in found}
-        if overrides := run.pop("overrides"):
+        if overrides := [x for x in run.pop("overrides") if not x.startswith("evaluation.games=")]:
             raise SystemExit(f"{path} sets {overrides[0]}; the page shows only the defaults")
         runs.append({k: round(x, 6) if isinstance(x, float) else x for k, x in run.items()})
     if not runs:
@@ -58,35 +60,50 @@ def read_runs(directory: Path) -> list[Run]:
 
 def table(runs: list[Run], *words: str) -> str:
     """Returns the Markdown table that the words of a comment name."""
-    of_games = {"games": games_rows, "seats": seats_rows}.get(words[0])
-    head, *body = of_games(runs) if of_games else task_rows(runs, *words)
+    special = {"games": games_rows, "seats": seats_rows, "good": source_rows}.get(words[0])
+    head, *body = special(runs) if special else task_rows(runs, *words)
     return "".join(f"| {' | '.join(row)} |\n" for row in (head, ["---"] * len(head), *body))
 
 
+def source_rows(runs: list[Run]) -> list[list[str]]:
+    """Returns the table of the sources of the recorded tasks' good scores."""
+    tasks: dict[str, list[str]] = {}
+    recorded = {run["task"] for run in runs}
+    for name, task in TASKS.items():
+        if task.good is not None and name in recorded:
+            tasks.setdefault(task.good.source, []).append(name)
+    return [["Tasks", "Source of the good score"], *([", ".join(x), y] for y, x in tasks.items())]
+
+
 def task_rows(runs: list[Run], budget: str, *groups: str) -> list[list[str]]:
-    """Returns the table of the single-player tasks that the trainer has run."""
-    names = [task for group in groups for task in GROUPS[group]]
-    results: Results = {agent: {} for agent in ("random", *COLUMNS)}
+    """Returns the table of the single-player tasks that their first agent has run."""
+    results: Results = {task: {} for group in groups for task in GROUPS[group]}
     for run in runs:
-        if run["task"] in names and (run["budget"] == budget or run["agent"] == "random"):
-            results[run["agent"]].setdefault(run["task"], {})[run["seed"]] = run
-    tasks = [task for task in names if task in results["muzero"]]
-    columns = {"Trainer": ("muzero", "score"), "Without search": ("muzero", "score_without_search")}
-    columns |= {title: (agent, "score") for agent, title in COLUMNS.items() if results[agent]}
-    columns |= {"Steps": ("muzero", "env_steps"), "CPU seconds": ("muzero", "seconds")}
+        if run["task"] in results and (run["budget"] == budget or run["agent"] == "random"):
+            results[run["task"]].setdefault(run["agent"], {})[run["seed"]] = run
+    agents = list(dict.fromkeys(agent for task in results for agent in TASKS[task].agents))
+    tasks = [task for task in results if agents[0] in results[task]]
+    columns = {}
+    for agent in (agent for agent in agents if any(agent in results[task] for task in tasks)):
+        columns[COLUMNS.get(agent, f"`{agent}`")] = agent, "score"
+        if agent == "muzero" or agent not in COLUMNS:
+            title = "Without search" if agent in COLUMNS else f"`{agent}` without search"
+            columns[title] = agent, "score_without_search"
+    columns |= {"Steps": (agents[0], "env_steps"), "CPU seconds": (agents[0], "seconds")}
 
     def by_seed(task: str, agent: str, name: str) -> list[float]:
-        return [run[name] for run in results[agent].get(task, {}).values()]
+        return [run[name] for run in results[task].get(agent, {}).values() if name in run]
 
     def aggregate(agent: str, name: str) -> str:
-        if "score" not in name or not results[agent].keys() >= set(tasks):
+        if "score" not in name or not all(by_seed(x, agent, name) and TASKS[x].good for x in tasks):
             return ""
         scores = [normalized(np.array(by_seed(task, agent, name)), task, results) for task in tasks]
         return f"{iqm(scores):.2f}"
 
     rows = [["Task", "Random", "Good", *columns]]
     for task in tasks:
-        cells = [by_seed(task, "random", "score"), [TASKS[task].good]]
+        good = TASKS[task].good
+        cells = [by_seed(task, "random", "score"), [good.score] if good else []]
         for agent, name in columns.values():
             values = by_seed(task, agent, name)
             cells.append(values if "score" in name else [float(np.median(values))])

@@ -6,7 +6,8 @@
 It needs an interpreter with `stable-baselines3` and the environment's packages. It trains PPO for
 discrete actions and SAC for continuous ones, with the hyperparameters of RL Baselines3 Zoo. The Zoo
 has none for MinAtar, which gets its Atari settings with the network of the MinAtar paper and a
-learning rate of 1e-3. Evaluation plays 20 deterministic episodes, and its time is not counted. The
+learning rate of 1e-3. Evaluation plays 20 deterministic episodes, and its time is not counted.
+Times are the CPU time of the process, as in `bench_suite.py`, unless `--clock wall` is given. The
 last line of output is one JSON object.
 """
 
@@ -34,6 +35,8 @@ except ModuleNotFoundError as error:
         f"{error}: install stable-baselines3 in a separate virtual environment, "
         "and pass its interpreter with --rival-python"
     ) from error
+
+CLOCKS = {"cpu": time.process_time, "wall": time.monotonic}
 
 
 def linear_decay(start: float) -> Callable[[float], float]:
@@ -127,7 +130,7 @@ class PeriodicEvaluation(BaseCallback):
     """Evaluates periodically, and stops training at a target score or a time limit."""
 
     def __init__(
-        self, env: VecEnv, score: float, minutes: float, interval: float, episodes: int
+        self, env: VecEnv, score: float, minutes: float, interval: float, episodes: int, clock: str
     ) -> None:
         super().__init__()
         self._env = env
@@ -135,14 +138,15 @@ class PeriodicEvaluation(BaseCallback):
         self._seconds = 60.0 * minutes
         self._interval = interval
         self._episodes = episodes
-        self._start = time.monotonic()
+        self._clock = CLOCKS[clock]
+        self._start = self._clock()
         self._next = interval
         self.curve: list[tuple[float, int, float]] = []
         """Minutes of training, environment steps, mean score."""
         self.minutes_to_score: float | None = None
 
     def _on_step(self) -> bool:
-        seconds = time.monotonic() - self._start
+        seconds = self._clock() - self._start
         if seconds < self._next:
             return True
         score, _ = evaluate_policy(self.model, self._env, self._episodes, warn=False)
@@ -152,7 +156,7 @@ class PeriodicEvaluation(BaseCallback):
         if mean >= self._score:
             self.minutes_to_score = self.curve[-1][0]
         self._next = seconds + self._interval
-        self._start = time.monotonic() - seconds
+        self._start = self._clock() - seconds
         return self.minutes_to_score is None and seconds < self._seconds
 
 
@@ -170,6 +174,7 @@ def main() -> None:
     )
     parser.add_argument("--episodes", type=int, default=20, help="episodes per evaluation")
     parser.add_argument("--threads", type=int, default=os.cpu_count(), help="PyTorch threads")
+    parser.add_argument("--clock", choices=CLOCKS, default="cpu", help="what all times count")
     parser.add_argument("--seed", type=int, default=0)
     arguments = parser.parse_args()
     torch.set_num_threads(arguments.threads)
@@ -181,10 +186,11 @@ def main() -> None:
     interval = arguments.interval or max(10.0, 3.0 * arguments.minutes)
     evaluation = PeriodicEvaluation(
         make_envs(arguments.environment, task.num_envs, arguments.seed + 1000),
-        arguments.score, arguments.minutes, interval, arguments.episodes,
+        arguments.score, arguments.minutes, interval, arguments.episodes, arguments.clock,
     )  # fmt: skip
     model.learn(int(task.steps), evaluation)
     result = {
+        "clock": arguments.clock,
         "minutes_to_score": evaluation.minutes_to_score,
         "env_steps": model.num_timesteps,
         "curve": evaluation.curve,

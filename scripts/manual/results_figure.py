@@ -4,7 +4,7 @@ from pathlib import Path
 from statistics import mean
 from typing import Any
 
-from suite_tasks import GROUPS
+from suite.tasks import GROUPS, TASKS
 
 PANELS = (
     ("time", "standard", "Three CPU minutes\n(development tasks)"),
@@ -24,7 +24,7 @@ def draw(runs: list[dict[str, Any]], path: Path) -> None:
         for index, (agent, (label, marker)) in enumerate(AGENTS.items()):
             own = [run for run in runs if (run["agent"], run["budget"]) == (agent, budget)]
             own = [run for run in own if run["task"] in tasks]
-            scores = [_normalized(run, runs, GROUPS[group][run["task"]].good) for run in own]
+            scores = [_normalized(run, runs) for run in own]
             heights = [tasks.index(run["task"]) + 0.2 * (index - 1) for run in own]
             axes.plot(scores, heights, marker, label=label, alpha=0.8, markersize=5)
         axes.set_yticks(range(len(tasks)), tasks)
@@ -37,6 +37,8 @@ def draw(runs: list[dict[str, Any]], path: Path) -> None:
         figure.savefig(path, metadata={"Date": None})
 
 
-def _normalized(run: dict[str, Any], runs: list[dict[str, Any]], good: float) -> float:
+def _normalized(run: dict[str, Any], runs: list[dict[str, Any]]) -> float:
+    good = TASKS[run["task"]].good
+    assert good is not None
     random = mean(x["score"] for x in runs if (x["agent"], x["task"]) == ("random", run["task"]))
-    return float((run["score"] - random) / (good - random))
+    return float((run["score"] - random) / (good.score - random))

@@ -17,7 +17,7 @@ MEASURES = {
 
 
 def read_game(found: Run) -> Run:
-    """Returns the record of a result of `suite_games.py`."""
+    """Returns the record of a two-player game's result that release 79ae70f saved."""
     settings = dict(each.split("=", 1) for each in found["asked"]["settings"])
     return {
         "budget": f"{float(settings['runtime.minutes']):g}min",
@@ -27,9 +27,8 @@ def read_game(found: Run) -> Run:
 
 
 def read_seats(found: Run, minutes: str) -> Run:
-    """Returns the record of a result of `bench_seats.py`."""
-    overrides = [each for each in found["overrides"] if not each.startswith("evaluation.games=")]
-    return found | {"budget": f"{minutes}min", "agent": "seats", "overrides": overrides}
+    """Returns the record of a result with seats that release 79ae70f saved."""
+    return found | {"budget": f"{minutes}min", "agent": "seats"}
 
 
 def games_rows(runs: list[Run]) -> list[list[str]]:

@@ -129,7 +129,7 @@ def workspace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]
     """A working directory with the files that the manual asks its reader to write."""
     key = 'gymnasium.register("Key-v0", "small_games:Key", max_episode_steps=50)'
     camera = 'gymnasium.register("Camera-v0", "small_games:Rain")'
-    games = (ROOT / "scripts" / "small_games.py").read_text(encoding="utf-8")
+    games = (ROOT / "scripts/suite/small_games.py").read_text(encoding="utf-8")
     files = {
         "my_games.py": f"{definitions('environments.md')}\n{key}\n{camera}",
         "small_games.py": games.partition("\nregister(")[0],

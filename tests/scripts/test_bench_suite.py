@@ -1,11 +1,10 @@
 """The suite normalizes saved results, and never mixes runs with different settings."""
 
+import importlib
 import json
 import subprocess
 import sys
 from pathlib import Path
-
-import pytest
 
 SCRIPT = Path(__file__).parents[2] / "scripts" / "bench_suite.py"
 
@@ -36,8 +35,15 @@ def test_saved_results_are_reported_without_running_again(tmp_path):
 
 
 def make_results(*arguments):
-    command = [sys.executable, SCRIPT.with_name("make_results.py"), *arguments]
-    return subprocess.run(command, capture_output=True, text=True, check=False).stderr
+    """Returns the script's error message. It runs in this process, to save the imports."""
+    with pytest.MonkeyPatch.context() as patch:
+        patch.syspath_prepend(SCRIPT.parent)
+        patch.setattr(sys, "argv", ["make_results.py", *map(str, arguments)])
+        try:
+            importlib.import_module("make_results").main()
+        except SystemExit as error:
+            return str(error)
+    return ""
 
 
 def test_results_page_matches_the_recorded_runs():
@@ -81,14 +87,17 @@ def test_games_of_different_lengths_get_their_own_rows(tmp_path):
     assert "sets network=mlp" in make_results("--page", page, "--add", tmp_path)
 
 
-@pytest.mark.slow
-def test_interrupted_run_has_no_result(tmp_path):
-    result = tmp_path / "run.json"
-    command = [sys.executable, SCRIPT.with_name("suite_run.py"), result, "Acrobot", "muzero"]
-    with subprocess.Popen(
-        [*command, "time", "1"], stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
-    ) as process:
-        assert any(line.startswith("step ") for line in process.stdout)
-        process.terminate()
-        assert "has no result" in process.communicate(timeout=120)[0]
-    assert process.returncode == 1 and not result.exists()
+def test_runner_results_of_games_and_seats_are_recorded(tmp_path):
+    page = tmp_path / "page.md"
+    page.write_text("<!-- generated: games -->\n\n\n<!-- generated: seats -->\n\n")
+    page.with_suffix(".jsonl").touch()
+    results = {
+        "2min/Pig/rules_1": {"points": {"rollout:100": 0.62}},
+        "3min/hearts/seats_4": {"random/mean_return": 21.0, "random/standard_error": 0.5},
+    }
+    for name, result in results.items():
+        (tmp_path / name).parent.mkdir(parents=True)
+        (tmp_path / f"{name}.json").write_text(json.dumps(result | {"overrides": []}))
+    assert make_results("--page", page, "--add", tmp_path) == ""
+    text = page.read_text()
+    assert "| Pig | rules | 2 | 1 | 62 % |" in text and "| 3 | 4 | 21.0 ± 1.0 |" in text

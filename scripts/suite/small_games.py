@@ -205,10 +205,10 @@ class Rain(gym.Env[Any, Any]):
         return image, float(caught), self.drops == self.DROPS, False, {}
 
 
-register("Lamp-v0", "small_games:Lamp", max_episode_steps=1)
-register("Pennies-v0", "small_games:Lamp", max_episode_steps=1, kwargs={"price": 0.001})
-register("Key-v0", "small_games:Key", max_episode_steps=50)
-register("Market-v0", "small_games:Market")
-register("Corridor-v0", "small_games:Corridor", max_episode_steps=100)
-register("Three-v0", "small_games:Three")
-register("Rain-v0", "small_games:Rain")
+register("Lamp-v0", "suite.small_games:Lamp", max_episode_steps=1)
+register("Pennies-v0", "suite.small_games:Lamp", max_episode_steps=1, kwargs={"price": 0.001})
+register("Key-v0", "suite.small_games:Key", max_episode_steps=50)
+register("Market-v0", "suite.small_games:Market")
+register("Corridor-v0", "suite.small_games:Corridor", max_episode_steps=100)
+register("Three-v0", "suite.small_games:Three")
+register("Rain-v0", "suite.small_games:Rain")

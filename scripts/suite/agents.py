@@ -1,0 +1,150 @@
+"""The agents that are not plain variants of the trainer: random play, baselines and races."""
+
+import importlib
+import math
+import time
+from collections.abc import Mapping
+from typing import Any
+
+import gymnasium
+import numpy as np
+
+import muzero
+from suite.task import Result
+from suite.trial import Trial
+
+
+def random_play(trial: Trial) -> Result:
+    space: Any = trial.make_env().action_space
+    space.seed(trial.seed)
+
+    def policy(_: Any, info: Mapping[str, Any]) -> Any:
+        return space.sample(info["action_mask"]) if "action_mask" in info else space.sample()
+
+    return trial.finish(policy)
+
+
+def model_free(trial: Trial) -> Result:
+    from baselines.rival_model_free import ModelFree
+
+    agent = ModelFree(trial.make_env(), trial.seed)
+    agent.train(trial.steps, lambda steps: trial.progress(steps, agent.act))
+    return trial.finish(agent.act)
+
+
+def sb3(trial: Trial, *, off_policy: bool) -> Result:
+    """Runs Stable-Baselines3 with its default hyperparameters. It ignores action masks."""
+    library, env = importlib.import_module("stable_baselines3"), trial.make_env()
+    is_discrete = isinstance(env.action_space, gymnasium.spaces.Discrete)
+    algorithm = (library.DQN if is_discrete else library.SAC) if off_policy else library.PPO
+    space, pixels = env.observation_space, trial.task.env and trial.task.env.pixels
+    if pixels:
+        model = algorithm("CnnPolicy", env, seed=trial.seed, device="cpu")
+    else:
+        flattened = gymnasium.wrappers.FlattenObservation(env)
+        model = algorithm("MlpPolicy", flattened, seed=trial.seed, device="cpu")
+
+    def policy(observation: Any, _: Mapping[str, Any]) -> Any:
+        if not pixels:
+            observation = gymnasium.spaces.flatten(space, observation)
+        action = model.predict(observation, deterministic=True)[0]
+        return action.item() if is_discrete else action
+
+    def continues(*_: Any) -> bool:
+        done = trial.progress(model.num_timesteps, policy)
+        if trial.steps is None:
+            # DQN's exploration schedule is a function of the planned number of steps.
+            model._total_timesteps = model.num_timesteps / max(done, 1e-9)
+        return done < 1.0
+
+    model.learn(trial.steps or 10**9, continues)
+    return trial.finish(policy)
+
+
+class Race(muzero.Callback):
+    """Ends a run at the task's good score or its time limit, which includes evaluations."""
+
+    def __init__(self, trial: Trial) -> None:
+        assert trial.task.good is not None
+        self._goal, self._limit = trial.task.good.score, 60 * (trial.minutes or math.inf)
+        self._start = time.process_time()
+        self.result = {"best_score": -math.inf, "seconds_with_evaluations": 0.0}
+
+    def continues(self, score: float) -> bool:
+        """Notes an evaluation, and returns whether training should continue."""
+        best, seconds = max(self.result["best_score"], score), time.process_time() - self._start
+        self.result = {"best_score": best, "seconds_with_evaluations": seconds}
+        return best < self._goal and seconds < self._limit
+
+    def on_evaluation(self, step: int, metrics: Mapping[str, float]) -> bool:
+        """Passes the trainer's evaluations to `continues`."""
+        return self.continues(metrics["evaluation/score_mean"])
+
+
+def racing_trainer(trial: Trial, *, interval: int) -> Result:
+    """Races the trainer. It is not given the time limit, which would change its schedules."""
+    race = Race(trial)
+    settings = f"evaluation.interval={interval}", f"evaluation.games={trial.episodes}"
+    return trial.train(*settings, callbacks=[race]) | race.result
+
+
+def racing_ppo(trial: Trial, *, env_id: str, interval: int) -> Result:
+    """Races PPO with the tuned hyperparameters of `rival_sb3.py`."""
+    from baselines.rival_sb3 import TASKS, evaluate_policy, make_envs
+
+    race, tuned = Race(trial), TASKS[env_id]
+    envs = make_envs(env_id, tuned.num_envs, trial.seed)
+    held_out = make_envs(env_id, trial.episodes, trial.seed + 99)
+    model = tuned.algorithm(tuned.policy, envs, seed=trial.seed, device="cpu", **tuned.settings)
+
+    def continues(*_: Any) -> bool:
+        if model.num_timesteps % interval:
+            return True
+        return race.continues(float(np.mean(evaluate_policy(model, held_out, trial.episodes)[0])))
+
+    model.learn(int(tuned.steps), continues)
+    return {"env_steps": model.num_timesteps} | race.result
+
+
+def nfsp_leduc(trial: Trial) -> Result:
+    """Trains OpenSpiel's NFSP, and returns the exploitability of its average policy."""
+    import pyspiel
+    from open_spiel.python import policy, rl_environment
+    from open_spiel.python.algorithms import exploitability
+    from open_spiel.python.pytorch import nfsp
+
+    assert trial.minutes is not None
+    seed = trial.seed
+    np.random.seed(seed)
+    env = rl_environment.Environment("leduc_poker")
+    env.seed(seed)
+    size, num_actions = env.observation_spec()["info_state"][0], env.action_spec()["num_actions"]
+    # The sizes and exploration of Heinrich and Silver (2016), with OpenSpiel's learning rates.
+    options = {"replay_buffer_capacity": 200_000, "epsilon_start": 0.06, "epsilon_end": 0.001}
+    agents = [
+        nfsp.NFSP(seat, size, num_actions, [64], 2_000_000, 0.1, seed=seed, **options)
+        for seat in range(2)
+    ]
+    end, num_moves = time.process_time() + 60 * trial.minutes, 0
+    while time.process_time() < end:
+        step = env.reset()
+        while not step.last():
+            step = env.step([agents[step.observations["current_player"]].step(step).action])
+            num_moves += 1
+        for agent in agents:
+            agent.step(step)
+    table = policy.TabularPolicy(pyspiel.load_game("leduc_poker"))
+    for index, state in enumerate(table.states):
+        seat = state.current_player()
+        seen = {
+            "current_player": seat,
+            "info_state": [state.information_state_tensor()] * 2,
+            "legal_actions": [state.legal_actions()] * 2,
+        }
+        with agents[seat].temp_mode_as(nfsp.MODE.AVERAGE_POLICY):
+            step = rl_environment.TimeStep(seen, None, None, None)
+            table.action_probability_array[index] = (
+                agents[seat].step(step, is_evaluation=True).probs
+            )
+    value = exploitability.exploitability(table.game, table)
+    return {"env_steps": num_moves, "exploitability": value}

@@ -1,0 +1,153 @@
+"""The ways to score a run's final weights."""
+
+import contextlib
+import io
+import json
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from statistics import mean
+from typing import Any
+
+import numpy as np
+
+from muzero.config.store import load_config
+from muzero.runs import Run
+from suite.task import Result, RunDirs
+from suite.trial import Step, Trial, summary
+
+OPPONENTS = ("rollout:100", "rollout:1000")
+MATCH_SIMULATIONS, MAX_OPENING_MOVES, MAX_ROUNDS = 64, 4, 20
+
+
+def held_out(trial: Trial, run: Run) -> Result:
+    """Plays the task's held-out episodes without noise, with and without search."""
+    config = load_config(run.folder)
+    needs_episode = (
+        config.env.num_stacked_frames != 1
+        or getattr(config.env, "previous_action", False)
+        or config.search.dynamics == "rules"
+    )
+
+    def play(num_simulations: int | None) -> Result:
+        agent, returns = run.agent(num_simulations=num_simulations), []
+
+        def act(steps: list[Step]) -> Any:
+            if needs_episode:
+                return [agent.choose(*steps[0], env=trial.envs[0]).action]
+            observations, infos = zip(*steps, strict=True)
+            masks = [info["action_mask"] for info in infos if "action_mask" in info]
+            return agent.act(list(observations), np.array(masks) if masks else None)
+
+        size = 1 if needs_episode else trial.episodes
+        for first in range(0, trial.episodes, size):
+            agent.reset()
+            returns += trial.returns(act, range(first, first + size))
+        return summary(returns)
+
+    return play(None) | {"score_without_search": play(0)["score"]}
+
+
+def atari(trial: Trial, run: Run) -> Result:
+    """Returns the scores of `muzero-evaluate atari`, with and without search."""
+    from muzero.evaluate.atari import AtariArguments, evaluate_atari
+
+    def score(simulations: int | None) -> float:
+        to = run.folder / "atari"
+        arguments = AtariArguments(
+            runs=[str(run.folder)], games=trial.episodes, simulations=simulations, to=str(to)
+        )
+        evaluate_atari(arguments, [])
+        return float(json.loads((to / "scores.json").read_text())[-1]["score"])
+
+    return {"score": score(None), "score_without_search": score(0)}
+
+
+def logged(metric: str) -> Callable[[Trial, Run], Result]:
+    """Returns a function that takes this metric of the run's last evaluation as the score."""
+    return lambda _, run: {"score": float(run.metrics[metric][-1])}
+
+
+def seats(_: Trial, run: Run) -> Result:
+    """Returns the exact measures and the returns of the last evaluation of a game with seats."""
+    shown = ("nash_conv", "exploitability", "mean_return", "standard_error")
+    names = [name for name in run.metrics if name.endswith(shown)]
+    return {name.partition("/")[2]: float(run.metrics[name][-1]) for name in names}
+
+
+def evaluated(trial: Trial, run: Run) -> Result:
+    """Returns the mean score or the fraction of the points that `muzero-evaluate` reports."""
+    report = _evaluate(run.folder, trial.episodes)
+    return {"score": report["mean"] if "mean" in report else _points(report)}
+
+
+def matches(trial: Trial, run: Run) -> Result:
+    """Plays distinct games against each opponent, and against the first also without search."""
+    from muzero.envs.open_spiel.loading import load_game
+    from muzero.evaluation.arena import MatchResult, draw_setups, play_games
+    from muzero.evaluation.evaluator import make_opponent
+    from muzero.runtime.assembly.components import Builder
+    from muzero.runtime.players import agent_player
+
+    config: Any = load_config(run.folder)
+    game, opponents = load_game(config.env), trial.job.opponents or OPPONENTS
+
+    def play(opponent: str, num_simulations: int) -> Result:
+        player = agent_player(Builder.of(config), run.agent(num_simulations=num_simulations))
+        match = MatchResult([])
+        for seed in range(MAX_ROUNDS):
+            if (missing := trial.episodes - len(match.distinct())) <= 0:
+                break
+            setups = draw_setups(
+                game, games=missing + missing % 2, max_opening_moves=MAX_OPENING_MOVES, seed=seed
+            )
+            match.records.extend(play_games(player, make_opponent(opponent, game), game, setups))
+        return match.summary()
+
+    played = {name: play(name, MATCH_SIMULATIONS) for name in opponents}
+    played[f"{opponents[0]} without search"] = play(opponents[0], 0)
+    return {
+        "points": {name: round(_points(match), 3) for name, match in played.items()},
+        "games": {name: match["games"] for name, match in played.items()},
+    }
+
+
+def against_reference(runs: RunDirs, games: int) -> Iterator[str]:
+    """Yields each variant's points against the agent `reference` of its seed, with 95 % margins."""
+    for (agent, seed), run_dir in runs.items():
+        if agent != "reference" and (reference := runs.get(("reference", seed))):
+            report = _evaluate(run_dir, games, reference)
+            points = _points(report)
+            variance = report["win_rate"] + report["draw_rate"] / 4 - points**2
+            margin = 1.96 * (variance / report["games"]) ** 0.5
+            yield f"{agent}_{seed}: {points:.0%} ± {margin:.0%} of {report['games']} distinct games"
+
+
+def against_all_checkpoints(runs: RunDirs, games: int) -> Iterator[str]:
+    """Yields each final agent's mean and worst points against the checkpoints of all runs."""
+    exported: dict[Path, list[Path]] = {}
+    for run_dir in runs.values():
+        for kept in sorted(run_dir.glob("checkpoints/step_*")):
+            if not (to := run_dir / f"agent_{kept.name}").exists():
+                Run(run_dir).export(to, step=int(kept.name.removeprefix("step_")))
+            exported.setdefault(run_dir, []).append(to)
+    for run_dir, own in exported.items():
+        others = [to for each in exported.values() for to in each if to != own[-1]]
+        points = {to: _points(_evaluate(run_dir, games, to)) for to in others}
+        worst = min(others, key=points.__getitem__)
+        yield (
+            f"{run_dir.name}: mean {mean(points.values()):.0%}, worst {points[worst]:.0%} "
+            f"(against {worst.parent.name}, {worst.name})"
+        )
+
+
+def _evaluate(run_dir: Path, games: int, opponent: Path | None = None) -> Result:
+    from muzero.evaluate import EvaluateArguments, evaluate
+
+    name = None if opponent is None else str(opponent.absolute())
+    with contextlib.redirect_stdout(io.StringIO()) as output:
+        evaluate(EvaluateArguments(run=str(run_dir), games=games, opponent=name), [])
+    return dict(json.loads(output.getvalue().splitlines()[-1]))
+
+
+def _points(report: Result) -> float:
+    return float(report["win_rate"] + report["draw_rate"] / 2)
