@@ -149,7 +149,12 @@ def test_settings_of_every_variant_exist(suite, tmp_path):
         ("Three-v0 --minutes 0.02", "score"),
         ("Rain --agents no_priorities", "score"),
         ("CartPoleRace --agents muzero", "best_score"),
-        ("OfflineSensors --agents muzero --steps 300", "standard_error"),
+        pytest.param(
+            "OfflineSensors --agents muzero --steps 300",
+            "standard_error",
+            # Minari leaves its temporary directories to the garbage collector.
+            marks=pytest.mark.filterwarnings("ignore:Implicitly cleaning up:ResourceWarning"),
+        ),
         ("GoRules --agents reference no_features --minutes 0.02", "seconds"),
         ("league --agents league --set runtime.checkpoint_interval=3", "seconds"),
     ],
