@@ -16,8 +16,7 @@ from muzero.envs.base import BatchedEnv, TimeStep
 from muzero.envs.stacking import FrameStack
 from muzero.envs.states import states_of
 from muzero.evaluation.agent import Agent
-from muzero.inference.masks import with_mask
-from muzero.inference.rules import RulesModel
+from muzero.inference.rules import model_input
 
 MAX_OPENING_MOVES = 4
 """Two-player games start with up to this many random moves; otherwise they would be identical."""
@@ -97,10 +96,7 @@ class Player:
         if step.final_legal is not None:
             legal[step.truncated] = step.final_legal[step.truncated]
         model = self.agent.model
-        inputs = self.observation
-        if not isinstance(model, RulesModel):
-            inputs = with_mask(model.spec, inputs, legal)
-        next_value = model.values(inputs).copy()
+        next_value = model.values(model_input(model, self.observation, legal)).copy()
         ended = step.terminated | step.truncated
         self._stack.reset_rows(ended, step.frame)
         self._now = step

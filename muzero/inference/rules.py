@@ -290,10 +290,22 @@ def plant_roots(
         ValueError: If the model is a `RulesModel` and `states` is None.
     """
     if not isinstance(model, RulesModel):
-        return model.roots(with_mask(model.spec, observation, legal))
+        return model.roots(model_input(model, observation, legal))
     if states is None:
         raise ValueError(
             "search.dynamics=rules needs the game states of the positions, but none were given; "
             "pass `states` to act, or `env` to choose, or set search.dynamics=learned"
         )
     return model.roots(states, observation)
+
+
+def takes_mask(model: object) -> bool:
+    """Return whether a model uses action masks. Rules and custom models have no `spec`."""
+    return bool(getattr(getattr(model, "spec", None), "takes_mask", False))
+
+
+def model_input(
+    model: Any, observation: npt.NDArray[Any], legal: BoolArray | None
+) -> npt.NDArray[Any]:
+    """Return what any kind of model takes for observations and their masks."""
+    return with_mask(model.spec, observation, legal) if takes_mask(model) else observation

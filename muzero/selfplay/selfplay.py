@@ -18,9 +18,8 @@ from muzero.envs.actions import ActionArray
 from muzero.envs.base import OWNERSHIP, BatchedEnv, TimeStep
 from muzero.envs.stacking import FrameStack
 from muzero.envs.states import SpotCheckedEnv, State, states_of
-from muzero.inference.masks import with_mask
 from muzero.inference.pair import ModelPair
-from muzero.inference.rules import RulesModel, SearchModel
+from muzero.inference.rules import RulesModel, SearchModel, model_input, takes_mask
 from muzero.inference.slots import EveryAction, Slots
 from muzero.replay.episode import AS_POLICY, UNKNOWN, Segment
 from muzero.replay.ownership import with_final_ownership
@@ -315,7 +314,7 @@ class SelfPlay:
             final_frame=after.final_frame,
             final_value=final_value,
             # A stored mask would also make reanalyze search the final state.
-            final_legal=after.final_legal if self.model.spec.takes_mask else None,
+            final_legal=after.final_legal if takes_mask(self.model) else None,
             info=after.info,
         )
         if OWNERSHIP in dict(self.env.spec.info_shapes):
@@ -351,7 +350,7 @@ class SelfPlay:
         )
         value = np.zeros(len(after.truncated), np.float32)
         legal = None if after.final_legal is None else after.final_legal[truncated_rows]
-        value[truncated_rows] = self.model.values(with_mask(self.model.spec, following, legal))
+        value[truncated_rows] = self.model.values(model_input(self.model, following, legal))
         return value, np.where(after.truncated, after.final_to_play, after.to_play)
 
     def _temperature(
