@@ -71,7 +71,7 @@ def check_turns(spec: EnvSpec, before: IntArray, after: IntArray, ended: BoolArr
         raise ValueError(
             f"{spec.name}: player {after[np.argmax(again)]} is to move twice in a row, though "
             "env.turn_order says that turns alternate (inferred from random games if it is auto); "
-            "set env.turn_order=repeated"
+            "set env.turn_order=repeated in a new run, which init_from= can give trained weights"
         )
 
 

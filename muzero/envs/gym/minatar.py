@@ -4,11 +4,17 @@ from typing import Any
 
 import gymnasium
 import numpy as np
+from gymnasium.vector import SyncVectorEnv
+
+from muzero.envs.gym.simulator import FirstOfBatch
 
 
 def is_minatar(env: gymnasium.Env[Any, Any]) -> bool:
-    """Whether `env` is a MinAtar game. Does not import the optional package."""
-    return any(kind.__module__ == "minatar.gym" for kind in type(env.unwrapped).__mro__)
+    """Whether `env` is a MinAtar game, or the first of a batch. Does not import the package."""
+    inner = env.unwrapped
+    if isinstance(inner, FirstOfBatch) and isinstance(inner.simulator.layers[-1], SyncVectorEnv):
+        inner = inner.simulator.layers[-1].envs[0].unwrapped
+    return any(kind.__module__ == "minatar.gym" for kind in type(inner).__mro__)
 
 
 class MinAtarAdapter(gymnasium.Wrapper[Any, Any, Any, Any]):

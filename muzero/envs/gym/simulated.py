@@ -166,6 +166,7 @@ class _Block:
         self.legal = np.ones((self._size, spec.num_actions), np.bool_)
         self._has_mask = np.zeros(self._size, np.bool_)  # at the current position
         self._had_mask = np.zeros(self._size, np.bool_)
+        self._uses_masks = bool(simulator.has_mask_method.any())  # otherwise steps skip that work
         self._has_warned = False
 
     def reset(self, seed: int) -> TimeStep:
@@ -272,7 +273,8 @@ class _Block:
 
     def _read_masks(self, observation: Any, info: Info, rows: BoolArray) -> None:
         """Takes the masks of `rows` from results that the next call may overwrite."""
-        self.legal[rows], self._has_mask[rows] = True, False
+        if self._uses_masks:
+            self.legal[rows], self._has_mask[rows] = True, False
         self._write_masks(self.simulator.masks_in, observation, info, rows)
 
     def _write_masks(self, find: Callable[..., list[Masks]], *arguments: Any) -> None:
@@ -283,6 +285,7 @@ class _Block:
         for masks in found:
             write_legal(self._row.actions, masks, self.legal)
             self._has_mask |= masks.rows
+            self._uses_masks = True
 
     def _final(self, info: Info) -> Any:
         if (final := final_observations(info)) is None:
@@ -358,6 +361,8 @@ class _Block:
     def _complete(self, frame: npt.NDArray[Any], needs_mask: BoolArray) -> None:
         """Adds the masks of `action_masks()` and checks the positions."""
         self._check_finite(frame)
+        if not self._uses_masks:
+            return
         playing = ~self._is_idle
         self._write_masks(self.simulator.masks_of_method, needs_mask & ~self._has_mask)
         self._had_mask |= self._has_mask

@@ -80,9 +80,9 @@ class Simulator:
         )
         """Whether `reset_some` is supported."""
         self._mask_method = self._outermost("action_masks")
-        self._has_mask_method = self.members_with("action_masks") | (self._mask_method is not None)
+        self.has_mask_method = self.members_with("action_masks") | (self._mask_method is not None)
         """`[N]` environments that an `action_masks()` method covers."""
-        if isinstance(inner, AsyncVectorEnv) and len(set(self._has_mask_method)) > 1:
+        if isinstance(inner, AsyncVectorEnv) and len(set(self.has_mask_method)) > 1:
             raise TypeError(
                 "only some environments of the AsyncVectorEnv have action_masks(); give the method "
                 'to all of them, or put the masks in info["action_mask"]'
@@ -153,7 +153,7 @@ class Simulator:
         Raises:
             ValueError: The method fails, or there is not one mask for each environment.
         """
-        rows = rows & self._has_mask_method
+        rows = rows & self.has_mask_method
         if not rows.any():
             return []
         try:
@@ -234,6 +234,8 @@ class FirstOfBatch(gymnasium.Env[Any, Any]):
         self.action_space = env.single_action_space
         self.metadata, self.render_mode = dict(env.metadata), env.render_mode
         self.spec = EnvSpec("Batched-v0", max_episode_steps=simulator.time_limit)
+        if simulator.members_with("get_action_meanings").all():
+            self.get_action_meanings = lambda: simulator.layers[-1].call("get_action_meanings")[0]
         self._masks: dict[int, tuple[str, Any]] = {}
         """The current masks with their sources, by environment."""
 

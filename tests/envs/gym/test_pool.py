@@ -1,4 +1,4 @@
-"""`env=envpool`. All but the first test need the extra `envpool`."""
+"""`env=envpool`. The slow tests need the extra `envpool`."""
 
 import sys
 from contextlib import closing
@@ -11,7 +11,9 @@ import muzero
 from muzero.config.compose import compose
 from muzero.config.store import load_config
 from muzero.envs.check import check_env
+from muzero.envs.gym.pool import Pool
 from muzero.envs.registry import make_env, make_spec
+from muzero.runtime.periodic_evaluation.evaluator import evaluated_env
 
 NEEDS_QT = pytest.mark.skipif(find_library("Qt5Gui") is None, reason="Procgen needs Qt 5")
 
@@ -81,3 +83,40 @@ def test_run_uses_the_default_algorithm(envpool, tmp_path, task):
     agent = muzero.load_agent(run.folder)
     env = agent.make_env()
     assert agent.choose(*env.reset(seed=0)).action in env.action_space
+
+
+def test_evaluation_plays_whole_games_with_raw_scores():
+    settings = ("env.kwargs.episodic_life=true", "env.kwargs.reward_clip=true")
+    config = compose(["env=envpool", "env.id=Breakout-v5", "env.kwargs.noop_max=3", *settings])
+    expected = {"episodic_life": False, "reward_clip": False, "noop_max": 3}
+    assert evaluated_env(config).kwargs == expected
+
+
+@pytest.mark.slow
+def test_game_continues_after_a_lost_life(envpool, monkeypatch):
+    seen, step = [], Pool.step
+
+    def noting(pool, actions):
+        results = step(pool, actions)
+        seen.append(results[-1]["lives"].copy())
+        return results
+
+    monkeypatch.setattr(Pool, "step", noting)
+    with closing(make_env(env_of("Breakout-v5", "env.kwargs.episodic_life=true"), 2)) as env:
+        env.reset(0)
+        for actions in np.random.default_rng(0).integers(4, size=(400, 2)):
+            env.step(actions)
+    assert [set(lives.tolist()) for lives in np.array(seen).T] == [set(range(6))] * 2
+
+
+@pytest.mark.slow
+def test_own_and_forced_resets_can_coincide(envpool):
+    with closing(make_env(env_of("CartPole-v1", "env.max_episode_steps=12"), 8)) as env:
+        env.reset(0)
+        num_mixed = 0
+        for actions in np.random.default_rng(0).integers(2, size=(200, 8)):
+            now = env.step(actions)
+            num_mixed += now.terminated.any() and now.truncated.any()
+            first = now.frame[now.terminated | now.truncated]
+            assert (np.abs(first) <= 0.05).all() and len(np.unique(first, axis=0)) == len(first)
+    assert num_mixed > 0

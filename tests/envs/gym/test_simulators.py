@@ -89,7 +89,9 @@ def test_selfplay_stores_the_same_episodes(mode):
         selfplay = Builder.of(config).selfplay()
         segments = [segment for _ in range(30) for segment in selfplay.play(0)]
         assert selfplay.totals.games == len(segments)
-        assert selfplay.totals.env_steps - sum(each.has_action.sum() for each in segments) < 4 * 6
+        assert selfplay.totals.env_steps == 30 * 4  # with idle steps, which alone pay nothing
+        num_moves = selfplay.totals.rewarded_steps
+        assert num_moves - sum(each.has_action.sum() for each in segments) < 4 * 6
         return segments[:12]
 
     single = stored(f"env.factory={MODULE}:Walk")
