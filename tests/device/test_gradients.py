@@ -9,7 +9,9 @@ import torch
 from torch import Tensor
 from torch.utils._python_dispatch import TorchDispatchMode
 
+import muzero
 from muzero.config.compose import compose
+from muzero.config.store import load_config
 from muzero.replay import Batch
 from muzero.runtime.assembly.components import Builder
 from tests.device.gpu import GPU
@@ -46,6 +48,8 @@ FAMILIES = {
     "resnet_regions": "experiment=go_7x7",
     "resnet_lean": f"{IMAGES} network=resnet network.stem=lean network.downsample=8",
 }
+DERIVED = {"BoardNetwork": "connect_four", "CountNetwork": "mancala", "SeatNetwork": "leduc_poker"}
+"""Games by the network that the start of a run derives for them."""
 ATARI_FAMILIES = {
     "glimpse": "env=atari env.game=pong algorithm=action_values network.encoder=glimpse "
     "network.embedding_size=8",
@@ -78,7 +82,10 @@ def full_precision(monkeypatch) -> None:
 
 def prepare(settings: str) -> tuple[Builder, Batch]:
     """Returns a builder on the CPU, and a batch from a few moves of its self-play."""
-    builder = Builder.of(compose([*settings.split(), *COMMON.split()]))
+    return with_batch(Builder.of(compose([*settings.split(), *COMMON.split()])))
+
+
+def with_batch(builder: Builder) -> tuple[Builder, Batch]:
     selfplay, replay = builder.selfplay(), builder.replay()
     while replay.size < BATCH_SIZE:
         for segment in selfplay.play(0):
@@ -121,6 +128,16 @@ def differing(found: dict[str, Tensor], expected: dict[str, Tensor]) -> list[str
 def test_gpu_gradients_equal_those_of_the_cpu(settings):
     case = prepare(settings)
     assert differing(gradients(*case, GPU), gradients(*case, "cpu")) == []
+
+
+@pytest.mark.parametrize("name", DERIVED)
+def test_gpu_gradients_of_derived_networks_equal_those_of_the_cpu(name, tmp_path):
+    short = "learner.num_steps=1 evaluation=none runtime.overlap=false"
+    settings = f"env=open_spiel env.game={DERIVED[name]} {COMMON} {short}".split()
+    run = muzero.train(*settings, f"run_dir={tmp_path / 'run'}")
+    builder, batch = with_batch(Builder.of(load_config(run.folder)))
+    assert type(builder.network()).__name__ == name
+    assert differing(gradients(builder, batch, GPU), gradients(builder, batch, "cpu")) == []
 
 
 class ShiftedPooling(TorchDispatchMode):

@@ -29,6 +29,8 @@ CAPTURED = {
     "embedded": f"env=gym env.id=Taxi-v4 {ON_GPU}",
     "board": f"env=open_spiel env.game=tic_tac_toe {ON_GPU}",
     "counts": f"env=open_spiel env.game=nim {ON_GPU}",
+    "seats": f"env=open_spiel env.game=kuhn_poker {ON_GPU}",
+    "glimpse": f"env=atari env.game=pong network.encoder=glimpse algorithm=action_values {ATARI}",
     "pong": f"experiment=pong {ATARI} learner.frames_on_device=false",
     "atari_100k": f"experiment=atari_100k {ATARI} network.projection_size=16 "
     "network.value_prefix_size=8 learner.target_network_interval=2 env.screen_size=32",
