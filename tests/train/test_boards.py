@@ -16,7 +16,7 @@ from muzero.envs.boards.games import play_games
 from muzero.envs.registry import make_env, make_spec
 from muzero.network.transition import Outcome
 from muzero.runtime.assembly.components import Builder
-from muzero.train.resolve import boards
+from muzero.train.resolve.fit import muzero as boards
 from muzero.train.resolve.order import complete
 from tests.learner.small import assert_equal
 from tests.train.test_algorithm import adapted

@@ -29,11 +29,11 @@ from dataclasses import replace
 from muzero.config.discount import fit_discount
 from muzero.config.schema import Config
 from muzero.train.resolve.algorithm import choose_algorithm
-from muzero.train.resolve.boards import choose_board_settings, fit_board
 from muzero.train.resolve.budget import fit_to_budget
 from muzero.train.resolve.command import without_task_recipe
+from muzero.train.resolve.fit.muzero import choose_board_settings, fit_board
+from muzero.train.resolve.fit.seats import choose_seats, complete_seats
 from muzero.train.resolve.recipe_scales import inherited_scales
-from muzero.train.resolve.seats import choose_seats, complete_seats
 
 logger = logging.getLogger(__name__)
 

@@ -1,0 +1,1 @@
+"""One module per algorithm, whose `fit` adapts its preset to the task and the budget."""
