@@ -1,5 +1,5 @@
 # @package _global_
-# MuZero's latent model, with the settings of the other groups. Naming it keeps env=gym from
-# choosing algorithm=action_values.
+# The published MuZero and EfficientZero, which learn a latent model. It has the settings of the
+# other groups, so naming it only keeps the task from choosing another algorithm.
 selfplay:
   held_action_rate: 0.0

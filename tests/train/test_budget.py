@@ -11,18 +11,16 @@ from muzero.config.compose import compose_unchecked
 from muzero.config.store import load_config
 from muzero.config.validate import check
 from muzero.envs.registry import make_spec
-from muzero.train.resolve import budget
+from muzero.train.resolve.fit import latent
+from muzero.train.resolve.order import adapt
+from tests.train.test_algorithm import adapted
 from tests.typed import run_as_command
 
 CARTPOLE = ("env=gym", "env.id=CartPole-v1")
 
 
 def fitted(*overrides):
-    return budget.fit_to_budget(
-        compose_unchecked(overrides),
-        overrides,
-        lambda further: compose_unchecked([*further, *overrides]),
-    )
+    return adapted(" ".join(["algorithm=latent", *overrides]))
 
 
 @pytest.mark.parametrize(
@@ -60,7 +58,7 @@ def test_continuous_actions_get_their_own_preset():
 @pytest.mark.parametrize(("side", "pools"), [(10, True), (64, False)])
 def test_images_get_a_convolutional_encoder(monkeypatch, side, pools):
     monkeypatch.setattr(
-        budget, "make_spec", lambda env: replace(make_spec(env), frame_shape=(3, side, side))
+        latent, "make_spec", lambda env: replace(make_spec(env), frame_shape=(3, side, side))
     )
     config = fitted(*CARTPOLE, "replay.max_env_steps=5000")
     assert config.network.num_channels > 0 and config.network.global_pooling == pools
@@ -70,7 +68,7 @@ def test_images_get_a_convolutional_encoder(monkeypatch, side, pools):
 @pytest.mark.parametrize("num_frames", [1, 2])
 def test_stacked_images_get_frame_differences(monkeypatch, num_frames):
     monkeypatch.setattr(
-        budget, "make_spec", lambda env: replace(make_spec(env), frame_shape=(3, 64, 64))
+        latent, "make_spec", lambda env: replace(make_spec(env), frame_shape=(3, 64, 64))
     )
     config = fitted(*CARTPOLE, "replay.max_env_steps=5000", f"env.num_stacked_frames={num_frames}")
     assert config.network.frame_differences == (num_frames > 1) and warnings(config) == []
@@ -125,7 +123,7 @@ def test_command_line_and_python_save_the_same_settings(tmp_path):
     run = muzero.train(*overrides, f"run_dir={tmp_path / 'python'}")
     assert run.metrics["learner_step"][-1] == 2
     run_as_command(
-        lambda: hydra_main(lambda config: None, adapt=budget.fit_to_budget),
+        lambda: hydra_main(lambda config: None, adapt=adapt),
         "muzero-train",
         *overrides,
         "run_dir=command",

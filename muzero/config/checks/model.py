@@ -22,6 +22,8 @@ _ACTION_VALUES_ONLY = (
     "learner.imagination_weight",
     "learner.novelty_bonus",
     "network.embedding_size",
+    "network.observes_mask",
+    "network.relative_scales",
 )
 _NOT_WITH_SEATS = (
     *("search.num_simulations", "selfplay.num_simulations", "selfplay.reuse_subtree"),

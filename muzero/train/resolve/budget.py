@@ -1,23 +1,15 @@
-"""Chooses the data-efficient settings for a run whose command states a budget of steps."""
+"""The schedule and the presets that suit a budget of environment steps."""
 
-import logging
-from collections.abc import Callable, Sequence
+from collections.abc import Collection
 from typing import NamedTuple
 
-from muzero.config.environments import GymConfig
 from muzero.config.schema import Config
-from muzero.config.validate import problems
 from muzero.envs.base import EnvSpec
-from muzero.envs.registry import make_spec
-from muzero.train.resolve.command import given_settings
-
-logger = logging.getLogger(__name__)
 
 OPT_OUTS = ("experiment", "debug", "reanalyze")
 """Groups that state how to train, so that the budget only ends data collection."""
 MAX_LEARNER_STEPS = 20_000
-"""The replay ratio is lowered for large budgets, down to `MIN_RATIO`, to stay within this."""
-MIN_RATIO, MAX_RATIO = 4.0, 96.0
+"""The replay ratio is lowered for large budgets, within its range, to stay below this."""
 FINAL_PHASE = 0.15
 """Extra learner steps after the last data arrive, as a fraction of those before."""
 NUM_EVALUATIONS = 4
@@ -31,62 +23,6 @@ class Effort(NamedTuple):
     min_ratio: float
     max_ratio: float
     learner_steps: int = MAX_LEARNER_STEPS
-
-
-def fit_to_budget(
-    config: Config, overrides: Sequence[str], recompose: Callable[[list[str]], Config]
-) -> Config:
-    """Applies a `data_efficient` preset if the command sets `replay.max_env_steps`.
-
-    This concerns Gymnasium environments only. The command's own overrides take precedence.
-
-    Args:
-        config: Composed from `overrides`.
-        recompose: Composes the config from additional overrides followed by `overrides`.
-    """
-    given = given_settings(overrides)
-    budget = config.replay.max_env_steps
-    if (
-        "replay.max_env_steps" not in given
-        or budget is None
-        or budget < 1
-        or config.data.offline
-        or not isinstance(config.env, GymConfig)
-        or given.keys() & OPT_OUTS
-        or given.get("data_efficient") == "off"
-    ):
-        return config
-
-    def unless_given(settings: dict[str, object]) -> list[str]:
-        return [f"{key}={value}" for key, value in settings.items() if key not in given]
-
-    chosen = unless_given(preset_groups(make_spec(config.env)))
-    no_chance = []
-    if config.env.stochastic is None and config.search.dynamics == "learned":
-        no_chance = unless_given({"env.stochastic": "false"})
-    chosen += no_chance
-    chosen += unless_given(schedule(recompose(chosen), budget, given, Effort(MIN_RATIO, MAX_RATIO)))
-    candidate = recompose(chosen)
-    conflicts = problems(candidate)
-    if conflicts and not problems(config):
-        logger.warning(
-            "Not using the data-efficient settings, which conflict with this command: %s",
-            conflicts[0],
-        )
-        return config
-    logger.info(
-        "Budget of %s steps: using %s (data_efficient=off keeps the usual settings)",
-        f"{budget:,}",
-        " ".join(chosen),
-    )
-    if no_chance:
-        logger.info(
-            "The budget turns chance detection off (env.stochastic=false): chance codes need more "
-            "data than a deterministic model, which predicts the expected outcome of a step. If "
-            "chance matters in %s, set env.stochastic=true, or env.stochastic=null to detect it",
-            config.env.name,
-        )
-    return candidate
 
 
 def preset_groups(spec: EnvSpec) -> dict[str, object]:
@@ -108,7 +44,7 @@ def preset_groups(spec: EnvSpec) -> dict[str, object]:
 def schedule(
     config: Config,
     budget: int,
-    given: dict[str, str],
+    given: Collection[str],
     effort: Effort,
 ) -> dict[str, object]:
     """Returns the replay and learner settings that depend on the size of the budget."""

@@ -2,95 +2,140 @@
 
 An explicit setting always wins, and a later step keeps what an earlier one chose.
 
-A game that needs `seats` gets its settings there, and skips the steps below.
-
 `adapt` adds overrides to the command:
 
-1. `inheritance`: the interface of `init_from`.
-2. `recipe_scales`: a warning if a recipe's scales were fitted to another environment.
-3. `boards` for a two-player game. Otherwise `algorithm`: action values, fitted to the
-   `observations`, or the latent model with the `budget` presets.
-4. `recorded`: the schedule and scales that suit recorded data.
+1. `algorithm`: the task's algorithm and its preset, unless `legacy` selects the latent model.
+2. `inheritance`: the interface of `init_from`.
+3. `recipe_scales`: a warning if a recipe's scales were fitted to another environment.
+4. `fit`: the algorithm's settings for the task and the budget.
+5. `recorded`: the schedule and scales that suit recorded data.
 
 The caller then validates the config, and `complete` fills in the settings that are still null,
 from the environment and from random play (`probe`):
 
-5. The previous action as an input, and the action repeat.
-6. The `encoder`. It precedes chance, because chance codes would flatten an image.
-7. The discount, which the returns of the next step depend on.
-8. `scales`: chance, the reward scale, the supports and the search's value range.
-9. Observation normalization: the statistics of `init_from`, of recorded data or of random play.
+6. The previous action as an input, and the action repeat.
+7. The `encoder`. It precedes chance, because chance codes would flatten an image.
+8. The discount, which the returns of the next step depend on.
+9. `scales`: chance, the reward scale, the supports and the search's value range.
+10. Observation normalization: the statistics of `init_from`, of recorded data or of random play.
+
+A game with seats skips steps 2 and 3, and is not probed.
 """
 
 import logging
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from pkgutil import resolve_name
 
+from muzero.config.algorithms import ALGORITHMS, algorithm_of
+from muzero.config.checks.single import single_problems
 from muzero.config.discount import fit_discount
 from muzero.config.schema import Config
+from muzero.config.validate import check, problems
 from muzero.train.resolve.algorithm import choose_algorithm
-from muzero.train.resolve.budget import fit_to_budget
-from muzero.train.resolve.command import without_task_recipe
-from muzero.train.resolve.fit.muzero import choose_board_settings, fit_board
-from muzero.train.resolve.fit.seats import choose_seats, complete_seats
+from muzero.train.resolve.command import Command, Recompose, as_overrides, given_settings
+from muzero.train.resolve.legacy import without_task_recipe
 from muzero.train.resolve.recipe_scales import inherited_scales
 
 logger = logging.getLogger(__name__)
 
+Observer = Callable[[Config, str], None]
+"""Receives the config after each choice, and the reason for that choice."""
+
 
 def adapt(
-    config: Config, overrides: Sequence[str], recompose: Callable[[list[str]], Config]
+    config: Config, overrides: Sequence[str], recompose: Recompose, observe: Observer | None = None
 ) -> Config:
-    """Returns a new run's config with the settings that suit its source, budget and data.
+    """Returns a new run's config with the settings that suit its task, source, budget and data.
 
     Args:
         config: Composed from `overrides`, which take precedence.
         recompose: Composes the config from additional overrides followed by `overrides`.
-    """
-    if seated := choose_seats(config, overrides, recompose):
-        return seated
-    if config.init_from is not None:
-        from muzero.train.resolve.inheritance import inherit
 
-        overrides, recompose = inherit(config, overrides, recompose)
-        config = recompose([])
-    if warning := inherited_scales(config, overrides):
-        logger.warning(warning)
+    Raises:
+        ValueError: A setting is invalid, or the algorithm does not support the task.
+    """
+    if any(single_problems(config)):  # the choices would compute with invalid values
+        check(config)
+    given = given_settings(without_task_recipe(config, overrides))
+    name, reason = choose_algorithm(Command(config, given, recompose))
+    if name != "seats":
+        if config.init_from is not None:
+            from muzero.train.resolve.inheritance import inherit
+
+            overrides, recompose = inherit(config, overrides, recompose)
+            config = recompose([])
+        if warning := inherited_scales(config, overrides):
+            logger.warning(warning)
     overrides = without_task_recipe(config, overrides)
-    chosen = choose_board_settings(config, overrides, recompose)
-    chosen = chosen or choose_algorithm(config, overrides, recompose)
-    config = chosen or fit_to_budget(config, overrides, recompose)
+    plain = Command(config, given_settings(overrides), recompose)
+    command = _fitted(plain, name, reason)
+    is_optional = name != "seats" and "algorithm" in command.chosen
+    if is_optional and (conflicts := problems(command.config)) and not problems(config):
+        reason = f"with algorithm={name}, {conflicts[0].partition(';')[0]}"
+        command = _fitted(plain, "latent", reason)
+    _report(command, observe)
     if not config.data.paths:
-        return config
+        return command.config
     from muzero.train.resolve.recorded import fit_to_data
 
-    return fit_to_data(config, overrides, recompose)
+    chosen = as_overrides(command.chosen)
+    config = fit_to_data(command.config, overrides, lambda more: command.recompose(chosen + more))
+    if observe:
+        observe(config, "They suit the recorded data")
+    return config
 
 
-def complete(config: Config) -> Config:
+def _fitted(command: Command, name: str, reason: str) -> Command:
+    """Adds an algorithm's preset, and its settings for the task and the budget."""
+    # The latent model has the settings of the other groups, and a recipe may describe any model.
+    needs_preset = name != "latent" and not command.config.network.has_action_values
+    if needs_preset and "algorithm" not in command.given:
+        command = command.choose({"algorithm": name}, reason)
+    else:
+        label = algorithm_of(command.config).name if name == "latent" else name
+        command = command.note(f"Using algorithm={label}: {reason}")
+    fitted: Command = resolve_name(ALGORITHMS[name].fit)(command)
+    return fitted
+
+
+def _report(command: Command, observe: Observer | None) -> None:
+    if observe and command.composed.init_from is not None:
+        observe(command.composed, "The agent of init_from was trained with them")
+    for count, (settings, reason) in enumerate(command.choices, 1):
+        message = f"Using {' '.join(as_overrides(settings))}: {reason}" if settings else reason
+        logger.info("%s", message)
+        if observe:
+            so_far = replace(command, choices=command.choices[:count])
+            observe(so_far.config, message if "algorithm" in settings else reason)
+
+
+def complete(config: Config, observe: Observer | None = None) -> Config:
     """Returns a new run's config, with unset settings chosen by probing the environment."""
     from muzero.envs.interface import DERIVED, saved_interface, with_settings
     from muzero.envs.registry import describe_env, make_spec
     from muzero.train.resolve import scales
     from muzero.train.resolve.encoder import fit_encoder
+    from muzero.train.resolve.fit.muzero import fit_board
     from muzero.train.resolve.probe import Probe
     from muzero.train.resolve.recorded import fit_normalization
-
-    if config.env.seats:
-        return _complete_with_seats(config)
-    chooses_inputs = getattr(config.env, "previous_action", False) is None
-    config = scales.fit_previous_action(config)
-    if chooses_inputs and getattr(config.env, "previous_action", False):
-        logger.info("%s: a memory also reads actions: env.previous_action=true", config.env.name)
-    derived = saved_interface(config.env).get(DERIVED)
-    config = fit_board(replace(config, env=describe_env(config.env)), derived)
-    probe = Probe(config)
 
     def fitted(config: Config, reason: str | None) -> Config:
         if reason is not None:
             logger.info("%s: %s", config.env.name, reason)
+        if observe:
+            observe(config, reason or "Neither the command nor the task asks for another value")
         return config
 
+    if config.env.seats:
+        return fitted(_complete_with_seats(config), None)
+    chooses_inputs = getattr(config.env, "previous_action", False) is None
+    config = scales.fit_previous_action(config)
+    if chooses_inputs and getattr(config.env, "previous_action", False):
+        config = fitted(config, "a memory also reads actions: env.previous_action=true")
+    derived = saved_interface(config.env).get(DERIVED)
+    config = fit_board(replace(config, env=describe_env(config.env)), derived)
+    probe = Probe(fitted(config, None))
     config = fitted(*scales.fit_action_repeat(config, probe))
     config = fitted(*fit_encoder(config))
     if config.targets.discount is None:
@@ -119,6 +164,7 @@ def complete(config: Config) -> Config:
 def _complete_with_seats(config: Config) -> Config:
     from muzero.envs.interface import with_settings
     from muzero.envs.registry import describe_env, make_spec
+    from muzero.train.resolve.fit.seats import complete_seats
     from muzero.train.warm_start import read_initial_weights
 
     config = complete_seats(config)

@@ -1,28 +1,17 @@
-"""Chooses `algorithm=seats` for a game that needs it, and fits its sizes to the game."""
+"""Fits `algorithm=seats` to the size of the game and to the budget."""
 
-import logging
-from collections.abc import Callable, Sequence
 from dataclasses import replace
+from operator import attrgetter
 
 from muzero.config.environments import GymConfig
 from muzero.config.schema import Config
-from muzero.config.store import CONFIG_FILE, load_config
 from muzero.config.validate import check
-from muzero.envs.registry import make_spec, why_seats
-from muzero.train.resolve.command import given_settings
-
-logger = logging.getLogger(__name__)
+from muzero.envs.registry import make_spec
+from muzero.train.resolve.command import Command, Settings, block, source_config
+from muzero.train.resolve.inheritance import source_folder
 
 LARGE_MOVE = 1_536
 """Numbers in a frame and a policy above which fewer moves are kept and processed at once."""
-PETTINGZOO = {
-    "selfplay.num_games": 64,
-    "selfplay.segment_length": 48,
-    "replay.samples_per_insert": 4.0,
-    "targets.discount": 0.95,
-    "evaluation.games": 50,
-}
-"""Its environments are far slower than the learner, and often end only at a time limit."""
 _SCALED = {
     "selfplay.num_games": 4,
     "replay.capacity": 512,
@@ -32,79 +21,62 @@ _SCALED = {
 """The settings that shrink for large moves, each with its lowest value."""
 
 
-def choose_seats(
-    config: Config, overrides: Sequence[str], recompose: Callable[[list[str]], Config]
-) -> Config | None:
-    """Returns the config for a game with seats, or None if the run has none.
-
-    Args:
-        config: Composed from `overrides`, which take precedence.
-        recompose: Composes the config from additional overrides followed by `overrides`.
-    """
-    given = given_settings(overrides)
-    if config.env.seats:
-        reason: str | None = "env.seats is true"
-    elif given.keys() & {"env.seats", "algorithm"}:
-        return None
-    else:
-        reason = why_seats(config.env)
-    if reason is None:
-        return None
-    if "network" in given and config.network.kind != "mlp":
+def fit(command: Command) -> Command:
+    """Adds the settings that suit the game's source, speed, size and budget."""
+    given, is_debug = command.given, "debug" in command.given
+    if "network" in given and command.composed.network.kind != "mlp":
         raise ValueError(
-            f"network={given['network']}: {reason}, and games with seats support only network=mlp; "
+            f"network={given['network']}: games with seats support only network=mlp; "
             "network.hidden_sizes sets its widths"
         )
-    settings: dict[str, object] = {"algorithm": "seats"}
-    source = None if config.init_from is None else _source(config.init_from, config, settings)
-
-    def composed() -> tuple[list[str], Config]:
-        chosen = [f"{key}={value}" for key, value in settings.items() if key not in given]
-        return chosen, recompose(chosen)
-
-    if "debug" in given:
-        settings["evaluation.num_simulations"] = 0
-    elif isinstance(config.env, GymConfig):
-        settings |= PETTINGZOO
-    config = composed()[1]
+    if (name := command.composed.init_from) is not None:
+        # By its directory, since `latest` may be another run when the weights are read.
+        folder, recompose = str(source_folder(name)), command.recompose
+        command = replace(
+            command,
+            composed=replace(command.composed, init_from=folder),
+            recompose=lambda more: replace(recompose(more), init_from=folder),
+        ).insist(_inputs_of_source(command.composed), "init_from was trained with them")
+    if is_debug:
+        command = command.insist({"evaluation.num_simulations": 0}, "seats play without a search")
+    elif isinstance(command.composed.env, GymConfig):
+        command = command.insist(block("pettingzoo"), "PettingZoo games are slow to step")
+    command = command.restate("seats", "evaluation")
+    config = command.config
     check(config)
     spec = make_spec(config.env)
-    excess = (spec.frame_shape[0] + spec.num_actions) // LARGE_MOVE
-    if excess > 0 and "debug" not in given:
-        for name, lowest in _SCALED.items():
-            section, _, leaf = name.partition(".")
-            settings[name] = max(getattr(getattr(config, section), leaf) // (excess + 1), lowest)
-    if (budget := config.replay.max_env_steps) is not None and "debug" not in given:
+    size = spec.frame_shape[0] + spec.num_actions
+    if size >= LARGE_MOVE and not is_debug:
+        scaled = {
+            name: max(attrgetter(name)(config) // (size // LARGE_MOVE + 1), lowest)
+            for name, lowest in _SCALED.items()
+        }
+        command = command.insist(scaled, f"a move has {size:,} features and actions")
+    if (budget := config.replay.max_env_steps) is not None and not is_debug:
         # More steps would overfit the last few moves. At least half of all moves are trained on.
         num_steps = int(budget / 2 * config.replay.samples_per_insert / config.learner.batch_size)
-        settings["learner.num_steps"] = max(num_steps, 1)
-    chosen, config = composed()
-    config = replace(config, init_from=source)
-    if chosen:
-        logger.info("Using %s: %s (see docs/seats.md)", " ".join(chosen), reason)
-    return config
+        reason = f"the budget is {budget:,} steps"
+        command = command.insist({"learner.num_steps": max(num_steps, 1)}, reason)
+    return command
 
 
-def _source(name: str, config: Config, settings: dict[str, object]) -> str:
-    """Returns the directory of `init_from`, and adds the settings that shape its inputs."""
-    from muzero.train.resolve.inheritance import source_folder  # slow to import
-
-    folder = source_folder(name)
-    env = load_config(folder).env if (folder / CONFIG_FILE).is_file() else None
-    if env is not None and env.seats and env.name == config.env.name:
-        settings["env.num_stacked_frames"] = env.num_stacked_frames
-        if isinstance(env, GymConfig) and env.action_bins is not None:
-            settings["env.action_bins"] = env.action_bins
-    return str(folder)
+def _inputs_of_source(config: Config) -> Settings:
+    """Returns the settings that shape the inputs of `init_from`, if it played the same game."""
+    source = source_config(config)
+    if source is None or not source.env.seats or source.env.name != config.env.name:
+        return {}
+    settings: Settings = {"env.num_stacked_frames": source.env.num_stacked_frames}
+    if isinstance(source.env, GymConfig) and source.env.action_bins is not None:
+        settings["env.action_bins"] = source.env.action_bins
+    return settings
 
 
 def complete_seats(config: Config) -> Config:
     """Fills in the settings that a probe decides for other games; none applies to seats."""
     env, discount = config.env, config.targets.discount
     if isinstance(env, GymConfig):
-        env = replace(
-            env, action_repeat=1, reward_scale=1.0, stochastic=False, previous_action=False
-        )
+        env = replace(env, action_repeat=1, reward_scale=1.0, stochastic=False)
+        env = replace(env, previous_action=False, normalize_observations=False)
     return replace(
         config,
         env=env,

@@ -1,0 +1,49 @@
+"""Fits `algorithm=latent` to a budget of steps."""
+
+import logging
+
+from muzero.config.environments import GymConfig
+from muzero.config.validate import problems
+from muzero.envs.registry import make_spec
+from muzero.train.resolve.budget import OPT_OUTS, Effort, preset_groups, schedule
+from muzero.train.resolve.command import Command
+
+logger = logging.getLogger(__name__)
+
+EFFORT = Effort(4.0, 96.0)
+
+
+def fit(command: Command) -> Command:
+    """Adds a `data_efficient` preset if the command gives a Gymnasium task a budget of steps."""
+    config, given = command.config, command.given
+    budget = config.replay.max_env_steps
+    if (
+        "replay.max_env_steps" not in given
+        or budget is None
+        or budget < 1
+        or config.data.offline
+        or not isinstance(config.env, GymConfig)
+        or given.keys() & OPT_OUTS
+        or given.get("data_efficient") == "off"
+    ):
+        return command
+    reason = f"the budget is {budget:,} steps"
+    fitted = command.insist(
+        preset_groups(make_spec(config.env)),
+        f"{reason} (data_efficient=off keeps the usual settings)",
+    )
+    if config.env.stochastic is None and config.search.dynamics == "learned":
+        fitted = fitted.insist(
+            {"env.stochastic": False},
+            "the budget turns chance detection off. Chance codes need more data than a "
+            "deterministic model, which predicts the expected outcome of a step. If chance matters "
+            f"in {config.env.name}, set env.stochastic=true, or env.stochastic=null to detect it",
+        )
+    fitted = fitted.insist(schedule(fitted.config, budget, given, EFFORT), reason)
+    if (conflicts := problems(fitted.config)) and not problems(config):
+        logger.warning(
+            "Not using the data-efficient settings, which conflict with this command: %s",
+            conflicts[0],
+        )
+        return command
+    return fitted
