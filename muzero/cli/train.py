@@ -49,7 +49,7 @@ def train(config: Config) -> float | None:
     except ValueError as error:
         if shows_traceback(error):
             raise
-        raise ValueError(f"{error}\n{resume_hint(run_dir)}") from error
+        raise ValueError(f"{error}\n{resume_hint(run_dir, error)}") from error
     _print_summary(runtime, metrics)
     if was_asked_to_end() and is_sweep():
         fail("stopped: the sweep ends with this run", INTERRUPTED)
@@ -58,7 +58,7 @@ def train(config: Config) -> float | None:
 
 def _stop(run_dir: Path, error: Exception) -> NoReturn:
     """Exits after a fatal error, naming the checkpoint to resume from."""
-    fail(f"{error}\n{resume_hint(run_dir)}\n(the traceback is in {write_traceback(error)})", 1)
+    fail(f"{error}\n{resume_hint(run_dir, error)}\n(the traceback is in {write_traceback(error)})", 1)
 
 
 def _print_summary(runtime: "Runtime", metrics: dict[str, float]) -> None:

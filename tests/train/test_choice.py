@@ -25,7 +25,7 @@ def values(command):
     [
         (CARTPOLE, "reanalyze=off network=mlp targets=td data_efficient=off", {}),
         (CARTPOLE, "reanalyze.fresh_fraction=0 env.stochastic=false", {}),
-        (CARTPOLE, "evaluation=none", {"evaluation.interval": 0, "evaluation.games": 0}),
+        (CARTPOLE, "evaluation=episodes", {"evaluation.games": 20}),
         (CAMERA, "network=mlp targets=td", {}),
         (CAMERA, "network.num_channels=8", {"network.num_channels": 8}),
         (BOARD, "algorithm=muzero reanalyze=off data_efficient=off", {}),

@@ -1,5 +1,6 @@
 """Maps a task to its algorithm."""
 
+import logging
 from contextlib import closing
 
 from muzero.config.environments import GymConfig, OpenSpielConfig
@@ -8,14 +9,23 @@ from muzero.envs.registry import make_spec, why_seats
 from muzero.train.resolve import legacy
 from muzero.train.resolve.command import Command
 
+logger = logging.getLogger(__name__)
+
 
 def choose_algorithm(command: Command) -> tuple[str, str]:
     """Returns the name of a new run's algorithm, and the reason for it."""
     config, given = command.config, command.given
     if config.env.seats:
         return "seats", "env.seats is true"
-    if not given.keys() & {"env.seats", "algorithm"} and (reason := why_seats(config.env)):
-        return "seats", f"{reason} (see docs/seats.md)"
+    if reason := why_seats(config.env):
+        if not given.keys() & {"env.seats", "algorithm"}:
+            return "seats", f"{reason} (see docs/seats.md)"
+        logger.warning(
+            "%s: %s, which needs algorithm=seats (env.seats=true); as a board game, the agent is "
+            "exploitable, and a search with the rules sees hidden moves",
+            config.env.name,
+            reason,
+        )
     if config.network.has_action_values:
         return "action_values", "network.action_values is true"
     if "algorithm" in given:

@@ -19,13 +19,14 @@ from the environment and from random play (`probe`):
 9. `scales`: chance, the reward scale, the supports and the search's value range.
 10. Observation normalization: the statistics of `init_from`, of recorded data or of random play.
 
-A game with seats skips steps 2 and 3, and is not probed.
+A game with seats is not probed.
 """
 
 import logging
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from pkgutil import resolve_name
+from typing import TYPE_CHECKING
 
 from muzero.config.algorithms import ALGORITHMS, algorithm_of
 from muzero.config.checks.single import single_problems
@@ -36,6 +37,9 @@ from muzero.train.resolve.algorithm import choose_algorithm
 from muzero.train.resolve.command import Command, Recompose, as_overrides, given_settings
 from muzero.train.resolve.legacy import without_task_recipe
 from muzero.train.resolve.recipe_scales import inherited_scales
+
+if TYPE_CHECKING:
+    from muzero.train.resolve.probe import Probe
 
 logger = logging.getLogger(__name__)
 
@@ -59,14 +63,15 @@ def adapt(
         check(config)
     given = given_settings(without_task_recipe(config, overrides))
     name, reason = choose_algorithm(Command(config, given, recompose))
-    if name != "seats":
-        if config.init_from is not None:
-            from muzero.train.resolve.inheritance import inherit
+    if config.init_from is not None:
+        from muzero.train.resolve.inheritance import inherit
 
-            overrides, recompose = inherit(config, overrides, recompose)
-            config = recompose([])
-        if warning := inherited_scales(config, overrides):
-            logger.warning(warning)
+        # The source's interface is compared with that of the adapter which the run will use.
+        first, compose = ["env.seats=true"] if name == "seats" else [], recompose
+        overrides, recompose = inherit(compose(first), overrides, lambda x: compose([*first, *x]))
+        config = recompose([])
+    if warning := inherited_scales(config, overrides):
+        logger.warning(warning)
     overrides = without_task_recipe(config, overrides)
     plain = Command(config, given_settings(overrides), recompose)
     command = _fitted(plain, name, reason)
@@ -112,11 +117,13 @@ def _report(command: Command, observe: Observer | None) -> None:
 
 def complete(config: Config, observe: Observer | None = None) -> Config:
     """Returns a new run's config, with unset settings chosen by probing the environment."""
-    from muzero.envs.interface import DERIVED, saved_interface, with_settings
+    from muzero.envs.interface import DERIVED, saved_interface
     from muzero.envs.registry import describe_env, make_spec
     from muzero.train.resolve import scales
+    from muzero.train.resolve.action_values import fit_action_values
     from muzero.train.resolve.encoder import fit_encoder
     from muzero.train.resolve.fit.muzero import fit_board
+    from muzero.train.resolve.fit.seats import complete_seats
     from muzero.train.resolve.probe import Probe
     from muzero.train.resolve.recorded import fit_normalization
 
@@ -128,7 +135,8 @@ def complete(config: Config, observe: Observer | None = None) -> Config:
         return config
 
     if config.env.seats:
-        return fitted(_complete_with_seats(config), None)
+        config = complete_seats(config)
+        return _finished(fitted(replace(config, env=describe_env(config.env)), None))
     chooses_inputs = getattr(config.env, "previous_action", False) is None
     config = scales.fit_previous_action(config)
     if chooses_inputs and getattr(config.env, "previous_action", False):
@@ -144,30 +152,28 @@ def complete(config: Config, observe: Observer | None = None) -> Config:
         length = "have no known time limit" if limit is None else f"last up to {limit:,} moves"
         config = fitted(config, f"episodes {length}: targets.discount={config.targets.gamma:g}")
     config = fitted(*scales.fit_scales(config, probe))
+    config = fitted(*fit_action_values(config, probe))
     if "normalization" in saved_interface(config.env):
         logger.info("init_from: observations are normalized with the source's statistics")
     else:
         config = fit_normalization(config) or fitted(*scales.fit_normalization(config, probe))
-    config = with_settings(config, make_spec(config.env))
-    if config.init_from is not None:
-        # Before the config is saved, so that `init_from=latest` does not find this run.
-        from muzero.train.resolve.inheritance import report_differences
-        from muzero.train.warm_start import read_initial_weights
-
-        report_differences(config, probe)
-        config = read_initial_weights(config)
+    config = _finished(config, probe)
     if not config.data.offline:
         probe.report(config.env)
     return config
 
 
-def _complete_with_seats(config: Config) -> Config:
+def _finished(config: Config, probe: "Probe | None" = None) -> Config:
+    """Records the settings of the interface, and reads the weights of `init_from`."""
     from muzero.envs.interface import with_settings
-    from muzero.envs.registry import describe_env, make_spec
-    from muzero.train.resolve.fit.seats import complete_seats
+    from muzero.envs.registry import make_spec
+
+    config = with_settings(config, make_spec(config.env))
+    if config.init_from is None:
+        return config
+    # Before the config is saved, so that `init_from=latest` does not find this run.
+    from muzero.train.resolve.inheritance import report_differences
     from muzero.train.warm_start import read_initial_weights
 
-    config = complete_seats(config)
-    config = replace(config, env=describe_env(config.env))
-    config = with_settings(config, make_spec(config.env))
-    return config if config.init_from is None else read_initial_weights(config)
+    report_differences(config, probe)
+    return read_initial_weights(config)

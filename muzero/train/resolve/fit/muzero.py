@@ -12,7 +12,7 @@ from muzero.config.schema import Config
 from muzero.config.validate import problems
 from muzero.envs.base import EnvSpec
 from muzero.envs.boards.board import to_plain
-from muzero.envs.boards.derive import Derived, derive
+from muzero.envs.boards.derive import Derived, derive, find_channels
 from muzero.envs.interface import DERIVED, with_interface
 from muzero.envs.random_play import play_randomly
 from muzero.envs.registry import describe_env, make_rules, make_spec
@@ -58,6 +58,11 @@ def fit(command: Command) -> Command:
         reason = "backgammon has no board to derive the mover's view from"
         command = command.choose({"env.encoding": "mover_view"}, reason)
     env = describe_env(command.config.env)
+    is_free = "env.channels" not in command.stated and command.composed.init_from is None
+    if is_free and not command.custom_file and (channels := find_channels(env)):
+        reason = "the moves of random games fit that reading of the board"
+        command = command.choose({"env.channels": channels}, reason)
+        env = describe_env(command.config.env)
     spec, derived = make_spec(env), derive(env)
     command = command.note(f"{env.name}: random games show that {derived.summary}")
     if file := command.custom_file:

@@ -7,8 +7,7 @@ from muzero.config.environments import GymConfig
 from muzero.config.schema import Config
 from muzero.config.validate import check
 from muzero.envs.registry import make_spec
-from muzero.train.resolve.command import Command, Settings, block, source_config
-from muzero.train.resolve.inheritance import source_folder
+from muzero.train.resolve.command import Command, block
 
 LARGE_MOVE = 1_536
 """Numbers in a frame and a policy above which fewer moves are kept and processed at once."""
@@ -22,21 +21,13 @@ _SCALED = {
 
 
 def fit(command: Command) -> Command:
-    """Adds the settings that suit the game's source, speed, size and budget."""
+    """Adds the settings that suit the game's speed, size and budget."""
     given, is_debug = command.given, "debug" in command.given
     if "network" in given and command.composed.network.kind != "mlp":
         raise ValueError(
             f"network={given['network']}: games with seats support only network=mlp; "
             "network.hidden_sizes sets its widths"
         )
-    if (name := command.composed.init_from) is not None:
-        # By its directory, since `latest` may be another run when the weights are read.
-        folder, recompose = str(source_folder(name)), command.recompose
-        command = replace(
-            command,
-            composed=replace(command.composed, init_from=folder),
-            recompose=lambda more: replace(recompose(more), init_from=folder),
-        ).insist(_inputs_of_source(command.composed), "init_from was trained with them")
     if is_debug:
         command = command.insist({"evaluation.num_simulations": 0}, "seats play without a search")
     elif isinstance(command.composed.env, GymConfig):
@@ -58,17 +49,6 @@ def fit(command: Command) -> Command:
         reason = f"the budget is {budget:,} steps"
         command = command.insist({"learner.num_steps": max(num_steps, 1)}, reason)
     return command
-
-
-def _inputs_of_source(config: Config) -> Settings:
-    """Returns the settings that shape the inputs of `init_from`, if it played the same game."""
-    source = source_config(config)
-    if source is None or not source.env.seats or source.env.name != config.env.name:
-        return {}
-    settings: Settings = {"env.num_stacked_frames": source.env.num_stacked_frames}
-    if isinstance(source.env, GymConfig) and source.env.action_bins is not None:
-        settings["env.action_bins"] = source.env.action_bins
-    return settings
 
 
 def complete_seats(config: Config) -> Config:
