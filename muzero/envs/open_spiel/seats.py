@@ -75,7 +75,7 @@ class OpenSpielSeats(SeatGame):
     def step(self, action: int) -> Sequence[float] | None:
         """Plays an action. Rewards are differences of returns, as in `OpenSpielEnv`."""
         if self._is_converted:
-            joint: Any = self.state.simultaneous_game_state()  # type: ignore[attr-defined]
+            joint: Any = self.state.simultaneous_game_state()
             number = joint.move_number()
             self.state.apply_action(action)
             self.has_stepped = joint.move_number() > number
