@@ -90,9 +90,7 @@ def test_default_algorithm_finds_the_path_along_the_cliff(tmp_path):
     """Penalties of -100 lie next to steps of -1, and the optimum is -13."""
     task = ("env.id=CliffWalking-v1", "env.max_episode_steps=200", "replay.max_env_steps=6000")
     rows = train(tmp_path, "env=gym", *task, "seed=1")
-    assert max(row.get("evaluation/score_mean", -200.0) for row in rows) >= -19.0
-    if final_score(rows) < -19.0:
-        pytest.xfail("the final policy can loop; see Budgets in docs/action_values.md")
+    assert final_score(rows) >= -19.0
 
 
 def test_reanalyze_with_a_convolutional_encoder_learns_minatar_breakout(tmp_path):
