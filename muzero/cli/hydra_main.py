@@ -3,10 +3,14 @@
 import logging
 import shlex
 import sys
-from collections.abc import Callable, Sequence
+import textwrap
+from collections.abc import Callable, Iterator, Sequence
+from contextlib import contextmanager, nullcontext
+from dataclasses import replace
 from functools import partial
 from itertools import zip_longest
 from pathlib import Path
+from tempfile import TemporaryDirectory
 
 import hydra
 from hydra.core.hydra_config import HydraConfig
@@ -38,7 +42,7 @@ from muzero.storage.runs import run_exists, run_folder
 
 logger = logging.getLogger(__name__)
 
-
+_SHOWING = ("--cfg", "-c", "--package", "-p")
 _NO_ARGUMENTS = """\
 No arguments given; training tic-tac-toe (muzero-train experiment=tictactoe). See also:
   muzero-train experiment=cartpole                     another recipe
@@ -57,6 +61,8 @@ def hydra_main(
     arguments: Sequence[str] | None = None,
     complete: Callable[[Config], Config] = lambda config: config,
     adapt: Adapt = lambda config, overrides, recompose: config,
+    *,
+    is_preview: bool = False,
 ) -> None:
     """Runs `task` with the config from the command line; sweeps optimize the number it returns.
 
@@ -67,12 +73,20 @@ def hydra_main(
     A ValueError means invalid input: its message is printed and the exit status is 2
     (`HYDRA_FULL_ERROR=1` shows the traceback). In a multirun, the remaining runs continue after a
     failure.
+
+    With `is_preview`, no run directory is created or locked, and only warnings are logged. `--cfg
+    job` is a preview that prints the config instead of running `task`.
     """
     given = list(sys.argv[1:] if arguments is None else arguments)
-    if not given:
+    shows = _option(given, "--cfg", "-c")
+    if shows == "job":
+        task, is_preview = partial(_show, package=_option(given, "--package", "-p")), True
+    elif shows == "all":
+        print("# A run changes some of these settings; --cfg job prints those that it uses.")
+    elif not given and not is_preview:
         print(_NO_ARGUMENTS, flush=True)
 
-    prepared, sweep = _prepared(given), Sweep()
+    prepared, sweep = _prepared(given, writes=not is_preview), Sweep()
     changes: list[str] = []
     if (resumed := _resumed_run(prepared)) is not None:
         # Hydra would check these against the default config, whose sections may have other kinds.
@@ -80,8 +94,8 @@ def hydra_main(
         prepared = [
             each for each in prepared if each.startswith("resume=") or not _is_override(each)
         ]
-        if _option(prepared, "--cfg", "-c") == "job":
-            _show(load_config(resumed, changes), _option(prepared, "--package", "-p"))
+        if is_preview:
+            task(replace(load_config(resumed, changes), resume=str(resumed)))
             return
 
     def new_config(composed: DictConfig, overrides: list[str]) -> Config:
@@ -93,14 +107,34 @@ def hydra_main(
         sweep.check_objective(config)
         return complete(config)
 
+    def preview(composed: DictConfig) -> None:
+        overrides = list(HydraConfig.get().overrides.task)
+        try:
+            config = new_config(composed, overrides)
+            for warning in warnings(config, overrides=overrides):
+                logger.warning(warning)
+            task(config)
+        except ValueError as error:
+            if shows_traceback(error):
+                raise
+            if shows != "job":
+                fail(str(error))
+            note = f"These are not the settings of a run, which cannot start:\n{error}"
+            print(textwrap.indent(note, "# ", lambda line: True))
+            _show(composed, package=_option(given, "--package", "-p"))
+
     def run(composed: DictConfig) -> float | None:
+        if is_preview:
+            preview(composed)
+            return None
         job = partial(_run, task, composed, new_config, changes)
         return sweep.run(job) if is_sweep() else job()
 
     program, previous = sys.argv[0], sys.argv
     try:
-        sys.argv = [program, *prepared]
-        with recipe_sources():
+        context = _previewing(prepared) if is_preview else nullcontext(prepared)
+        with recipe_sources(), context as own:
+            sys.argv = [program, *own]
             hydra.main(version_base="1.3", config_path=config_dir(), config_name="config")(run)()
     except BaseException:
         sweep.abort()
@@ -108,6 +142,22 @@ def hydra_main(
     finally:
         sys.argv = previous
     sweep.finish()
+
+
+@contextmanager
+def _previewing(arguments: Sequence[str]) -> Iterator[list[str]]:
+    """Yields arguments with which Hydra runs the job, but leaves no directory and no log."""
+    if {"-m", "--multirun"} & set(arguments):
+        fail("--dry-run and --cfg job show one run; leave out -m, and give each setting one value")
+    kept, remaining = [], iter(arguments)
+    for argument in remaining:
+        if argument in _SHOWING:
+            next(remaining, None)
+        elif argument.partition("=")[0] not in (*_SHOWING, "--resolve"):
+            kept.append(argument)
+    with TemporaryDirectory() as folder:
+        quiet = "hydra/job_logging=none", "hydra/hydra_logging=none"
+        yield [*kept, f"hydra.run.dir={quote(folder)}", *quiet]
 
 
 def _option(arguments: Sequence[str], *names: str) -> str | None:
@@ -119,9 +169,9 @@ def _option(arguments: Sequence[str], *names: str) -> str | None:
     return None
 
 
-def _show(config: Config, package: str | None) -> None:
-    """Prints the settings that a resumed run would use, as `--cfg job` does for a new run."""
-    settings = OmegaConf.create(plain_settings(config))
+def _show(config: Config | DictConfig, package: str | None) -> None:
+    """Prints the settings, or one section of them."""
+    settings = OmegaConf.create(plain_settings(config)) if isinstance(config, Config) else config
     if package not in (None, "_global_"):
         settings = OmegaConf.select(settings, package)
         if not OmegaConf.is_config(settings):
@@ -129,14 +179,14 @@ def _show(config: Config, package: str | None) -> None:
     print(OmegaConf.to_yaml(settings), end="")
 
 
-def _prepared(arguments: Sequence[str]) -> list[str]:
+def _prepared(arguments: Sequence[str], *, writes: bool) -> list[str]:
     try:
-        return prepare_arguments(options_first(with_recipe(arguments)))
+        return prepare_arguments(options_first(with_recipe(arguments)), writes=writes)
     except ValueError as error:
         fail(str(error))
 
 
-def prepare_arguments(arguments: Sequence[str]) -> list[str]:
+def prepare_arguments(arguments: Sequence[str], *, writes: bool = True) -> list[str]:
     """Returns the arguments for Hydra, checked as far as is possible before composition.
 
     Keys of a free-form setting (`env.parameters.board_size=5`) need no `+`, and `run_dir=` sets
@@ -159,7 +209,7 @@ def prepare_arguments(arguments: Sequence[str]) -> list[str]:
             f"resume={quote(str(run_dir))}" if argument.startswith("resume=") else argument
             for argument in arguments
         ]
-    elif not any(argument.startswith("--") for argument in arguments):  # those train nothing
+    elif writes and not any(each.startswith("--") for each in arguments):  # those train nothing
         named = [argument for argument in arguments if argument.startswith("run_dir=")]
         check_writable(Path(str(parse_override(named[-1]).value()) if named else "runs"))
     return list(map(for_hydra, arguments))

@@ -1,6 +1,7 @@
 """`muzero-train`: trains an agent or resumes a run."""
 
 import json
+import sys
 from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
 
@@ -10,6 +11,7 @@ from muzero.config.schema import Config
 from muzero.host.interrupt import INTERRUPTED
 from muzero.host.literal import command_line
 from muzero.host.log_file import write_traceback
+from muzero.train.dry_run import DryRun
 from muzero.train.preparation import prepare, resume_hint
 from muzero.train.resolve.order import adapt, complete
 
@@ -19,7 +21,12 @@ if TYPE_CHECKING:
 
 def main() -> None:
     """Entry point of the command."""
-    hydra_main(train, complete=complete, adapt=adapt)
+    arguments = [each for each in sys.argv[1:] if each != "--dry-run"]
+    if "--dry-run" in sys.argv[1:]:
+        dry = DryRun()
+        hydra_main(dry.show, arguments, dry.complete, dry.adapt, is_preview=True)
+    else:
+        hydra_main(train, arguments, complete, adapt)
 
 
 def train(config: Config) -> float | None:
@@ -58,7 +65,8 @@ def train(config: Config) -> float | None:
 
 def _stop(run_dir: Path, error: Exception) -> NoReturn:
     """Exits after a fatal error, naming the checkpoint to resume from."""
-    fail(f"{error}\n{resume_hint(run_dir, error)}\n(the traceback is in {write_traceback(error)})", 1)
+    hint = resume_hint(run_dir, error)
+    fail(f"{error}\n{hint}\n(the traceback is in {write_traceback(error)})", 1)
 
 
 def _print_summary(runtime: "Runtime", metrics: dict[str, float]) -> None:

@@ -9,7 +9,8 @@ header: |
     muzero-train resume=runs/tictactoe/2030-01-01_12-00-00     resume a run
 
 footer: |
-  --cfg job                     print the composed settings; add --package search for one section
+  --dry-run                     print the algorithm, the network and each automatic choice
+  --cfg job                     print all settings of the run; add --package search for one section
   --info defaults-tree          print the file that each group comes from
   -m seed=1,2,3                 run a sweep, with one run per value
   -cd DIRECTORY                 also load custom files, such as DIRECTORY/experiment/mine.yaml

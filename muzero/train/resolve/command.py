@@ -23,6 +23,10 @@ class Choice(NamedTuple):
 
     settings: Settings
     reason: str
+    algorithm: str | None = None
+    """Set in the choice of the algorithm."""
+    is_note: bool = False
+    """Whether it is worth reading even if it changes no setting."""
 
 
 @dataclass(frozen=True)
@@ -69,11 +73,13 @@ class Command:
     def insist(self, settings: Settings, reason: str) -> "Command":
         """Adds settings even if a group states them. The command's own overrides still win."""
         settings = {k: v for k, v in settings.items() if k not in self.given}
-        return self.note(reason, settings) if settings else self
+        if not settings:
+            return self
+        return replace(self, choices=(*self.choices, Choice(settings, reason)))
 
-    def note(self, reason: str, settings: Settings | None = None) -> "Command":
-        """Adds a choice, which is reported even if it has no settings."""
-        return replace(self, choices=(*self.choices, Choice(settings or {}, reason)))
+    def note(self, text: str) -> "Command":
+        """Adds a remark to the log and the dry run."""
+        return replace(self, choices=(*self.choices, Choice({}, text, is_note=True)))
 
     def restate(self, algorithm: str, *groups: str) -> "Command":
         """Restores the settings of these groups of the command, which the preset has replaced."""

@@ -34,7 +34,7 @@ from muzero.config.discount import fit_discount
 from muzero.config.schema import Config
 from muzero.config.validate import check, problems
 from muzero.train.resolve.algorithm import choose_algorithm
-from muzero.train.resolve.command import Command, Recompose, as_overrides, given_settings
+from muzero.train.resolve.command import Choice, Command, Recompose, as_overrides, given_settings
 from muzero.train.resolve.legacy import without_task_recipe
 from muzero.train.resolve.recipe_scales import inherited_scales
 
@@ -43,8 +43,8 @@ if TYPE_CHECKING:
 
 logger = logging.getLogger(__name__)
 
-Observer = Callable[[Config, str], None]
-"""Receives the config after each choice, and the reason for that choice."""
+Observer = Callable[[Config, Choice], None]
+"""Receives the config after each choice."""
 
 
 def adapt(
@@ -77,7 +77,7 @@ def adapt(
     command = _fitted(plain, name, reason)
     is_optional = name != "seats" and "algorithm" in command.chosen
     if is_optional and (conflicts := problems(command.config)) and not problems(config):
-        reason = f"with algorithm={name}, {conflicts[0].partition(';')[0]}"
+        reason = f"{conflicts[0].partition(';')[0]} (the task alone would get algorithm={name})"
         command = _fitted(plain, "latent", reason)
     _report(command, observe)
     if not config.data.paths:
@@ -87,7 +87,7 @@ def adapt(
     chosen = as_overrides(command.chosen)
     config = fit_to_data(command.config, overrides, lambda more: command.recompose(chosen + more))
     if observe:
-        observe(config, "They suit the recorded data")
+        observe(config, Choice({}, "they suit the recorded data"))
     return config
 
 
@@ -95,24 +95,22 @@ def _fitted(command: Command, name: str, reason: str) -> Command:
     """Adds an algorithm's preset, and its settings for the task and the budget."""
     # The latent model has the settings of the other groups, and a recipe may describe any model.
     needs_preset = name != "latent" and not command.config.network.has_action_values
-    if needs_preset and "algorithm" not in command.given:
-        command = command.choose({"algorithm": name}, reason)
-    else:
-        label = algorithm_of(command.config).name if name == "latent" else name
-        command = command.note(f"Using algorithm={label}: {reason}")
+    preset = {"algorithm": name} if needs_preset and "algorithm" not in command.given else {}
+    label = algorithm_of(command.config).name if name == "latent" else name
+    command = replace(command, choices=(Choice(preset, reason, label),))
     fitted: Command = resolve_name(ALGORITHMS[name].fit)(command)
     return fitted
 
 
 def _report(command: Command, observe: Observer | None) -> None:
     if observe and command.composed.init_from is not None:
-        observe(command.composed, "The agent of init_from was trained with them")
-    for count, (settings, reason) in enumerate(command.choices, 1):
-        message = f"Using {' '.join(as_overrides(settings))}: {reason}" if settings else reason
-        logger.info("%s", message)
+        observe(command.composed, Choice({}, "the agent of init_from was trained with them"))
+    for count, choice in enumerate(command.choices, 1):
+        named = {"algorithm": choice.algorithm} if choice.algorithm else choice.settings
+        prefix = f"Using {' '.join(as_overrides(named))}: " if named else ""
+        logger.info("%s%s", prefix, choice.reason)
         if observe:
-            so_far = replace(command, choices=command.choices[:count])
-            observe(so_far.config, message if "algorithm" in settings else reason)
+            observe(replace(command, choices=command.choices[:count]).config, choice)
 
 
 def complete(config: Config, observe: Observer | None = None) -> Config:
@@ -131,7 +129,7 @@ def complete(config: Config, observe: Observer | None = None) -> Config:
         if reason is not None:
             logger.info("%s: %s", config.env.name, reason)
         if observe:
-            observe(config, reason or "Neither the command nor the task asks for another value")
+            observe(config, Choice({}, reason or "the task asks for no other value"))
         return config
 
     if config.env.seats:

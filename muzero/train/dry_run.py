@@ -1,0 +1,78 @@
+"""`muzero-train --dry-run`: shows what a command would train, and why."""
+
+import textwrap
+from collections.abc import Sequence
+
+from muzero.config.algorithms import algorithm_of
+from muzero.config.checks.single import settings
+from muzero.config.schema import Config
+from muzero.config.validate import check
+from muzero.train.resolve import order
+from muzero.train.resolve.command import Choice, Recompose, Settings, as_overrides
+
+_NOT_SETTINGS = ("run_dir", "init_from", "env.interface")
+_WIDTH = 100
+
+
+class DryRun:
+    """Makes the automatic choices of a new run, and notes which of them set each setting."""
+
+    def __init__(self) -> None:
+        self._values: Settings = {}
+        self._choices: list[Choice] = []
+        self._set_by: dict[str, Choice] = {}
+
+    def adapt(self, config: Config, overrides: Sequence[str], recompose: Recompose) -> Config:
+        """Calls `order.adapt`."""
+        self._values = {name: value for name, value, _ in settings(config)}
+        return order.adapt(config, overrides, recompose, self._observe)
+
+    def complete(self, config: Config) -> Config:
+        """Calls `order.complete`."""
+        return order.complete(config, self._observe)
+
+    def _observe(self, config: Config, choice: Choice) -> None:
+        if choice not in self._choices:
+            self._choices.append(choice)
+        for name, value, field in settings(config):
+            # Another backbone brings settings that had no value before.
+            if value != self._values.get(name, field.default) and name not in _NOT_SETTINGS:
+                self._set_by[name] = choice
+        self._values = {name: value for name, value, _ in settings(config)}
+
+    def show(self, config: Config) -> None:
+        """Prints the algorithm, the network and the choices that led to `config`.
+
+        Raises:
+            ValueError: The settings do not suit the environment.
+        """
+        from muzero.runtime.assembly.components import Builder  # slow to import
+
+        builder = Builder.of(config)
+        spec = builder.spec
+        check(
+            config,
+            num_players=spec.num_players,
+            return_bounds=spec.return_bounds,
+            max_episode_steps=spec.max_episode_steps,
+            turn_order=spec.turn_order,
+            has_action_rows=spec.actions.is_row,
+        )
+        network = builder.network()
+        saved = Choice({}, "a resumed run keeps its saved settings", algorithm_of(config).name)
+        chosen = next((each for each in self._choices if each.algorithm), saved)
+        lines = [
+            f"task:      {spec.name}: {spec.actions.described(spec.num_actions)}, observation "
+            f"{list(spec.observation_shape)}",
+            f"algorithm: {chosen.algorithm} ({chosen.reason})",
+            f"network:   {type(network).__name__} with {network.num_parameters():,} parameters on "
+            f"{builder.device}",
+        ]
+        for choice in self._choices:
+            own = {k: x for k, x in self._values.items() if self._set_by.get(k) == choice}
+            reason = "the algorithm's preset sets them" if choice.algorithm else choice.reason
+            if own or choice.is_note:
+                text = reason if choice.is_note else f"Because {reason}:"
+                lines += ["", *textwrap.wrap(text, _WIDTH, break_on_hyphens=False)]
+                lines += [f"    {each}" for each in as_overrides(own)]
+        print(*lines, "", "Nothing was trained or written.", sep="\n")
