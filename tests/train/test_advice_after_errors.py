@@ -145,3 +145,52 @@ def test_game_that_needs_seats_starts_without_the_weights(run):
     (run / "checkpoints" / "step_000000005").mkdir(parents=True)
     hint = new_run_hint(run, ValueError("it is not zero-sum, or set env.seats=true; with ..."))
     assert printed_command(hint)[-1] == "env.seats=true"
+
+
+class HiddenState(Surprise):
+    """Once `is_late` is set, its rewards depend on a counter that `get_state` omits."""
+
+    def __init__(self):
+        super().__init__(None)
+        self.count = 0
+
+    def step(self, action):
+        observation, reward, *rest = super().step(action)
+        self.count += Surprise.is_late
+        return observation, reward + self.count, *rest
+
+    def get_state(self):
+        return self.time
+
+    def set_state(self, state):
+        self.time, self.player = state, 0
+
+
+@pytest.mark.slow
+def test_faulty_copies_advise_a_setting_that_resuming_accepts(tmp_path, monkeypatch):
+    monkeypatch.setattr(Surprise, "is_late", False)
+    settings = (*QUIET, "search.dynamics=rules", "learner.num_steps=200", f"run_dir={tmp_path}/run")
+    with pytest.raises(ValueError, match="does not behave like the original") as raised:
+        muzero.train(*settings, env=HiddenState, callbacks=[StartSurprises()])
+    advice = re.search(r"set (search\.\S+)$", str(raised.value))[1]
+    muzero.train(f"resume={tmp_path}/run", advice)
+
+
+@pytest.mark.slow
+def test_late_bonus_for_both_players_leads_to_seats(tmp_path, monkeypatch):
+    game = pytest.importorskip("pettingzoo.classic.tictactoe.tictactoe").raw_env
+    step = game.step
+
+    def with_bonus(self, action):
+        step(self, action)
+        if Surprise.is_late and action is not None:
+            self.rewards = {agent: reward + 1 for agent, reward in self.rewards.items()}
+            self._accumulate_rewards()
+
+    monkeypatch.setattr(game, "step", with_bonus)
+    monkeypatch.setattr(Surprise, "is_late", False)
+    settings = (*QUIET, "env=pettingzoo", "learner.num_steps=30", f"run_dir={tmp_path}/first")
+    with pytest.raises(ValueError, match="not zero-sum") as raised:
+        muzero.train(*settings, callbacks=[StartSurprises()])
+    run = muzero.train(*printed_command(raised.value), f"run_dir={tmp_path}/second")
+    assert load_config(run.folder).env.seats
