@@ -133,6 +133,7 @@ def test_each_half_of_a_worker_gets_whole_simulators():
     assert with_whole_simulators(config, make_spec(config.env)).selfplay.num_games == 10
 
 
+@pytest.mark.slow
 def test_run_keeps_its_budget_and_saves_the_number_of_games(tmp_path):
     settings = ("debug=smoke", "logger.progress=none", "logger.tensorboard=false")
     settings += ("evaluation.games=0", "evaluation.interval=0", "replay.max_env_steps=200")
