@@ -64,6 +64,8 @@ ELSEWHERE = {
     "LearnerConfig.imagination_weight",  # with action values: test_action_values
     "LearnerConfig.novelty_bonus",
     "MLPConfig.embedding_size",
+    "MLPConfig.observes_mask",
+    "MLPConfig.relative_scales",
     "LearnerConfig.policy_temperature",  # with seats: tests/seats/test_update.py
     "LearnerConfig.afterstate_value_loss_weight",  # by the objective for chance codes
     "LearnerConfig.chance_loss_weight",
