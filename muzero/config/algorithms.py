@@ -1,54 +1,210 @@
-"""The table of algorithms."""
+"""The table of algorithms, which validation, the runtime, the manual and the smoke tests read.
 
-from collections.abc import Callable
-from dataclasses import dataclass
+Functions of higher layers are given as `module:name`, and imported when they are used.
+"""
 
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import dataclass, field
+from pkgutil import resolve_name
+from typing import Any
+
+from muzero.config.checks import action_values, seats
+from muzero.config.checks.model import Unused
 from muzero.config.legacy import transition_of
 from muzero.config.schema import Config
 
 
-@dataclass(frozen=True, slots=True, kw_only=True)
-class Algorithm:
-    """A way to train, whose preset is `conf/algorithm/<name>.yaml`.
+@dataclass(frozen=True, slots=True)
+class Feature:
+    """Something that an algorithm may support."""
 
-    Functions are given as `module:name`, because they belong to higher layers and are slow to
-    import.
+    label: str
+    usage: str
+    """The settings that turn it on, or the command that uses it."""
+    off: Mapping[str, object] = field(default_factory=dict)
+    """The values that an algorithm without it requires."""
+
+
+_NO_REANALYZE = {"reanalyze.fresh_fraction": 0}
+_LOSSES = ("consistency_loss", "latent_loss", "contrastive_loss", "action_gradient")
+FEATURES = {
+    "search": Feature(
+        "search",
+        "evaluation.num_simulations=4",
+        {"evaluation.num_simulations": 0, "search.pipelined": False},
+    ),
+    "rules": Feature("known rules", "search.dynamics=rules", {"search.dynamics": "learned"}),
+    "reanalyze": Feature("reanalyze", "reanalyze=on", _NO_REANALYZE),
+    "sampled": Feature("per-batch reanalyze", "reanalyze=sampled", _NO_REANALYZE),
+    "codes": Feature("chance codes", "network.transition=codes"),
+    "losses": Feature(
+        "losses on latent states",
+        "learner.latent_loss_weight=1",
+        {f"learner.{name}_weight": 0 for name in _LOSSES},
+    ),
+    "offline": Feature("recorded data", "data.paths=[RUN] data.offline=true", {"data.paths": []}),
+    "league": Feature("leagues", "league=past", {"league.folder": None}),
+    "gpu": Feature("CUDA graphs", "learner.cuda_graph=true"),
+    "replicas": Feature("learner replicas", "learner.replicas=2"),
+    "ray": Feature("Ray", "runtime=ray"),
+    "fleet": Feature("reanalyze with Ray", "runtime=ray reanalyze=on", _NO_REANALYZE),
+    "central": Feature(
+        "central inference", "runtime=ray runtime.inference=central", {"runtime.inference": "local"}
+    ),
+    "onnx": Feature("ONNX export", "muzero-export run=RUN format=onnx"),
+    "diagnosis": Feature("model diagnosis", "muzero-inspect run=RUN show=model"),
+}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Factories:
+    """The functions that build an algorithm's parts. Each takes a `Builder` first.
+
+    The defaults, which also show the signatures, are those of an agent that searches.
     """
 
+    selfplay: str = "muzero.runtime.assembly.components:Builder.searching_selfplay"
+    agent: str = "muzero.runtime.assembly.components:Builder.searching_agent"
+    translator: str = "muzero.runtime.players:add_translator"
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Algorithm:
+    """A way to train, whose preset is `conf/algorithm/<name>.yaml`."""
+
     name: str
+    example: str
+    """A small task, on which every feature is tested."""
     is_used: Callable[[Config], bool]
     """Whether a config trains with it. Runs save only settings, and not the name."""
     fit: str
     """Takes a new run's `Command`, and adds the settings that suit its task and budget."""
+    factories: Factories = Factories()
+    lacks: Mapping[tuple[str, ...], str] = field(default_factory=dict)
+    """The `FEATURES` that it does not support, and why."""
+    borrows: tuple[str, ...] = ()
+    """Those of them for which a new run keeps its preset, but gets the latent model."""
+    alternative: str | None = None
+    """The setting that trains the same task with the latent model, which errors advise."""
+    requires: Mapping[str, Mapping[str, object]] = field(default_factory=dict)
+    """The only supported value of further settings, by reason."""
+    problems: Callable[[Config], Iterable[str]] = lambda config: ()
+    """Yields a message for each other requirement that is not met."""
+    unused: Callable[[Config], Unused] = lambda config: iter(())
+    """Yields the settings that it ignores, with the reason."""
+    own_settings: tuple[str, ...] = ()
+    """The settings that all other algorithms ignore."""
+    also_reads: tuple[str, ...] = ()
+    """Settings that it uses even where the other algorithms do not."""
+
+    def why_not(self, feature: str) -> str | None:
+        """Returns why it does not support one of the `FEATURES`; None if it does."""
+        label = FEATURES[feature].label
+        for features, reason in self.lacks.items():
+            if feature in features:
+                return f"algorithm={self.name} does not support {label}, since {reason}"
+        return None
+
+    def supports(self, feature: str) -> bool:
+        """Returns whether it supports one of the `FEATURES`."""
+        return self.why_not(feature) is None
+
+    def require(self, feature: str, wanted: str) -> None:
+        """Raises ValueError unless it supports the feature that `wanted` needs."""
+        if reason := self.why_not(feature):
+            raise ValueError(f"{wanted} is not available: {reason}")
+
+    def make(self, part: str, *arguments: Any) -> Any:
+        """Calls one of its `factories`."""
+        return resolve_name(getattr(self.factories, part))(*arguments)
 
 
-ALGORITHMS = {
-    each.name: each
-    for each in (
-        Algorithm(
-            name="seats",
-            is_used=lambda config: config.env.seats,
-            fit="muzero.train.resolve.fit.seats:fit",
+_REANALYZE = ("reanalyze", "sampled", "fleet")
+_ROWS = (
+    Algorithm(
+        name="seats",
+        example="env=open_spiel env.game=kuhn_poker",
+        is_used=lambda config: config.env.seats,
+        fit="muzero.train.resolve.fit.seats:fit",
+        factories=Factories(
+            selfplay="muzero.runtime.assembly.seats:make_selfplay",
+            agent="muzero.runtime.assembly.seats:make_agent",
+            translator="muzero.runtime.assembly.seats:add_translator",
         ),
-        Algorithm(
-            name="action_values",
-            is_used=lambda config: config.network.has_action_values,
-            fit="muzero.train.resolve.fit.action_values:fit",
+        lacks={
+            ("search", "central", *_REANALYZE): "its agent samples a policy without a search",
+            ("rules",): "they would show a seat the true state",
+            ("codes", "losses", "diagnosis"): "it learns no model",
+            ("league", "offline"): "every seat has to play the current policy",
+        },
+        requires=seats.REQUIRED,
+        problems=seats.problems,
+        unused=seats.unused,
+        own_settings=("learner.policy_temperature",),
+    ),
+    Algorithm(
+        name="action_values",
+        example="env=gym env.id=CartPole-v1",
+        is_used=lambda config: config.network.has_action_values,
+        fit="muzero.train.resolve.fit.action_values:fit",
+        lacks={
+            ("rules", *_REANALYZE): "it learns no targets from a search",
+            ("codes", "losses"): "its model predicts the mean of one step",
+            ("league",): "it is for one player",
+        },
+        alternative="algorithm=latent",
+        problems=action_values.problems,
+        unused=action_values.unused,
+        own_settings=(
+            *("learner.imagination_weight", "learner.novelty_bonus", "network.embedding_size"),
+            *("network.observes_mask", "network.relative_scales"),
         ),
-        Algorithm(
-            name="muzero",
-            is_used=lambda config: transition_of(config.network) == "changes",
-            fit="muzero.train.resolve.fit.muzero:fit",
-        ),
-        Algorithm(
-            name="latent",
-            is_used=lambda config: True,
-            fit="muzero.train.resolve.fit.latent:fit",
-        ),
-    )
-}
+        also_reads=("learner.target_network_interval", "network.size", "network.hidden_sizes"),
+    ),
+    Algorithm(
+        name="muzero",
+        example="env=open_spiel env.game=tic_tac_toe",
+        is_used=lambda config: transition_of(config.network) == "changes",
+        fit="muzero.train.resolve.fit.muzero:fit",
+        lacks={("codes", "losses"): "network.transition=changes has no learned latent state"},
+        borrows=("codes", "losses"),
+        alternative="network.transition=latent",
+    ),
+    Algorithm(
+        name="latent",
+        example="env=tictactoe",
+        is_used=lambda config: True,
+        fit="muzero.train.resolve.fit.latent:fit",
+    ),
+)
+ALGORITHMS = {each.name: each for each in _ROWS}
 
 
 def algorithm_of(config: Config) -> Algorithm:
-    """Returns the first row of `ALGORITHMS` that the config uses."""
-    return next(each for each in ALGORITHMS.values() if each.is_used(config))
+    """Returns the first of the `ALGORITHMS` that the config uses."""
+    return next(each for each in _ROWS if each.is_used(config))
+
+
+def algorithm_problems(config: Config) -> Iterator[str]:
+    """Yields a message for each setting that the config's algorithm does not support."""
+    algorithm = algorithm_of(config)
+    lacking = {algorithm.why_not(key): feature.off for key, feature in FEATURES.items()}
+    messages: dict[str, str] = {}
+    for reason, settings in (*lacking.items(), *algorithm.requires.items()):
+        for name, needed in settings.items() if reason else ():
+            section, _, leaf = name.partition(".")
+            if (value := getattr(getattr(config, section), leaf, None)) not in (None, needed):
+                fix = "null" if needed is None else str(needed).lower()
+                fix += f", or use {algorithm.alternative}" if algorithm.alternative else ""
+                messages.setdefault(name, f"{name} is {value!r}, but {reason}; set it to {fix}")
+    yield from messages.values()
+    yield from algorithm.problems(config)
+
+
+def unused_by_algorithm(config: Config) -> Unused:
+    """Yields the settings that the config's algorithm ignores, with the reason."""
+    algorithm = algorithm_of(config)
+    yield from algorithm.unused(config)
+    for other in _ROWS:
+        if other is not algorithm:
+            yield other.own_settings, f"only algorithm={other.name} uses it"

@@ -7,12 +7,12 @@ built, in `muzero.network.checks`.
 import math
 from collections.abc import Iterator
 
+from muzero.config.algorithms import algorithm_problems
 from muzero.config.checks.data import data_problems
 from muzero.config.checks.evaluation import evaluation_problems, gatekeeping_problems
 from muzero.config.checks.facts import Facts
 from muzero.config.checks.learning import learning_problems
 from muzero.config.checks.runtime import runtime_problems
-from muzero.config.checks.seats import seat_problems
 from muzero.config.checks.selfplay import league_problems, selfplay_problems
 from muzero.config.checks.single import single_problems
 from muzero.config.legacy import transition_of
@@ -70,7 +70,7 @@ def problems(config: Config, facts: Facts | None = None) -> list[str]:
     found = list(single_problems(config))
     for check_one in (_consistency, _chance_codes, _afterstates, _support, _search, _sampling):
         found.extend(check_one(config, facts))
-    found.extend(seat_problems(config))
+    found.extend(algorithm_problems(config))
     found.extend(selfplay_problems(config))
     found.extend(learning_problems(config, facts))
     found.extend(data_problems(config))
@@ -82,12 +82,6 @@ def problems(config: Config, facts: Facts | None = None) -> list[str]:
 
 
 def _consistency(config: Config, facts: Facts) -> Iterator[str]:
-    if config.network.transition == "changes" and config.learner.latent_loss_weight > 0:
-        yield (
-            f"learner.latent_loss_weight is {config.learner.latent_loss_weight:g}, but "
-            "network.transition=changes has no learned latent state; set the weight to 0, or "
-            "network.transition=latent"
-        )
     if config.learner.consistency_loss_weight > 0 and config.network.projection_size == 0:
         yield (
             f"learner.consistency_loss_weight is {config.learner.consistency_loss_weight:g}, but "

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import yaml
 
+from muzero.config.algorithms import algorithm_of
 from muzero.config.downloaded import ALLOW_VARIABLE, needed_permissions
 from muzero.config.schema import Config
 from muzero.config.store import history, load_config, plain_settings
@@ -130,7 +131,7 @@ def _strength(row: Row, config: Config) -> Iterator[str]:
         for cells in (header, ["---"] * len(header), *rows):
             yield f"| {' | '.join(map(_escaped, cells))} |"
         yield ""
-    if config.env.seats:
+    if not algorithm_of(config).supports("search"):
         yield f"Evaluated during training, with sampled moves, on {config.evaluation.games} deals."
         return
     simulations = row.get("evaluation/simulations_per_move") or 0.0

@@ -13,7 +13,6 @@ from muzero.config.store import load_config
 from muzero.evaluation.agent import Agent
 from muzero.evaluation.choice import Frames
 from muzero.evaluation.players import AgentPlayer, StatesTranslator
-from muzero.evaluation.seats.translator import SeatTranslator
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.devices import choose_device
 from muzero.runtime.fit import check_fit
@@ -148,12 +147,16 @@ def make_agent(
     num_simulations: int | None,
 ) -> Agent:
     """Returns an agent with these weights that takes its environment's own observations."""
-    config, agent = builder.config, builder.agent(batch_size, num_simulations)
+    agent = builder.agent(batch_size, num_simulations)
     agent.model.load(weights, version)
-    agent.env_config = config.env
-    if config.env.seats:
-        agent.translator = SeatTranslator(config.env, builder.spec)
-        return agent  # the translator stacks each seat's frames
+    agent.env_config = builder.config.env
+    builder.algorithm.make("translator", builder, agent)
+    return agent
+
+
+def add_translator(builder: Builder, agent: Agent) -> None:
+    """Lets an agent that searches take its environment's own observations."""
+    config = builder.config
     if isinstance(config.env, GymConfig):
         from muzero.evaluation.gym_translator import GymTranslator  # other games need no Gymnasium
 
@@ -161,13 +164,12 @@ def make_agent(
         agent.read_masks, agent.read_states = translator.masks, translator.states
     elif isinstance(config.env, OpenSpielConfig):
         agent.translator = StatesTranslator(agent, config.env)
-        return agent  # a state contains its history
+        return  # a state contains its history
     else:
         from muzero.evaluation.gym_translator import AtariTranslator
 
         agent.translator = AtariTranslator(builder.spec)
     agent.frames = Frames(builder.spec.num_stacked_frames)
-    return agent
 
 
 def agent_player(builder: Builder, agent: Agent) -> AgentPlayer:

@@ -138,8 +138,8 @@ def _reject_unsupported(
 
     spec, unfit = builder.spec, unfit_settings(builder)
     for name in ("positions", "video", "baselines"):
-        if spec.num_seats and getattr(arguments, name):
-            raise ValueError(f"{name}=... is not supported for a game with seats; omit it")
+        if getattr(arguments, name):
+            builder.algorithm.require("search", f"{name}=...")
     if arguments.opponent is not None and max(spec.num_players, spec.num_seats) == 1:
         raise ValueError(
             f"opponent={arguments.opponent}: {spec.name} has one player, whose episodes are "

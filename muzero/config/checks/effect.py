@@ -4,6 +4,7 @@ import dataclasses
 from collections.abc import Iterator, Sequence
 from typing import Any
 
+from muzero.config.algorithms import algorithm_of, unused_by_algorithm
 from muzero.config.checks.facts import Facts
 from muzero.config.checks.model import unused_by_model
 from muzero.config.schema import Config
@@ -80,7 +81,9 @@ def warnings(
         f"{name}={_value(config, name)} has no effect: {reason}"
         for names, reason in _unused(config, facts)
         for name in names
-        if _is_changed(config, name) and _is_from_user(config, overrides, name)
+        if name not in algorithm_of(config).also_reads
+        and _is_changed(config, name)
+        and _is_from_user(config, overrides, name)
     ]
     return idle + list(_likely_mistakes(config, facts))
 
@@ -107,6 +110,7 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
         yield ("search.cuda_graph",), "runtime.device is cpu"
     elif search.backend == "torch":
         yield ("search.cuda_graph",), "search.backend is torch"
+    yield from unused_by_algorithm(config)
     yield from unused_by_model(config)
     if getattr(config.env, "afterstates", False) and learner.num_unroll_steps > 1:
         yield ("learner.num_unroll_steps",), "env.afterstates is true, which trains on one step"
@@ -120,7 +124,6 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
         config.targets.bootstrap == "target_network"
         or config.reanalyze.searches_samples
         or learner.action_gradient_weight > 0
-        or config.network.has_action_values
     ):
         yield (
             ("learner.target_network_interval",),
@@ -302,7 +305,9 @@ def _is_changed(config: Config, name: str) -> bool:
     """Whether a setting differs from its default in the schema."""
     section, _, leaf = name.partition(".")
     part = getattr(config, section)
-    field = next(field for field in dataclasses.fields(part) if field.name == leaf)
+    field = next((field for field in dataclasses.fields(part) if field.name == leaf), None)
+    if field is None:  # a setting of another backbone
+        return False
     if field.default_factory is not dataclasses.MISSING:
         return bool(getattr(part, leaf) != field.default_factory())
     return bool(getattr(part, leaf) != field.default)

@@ -15,28 +15,6 @@ def learning_problems(config: Config, facts: Facts) -> Iterator[str]:
     yield from _targets(config, facts)
     yield from _ownership(config, facts)
     yield from _reanalyze(config)
-    if config.network.has_action_values:
-        yield from _action_values(config)
-
-
-def _action_values(config: Config) -> Iterator[str]:
-    """Yields the settings that need MuZero's latent model, each with the value that does not."""
-    learner, losses = config.learner, ("consistency_loss", "latent_loss", "contrastive_loss")
-    for name, value, needed in (
-        ("learner.num_unroll_steps", learner.num_unroll_steps, config.targets.td_steps),
-        ("targets.bootstrap", config.targets.bootstrap, "search"),
-        ("reanalyze.fresh_fraction", config.reanalyze.fresh_fraction, 0),
-        ("search.dynamics", config.search.dynamics, "learned"),
-        *(
-            (f"learner.{loss}_weight", getattr(learner, f"{loss}_weight"), 0)
-            for loss in (*losses, "action_gradient")
-        ),
-    ):
-        if value != needed:
-            yield (
-                f"{name} is {value!r}, which network.action_values=true does not support; set it "
-                f"to {needed}, or use algorithm=latent"
-            )
 
 
 def _augmentation(config: Config) -> Iterator[str]:

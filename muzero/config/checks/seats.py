@@ -3,15 +3,10 @@
 from collections.abc import Iterator
 from pathlib import Path
 
+from muzero.config.checks.model import Unused
 from muzero.config.schema import Config
 
-_REQUIRED: dict[str, dict[str, object]] = {
-    "the rules would show a seat the true state": {"search.dynamics": "learned"},
-    "the agent samples its policy without a search": {
-        "reanalyze.fresh_fraction": 0,
-        "search.pipelined": False,
-        "runtime.inference": "local",
-    },
+REQUIRED: dict[str, dict[str, object]] = {
     "every seat has to play the current policy": {
         "selfplay.opening_fraction": 0,
         "selfplay.fork_fraction": 0,
@@ -19,16 +14,11 @@ _REQUIRED: dict[str, dict[str, object]] = {
         "selfplay.epsilon": 0,
         "selfplay.held_action_rate": 0,
         "gatekeeping.interval": 0,
-        "league.folder": None,
-        "data.paths": [],
     },
-    "returns are computed in self-play": {
+    "with seats, returns are computed in self-play": {
         "targets.bootstrap": "search",
         "targets.correction": "none",
         "targets.imitation_weight": 0,
-        "learner.consistency_loss_weight": 0,
-        "learner.latent_loss_weight": 0,
-        "learner.action_gradient_weight": 0,
     },
     "a seat's observation is used as it is": {
         "network.memory": "none",
@@ -40,7 +30,7 @@ _REQUIRED: dict[str, dict[str, object]] = {
         "env.previous_action": False,
         "env.info_keys": [],
     },
-    "its adapters do not support that": {
+    "the adapters of seats do not support that": {
         "env.action_repeat": 1,
         "env.reward_scale": 1,
         "env.vectorization": "sync",
@@ -49,26 +39,20 @@ _REQUIRED: dict[str, dict[str, object]] = {
     },
 }
 """The only supported value of each setting, by reason."""
+_IGNORED = (
+    *("search.num_simulations", "selfplay.num_simulations", "selfplay.reuse_subtree"),
+    *("network.latent_size", "network.norm", "network.entropy_bonus", "learner.value_loss"),
+    *("learner.num_unroll_steps", "targets.td_steps", "evaluation.max_opening_moves"),
+)
 
 
-def seat_problems(config: Config) -> Iterator[str]:
-    """Yields a message for each setting that a game with seats does not support."""
-    if not config.env.seats:
-        return
-    for reason, settings in _REQUIRED.items():
-        for name, needed in settings.items():
-            section, _, leaf = name.partition(".")
-            value = getattr(getattr(config, section), leaf, None)
-            if value is not None and value != needed:
-                yield (
-                    f"{name} is {value!r}, but in a game with seats {reason}; set it to "
-                    f"{'null' if needed is None else str(needed).lower()}"
-                )
-    if config.evaluation.num_simulations:
-        yield (
-            f"evaluation.num_simulations is {config.evaluation.num_simulations}, but in a game "
-            "with seats the agent samples its policy without a search; set it to 0"
-        )
+def unused(config: Config) -> Unused:
+    """Yields the settings that have no effect, with the reason."""
+    yield _IGNORED, "env.seats is true, which uses neither a search nor a latent model"
+
+
+def problems(config: Config) -> Iterator[str]:
+    """Yields a message for each opponent that would cheat, and for too small a buffer."""
     for opponent in config.evaluation.opponents:
         if opponent != "random" and not Path(opponent).is_dir():
             yield (

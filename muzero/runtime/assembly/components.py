@@ -10,12 +10,12 @@ import torch
 
 from mcts import Model, Search, SearchSettings
 from mcts.pipeline import SearchPair, split_rows
+from muzero.config.algorithms import Algorithm, algorithm_of
 from muzero.config.discount import fit_discount
 from muzero.config.schema import Config
 from muzero.envs.base import OWNERSHIP, EnvSpec
 from muzero.envs.registry import make_env, make_rules, make_spec
 from muzero.evaluation.agent import Agent
-from muzero.evaluation.seats.agent import SeatAgent
 from muzero.inference.chance_rules import ChanceRulesModel
 from muzero.inference.local import LocalModel, choose_search_device
 from muzero.inference.pair import ModelPair
@@ -32,10 +32,8 @@ from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.chance import StochasticNetwork
 from muzero.network.factory import make_network
 from muzero.network.models import num_chance_codes
-from muzero.network.seats import SeatNetwork
 from muzero.replay.augment import SymmetryAugmenter
 from muzero.replay.buffer import ReplayBuffer
-from muzero.replay.seat_recorder import SeatRecorder
 from muzero.replay.segments import head_length, tail_length
 from muzero.runtime.assembly.devices import choose_device
 from muzero.runtime.assembly.initial_weights import load_initial_weights
@@ -48,7 +46,7 @@ from muzero.runtime.assembly.seeds import Role, role_number, role_seed
 from muzero.runtime.assembly.simulator import check_simulator
 from muzero.selfplay import SelfPlay
 from muzero.selfplay.searching import MoveSearcher
-from muzero.selfplay.seats import SeatModel, SeatPlay
+from muzero.selfplay.seats import SeatPlay
 from reanalyze import Refresher
 
 
@@ -82,6 +80,11 @@ class Builder:
         if getattr(config.runtime, "address", None) and not torch.cuda.is_available():
             device = "cpu"  # of this node; `Placement` finds the learner one with a GPU
         return cls(config, spec, network_spec(config, spec), choose_device(device), num_outcomes)
+
+    @property
+    def algorithm(self) -> Algorithm:
+        """The run's row of the table of algorithms."""
+        return algorithm_of(self.config)
 
     @property
     def num_chance_outcomes(self) -> int:
@@ -164,20 +167,25 @@ class Builder:
             model: A model to search with instead; it must support `num_games` games.
             seed: None uses the run's seed.
         """
+        num_games = num_games or self.config.selfplay.num_games
+        seed = seed or role_seed(self.config, Role.SELFPLAY)
+        made: SelfPlay | SeatPlay = self.algorithm.make("selfplay", self, num_games, seed, model)
+        return made
+
+    def searching_selfplay(
+        self, num_games: int, seed: np.random.SeedSequence, model: SearchModel | None
+    ) -> SelfPlay:
+        """Builds the self-play of an algorithm that searches."""
         config = self.config
-        if self.spec.num_seats:
-            return self._seat_play(num_games or config.selfplay.num_games, seed)
         settings = self._search_settings(
             config.selfplay.num_simulations, forced_playouts=config.search.forced_playouts
         )
         settings = replace(settings, max_depth=config.selfplay.max_depth or settings.max_depth)
-        num_games = num_games or config.selfplay.num_games
         searcher: tuple[SearchModel | ModelPair, Search | SearchPair]
         if model is None:
             searcher = self.searcher(num_games, settings)
         else:
             searcher = model, self.search(num_games, settings, trains=True)
-        seed = seed or role_seed(config, Role.SELFPLAY)
         return SelfPlay(
             make_env(config.env, num_games),
             *searcher,
@@ -192,21 +200,6 @@ class Builder:
                 config, num_games, partial(self._plain_searcher, num_games, settings), seed
             ),
         )
-
-    def _seat_play(self, num_games: int, seed: np.random.SeedSequence | None) -> SeatPlay:
-        config = self.config
-        recorder = partial(
-            SeatRecorder,
-            self.spec,
-            num_games,
-            length=config.selfplay.segment_length,
-            discount=config.targets.gamma,
-            td_lambda=config.targets.td_lambda,
-        )
-        network = self.network()
-        assert isinstance(network, SeatNetwork)
-        env, model = make_env(config.env, num_games), SeatModel(network)
-        return SeatPlay(env, model, recorder, seed or role_seed(config, Role.SELFPLAY))
 
     def _plain_searcher(self, num_games: int, settings: SearchSettings) -> MoveSearcher:
         """Returns a searcher for the moves of a league opponent."""
@@ -274,13 +267,13 @@ class Builder:
             num_simulations: None uses `evaluation.num_simulations`, or else the search's. 0 plays
                 the network's policy without a search.
         """
-        if self.spec.num_seats:
-            if num_simulations:
-                raise ValueError(
-                    f"{num_simulations} simulations were requested, but in a game with seats the "
-                    "agent samples its policy without a search; use 0"
-                )
-            return SeatAgent(self.network_model(batch_size, 1), batch_size)
+        if num_simulations:
+            self.algorithm.require("search", f"A search with {num_simulations} simulations")
+        agent: Agent = self.algorithm.make("agent", self, batch_size, num_simulations)
+        return agent
+
+    def searching_agent(self, batch_size: int, num_simulations: int | None) -> Agent:
+        """Builds the agent of an algorithm that searches."""
         if num_simulations is None:
             num_simulations = self.config.evaluation.num_simulations
         settings = None

@@ -7,7 +7,7 @@ setting, or None.
 from collections.abc import Collection, Sequence
 from dataclasses import fields
 
-from muzero.config.checks.model import LATENT_ONLY
+from muzero.config.checks.action_values import LATENT_ONLY
 from muzero.config.legacy import transition_of
 from muzero.config.networks import ResNetConfig
 from muzero.config.schema import Config

@@ -75,7 +75,7 @@ def adapt(
     overrides = without_task_recipe(config, overrides)
     plain = Command(config, given_settings(overrides), recompose)
     command = _fitted(plain, name, reason)
-    is_optional = name != "seats" and "algorithm" in command.chosen
+    is_optional = ALGORITHMS[name].alternative and "algorithm" in command.chosen
     if is_optional and (conflicts := problems(command.config)) and not problems(config):
         reason = f"{conflicts[0].partition(';')[0]} (the task alone would get algorithm={name})"
         command = _fitted(plain, "latent", reason)

@@ -1,0 +1,44 @@
+"""Checks of a run with `network.action_values`."""
+
+from collections.abc import Iterator
+
+from muzero.config.checks.model import Unused
+from muzero.config.legacy import encoder_of
+from muzero.config.networks import MLPConfig
+from muzero.config.schema import Config
+
+LATENT_ONLY = (
+    *("network.residual_dynamics", "network.entropy_bonus", "network.projection_size"),
+    *("learner.value_loss", "learner.root_loss_weight", "learner.next_observations"),
+    *("targets.bootstrap", "targets.td_lambda", "targets.correction", "targets.td_step_age"),
+    *("targets.search_value_age", "targets.imitation_weight", "search.root_value"),
+)
+"""Settings that action values ignore."""
+
+
+def problems(config: Config) -> Iterator[str]:
+    """Yields the settings that need the latent model, each with the value that does not."""
+    for name, value, needed in (
+        ("learner.num_unroll_steps", config.learner.num_unroll_steps, config.targets.td_steps),
+        ("targets.bootstrap", config.targets.bootstrap, "search"),
+    ):
+        if value != needed:
+            yield (
+                f"{name} is {value!r}, which network.action_values=true does not support; set it "
+                f"to {needed}, or use algorithm=latent"
+            )
+
+
+def unused(config: Config) -> Unused:
+    """Yields the settings that have no effect, with the reason."""
+    network = config.network
+    yield LATENT_ONLY, "network.action_values is true"
+    if getattr(network, "embedding_size", 0) > 0 and config.learner.novelty_bonus > 0.0:
+        yield ("learner.novelty_bonus",), "network.embedding_size is above 0"
+    if isinstance(network, MLPConfig):
+        possible = {encoder_of(network, default) for default in ("flat", "conv")}
+        if network.memory != "none" or possible.isdisjoint(("conv", "motion")):
+            yield (
+                ("network.norm",),
+                "action values use it only in the conv and motion encoders, without network.memory",
+            )
