@@ -15,6 +15,7 @@ from typing import Any
 from omegaconf import MISSING
 
 from muzero.cli.arguments import default_of, show, type_name
+from muzero.config.algorithms import ALGORITHMS, FEATURES, Algorithm
 from muzero.config.describe import field_sentences
 from muzero.config.legacy import listed
 from muzero.config.limits import choices_of, range_of
@@ -45,8 +46,9 @@ muzero-train env=gym env.id=Acrobot-v1
 - **Precedence.** The group defaults apply first, then the options that the environment selects for
   other groups (`env=atari` selects `targets=td`, `evaluation=episodes` and so on), then the
   experiment, then the command line. Later values override earlier ones.
-- **Preview.** `muzero-train <command> --cfg job` prints the composed settings, and
-  `--info defaults-tree` prints the file that each group comes from.
+- **Preview.** `muzero-train <command> --dry-run` explains the automatic choices, `--cfg job`
+  prints every setting that the run would use, and `--info defaults-tree`
+  prints the file that each group comes from.
 - **Custom files.** `muzero-train -cd my_conf experiment=mine` loads `my_conf/experiment/mine.yaml`
   in addition to the built-in files.
 - **Validation.** An unknown setting gets a suggestion. Invalid combinations are reported before
@@ -89,12 +91,27 @@ def models_page() -> str:
             for size, widths in SIZES.items()
         ),
     ]
+    features = [
+        f"| Feature | Used with | {' | '.join(f'`{name}`' for name in ALGORITHMS)} |",
+        "| --- | --- |" + " --- |" * len(ALGORITHMS),
+        *(
+            f"| {feature.label[0].upper()}{feature.label[1:]} | `{feature.usage}` | "
+            f"{' | '.join(_cell(algorithm, key) for algorithm in ALGORITHMS.values())} |"
+            for key, feature in FEATURES.items()
+        ),
+    ]
     text = MODELS_PAGE.read_text(encoding="utf-8")
-    for name, rows in (("models", models), ("sizes", sizes)):
+    for name, rows in (("features", features), ("models", models), ("sizes", sizes)):
         marker = f"<!-- generated: {name} -->\n\n"
         before, after = text.split(marker)
         text = before + marker + "\n".join(rows) + after[after.index("\n\n") :]
     return text
+
+
+def _cell(algorithm: Algorithm, feature: str) -> str:
+    if feature in algorithm.borrows:
+        return "With a latent model"
+    return "Yes" if algorithm.supports(feature) else "No"
 
 
 def _option(option: Option) -> str:
@@ -166,7 +183,7 @@ def _groups() -> str:
         for group, options in listed(config_groups()).items()
     ]
     note = (
-        "\n`env=gym` [chooses the `algorithm`](action_values.md#when-it-is-chosen) unless the "
+        "\nThe task [decides the `algorithm`](models.md#algorithms) unless the "
         "command does. Recipes use further network presets; see "
         "[Models](models.md#other-presets).\n"
     )
