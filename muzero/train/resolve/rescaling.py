@@ -86,7 +86,8 @@ def _frames(config: Config) -> "GymFrames | PackedFrames":
 
     assert isinstance(config.env, GymConfig)
     with make_row(config.env) as row:
-        return row.frames
+        frames = row.frames
+    return frames
 
 
 def _tolerance(config: Config) -> Tolerance | None:
