@@ -1,5 +1,6 @@
 """Action values use true masks, and do not depend on units or on bfloat16."""
 
+from contextlib import closing
 from dataclasses import replace
 
 import numpy as np
@@ -14,6 +15,7 @@ from muzero.learner import Learner
 from muzero.learner.device.replication import to_vector, write_vector
 from muzero.network import NetworkSpec, make_network
 from muzero.network.encoders.glimpse_stem import Glimpses
+from tests.inference.served import client_of, server_of, serving
 from tests.learner.test_action_values import GAMMA, SIZE, STATES, batch_of, chain, predict, train
 
 MASKS = np.array([[1, 1, 1], [1, 1, 0], [1, 0, 0], [0, 0, 0]], np.bool_)
@@ -60,6 +62,14 @@ def test_returns_bootstrap_with_the_true_mask(imagination):
     # The critics start at 0, so a priority is the return.
     returns = learner.step(replace(batch, next_legal=masks)).priorities[:4]
     np.testing.assert_allclose(returns, GAMMA * np.array([5, 1, 0, 1]), atol=1e-6)
+
+
+def test_masks_reach_an_inference_server():
+    network = learner_of(observes_mask=True).network
+    set_values(network)
+    with serving(server_of(network)) as server, closing(client_of(server)) as client:
+        root = plant_roots(client, STATES[[0] * 4], None, MASKS)
+    assert root.value.tolist() == [5, 1, 0, 1]
 
 
 def test_network_learns_from_what_only_the_mask_shows():
