@@ -2,6 +2,7 @@
 
 import sys
 from dataclasses import dataclass
+from pathlib import Path
 from typing import TYPE_CHECKING, TextIO
 
 from muzero.cli.command import REQUIRED, run_command
@@ -76,12 +77,7 @@ def play(arguments: PlayArguments, overrides: list[str]) -> None:
 
 def _play(arguments: PlayArguments, overrides: list[str], gtp_output: TextIO | None) -> None:
     # Imported here so that `--help` does not spend seconds loading PyTorch.
-    from muzero.config.schema import OpenSpielConfig
     from muzero.config.validate import check_for_playing
-    from muzero.play.analyst import Analyst, RunCheckpoints
-    from muzero.play.episode import Episode
-    from muzero.play.errors import RequestError
-    from muzero.play.session import Session
     from muzero.runtime.assembly.components import Builder
     from muzero.runtime.assembly.devices import configure_torch
     from muzero.runtime.fit import check_fit
@@ -97,10 +93,24 @@ def _play(arguments: PlayArguments, overrides: list[str], gtp_output: TextIO | N
     builder = Builder.of(config)
     checkpoint = open_checkpoint(run_dir, arguments.step, best=arguments.checkpoint == "best")
     check_fit(checkpoint, builder)
-    if config.env.seats:
-        _play_with_seats(arguments, builder, checkpoint)
-        return
-    step = checkpoint.step
+    builder.algorithm.make("play", builder, checkpoint, run_dir, arguments, gtp_output)
+
+
+def play_with_search(
+    builder: "Builder",
+    checkpoint: "Checkpoint",
+    run_dir: Path,
+    arguments: PlayArguments,
+    gtp_output: TextIO | None,
+) -> None:
+    """Plays against an agent that searches, or watches it."""
+    from muzero.config.schema import OpenSpielConfig
+    from muzero.play.analyst import Analyst, RunCheckpoints
+    from muzero.play.episode import Episode
+    from muzero.play.errors import RequestError
+    from muzero.play.session import Session
+
+    config, step = builder.config, checkpoint.step
     simulations = arguments.simulations
     # Evaluation may use 0 simulations, which would leave no search to inspect.
     if simulations is None:
@@ -142,9 +152,14 @@ def _play(arguments: PlayArguments, overrides: list[str], gtp_output: TextIO | N
         print()
 
 
-def _play_with_seats(
-    arguments: PlayArguments, builder: "Builder", checkpoint: "Checkpoint"
+def play_with_seats(
+    builder: "Builder",
+    checkpoint: "Checkpoint",
+    run_dir: Path,
+    arguments: PlayArguments,
+    gtp_output: TextIO | None,
 ) -> None:
+    """Takes one seat of a game, and leaves the others to the agent."""
     from muzero.play.seats import SeatSession, play_in_terminal
 
     defaults, env = PlayArguments(), builder.config.env

@@ -66,6 +66,8 @@ class Factories:
     selfplay: str = "muzero.runtime.assembly.components:Builder.searching_selfplay"
     agent: str = "muzero.runtime.assembly.components:Builder.searching_agent"
     translator: str = "muzero.runtime.players:add_translator"
+    evaluator: str = "muzero.runtime.periodic_evaluation.evaluator:make_reports"
+    play: str = "muzero.cli.play:play_with_search"
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -130,6 +132,8 @@ _ROWS = (
             selfplay="muzero.runtime.assembly.seats:make_selfplay",
             agent="muzero.runtime.assembly.seats:make_agent",
             translator="muzero.runtime.assembly.seats:add_translator",
+            evaluator="muzero.runtime.periodic_evaluation.seats:SeatEvaluator",
+            play="muzero.cli.play:play_with_seats",
         ),
         lacks={
             ("search", "central", *_REANALYZE): "its agent samples a policy without a search",

@@ -5,6 +5,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from muzero.config.algorithms import algorithm_of
 from muzero.config.schema import Config, OpenSpielConfig
 from muzero.host.engine_command import PREFIX as ENGINE_PREFIX
 from muzero.host.engine_command import is_gnubg
@@ -119,7 +120,8 @@ def _precompile(config: Config) -> None:
     """Lets another core compile the search while this one builds and compiles the network."""
     from mcts.precompile import compile_in_background
 
-    if config.runtime.kind == "local" and not config.env.seats and usable_cores() > 1:
+    searches = algorithm_of(config).supports("search")
+    if config.runtime.kind == "local" and searches and usable_cores() > 1:
         compile_in_background(config.search.kind)
 
 

@@ -1,7 +1,9 @@
 """Evaluates a run's weights in matches against opponents or in single-player episodes."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import closing
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -23,7 +25,7 @@ from muzero.evaluation.pictures import NUM_POSITIONS, PolicyPictures, can_draw
 from muzero.evaluation.strip import STRIP, keep_strip
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.seeds import Role, role_number, role_seed
-from muzero.runtime.periodic_evaluation.seats import SeatEvaluator, seat_objective
+from muzero.runtime.periodic_evaluation.seats import seat_objective
 from muzero.runtime.players import agent_player, load_player
 
 PICTURE = "policies/network_and_search"
@@ -35,6 +37,8 @@ _PICTURE_BRANCH = 2**31 + 1  # of the evaluation seed; the ladder uses 2**31
 _RATES = {"wins": "win_rate", "draws": "draw_rate", "losses": "loss_rate"}
 _EXACT, _RETURNS = ("nash_conv", "exploitability"), ("mean_return", "standard_error")
 _SCORES = {"mean": "score_mean", "std": "score_std", "min": "score_min", "iqm": "score_iqm"}
+Reports = Callable[[int, Path | None], list[dict[str, Any]]]
+"""Evaluates an agent with a seed, and may write its games to a directory."""
 
 
 class RunEvaluator:
@@ -51,30 +55,12 @@ class RunEvaluator:
     """
 
     def __init__(self, builder: Builder) -> None:
-        self._builder, self._config = builder, builder.config.evaluation
-        env = builder.config.env
-        self._board = isinstance(env, OpenSpielConfig) and builder.spec.num_players == 2
-        rows = _MAX_ROWS if self._board else min(max(self._config.games, 1), _MAX_ROWS)
-        size = simulator_size(env, builder.spec)  # all its environments are scored equally often
-        self._num_episodes = whole_batch(self._config.games, size)
-        self._agent: Agent = builder.agent(whole_batch(rows, size))
-        self._seats = None
-        if builder.spec.num_seats:
-            self._seats = SeatEvaluator(builder, self._agent, limited_env(builder))
-        if isinstance(env, OpenSpielConfig) and self._board:
-            from muzero.envs.open_spiel.batched import load_game  # other games need no OpenSpiel
-
-            self._game = load_game(env)
-            self._player = agent_player(builder, self._agent)
-            self._opponents = {
-                name: make_opponent(
-                    name,
-                    self._game,
-                    load_player,
-                    engine_timeout=self._config.engine_timeout_seconds,
-                )
-                for name in self._config.opponents
-            }
+        config, self._builder = builder.config, builder
+        rows = _MAX_ROWS if _is_board(builder) else min(max(config.evaluation.games, 1), _MAX_ROWS)
+        self._agent = builder.agent(whole_batch(rows, simulator_size(config.env, builder.spec)))
+        self._reports: Reports = builder.algorithm.make(
+            "evaluator", builder, self._agent, limited_env(builder)
+        )
 
     def evaluate(
         self,
@@ -99,49 +85,61 @@ class RunEvaluator:
         branch = () if fresh_seed is None else (fresh_seed,)
         seed = role_number(self._builder.config, Role.EVALUATION, *branch)
         self._agent.reseed(seed)
-        reports = self._reports(folder, seed)
+        reports = self._reports(seed, folder)
         effort = self._agent.effort
         searches = effort.searches - before.searches
         simulations = effort.simulations - before.simulations
         mean = simulations / searches if searches > 0 else 0.0
-        return [report | {"simulations_per_move": mean} for report in reports]
-
-    def _reports(self, folder: Path | None, seed: int) -> list[dict[str, Any]]:
-        builder, config = self._builder, self._config
-        own_limit = step_limit(builder)
+        own_limit = step_limit(self._builder)
         fallback = {} if own_limit is None else {"step_limit": own_limit}
-        if self._seats is not None:
-            return [report | fallback for report in self._seats.reports(seed)]
-        if self._board:
-            return evaluate_opponents(
-                self._player,
-                self._opponents,
-                self._game,
-                games=config.games,
-                max_opening_moves=config.max_opening_moves,
-                seed=seed,
-                exhaustive=config.exhaustive,
-                max_moves=config.max_episode_steps,
-                folder=folder,
-            )
-        env_config = limited_env(builder)
-        env = make_env(env_config, self._agent.batch_size)
-        first: list[int] = []
-        try:
-            if builder.spec.num_players == 2:
-                report = evaluate_versus_random(env, self._agent, games=config.games, seed=seed)
-            else:
-                report = evaluate_episodes(
-                    env, self._agent, episodes=self._num_episodes, seed=seed, first=first
-                )
-        finally:
-            env.close()
-        if first and folder is not None:
-            version = self._agent.model.version
-            keep_strip(
-                folder.parent / STRIP, env_config, env.spec, seed, first, version, self._agent
-            )
-        return [report | fallback]
+        return [report | fallback | {"simulations_per_move": mean} for report in reports]
+
+
+def make_reports(builder: Builder, agent: Agent, env: EnvConfig) -> Reports:
+    """Returns the evaluation of an agent that searches: matches, or else episodes of `env`."""
+    config, trained = builder.config.evaluation, builder.config.env
+    if not _is_board(builder):
+        return partial(_episodes, builder, agent, env)
+    from muzero.envs.open_spiel.batched import load_game  # other games need no OpenSpiel
+
+    assert isinstance(trained, OpenSpielConfig)
+    game, player = load_game(trained), agent_player(builder, agent)
+    opponents = {
+        name: make_opponent(name, game, load_player, engine_timeout=config.engine_timeout_seconds)
+        for name in config.opponents
+    }
+    return lambda seed, folder: evaluate_opponents(
+        player,
+        opponents,
+        game,
+        games=config.games,
+        max_opening_moves=config.max_opening_moves,
+        seed=seed,
+        exhaustive=config.exhaustive,
+        max_moves=config.max_episode_steps,
+        folder=folder,
+    )
+
+
+def _is_board(builder: Builder) -> bool:
+    return isinstance(builder.config.env, OpenSpielConfig) and builder.spec.num_players == 2
+
+
+def _episodes(
+    builder: Builder, agent: Agent, config: EnvConfig, seed: int, folder: Path | None
+) -> list[dict[str, Any]]:
+    games = builder.config.evaluation.games
+    first: list[int] = []
+    with closing(make_env(config, agent.batch_size)) as env:
+        if builder.spec.num_players == 2:
+            report = evaluate_versus_random(env, agent, games=games, seed=seed)
+        else:
+            # All environments of a simulator are scored equally often.
+            episodes = whole_batch(games, simulator_size(builder.config.env, builder.spec))
+            report = evaluate_episodes(env, agent, episodes=episodes, seed=seed, first=first)
+    if first and folder is not None:
+        keep_strip(folder.parent / STRIP, config, env.spec, seed, first, agent.model.version, agent)
+    return [report]
 
 
 def step_limit(builder: Builder) -> int | None:
@@ -167,7 +165,7 @@ def unfit_settings(builder: Builder) -> str | None:
             "evaluation.exhaustive=true needs a two-player OpenSpiel game, whose positions can be "
             f"enumerated; set it to false for {spec.name}"
         )
-    if spec.num_seats > 1:  # `seat_problems` checks the opponents
+    if spec.num_seats > 1:  # validation checks the opponents
         return None
     if others := [name for name in config.evaluation.opponents if name != "random"]:
         reason, fix = "has one player, and no opponents", "[]"
@@ -191,7 +189,7 @@ def evaluated_env(config: Config) -> EnvConfig:
 def make_pictures(builder: Builder) -> PolicyPictures | None:
     """Returns a renderer of policies, searched as in self-play; None if the game has no grid."""
     config = builder.config
-    if not isinstance(config.env, OpenSpielConfig) or config.env.seats:
+    if not isinstance(config.env, OpenSpielConfig) or not builder.algorithm.supports("search"):
         return None
     from muzero.envs.open_spiel.batched import (  # other games need no OpenSpiel
         OpenSpielFrames,

@@ -12,7 +12,6 @@ from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.config.schema import Config
 from muzero.envs.interface import saved_interface
 from muzero.envs.registry import make_env
-from muzero.evaluation.agent import Agent
 from muzero.evaluation.seats.agent import SeatAgent
 from muzero.evaluation.seats.matches import Policy, play_deals, rotate, summarize, uniform
 from muzero.runtime.assembly.components import Builder
@@ -36,8 +35,7 @@ class SeatEvaluator:
         ValueError: An opponent is a run of another game.
     """
 
-    def __init__(self, builder: Builder, agent: Agent, env: EnvConfig) -> None:
-        assert isinstance(agent, SeatAgent)
+    def __init__(self, builder: Builder, agent: SeatAgent, env: EnvConfig) -> None:
         self._builder, self._agent, self._env = builder, agent, env
         self._opponents = {
             name: self._opponent(name) for name in builder.config.evaluation.opponents
@@ -80,7 +78,7 @@ class SeatEvaluator:
 
         return InformationStates.of(self._game, self._builder.spec)
 
-    def reports(self, seed: int) -> list[dict[str, Any]]:
+    def __call__(self, seed: int, folder: Path | None) -> list[dict[str, Any]]:
         """Returns the exact report if there is one, and one report for each kind of match."""
         policy, num_deals = self._agent.distribution, self._builder.config.evaluation.games
         reports = [] if self._table is None else [self._table.report(policy)]
