@@ -118,8 +118,8 @@ def complete(config: Config, observe: Observer | None = None) -> Config:
     from muzero.envs.interface import DERIVED, saved_interface
     from muzero.envs.registry import describe_env, make_spec
     from muzero.train.resolve import scales
-    from muzero.train.resolve.action_values import fit_action_values
     from muzero.train.resolve.encoder import fit_encoder
+    from muzero.train.resolve.fit.action_values import complete_network
     from muzero.train.resolve.fit.muzero import fit_board
     from muzero.train.resolve.fit.seats import complete_seats
     from muzero.train.resolve.probe import Probe
@@ -150,7 +150,7 @@ def complete(config: Config, observe: Observer | None = None) -> Config:
         length = "have no known time limit" if limit is None else f"last up to {limit:,} moves"
         config = fitted(config, f"episodes {length}: targets.discount={config.targets.gamma:g}")
     config = fitted(*scales.fit_scales(config, probe))
-    config = fitted(*fit_action_values(config, probe))
+    config = fitted(*complete_network(config, probe))
     if "normalization" in saved_interface(config.env):
         logger.info("init_from: observations are normalized with the source's statistics")
     else:
