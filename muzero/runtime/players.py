@@ -184,9 +184,9 @@ def agent_player(builder: Builder, agent: Agent) -> AgentPlayer:
         raise ValueError(
             f"env.kind={config.kind}: matches against other players need an OpenSpiel game"
         )
-    if config.seats:
+    if reason := builder.algorithm.why_not("search"):
         raise ValueError(
-            f"{config.name} is played with seats, which this kind of match does not support; "
+            f"this kind of match needs a search, but {reason}; "
             "compare two runs with muzero-evaluate run=RUN opponent=OTHER_RUN"
         )
     frames = OpenSpielFrames(load_game(config), config)

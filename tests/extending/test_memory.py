@@ -85,7 +85,7 @@ def test_encoder_reads_every_frame_in_order(memory, actions):
 
 def test_choose_sees_what_training_saw(tmp_path, monkeypatch):
     settings = ("network.memory=gru", "env.previous_action=true", f"run_dir={tmp_path}/run")
-    agent, seen = muzero.train(*SETTINGS, *settings).agent(), []
+    agent, seen = muzero.train(*SETTINGS, "algorithm=latent", *settings).agent(), []
     roots = agent.model.roots
     monkeypatch.setattr(agent.model, "roots", lambda x: seen.append(x) or roots(x))
     single = agent.make_env()
@@ -139,3 +139,11 @@ def test_only_an_agent_with_memory_recalls_the_cue(tmp_path, memory):
     )
     score = run.metrics.measured("evaluation/score_mean")[1][-1]
     assert score < 0.7 if memory == "none" else score > 0.95
+
+
+@pytest.mark.slow
+def test_action_values_with_memory_recall_the_cue(tmp_path):
+    short = ("learner.num_steps=300", "learner.batch_size=32", "evaluation.games=100")
+    run = muzero.train(*SETTINGS, "network.memory=attention", *short, f"run_dir={tmp_path}/run")
+    assert "learner/model_trust" in run.metrics
+    assert run.metrics.measured("evaluation/score_mean")[1][-1] > 0.95

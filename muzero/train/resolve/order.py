@@ -153,8 +153,10 @@ def complete(config: Config, observe: Observer | None = None) -> Config:
     config = fitted(*complete_network(config, probe))
     if "normalization" in saved_interface(config.env):
         logger.info("init_from: observations are normalized with the source's statistics")
+    elif measured := fit_normalization(config):
+        config = fitted(measured, "the recorded data decide how observations are normalized")
     else:
-        config = fit_normalization(config) or fitted(*scales.fit_normalization(config, probe))
+        config = fitted(*scales.fit_normalization(config, probe))
     config = _finished(config, probe)
     if not config.data.offline:
         probe.report(config.env)
