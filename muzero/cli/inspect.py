@@ -266,8 +266,7 @@ def _tree(run_dir: Path, arguments: InspectArguments) -> None:
     if state.is_terminal():
         raise ValueError("moves: the game is over after these moves, so there is nothing to search")
     builder = Builder.of(load_config_for_inference(run_dir))
-    if builder.spec.num_seats:
-        raise ValueError(f"{builder.spec.name} is played with seats, so its agent has no search")
+    builder.algorithm.require("search", "A search tree")
     agent = builder.agent(1, arguments.simulations)
     if agent.settings is None:
         raise ValueError("simulations=0 makes no tree; give at least 1")

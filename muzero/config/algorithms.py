@@ -67,6 +67,7 @@ class Factories:
     agent: str = "muzero.runtime.assembly.components:Builder.searching_agent"
     translator: str = "muzero.runtime.players:add_translator"
     evaluator: str = "muzero.runtime.periodic_evaluation.evaluator:make_reports"
+    onnx: str = "muzero.deploy.onnx:search_files"
     play: str = "muzero.cli.play:play_with_search"
 
 
@@ -133,6 +134,7 @@ _ROWS = (
             agent="muzero.runtime.assembly.seats:make_agent",
             translator="muzero.runtime.assembly.seats:add_translator",
             evaluator="muzero.runtime.periodic_evaluation.seats:SeatEvaluator",
+            onnx="muzero.deploy.onnx:seat_files",
             play="muzero.cli.play:play_with_seats",
         ),
         lacks={
@@ -151,6 +153,7 @@ _ROWS = (
         example="env=gym env.id=CartPole-v1",
         is_used=lambda config: config.network.has_action_values,
         fit="muzero.train.resolve.fit.action_values:fit",
+        factories=Factories(onnx="muzero.deploy.onnx:action_value_files"),
         lacks={
             ("rules", *_REANALYZE): "it learns no targets from a search",
             ("codes", "losses"): "its model predicts the mean of one step",

@@ -1,10 +1,10 @@
 """The contents of `agent.json`: what a program needs to know to use the exported models."""
 
+from collections.abc import Mapping
 from dataclasses import asdict
 from typing import Any
 
 from muzero.config.environments import OpenSpielConfig
-from muzero.config.schema import Config
 from muzero.deploy.preprocessing import Preprocessing
 from muzero.envs.interface import interface_settings
 from muzero.envs.normalization import LINEAR_RANGE
@@ -26,7 +26,7 @@ MEANINGS = {
     "discount": "Factor for the next value; negative if the opponent moves next.",
 }
 """A description of each input and output."""
-_ACTION_VALUE_MEANINGS = {
+ACTION_VALUE_MEANINGS = {
     "action_mask": "True for legal actions, with one entry for each of policy_logits.",
     "policy_logits": "For discrete actions: advantages of the Q-values divided by a temperature, "
     "concatenated by choice if multi-discrete. They are unmasked, except that recurrent_inference "
@@ -94,9 +94,9 @@ _MOVER_VIEW = (
 )
 
 
-def meanings(model: str, config: Config) -> dict[str, str]:
-    """Returns the description of each input and output of a run's model, by name."""
-    texts = MEANINGS | (_ACTION_VALUE_MEANINGS if config.network.has_action_values else {})
+def meanings(model: str, own: Mapping[str, str]) -> dict[str, str]:
+    """Returns the description of each input and output of a model; the algorithm's `own` win."""
+    texts = {**MEANINGS, **own}
     return texts | _POLICY_MEANINGS if model == "policy" else texts
 
 

@@ -18,7 +18,7 @@ import numpy.typing as npt
 import torch
 from torch import Tensor
 
-from muzero.deploy.description import describe, meanings
+from muzero.deploy.description import ACTION_VALUE_MEANINGS, describe, meanings
 from muzero.deploy.graphs import InitialInference, RecurrentInference, make_exportable
 from muzero.deploy.playthrough import Playthrough, play_through
 from muzero.deploy.policy import Policy
@@ -26,6 +26,7 @@ from muzero.deploy.preprocessing import Preprocessing
 from muzero.deploy.seats import MEANINGS, SeatPolicy, describe_seats, example_inputs
 from muzero.host.extras import install_extra
 from muzero.network.action_values.network import SEARCH_TRUST, ActionValueNetwork
+from muzero.network.base import MuZeroNetwork
 from muzero.network.chance import StochasticNetwork
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.players import make_agent
@@ -58,8 +59,19 @@ def onnx_files(builder: Builder, weights: Mapping[str, Tensor], step: int) -> di
         )
     network.load_state_dict(weights)
     make_exportable(network)
-    if builder.spec.num_seats:
-        return _seat_files(builder, SeatPolicy(network), step)
+    files: dict[str, bytes] = builder.algorithm.make("onnx", builder, network, weights, step)
+    return files
+
+
+def search_files(
+    builder: Builder,
+    network: MuZeroNetwork,
+    weights: Mapping[str, Tensor],
+    step: int,
+    own_meanings: Mapping[str, str] = {},
+    **entries: float,
+) -> dict[str, bytes]:
+    """Exports a policy and the two models of a search. `entries` are added to the description."""
     steps, played = _play(builder, weights, step)
     observation, action = _network_inputs(builder, played)
     initial, policy = InitialInference(network), Policy(network, steps, played.mask_layout)
@@ -77,19 +89,29 @@ def onnx_files(builder: Builder, weights: Mapping[str, Tensor], step: int) -> di
             files[f"{name}.onnx"], outputs = _export(module.eval(), inputs)
             if module is policy:
                 _compare_with_agent(policy, outputs, played, latent)
-        texts = meanings(name, builder.config)
+        texts = meanings(name, own_meanings)
         models[name] = {
             "file": f"{name}.onnx",
             "inputs": _signature(texts, _arrays(module.inputs, inputs)),
             "outputs": _signature(texts, outputs),
         }
     description = describe(builder, step, steps, played.mask_layout) | {"models": models}
-    if isinstance(network, ActionValueNetwork):
-        description["model_weight"] = SEARCH_TRUST * float(network.model_trust())
-    return files | _described(description)
+    return files | _described(description | entries)
 
 
-def _seat_files(builder: Builder, policy: SeatPolicy, step: int) -> dict[str, bytes]:
+def action_value_files(
+    builder: Builder, network: ActionValueNetwork, weights: Mapping[str, Tensor], step: int
+) -> dict[str, bytes]:
+    """Exports `search_files`, whose rewards mix the model's with the action values."""
+    weight = SEARCH_TRUST * float(network.model_trust())
+    return search_files(builder, network, weights, step, ACTION_VALUE_MEANINGS, model_weight=weight)
+
+
+def seat_files(
+    builder: Builder, network: MuZeroNetwork, weights: Mapping[str, Tensor], step: int
+) -> dict[str, bytes]:
+    """Exports only a policy."""
+    policy = SeatPolicy(network)
     inputs = example_inputs(builder)
     with _explained("policy", policy, builder):
         model, outputs = _export(policy.eval(), inputs)

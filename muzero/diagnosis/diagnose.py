@@ -9,7 +9,7 @@ from pathlib import Path
 import numpy as np
 from torch import Tensor
 
-from muzero.config.legacy import transition_of
+from muzero.config.algorithms import algorithm_of
 from muzero.config.store import load_config
 from muzero.diagnosis.action_values import action_values
 from muzero.diagnosis.chance import chance_statistics
@@ -55,11 +55,8 @@ def diagnose(
         if number < 2:
             raise ValueError(f"{name}={number} is too small to measure anything; use at least 2")
     config = load_config(run_dir)
-    if config.env.seats:
-        raise ValueError(
-            f"{config.env.name} is played with seats, so the run has no model to diagnose; "
-            "muzero-evaluate measures its policy"
-        )
+    if reason := algorithm_of(config).why_not("diagnosis"):
+        raise ValueError(f"{reason}; muzero-evaluate measures its policy")
     config.runtime.device = "cpu"
     config.evaluation = replace(
         config.evaluation,
@@ -91,9 +88,9 @@ def diagnose(
             notes.append("The search uses the rules of the game, so no dynamics were measured.")
     max_depth = max(config.learner.num_unroll_steps, MIN_DEPTH) if is_learned else 0
     trained_edges, chance = config.learner.num_unroll_steps, None
-    model = "changes" if transition_of(config.network) == "changes" else "latent"
+    model = builder.algorithm.name
     if config.network.has_action_values:  # its unroll length is that of the returns
-        model, trained_edges = "action_values", 1
+        trained_edges = 1
     policy = policy_statistics(network, data)
     if isinstance(network, StochasticNetwork):
         trained_edges *= 2  # each step of the environment is two edges of the tree

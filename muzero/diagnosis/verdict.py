@@ -34,7 +34,7 @@ _LATENT = Advice(
 )
 ADVICE = {
     "latent": _LATENT,
-    "changes": _LATENT._replace(
+    "muzero": _LATENT._replace(
         policy="Lower search.value_scale.",
         dynamics="Train longer, or use network.size=large.",
         values="Collect more data, or lower targets.discount.",

@@ -99,7 +99,7 @@ class Diagnosis:
     searches_beyond_unroll: bool = False
     """Whether `search.max_depth` lets the learned dynamics go deeper than they were trained."""
     model: str = "latent"
-    """`action_values`, `changes` (the board network) or `latent`, which decides the advice."""
+    """The run's algorithm, which decides the advice."""
     notes: list[str] = field(default_factory=list)
     verdict: list[str] = field(default_factory=list)
 

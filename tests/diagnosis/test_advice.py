@@ -62,7 +62,7 @@ def check_advice(command, model, text):
         (CARTPOLE, "action_values"),
         ("env=gym env.id=Pendulum-v1", "action_values"),
         (f"{CARTPOLE} algorithm=latent", "latent"),
-        ("env=open_spiel env.game=tic_tac_toe", "changes"),
+        ("env=open_spiel env.game=tic_tac_toe", "muzero"),
     ],
 )
 def test_diagnosis_advises_settings_that_keep_the_algorithm(command, model):

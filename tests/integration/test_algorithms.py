@@ -80,7 +80,7 @@ def test_supported_feature_works(name, feature, plain, tmp_path):
 
 @pytest.mark.parametrize(("name", "feature"), [cell for cell in CELLS if not is_offered(*cell)])
 def test_other_feature_is_rejected(name, feature, plain, tmp_path):
-    with pytest.raises(ValueError, match=r"does not support|no model to diagnose"):
+    with pytest.raises(ValueError, match="does not support"):
         use(name, feature, tmp_path, source(plain, name, feature))
 
 

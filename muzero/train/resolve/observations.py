@@ -9,7 +9,7 @@ from muzero.config.networks import SIZES, MLPConfig
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.train.resolve.budget import MOST_VIEWED_PLANES, Effort
-from muzero.train.resolve.command import Settings
+from muzero.train.resolve.command import Settings, block
 
 MOST_FEATURES = 256
 """Larger observations get a learned latent state, and larger images also get convolutions."""
@@ -19,16 +19,6 @@ CPU_PIXEL_EFFORT = Effort(3.0, 32.0, 12_000)
 """Keeps 500,000 steps of Atari within half an hour of one core."""
 IMAGE_HORIZON = 50.0
 """Longest effective horizon with images. Fewer learner steps propagate values less far."""
-IMAGE_TRAINING: Settings = {
-    "replay.samples_per_insert": IMAGE_EFFORT.min_ratio,
-    # At this ratio, uniform sampling would show the learner few rewards.
-    "replay.prioritized": "true",
-    "replay.priority_exponent": 0.5,
-    "replay.importance_exponent": 0.3,
-    # The maximum over the actions turns noise in the encoder's weights into inflated values.
-    "learner.learning_rate": 1e-3,
-    "learner.average_decay": 0.95,
-}
 PIXEL_EPSILON = 0.4
 """Held actions soon become rare, and the policy would keep the first safe move that it finds."""
 FRAME_BYTES = 10**9
@@ -133,7 +123,7 @@ def training_settings(config: Config, spec: EnvSpec) -> Settings:
         settings["replay.capacity"] = capacity
     if image_shapes(spec):
         settings["targets.discount"] = discount_for(spec.max_episode_steps, IMAGE_HORIZON)
-        settings |= IMAGE_TRAINING
+        settings |= block("images")
         # A Gaussian policy explores by itself, and a rate of 0 asks for no random actions.
         explores = config.selfplay.held_action_rate > 0.0 and not spec.actions.num_coordinates
         if explores and _has_pixels(spec):

@@ -6,6 +6,7 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import replace
 from typing import Any
 
+from muzero.config.algorithms import algorithm_of
 from muzero.config.discount import fit_discount
 from muzero.config.environments import GymConfig
 from muzero.config.schema import Config
@@ -58,7 +59,7 @@ def fit_to_data(
         return config
     check(config)
     given = set(given_settings(overrides))
-    if config.data.offline and not config.network.has_action_values:
+    if config.data.offline and algorithm_of(config).supports("sampled"):
         config = _with_offline_preset(config, given, recompose)
     paths = absolute_paths(config.data.paths)
     if any("${" in path for path in paths):
@@ -158,6 +159,7 @@ def _with_offline_preset(
     """Selects the settings for a high replay ratio; a recipe only gains reanalyze."""
     groups: dict[str, object] = {}
     has_choice = any(name in given for name in (*OPT_OUTS, "data_efficient"))
+    has_choice |= not algorithm_of(config).supports("losses")  # which the presets use
     if isinstance(config.env, GymConfig) and not has_choice:
         groups = preset_groups(make_spec(config.env))
         if groups["data_efficient"] == "vector":
