@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
+from muzero.config.algorithms import algorithm_of
 from muzero.config.checks.effect import warnings
 from muzero.config.compose import compose_unchecked
-from muzero.config.legacy import transition_of
 from muzero.config.validate import problems
 from muzero.diagnosis.verdict import ADVICE, verdict
 from muzero.report.diagnosis import ActionValues, Diagnosis, PolicyStatistics, Score
@@ -39,17 +39,13 @@ def adapted(command):
     return adapt(compose_unchecked(given), given, lambda more: compose_unchecked([*more, *given]))
 
 
-def model_of(config):
-    return "action_values" if config.network.has_action_values else transition_of(config.network)
-
-
 def check_advice(command, model, text):
     """Adds all settings that `text` names to the command."""
     found = dict(each.partition("=")[::2] for each in SETTING.findall(text))
     assert found
     settings = " ".join(f"{name}={value or CHANGED[name]}" for name, value in found.items())
     config = adapted(f"{command} {settings}")
-    assert model_of(config) == model and not list(problems(config))
+    assert algorithm_of(config).name == model and not list(problems(config))
     assert not [each for each in warnings(config) if each.partition("=")[0] in found]
     for name in found.keys() & CHANGED.keys():
         value = reduce(getattr, name.split("."), config)

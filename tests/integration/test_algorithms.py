@@ -17,6 +17,8 @@ SLOW, RAY = [pytest.mark.slow], [pytest.mark.slow, *FLEET]
 ONNX = pytest.mark.skipif(not importlib.util.find_spec("onnxscript"), reason="needs onnxscript")
 WORKERS = "runtime.num_workers=1 runtime.lease_seconds=0.1 runtime.log_interval=20"
 LONG = "learner.num_steps=100"
+SPARE_TIME = "replay.samples_per_insert=32 learner.num_steps=300"
+"""A fleet reanalyzes only in the time that self-play does not need."""
 STALE = "reanalyze.max_target_age=1 selfplay.weights_interval=1"
 
 
@@ -40,7 +42,7 @@ CHECKS = {
     "league": ("league.min_copy_steps=2 league.max_copy_steps=2", logs("league/players"), SLOW),
     "replicas": (LONG, logs("learner/replicas", above=1), SLOW),
     "ray": (WORKERS, logs("fleet/workers"), RAY),
-    "fleet": (f"{WORKERS} {LONG} {STALE}", logs("reanalyze/written"), RAY),
+    "fleet": (f"{WORKERS} {SPARE_TIME} {STALE}", logs("reanalyze/written"), RAY),
     "central": (f"{WORKERS} {LONG}", logs("inference/rows_per_second"), RAY),
     "onnx": ("to=exported", writes("policy.onnx"), [*SLOW, ONNX]),
     "diagnosis": ("games=2 steps=6", writes("diagnosis.json"), SLOW),
