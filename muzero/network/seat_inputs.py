@@ -6,7 +6,7 @@ Shapes: `B` batch size, `P` seats, `S` stacked observations, `F` features of one
 import torch
 from torch import Tensor, nn
 
-from muzero.network.action_values.network import LARGEST_FEATURE
+from muzero.network.action_values.transition import LARGEST_FEATURE
 
 _CONSTANT = 1e-9
 """Standard deviation, relative to the mean, below which a feature counts as constant."""

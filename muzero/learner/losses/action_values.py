@@ -22,7 +22,9 @@ from muzero.learner.losses.cross_entropy import Part
 from muzero.learner.losses.policy_iteration import make_policy_iteration
 from muzero.learner.objective import Loss, Objective
 from muzero.network.action_values.network import ActionValueNetwork
+from muzero.network.action_values.transition import Difference, change_to
 from muzero.network.row_actions import entropy
+from muzero.network.transition import Outcome
 
 ROLLOUT_LENGTH = 5
 """Mean length of an imagined rollout, unless the model ends it."""
@@ -46,8 +48,8 @@ class Targets(NamedTuple):
     """`[B, A]` or `[B + M, A]`."""
     value: Tensor
     """`[B]` or `[B + M]` returns."""
-    change: Tensor | None
-    """`[M, L + 1]` standardized change of the latent state, and reward."""
+    steps: tuple[Tensor, Outcome] | None
+    """`[M, L]` real latent states of the target network, and the outcomes of their actions."""
     one_step: Tensor | None
     """`[2, P]` real one-step returns, and the model's predictions of them."""
 
@@ -69,8 +71,7 @@ class Predictions(NamedTuple):
     values: Tensor
     """`[E, B]` or `[E, B + M]` standardized action values."""
     policy_loss: Tensor
-    model: Tensor | None
-    """`[M, L + 2]`."""
+    model: Difference | None
 
 
 class ActionValueObjective(Objective[Predictions]):
@@ -153,16 +154,15 @@ class ActionValueObjective(Objective[Predictions]):
         latent, following, last = latents.split([count, count, size])
         action = network.critic.encode(inputs.action[0], latent)
         if self._imagines:
-            change = (following - latent) * inputs.observation_mask[0, rows, None]
-            change = torch.cat([change, inputs.reward[0, rows, None]], 1)
-            network.changes.update(change, rate)
+            real = Outcome(following, inputs.reward[0, rows], inputs.observation_mask[0, rows])
+            network.changes.update(change_to(latent, real), rate)
             self._targets = self._with_imagined(
                 inputs,
                 latent,
                 action,
                 Ends(following, following_legal),
                 (reward, discount, Ends(last, last_legal)),
-                network.changes(change),
+                real,
             )
         else:
             value = self._iteration.evaluate(
@@ -212,7 +212,7 @@ class ActionValueObjective(Objective[Predictions]):
         action: Tensor,
         following: Ends,
         n_step: tuple[Tensor, Tensor, Ends],
-        change: Tensor,
+        outcome: Outcome,
     ) -> Targets:
         """Advances the rollouts by one step, and returns the targets of real and imagined steps.
 
@@ -251,7 +251,9 @@ class ActionValueObjective(Objective[Predictions]):
         # No real step corrects the values of states that exist only in the model. Without a limit,
         # rewards that it imagines there can inflate all values.
         value = value.clamp(max=value[:size].max())
-        return Targets(start, torch.cat([action, move]), value, change, one_step.view(2, count))
+        return Targets(
+            start, torch.cat([action, move]), value, (latent, outcome), one_step.view(2, count)
+        )
 
     def unroll(self, inputs: Inputs) -> Predictions:
         """Runs the critics and the policy on all steps, and the model on the real ones."""
@@ -262,7 +264,7 @@ class ActionValueObjective(Objective[Predictions]):
             states = torch.cat([latent, targets.imagined])
             # The model's losses also shape a learned latent state, as in MR.Q.
             start = latent.detach() if network.embedding is None else latent[self._modelled]
-            model = network.model_outputs(start, targets.action[: len(latent)][self._modelled])
+            model = network.transition(start, None, targets.action[: len(latent)][self._modelled])
         noise = inputs.draws["noise"][2:, : len(states)]
         values, policy_loss = self._iteration.improve(states, targets.action, inputs.legal, noise)
         return Predictions(latent[None], values, policy_loss, model)
@@ -275,17 +277,15 @@ class ActionValueObjective(Objective[Predictions]):
         parts = {"policy": _part(unrolled.policy_loss)}
         if unrolled.model is None:
             return parts | {"value": _part(error, weight)}
-        assert targets.change is not None
+        assert targets.steps is not None
         self._measure_model(unrolled.values.detach()[:, : len(weight)])
         continues = inputs.observation_mask[0, self._modelled]
         trust = (self.config.imagination_weight * network.model_trust()).expand_as(continues)
         parts["value"] = _part(error, torch.cat([weight, trust]))
-        change, reward, logit = unrolled.model.split([self._sizes[0], 1, 1], 1)
-        parts["reward"] = _part((reward - targets.change[:, -1:]).square().squeeze(1))
-        # Contacts and resets of parts of the state give outliers, hence the Huber loss.
-        loss = F.huber_loss(change, targets.change[:, :-1], reduction="none").mean(1) * continues
-        ending = F.binary_cross_entropy_with_logits(logit.squeeze(1), continues, reduction="none")
-        return parts | {"transition": _part(loss.add(ending, alpha=0.3))}
+        # The real change is measured between two latent states of the target network.
+        before, real = targets.steps
+        losses = network.transition.losses(unrolled.model._replace(state=before), real)
+        return parts | {name: _part(each) for name, each in losses.items()}
 
     @torch.no_grad()
     def _measure_model(self, values: Tensor) -> None:
@@ -322,7 +322,8 @@ class ActionValueObjective(Objective[Predictions]):
             policy = policy.masked_fill(~legal, -1e9)
         metrics = {f"{name}_loss": part.each.mean() for name, part in loss.parts.items()}
         if loss.unrolled.model is not None:
-            reward = network.changes.invert(loss.unrolled.model[:, :-1])[:, -1]
+            reward = network.transition.outcome(loss.unrolled.model).reward
+            assert reward is not None
             error = (reward - inputs.reward[0, self._modelled]).abs().mean()
             metrics["reward_error"] = network.from_unit(error)
         return metrics | {

@@ -14,13 +14,12 @@ from muzero.config.networks import CustomNetworkConfig, MLPConfig, NetworkConfig
 from muzero.network.action_values.critics import ContinuousCritic, Critic, DiscreteCritic
 from muzero.network.action_values.ensemble import EnsembleMLP
 from muzero.network.action_values.moments import RunningMoments
+from muzero.network.action_values.transition import LARGEST_FEATURE, LatentTransition
 from muzero.network.base import MuZeroNetwork, NetworkOutput, NetworkSpec
 from muzero.network.custom import build_encoder
 from muzero.network.encoders.observation import make_encoder
 from muzero.network.support import Support
 
-LARGEST_FEATURE = 10.0
-"""Standardized features are clamped to this, since a rare one has almost no variance."""
 MIN_STD = 1e-3
 SMALLEST_UNIT = 1e-12
 """Of rewards. If far larger ones follow, their squares must still fit float32."""
@@ -183,17 +182,17 @@ class ActionValueNetwork(MuZeroNetwork):
         unit.copy_(torch.where(unit > 0.0, unit, first * largest.sign()))
         return reward / torch.where(unit > 0.0, unit, 1.0)
 
-    def model_outputs(self, latent: Tensor, encoded: Tensor) -> Tensor:
-        """Returns `[B, L + 2]`: the standardized `changes`, then the logit of continuing."""
-        outputs: Tensor = self.dynamics(torch.cat([latent, encoded], 1))
-        return outputs.squeeze(0)
+    @property
+    def transition(self) -> LatentTransition:
+        """The one-step model."""
+        return LatentTransition(self.dynamics, self.changes)
 
     def imagine(self, latent: Tensor, encoded: Tensor) -> tuple[Tensor, Tensor, Tensor]:
         """Returns the next latent states, and the rewards and probabilities of continuing `[B]`."""
-        outputs = self.model_outputs(latent, encoded)
-        change = self.changes.invert(outputs[:, :-1])
-        following = (latent + change[:, :-1]).clamp(-LARGEST_FEATURE, LARGEST_FEATURE)
-        return following, change[:, -1], outputs[:, -1].sigmoid()
+        transition = self.transition
+        state, reward, continues, _ = transition.outcome(transition(latent, None, encoded))
+        assert reward is not None and continues is not None
+        return state, reward, continues
 
     def model_trust(self) -> Tensor:
         """Returns a power of the fraction of the critics' squared error that the model removes."""
