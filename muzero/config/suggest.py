@@ -28,6 +28,11 @@ def setting_names(schema: type, prefix: str = "") -> Iterator[str]:
                 yield from setting_names(section, name + ".")
 
 
+@cache  # every override of every composition looks itself up
+def _known_names(schema: type) -> set[str]:
+    return set(setting_names(schema))
+
+
 def explain_unknown(
     arguments: Sequence[str], *, schema: type = Config, groups: Iterable[str] = ()
 ) -> str | None:
@@ -35,7 +40,7 @@ def explain_unknown(
 
     `+key=`, `~key` and options such as `--cfg` are left to Hydra.
     """
-    known, groups = set(setting_names(schema)), set(groups)
+    known, groups = _known_names(schema), set(groups)
     for match in filter(None, map(_KEY.match, arguments)):
         name = match[1].split("@")[0]
         if (
@@ -55,7 +60,7 @@ def free_form_parent(argument: str, schema: type = Config) -> str | None:
     For `env.parameters.size=5` this is `env.parameters`.
     """
     match = _KEY.match(argument)
-    return _free_form_parent(match[1], set(setting_names(schema))) if match else None
+    return _free_form_parent(match[1], _known_names(schema)) if match else None
 
 
 def _free_form_parent(name: str, known: set[str]) -> str | None:
