@@ -113,7 +113,7 @@ def why_not_two_player(game: Any) -> str | None:
         return "it is a PettingZoo ParallelEnv, whose players move simultaneously"
     players = possible_agents(game)
     if len(players) != 2:
-        return f"this PettingZoo game has {len(players)} players"
+        return f"this PettingZoo game has {len(players)} player{'s' * (len(players) > 1)}"
     for kind in ("observation_space", "action_space"):
         first, second = map(getattr(game, kind), players)
         if first != second:

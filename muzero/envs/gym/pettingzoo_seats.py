@@ -1,8 +1,9 @@
 """PettingZoo's AEC and Parallel environments as games with seats, one for each possible agent."""
 
+import inspect
 import sys
 from collections.abc import Sequence
-from contextlib import closing
+from contextlib import closing, suppress
 from copy import deepcopy
 from typing import Any
 
@@ -47,6 +48,8 @@ def _create(config: GymConfig) -> Any:
     creator = None if config.factory is None else load_named(config.factory, "env.factory")
     if creator is None:
         import_id(config)
+    elif _needs_num_envs(creator) and "num_envs" not in config.kwargs:  # a batched simulator
+        return None
     try:
         creator = creator or find_creator(config.id)
         may_be_one = config.seats or "pettingzoo" in sys.modules
@@ -61,6 +64,13 @@ def _create(config: GymConfig) -> Any:
     if isinstance(env, gymnasium.Env | gymnasium.vector.VectorEnv):
         env.close()
     return None
+
+
+def _needs_num_envs(factory: Any) -> bool:
+    with suppress(ValueError):  # a class written in C may have no signature
+        parameter = inspect.signature(factory).parameters.get("num_envs")
+        return parameter is not None and parameter.default is parameter.empty
+    return False
 
 
 def why_seats(config: GymConfig) -> str | None:
@@ -247,7 +257,7 @@ def _required(config: GymConfig) -> Any:
     if (env := _create(config)) is None:
         raise ValueError(
             "env.seats=true needs an OpenSpiel game or a PettingZoo environment, but "
-            f"env.id={config.id} is neither; set env.seats=false"
+            f"env.id={config.id} is neither; remove algorithm=seats or env.seats=true"
         )
     return env
 

@@ -8,6 +8,7 @@ from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.envs.registry import make_spec
 from muzero.train.resolve import observations, recorded
+from muzero.train.resolve.algorithm import algorithm_for, has_two_players
 from muzero.train.resolve.budget import Effort, schedule
 from muzero.train.resolve.command import Command, Settings, source_config
 from muzero.train.resolve.legacy import OPTIONS_OF_ACTION_VALUES
@@ -27,7 +28,16 @@ _ARCHITECTURE = (
 
 
 def fit(command: Command) -> Command:
-    """Adds the settings that follow from the environment, the budget and other settings."""
+    """Adds the settings that follow from the environment, the budget and other settings.
+
+    Raises:
+        ValueError: The command names this algorithm for a game of two players.
+    """
+    if command.given.get("algorithm") == "action_values" and has_two_players(command.config):
+        name, reason = algorithm_for(command.config)
+        raise ValueError(
+            f"algorithm=action_values needs one player, but {reason}; use algorithm={name}"
+        )
     given = {
         name: x for name, x in command.given.items() if OPTIONS_OF_ACTION_VALUES.get(name) != x
     }
