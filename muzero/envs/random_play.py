@@ -42,7 +42,7 @@ class RandomPlay:
     has_illegal_actions: bool
     """Whether a mask excluded an action in any position."""
     moments: Moments | None
-    """Frame statistics, unless `env.normalize_observations` is false."""
+    """Frame statistics, unless `env.normalize_observations` is false or frames have no units."""
 
     @property
     def num_steps(self) -> int:
@@ -104,11 +104,14 @@ def play_randomly(
     compares = config.num_stacked_frames == 1 and not env.spec.actions.is_row
     num_again = num_different = num_aliased = 0
     stack = FrameStack(env.spec, num_rows)
-    normalizes = isinstance(config, GymConfig) and config.normalize_observations is not False
+    if isinstance(config, GymConfig):
+        measures = config.normalize_observations is not False
+    else:
+        measures = env.spec.frame_dtype == np.float32
     moments, has_illegal_actions = None, False
     try:
         now = env.reset(seed=0)
-        if normalizes:
+        if measures:
             moments = Moments(frame_values(env.spec.layout, now.frame).shape[1:])
         ended = np.ones(num_rows, np.bool_)
         while len(rewards) < math.ceil(num_moves / num_rows) or (

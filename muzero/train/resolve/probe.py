@@ -11,6 +11,7 @@ from muzero.envs.check import copy_problem, state_across_resets
 from muzero.envs.random_play import NUM_MOVES, NUM_ROWS, RandomPlay, omitted_state, play_randomly
 from muzero.envs.registry import make_spec
 from muzero.envs.whole_batches import simulator_size, whole_batch
+from muzero.train.resolve.game_units import unit_warnings
 
 logger = logging.getLogger(__name__)
 
@@ -40,7 +41,7 @@ class Probe:
         self._budget = None if budget is None else int(BUDGET_FRACTION * budget)
         self._num_moves = min(NUM_MOVES, MOVES_PER_WARMUP_MOVE * config.replay.min_size)
         self._num_rows = min(NUM_ROWS, config.selfplay.num_games)
-        self._env = config.env
+        self._config, self._env = config, config.env
         self._results: dict[int, RandomPlay] = {}
         # If `env.stochastic` is unset, choosing it checks the copies.
         is_set = isinstance(config.env, GymConfig) and config.env.stochastic is not None
@@ -72,6 +73,8 @@ class Probe:
                 played = self._play(env, self._num_moves, self._num_rows)
             else:
                 played = self._play(env, max(min(self._num_moves, self._budget), 1), 1)
+            for message in unit_warnings(self._config, played.moments):
+                logger.warning("%s", message)
         elif self._results:
             played = self.result(env)
         else:

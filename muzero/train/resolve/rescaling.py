@@ -48,7 +48,7 @@ def fit_rescaling(
     frames = _frames(config)
     if config.env.preprocessing == "dtype" or not frames.rescalable.any():
         return unchanged, None
-    if (tolerance := _tolerance(config)) is None:
+    if (tolerance := tolerance_of(config)) is None:
         return unchanged, None
     moments = measure(config)
     is_coarse = _is_coarse(moments)
@@ -90,7 +90,7 @@ def _frames(config: Config) -> "GymFrames | PackedFrames":
     return frames
 
 
-def _tolerance(config: Config) -> Tolerance | None:
+def tolerance_of(config: Config) -> Tolerance | None:
     """Returns the inputs that the network can learn from; None if it has no need for units."""
     network, spec = config.network, network_spec(config, make_spec(config.env))
     is_symbolic = spec.counts is not None or (spec.board is not None and spec.board.is_binary.all())
