@@ -9,6 +9,7 @@ import tarfile
 from pathlib import Path
 
 import pytest
+import torch
 
 import muzero
 from muzero.config.store import load_config
@@ -38,10 +39,14 @@ def runs(tmp_path: Path) -> Path:
 
 @pytest.mark.parametrize("name", CLASSES)
 def test_network_computes_what_it_did(runs: Path, name: str) -> None:
-    assert type(Builder.of(load_config(runs / name)).network()).__name__ == CLASSES[name]
+    network = Builder.of(load_config(runs / name)).network()
+    assert type(network).__name__ == CLASSES[name]
+    # A decoded value is a float32 sum over the support, whose order depends on the CPU. The
+    # distributions that it is decoded from are compared too.
+    resolution = {"agent_value": max(torch.finfo().eps * network.value_support.max, 1e-5)}
     found, recorded = outputs(runs / name), json.loads((runs / "outputs.json").read_text())[name]
     for key, values in recorded.items():
-        assert found[key] == pytest.approx(values, rel=1e-4, abs=1e-5), key
+        assert found[key] == pytest.approx(values, rel=1e-4, abs=resolution.get(key, 1e-5)), key
 
 
 @pytest.mark.parametrize("name", CLASSES)
