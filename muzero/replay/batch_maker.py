@@ -172,7 +172,7 @@ class BatchMaker:
         if self._with_next_observation and stored_action.dtype.kind != "f":
             legal = storage.legal(slot).astype(np.float32)
             following = unrolled.row[:, 1:]
-            next_legal = storage.legal(following.ravel()).reshape(*following.shape, -1)
+            next_legal = storage.legal(following.ravel()).reshape(*following.shape, legal.shape[1])
         return Batch(
             **self._observations(slot, unrolled),
             action=np.where(is_real, stored_action, random_action),

@@ -97,7 +97,7 @@ def weights(run):
 
 
 def test_parts_keep_shape_dtype_and_values_through_stacking_and_replay():
-    builder = build("env.num_stacked_frames=2")
+    builder = build("env.num_stacked_frames=2", "env.normalize_observations=false")
     selfplay, replay = builder.selfplay(), builder.replay()
     for _ in range(4):
         for segment in selfplay.play(0):

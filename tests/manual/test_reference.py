@@ -55,7 +55,7 @@ def combine(base: Config, first: Config, second: Config) -> Config:
 
 def test_compatibility_table_matches_the_validator() -> None:
     base, configs, listed = compose(), {}, set()
-    for name, enabled_by, excluded in table("models.md", "Feature"):
+    for name, enabled_by, excluded in table("models.md", "Option"):
         name = name.lower()
         if name == VECTOR_ACTIONS:
             configs[name] = dataclasses.replace(base, env=GymConfig(id="Pendulum-v1"))
