@@ -15,8 +15,10 @@ class LearnerConfig:
     """Samples per learner step."""
     num_unroll_steps: int = limited(5, AT_LEAST_1)
     """Number of steps K that the model is unrolled for."""
-    optimizer: str = one_of("adam", "adamw", "sgd", default="adam")
-    """`adam`, `adamw` or `sgd` (momentum 0.9)."""
+    optimizer: str = one_of("adam", "adamw", "sgd", "muon", default="adam")
+    """`adam`, `adamw`, `sgd` (momentum 0.9) or `muon` (for the weights that decay; AdamW for the
+    others).
+    """
     learning_rate: float = limited(1e-3, POSITIVE)
     """Peak learning rate."""
     schedule: str = one_of("constant", "cosine", "step", default="cosine")
@@ -67,7 +69,8 @@ class LearnerConfig:
     imagination_weight: float = limited(1.0, AT_LEAST_0)
     """With `network.action_values`: weight of the model's [imagined
     transitions](action_values.md#imagination) relative to real ones, if the model is fully trusted.
-    0 trains no model, which leaves a model-free agent.
+    0 trains no model, which leaves a model-free agent. On [grids](grids.md#trust), it multiplies
+    the model's trust.
     """
     novelty_bonus: float = limited(1.0, AT_LEAST_0)
     """With `network.action_values`: initial [bonus for unusual

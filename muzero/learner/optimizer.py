@@ -8,6 +8,7 @@ from torch import Tensor, nn
 
 from muzero.config.learner import LearnerConfig
 from muzero.learner.eager import eager
+from muzero.learner.muon import Muon
 
 
 def make_optimizer(
@@ -31,6 +32,8 @@ def make_optimizer(
     # Fused optimizers are 3 to 6 times as fast as a loop over the parameters, also on a CPU.
     if config.optimizer == "sgd":
         return eager(torch.optim.SGD)(groups, lr=config.learning_rate, momentum=0.9, fused=True)
+    if config.optimizer == "muon":
+        return eager(Muon)(groups, lr=config.learning_rate, betas=(0.9, 0.99), fused=True)
     kind = {"adam": torch.optim.Adam, "adamw": torch.optim.AdamW}[config.optimizer]
     return eager(kind)(groups, lr=config.learning_rate, fused=True)
 
