@@ -74,6 +74,7 @@ nav:
           - Environments: environments.md
       - One player:
           - The default algorithm: action_values.md
+          - Puzzles and grids: grids.md
           - Sample efficiency: sample_efficiency.md
           - Atari: atari.md
       - Games:

@@ -10,6 +10,7 @@ import numpy as np
 import numpy.typing as npt
 
 from muzero.replay.buffer import IndexArray, ReplayBuffer, StoredTargets
+from muzero.replay.imagined import Records
 from muzero.replay.storage import RootPositions
 
 
@@ -36,6 +37,8 @@ class Refreshed:
     """Whether the policy covers only the actions that this search sampled."""
     qvalues: npt.NDArray[np.floating] | None = None
     """`[n, A]` search values of all actions; None if not needed."""
+    imagined: Records | None = None
+    """The positions that the targets are for, if those are not the stored ones."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,8 +85,11 @@ class ReanalyzeWorker:
     def take(
         self, replay: ReplayBuffer, count: int, *, version: int, learner_step: int
     ) -> Lease | None:
-        """Lease up to `count` of the stalest positions; None if none is older than `version`."""
-        slots = replay.stalest(count, version)
+        """Lease up to `count` of the stalest positions; None if none is older than `version`.
+
+        Imagined episodes start from random positions instead, so that new ones need not wait.
+        """
+        slots = replay.stalest(count, version) if replay.imagined is None else replay.starts(count)
         if len(slots) == 0:
             return None
         return self.take_rows(replay, slots, learner_step=learner_step)
@@ -98,7 +104,14 @@ class ReanalyzeWorker:
 
     def give_back(self, replay: ReplayBuffer, lease: Lease, result: Refreshed) -> None:
         """Write the new targets. Results for evicted positions are dropped and counted."""
-        self._write(replay, lease.slot, lease.positions.generation, lease.positions, result)
+        if result.imagined is None:
+            self._write(replay, lease.slot, lease.positions.generation, lease.positions, result)
+            return
+        assert replay.imagined is not None
+        replay.imagined.add(result.imagined)
+        self.totals.searched += len(result.imagined)
+        self.totals.written += len(result.imagined)
+        self._age = 0.0
 
     def write_back(
         self,

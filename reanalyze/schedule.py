@@ -23,10 +23,12 @@ class Schedule:
             played: Positions searched by self-play so far.
         """
         config = self._config
-        if config.positions == "sampled" or config.fresh_fraction <= 0.0 or replay.size == 0:
+        if not config.takes_leases or replay.size == 0:
             return 0
         allowed = played * config.max_share / (1.0 - config.max_share) - refreshed
         if allowed < config.batch_size:
             return 0
+        if config.imagines:  # the stored targets stay stale
+            return config.batch_size
         fresh = replay.fresh_fraction(learner_step, config.max_target_age)
         return config.batch_size if fresh < config.fresh_fraction else 0

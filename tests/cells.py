@@ -16,7 +16,8 @@ _SHORT = ("learner.num_steps=10", "evaluation.games=0", "evaluation.interval=0")
 
 def train(name: str, folder: Path, *settings: str) -> muzero.Run:
     """Trains an algorithm on its example for a few steps, with finite losses."""
-    command = [*ALGORITHMS[name].example.split(), f"algorithm={name}", *SMOKE, *_SHORT, *settings]
+    row = ALGORITHMS[name]
+    command = [*row.example.split(), f"algorithm={row.name}", *SMOKE, *_SHORT, *settings]
     run = muzero.train(*command, f"run_dir={folder}")
     losses = run.metrics.measured("learner/loss")[1]
     assert len(losses) > 0 and np.isfinite(losses).all()
@@ -38,6 +39,6 @@ def use(name: str, feature: str, folder: Path, plain: Path, *settings: str) -> m
             raise ValueError(str(failure)) from failure
         return muzero.Run(plain)
     run = train(name, folder / "run", *words, *settings)
-    trained = algorithm_of(load_config(run.folder)).name
+    trained = algorithm_of(load_config(run.folder)).label
     assert trained == ("latent" if feature in ALGORITHMS[name].borrows else name)
     return run

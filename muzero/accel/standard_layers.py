@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from torch import nn
 
+from muzero.network.base import BUILTIN_PACKAGES
 from muzero.network.mlp import MLPFunctions
 
 _CALLED_BY_MLP = ("stem", "simsiam", "auxiliary_losses")
@@ -42,7 +43,7 @@ def is_unmodified(layer: nn.Module) -> bool:
 def has_builtin_layers(network: nn.Module) -> bool:
     """Return whether compiled inference would compute what calling the network's layers does."""
     return all(
-        (type(layer) in _TORCH_LAYERS or type(layer).__module__.startswith("muzero.network."))
+        (type(layer) in _TORCH_LAYERS or type(layer).__module__.startswith(BUILTIN_PACKAGES))
         and is_unmodified(layer)
         for layer in replaced_layers(network)
     )

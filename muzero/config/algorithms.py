@@ -76,6 +76,8 @@ class Algorithm:
     """A way to train, whose preset is `conf/algorithm/<name>.yaml`."""
 
     name: str
+    variant: str | None = None
+    """The kind of task, if the algorithm has a separate row for it."""
     example: str
     """A small task, on which every feature is tested."""
     is_used: Callable[[Config], bool]
@@ -100,12 +102,17 @@ class Algorithm:
     also_reads: tuple[str, ...] = ()
     """Settings that it uses even where the other algorithms do not."""
 
+    @property
+    def label(self) -> str:
+        """Its key in `ALGORITHMS`."""
+        return self.name if self.variant is None else f"{self.name} on {self.variant}"
+
     def why_not(self, feature: str) -> str | None:
         """Returns why it does not support one of the `FEATURES`; None if it does."""
         label = FEATURES[feature].label
         for features, reason in self.lacks.items():
             if feature in features:
-                return f"algorithm={self.name} does not support {label}, since {reason}"
+                return f"algorithm={self.label} does not support {label}, since {reason}"
         return None
 
     def supports(self, feature: str) -> bool:
@@ -170,6 +177,35 @@ _ROWS = (
     ),
     Algorithm(
         name="muzero",
+        variant="grids",
+        example="env=minatar",
+        is_used=lambda config: config.network.has_grid,
+        fit="muzero.train.resolve.fit.muzero:fit",
+        lacks={
+            ("rules",): "its imagined episodes start from stored observations",
+            ("codes", "losses"): "it has no learned latent state",
+            ("league",): "it is for one player",
+            ("central",): "its searches compare the states in their trees",
+        },
+        requires={
+            "algorithm=muzero on grids does not support other transitions": {
+                "network.transition": "changes"
+            },
+            "the latents of a grid need float32": {
+                "search.bfloat16": False,
+                "learner.bfloat16": False,
+            },
+            "the search of a grid compares its states with the episode's": {
+                "search.pipelined": False,
+                "search.num_sampled_actions": None,
+                "selfplay.reuse_subtree": False,
+            },
+        },
+        own_settings=("reanalyze.horizon", "reanalyze.imagined_per_sample"),
+        also_reads=("learner.imagination_weight", "learner.target_network_interval"),
+    ),
+    Algorithm(
+        name="muzero",
         example="env=open_spiel env.game=tic_tac_toe",
         is_used=lambda config: transition_of(config.network) == "changes",
         fit="muzero.train.resolve.fit.muzero:fit",
@@ -184,7 +220,7 @@ _ROWS = (
         fit="muzero.train.resolve.fit.latent:fit",
     ),
 )
-ALGORITHMS = {each.name: each for each in _ROWS}
+ALGORITHMS = {each.label: each for each in _ROWS}
 
 
 def algorithm_of(config: Config) -> Algorithm:
@@ -214,4 +250,4 @@ def unused_by_algorithm(config: Config) -> Unused:
     yield from algorithm.unused(config)
     for other in _ROWS:
         if other is not algorithm:
-            yield other.own_settings, f"only algorithm={other.name} uses it"
+            yield other.own_settings, f"only algorithm={other.label} uses it"

@@ -100,6 +100,11 @@ class NetworkConfig:
             self.num_chance_codes = NUM_CHANCE_CODES
 
     @property
+    def has_grid(self) -> bool:
+        """Whether it is the network of a single-player grid, as in `network=grid`."""
+        return (self.kind, self.encoder) == ("resnet", "grid")
+
+    @property
     def has_action_values(self) -> bool:
         """Whether the model is an ensemble of action values, which `resnet` does not offer."""
         return isinstance(self, MLPConfig | CustomNetworkConfig) and self.action_values

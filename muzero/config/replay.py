@@ -115,10 +115,17 @@ class ReanalyzeConfig:
     fresh_fraction: float = limited(0.0, FRACTION)
     """Target fraction of sampled targets that are no older than `max_target_age`; 0 turns reanalyze
     off."""
-    positions: str = one_of("stalest", "sampled", default="stalest")
+    positions: str = one_of("stalest", "sampled", "imagined", default="stalest")
     """Which positions to search again. `stalest`: those with the oldest targets, alongside
     self-play and within `max_share`. `sampled`: those of each batch before the learner gets it, so
-    that their targets are no older than the target network (EfficientZero)."""
+    that their targets are no older than the target network (EfficientZero). `imagined`, for
+    grids: random ones, and those that [follow them in the model](grids.md#reanalyze), within
+    `max_share`.
+    """
+    horizon: int = limited(8, AT_LEAST_1)
+    """With `positions=imagined`: the most moves of an imagined episode."""
+    imagined_per_sample: int = limited(4, AT_LEAST_1)
+    """With `positions=imagined`: searched positions in a learner batch for each real one."""
     max_target_age: int = limited(1_000, AT_LEAST_0)
     """Learner steps after which a target counts as stale."""
     batch_size: int = limited(256, AT_LEAST_1)
@@ -147,6 +154,11 @@ class ReanalyzeConfig:
         return self.fresh_fraction > 0.0 and self.positions == "sampled"
 
     @property
-    def searches_stalest(self) -> bool:
-        """Whether the positions with the oldest targets are searched, using the acting weights."""
-        return self.fresh_fraction > 0.0 and self.positions == "stalest"
+    def takes_leases(self) -> bool:
+        """Whether positions are searched alongside self-play, using the acting weights."""
+        return self.fresh_fraction > 0.0 and self.positions != "sampled"
+
+    @property
+    def imagines(self) -> bool:
+        """Whether the searches play on from stored positions, inside the model."""
+        return self.fresh_fraction > 0.0 and self.positions == "imagined"

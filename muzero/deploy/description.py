@@ -33,6 +33,8 @@ ACTION_VALUE_MEANINGS = {
     "lowers those of actions that it predicts to be illegal. For continuous actions: means, then "
     "log standard deviations, of a Gaussian before tanh.",
     "value": "Q-value of the policy's best action, in scaled training rewards.",
+}
+MIXTURE_MEANINGS = {
     "reward": "Not the environment's reward, but the term that a search backs up: (1 - w) * Q + "
     "w * predicted reward, in scaled training rewards, where w is model_weight. The action is "
     "worth reward + discount * value.",

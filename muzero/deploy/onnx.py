@@ -18,14 +18,13 @@ import numpy.typing as npt
 import torch
 from torch import Tensor
 
-from muzero.deploy.description import ACTION_VALUE_MEANINGS, describe, meanings
+from muzero.deploy.description import ACTION_VALUE_MEANINGS, MIXTURE_MEANINGS, describe, meanings
 from muzero.deploy.graphs import InitialInference, RecurrentInference, make_exportable
 from muzero.deploy.playthrough import Playthrough, play_through
 from muzero.deploy.policy import Policy
 from muzero.deploy.preprocessing import Preprocessing
 from muzero.deploy.seats import MEANINGS, SeatPolicy, describe_seats, example_inputs
 from muzero.host.extras import install_extra
-from muzero.network.action_values.network import SEARCH_TRUST, ActionValueNetwork
 from muzero.network.base import MuZeroNetwork
 from muzero.network.chance import StochasticNetwork
 from muzero.runtime.assembly.components import Builder
@@ -69,9 +68,14 @@ def search_files(
     weights: Mapping[str, Tensor],
     step: int,
     own_meanings: Mapping[str, str] = {},
-    **entries: float,
 ) -> dict[str, bytes]:
-    """Exports a policy and the two models of a search. `entries` are added to the description."""
+    """Exports a policy and the two models of a search."""
+    entries = {}
+    if (weight := network.model_weight()) is not None:
+        own_meanings, entries = (
+            {**MIXTURE_MEANINGS, **own_meanings},
+            {"model_weight": float(weight)},
+        )
     steps, played = _play(builder, weights, step)
     observation, action = _network_inputs(builder, played)
     initial, policy = InitialInference(network), Policy(network, steps, played.mask_layout)
@@ -100,11 +104,10 @@ def search_files(
 
 
 def action_value_files(
-    builder: Builder, network: ActionValueNetwork, weights: Mapping[str, Tensor], step: int
+    builder: Builder, network: MuZeroNetwork, weights: Mapping[str, Tensor], step: int
 ) -> dict[str, bytes]:
-    """Exports `search_files`, whose rewards mix the model's with the action values."""
-    weight = SEARCH_TRUST * float(network.model_trust())
-    return search_files(builder, network, weights, step, ACTION_VALUE_MEANINGS, model_weight=weight)
+    """Exports `search_files`, whose policies and values come from the action values."""
+    return search_files(builder, network, weights, step, ACTION_VALUE_MEANINGS)
 
 
 def seat_files(

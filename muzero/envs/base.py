@@ -13,6 +13,7 @@ import numpy.typing as npt
 from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
 from muzero.envs.boards.board import Board
 from muzero.envs.boards.counts import Counts
+from muzero.envs.boards.grid import Grid
 from muzero.envs.layout import FrameLayout
 from muzero.envs.symmetry import Symmetries
 
@@ -85,6 +86,8 @@ class EnvSpec:
     """The board that a new run derived and saved in `env.interface`; None if it has none."""
     counts: Counts | None = field(default=None, compare=False)
     """Likewise, for a game whose position is a list of counts instead."""
+    grid: Grid | None = field(default=None, compare=False)
+    """Likewise, for a single-player task on a grid."""
     notes: tuple[str, ...] = field(default=(), compare=False)
     """Non-obvious decisions about how the environment is interpreted, for the user to check."""
     warnings: tuple[str, ...] = field(default=(), compare=False)

@@ -19,6 +19,7 @@ from muzero.config.supports import fit_supports
 from muzero.envs.base import EnvSpec
 from muzero.envs.boards.board import Board, from_plain
 from muzero.envs.boards.counts import Counts
+from muzero.envs.boards.grid import Grid
 from muzero.envs.symmetry import Symmetries
 
 AnyConfig = TypeVar("AnyConfig", bound=EnvConfig)
@@ -157,6 +158,8 @@ def with_derived(spec: EnvSpec, derived: dict[str, Any]) -> EnvSpec:
             spec = replace(spec, board=Board(**from_plain(derived["board"])))
         if "counts" in derived:
             spec = replace(spec, counts=Counts(**from_plain(derived["counts"])))
+        if "grid" in derived:
+            spec = replace(spec, grid=Grid(**from_plain(derived["grid"])))
         if "symmetries" in derived:
             spec = replace(spec, symmetries=Symmetries(**from_plain(derived["symmetries"])))
     return spec

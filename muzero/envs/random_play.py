@@ -6,11 +6,13 @@ Shapes: `B` games played at once, `T` steps.
 import math
 from dataclasses import dataclass, field, replace
 from itertools import compress
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 
 from muzero.config.environments import EnvConfig, GymConfig
+from muzero.envs.boards.grid import grid_channels
 from muzero.envs.layout import frame_values
 from muzero.envs.normalization import Moments
 from muzero.envs.registry import make_env
@@ -43,6 +45,10 @@ class RandomPlay:
     """Whether a mask excluded an action in any position."""
     moments: Moments | None
     """Frame statistics, unless `env.normalize_observations` is false or frames have no units."""
+    steps: tuple[npt.NDArray[Any], ...] | None = field(default=None, repr=False)
+    """On a grid, for the first moves that ended no episode: the numbers in the frames before them,
+    the actions, and the numbers after them.
+    """
 
     @property
     def num_steps(self) -> int:
@@ -109,6 +115,8 @@ def play_randomly(
     else:
         measures = env.spec.frame_dtype == np.float32
     moments, has_illegal_actions = None, False
+    layout, steps = env.spec.layout, []
+    keeps_steps = grid_channels(env.spec.frame_shape, layout) is not None
     try:
         now = env.reset(seed=0)
         if measures:
@@ -131,6 +139,11 @@ def play_randomly(
             now = env.step(actions)
             ended = now.terminated | now.truncated
             finished |= ended
+            if keeps_steps and len(steps) * num_rows < NUM_MOVES:
+                before, after = (
+                    frame_values(layout, each).reshape(num_rows, -1) for each in (frame, now.frame)
+                )
+                steps.append((before[~ended], actions[~ended], after[~ended]))
             num_ends += int(now.terminated.sum())
             lasted += 1
             longest = max(longest, int(lasted.max()))
@@ -156,6 +169,7 @@ def play_randomly(
         num_aliased=num_aliased,
         has_illegal_actions=has_illegal_actions,
         moments=moments,
+        steps=tuple(map(np.concatenate, zip(*steps, strict=True))) if steps else None,
     )
 
 

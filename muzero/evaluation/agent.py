@@ -3,7 +3,7 @@
 Shapes: `B` positions, `A` actions, `*O` shape of an observation.
 """
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from copy import deepcopy
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
@@ -21,6 +21,7 @@ from muzero.envs.states import STATE, State
 from muzero.evaluation.choice import Choice, Frames
 from muzero.evaluation.noise import ChoiceNoise
 from muzero.evaluation.saved_tree import SavedTree
+from muzero.inference.revisits import Keys, make_revisit_cost, no_memories
 from muzero.inference.rules import RulesModel, SearchModel, plant_roots
 from muzero.inference.slots import EveryAction, Slots
 
@@ -29,6 +30,8 @@ if TYPE_CHECKING:
 
 PREVIOUS_ACTION = "muzero/previous_action"
 """The entry of `info` in which `Agent.choose` passes the previous action to its adapter."""
+MOST_EPISODES = 10_000
+"""An agent remembers the states of this many episodes, and then forgets the least recent."""
 
 
 class BatchedAgent(Protocol):
@@ -105,13 +108,14 @@ class Agent:
 
     The agent holds the arrays for `batch_size` searches, and the model must support that batch
     size. The only state kept between calls is the frames that `choose` has seen, its last
-    action, and the noise generator (see `reseed`).
+    action, the states that episodes have visited, and the noise generator (see `reseed`).
 
     Args:
         settings: Search settings. None plays the network's most likely action without searching.
         actions: The action type, including the number of actions to sample per node.
         make_slots: Given the model, builds the mapping from search candidates to actions.
         noise: Scale of `ChoiceNoise`.
+        revisit_cost: See `SearchConfig.revisit_cost`.
     """
 
     def __init__(
@@ -125,6 +129,7 @@ class Agent:
         actions: ActionSpec = PLAIN,
         make_slots: Callable[[Model], Slots] = EveryAction,
         noise: float = 0.0,
+        revisit_cost: float = 0.0,
     ) -> None:
         self._noise = ChoiceNoise(noise)
         if settings is not None:
@@ -155,7 +160,9 @@ class Agent:
                 num_threads=num_threads,
             )
         )
-        self._actions, self._slots = actions, make_slots(model)
+        self._revisits = make_revisit_cost(model, revisit_cost, settings)
+        self._memories: dict[Hashable, Keys] = {}
+        self._actions, self._slots = actions, make_slots(self._revisits or model)
 
     def make_env(self, *, render_mode: str | None = None) -> "gymnasium.Env[Any, Any]":
         """Creates the environment with the arguments, action repeat and time limit of training.
@@ -193,8 +200,8 @@ class Agent:
     ) -> Choice:
         """Chooses the move for one position, and returns it with the search statistics.
 
-        With frame stacking or memory, the agent keeps the recent frames: pass it every position,
-        and call `reset` at the start of each episode.
+        With frame stacking, memory or `search.revisit_cost`, the agent keeps the recent frames:
+        pass it every position, and call `reset` at the start of each episode.
 
         Example:
             >>> observation, info = env.reset(seed=1)
@@ -237,7 +244,7 @@ class Agent:
             if not self._actions.is_row:
                 policy, slots = masked_softmax(root.prior_logits, legal), np.flatnonzero(legal[0])
         else:
-            output = self._run(self._search, root, legal)
+            output = self._run(self._search, root, legal, [None])
             best, value = self._slots.actions(output.best_action), output.value[0]
             visits, policy = output.visits, output.policy
             slots = np.flatnonzero(output.policy[0] if self._actions.is_row else legal[0])
@@ -264,7 +271,8 @@ class Agent:
         )
 
     def reset(self) -> None:
-        """Clears the frames that `choose` has seen. Call it at the start of an episode."""
+        """Clears the frames and states that it has seen. Call it at the start of an episode."""
+        self._memories.clear()
         self.frames.forget()
         self._previous_action = None
 
@@ -275,6 +283,7 @@ class Agent:
         states: Sequence[State] | None = None,
         *,
         to_play: Any = None,
+        episodes: Sequence[Hashable] | None = None,
     ) -> ActionArray:
         """Returns actions (`[B]` or `[B, D]`) for observations `[B, *O]`, for any `B`.
 
@@ -286,6 +295,9 @@ class Agent:
             states: For `search.dynamics=rules`, each position's `pyspiel.State` or Gymnasium
                 environment.
             to_play: `[B]` players to move, for raw observations of a two-player game.
+            episodes: `[B]` a distinct name for the episode of each position, such as its number.
+                With `search.revisit_cost`, the agent then avoids the states that it saw earlier in
+                that episode, until `reset`.
         """
         seen, legal = self._read(observation, legal, states, to_play)
         observation, states = seen.observation, seen.states
@@ -295,7 +307,8 @@ class Agent:
         for start in range(0, len(open_rows), self.batch_size):
             rows = open_rows[start : start + self.batch_size]
             searched = None if states is None else [states[row] for row in rows.tolist()]
-            actions[rows], _ = self._judge(observation[rows], legal[rows], searched)
+            names = None if episodes is None else [episodes[row] for row in rows.tolist()]
+            actions[rows], _ = self._judge(observation[rows], legal[rows], searched, names)
         return self._named(actions, seen)
 
     def judge(
@@ -369,7 +382,11 @@ class Agent:
         return actions if self.translator is None else self.translator.named(actions)
 
     def _judge(
-        self, observation: npt.NDArray[Any], legal: BoolArray, states: Sequence[State] | None
+        self,
+        observation: npt.NDArray[Any],
+        legal: BoolArray,
+        states: Sequence[State] | None,
+        episodes: Sequence[Hashable] | None = None,
     ) -> tuple[ActionArray, FloatArray]:
         if not legal.any(axis=1).all():
             raise ValueError(
@@ -379,13 +396,27 @@ class Agent:
         root = plant_roots(self.model, observation, states, legal)
         if self._search is None:
             return self._without_search(root.prior_logits, legal), root.value
-        output = self._run(self._search, root, legal)
+        output = self._run(self._search, root, legal, episodes)
         return self._slots.actions(output.best_action), output.value
 
     def _without_search(self, logits: FloatArray, legal: BoolArray) -> ActionArray:
         return self._actions.most_likely(logits, legal)
 
-    def _run(self, search: Search, root: RootOutput, legal: BoolArray) -> SearchOutput:
+    def _run(
+        self,
+        search: Search,
+        root: RootOutput,
+        legal: BoolArray,
+        episodes: Sequence[Hashable] | None,
+    ) -> SearchOutput:
+        if self._revisits is not None:
+            memories = no_memories(len(legal))
+            for row, name in enumerate(episodes or ()):
+                memories[row] = self._memories.pop(name, memories[row])
+            memories = self._revisits.begin(memories, root.value)
+            self._memories.update(zip(episodes or (), memories, strict=False))
+            while len(self._memories) > MOST_EPISODES:
+                del self._memories[next(iter(self._memories))]
         root, legal = self._slots.roots(root, legal, None)
         noise = self._noise.draw(search.settings, legal)
         output = run(search, self._slots.model, root, legal, noise)

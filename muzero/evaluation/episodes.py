@@ -13,7 +13,7 @@ import numpy as np
 from muzero.envs.base import BatchedEnv
 from muzero.envs.stacking import FrameStack
 from muzero.envs.states import states_of
-from muzero.evaluation.agent import BatchedAgent
+from muzero.evaluation.agent import Agent, BatchedAgent
 from muzero.evaluation.aggregate import iqm, stratified_interval
 from muzero.evaluation.statistics import first_of_each, tally
 
@@ -129,6 +129,8 @@ def _play(env: BatchedEnv, agent: BatchedAgent, count: int, seed: int) -> list[_
     numbers = np.arange(env.batch_size)  # index of the episode that each environment is playing
     stack = FrameStack(env.spec, env.batch_size)
     step = env.reset(seed)
+    if isinstance(agent, Agent):
+        agent.reset()
     stack.reset_rows(np.ones(env.batch_size, np.bool_), step.frame)
     while active := [
         (row, number) for row, number in enumerate(numbers.tolist()) if number < count
@@ -145,9 +147,11 @@ def _play(env: BatchedEnv, agent: BatchedAgent, count: int, seed: int) -> list[_
                 rng = np.random.default_rng([seed, number, num_moves, _OPPONENT_STREAM])
                 actions[row] = env.spec.actions.random_move(step.legal[row], rng)
         if searched:
-            actions[searched] = agent.act(
-                stack.observation[searched], step.legal[searched], states_of(env, searched)
-            )
+            positions = stack.observation[searched], step.legal[searched], states_of(env, searched)
+            if isinstance(agent, Agent):
+                actions[searched] = agent.act(*positions, episodes=numbers[searched].tolist())
+            else:
+                actions[searched] = agent.act(*positions)
         movers = step.to_play
         step = env.step(actions)
         for row, number in active:

@@ -5,7 +5,7 @@ from collections.abc import Collection
 
 import torch
 
-from muzero.network.base import MuZeroNetwork
+from muzero.network.base import BUILTIN_PACKAGES, MuZeroNetwork
 from muzero.network.encoder import EncoderNetwork
 
 logger = logging.getLogger(__name__)
@@ -14,7 +14,7 @@ logger = logging.getLogger(__name__)
 def is_builtin(network: MuZeroNetwork) -> bool:
     """Returns whether a network has no user code, as a subclass or an `EncoderNetwork` may."""
     kind = type(network)
-    return kind.__module__.startswith("muzero.network.") and kind is not EncoderNetwork
+    return kind.__module__.startswith(BUILTIN_PACKAGES) and kind is not EncoderNetwork
 
 
 def check_gradients(network: MuZeroNetwork, unused: Collection[str]) -> None:

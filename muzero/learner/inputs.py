@@ -58,6 +58,8 @@ class Inputs(NamedTuple):
     """`[B, A]` 1 for the legal actions at step 0; None if the batch has none."""
     next_legal: Tensor | None = None
     """`[K, B, A]` booleans for `next_observation`, all False if unknown; None likewise."""
+    imagined: Mapping[str, Tensor] = MappingProxyType({})
+    """The fields `[B, k, ...]` of the batch's imagined positions, if it has any."""
     draws: Mapping[str, Tensor] = MappingProxyType({})
     """The random numbers of this learner step, from the augmentation and `Objective.draw`."""
 
@@ -109,6 +111,10 @@ def to_inputs(
     arrays |= {"observation": batch.observation, "weight": batch.weight}
     if batch.legal is not None:
         arrays["legal"] = batch.legal
+    imagined_keys: tuple[str, ...] = ()
+    if batch.imagined is not None:
+        imagined_keys = batch.imagined.dtype.names or ()
+        arrays |= {f"imagined/{key}": batch.imagined[key] for key in imagined_keys}
     if batch.bootstrap_observation is not None:
         if target is None:
             raise ValueError(
@@ -128,6 +134,7 @@ def to_inputs(
         info_mask=tensors.get("info_mask"),
         legal=tensors.get("legal"),
         next_legal=tensors.get("next_legal"),
+        imagined={key: tensors[f"imagined/{key}"] for key in imagined_keys},
         draws={},
         **{name: tensors[name] for name in _STEP_FIELDS},
     )

@@ -15,11 +15,14 @@ from torch import Tensor, nn
 from muzero.envs.actions import PLAIN, ActionSpec
 from muzero.envs.boards.board import Board
 from muzero.envs.boards.counts import Counts
+from muzero.envs.boards.grid import Grid
 from muzero.envs.symmetry import Symmetries
 from muzero.network.auxiliary import SimSiam
 from muzero.network.layers import ConvNorm, halve_gradient
 from muzero.network.support import Support
 
+BUILTIN_PACKAGES = ("muzero.network.", "muzero.frozen.networks.")
+"""Prefixes of the modules that define the built-in networks and their layers."""
 LEAST_LEGAL_LOGIT = -1.0
 """Moves with a lower logit count as illegal. An untrained network, with 0, allows all moves."""
 ILLEGAL_PENALTY = 100.0
@@ -54,6 +57,8 @@ class NetworkSpec:
     """The planes and action layout of a board game, for `network.transition=changes`."""
     counts: Counts | None = field(default=None, compare=False, repr=False)
     """What that transition needs in a game without a board."""
+    grid: Grid | None = field(default=None, compare=False, repr=False)
+    """What it needs in a single-player task."""
     is_binary: bool = False
     """Whether all entries of an observation are 0 or 1."""
     discount: float = 1.0
@@ -208,6 +213,10 @@ class MuZeroNetwork(nn.Module, ABC):
     def edge(self, latent: Tensor, reward_logits: Tensor) -> tuple[Tensor, Tensor | None]:
         """Returns the rewards `[B]` of `expand`, and any probabilities of continuing."""
         return self.reward(latent, reward_logits), None
+
+    def model_weight(self) -> Tensor | None:
+        """Returns the model's weight in `edge`, if that mixes it with learned action values."""
+        return None
 
     def reward_targets(self, reward: Tensor) -> Tensor:
         """Converts the rewards `[K, B]` of an unroll into the targets of the reward head."""

@@ -14,6 +14,7 @@ from muzero.network.boards import counts
 from muzero.network.boards import network as boards
 from muzero.network.encoders.choice import choose_encoder, is_packed
 from muzero.network.encoders.images import IMAGE_ENCODERS
+from muzero.network.grids import network as grids
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,6 +96,7 @@ MODELS = (
     Model("StochasticResNet", "resnet", "codes", ("conv",), chance_resnet.build),
     Model("BoardModel", "resnet", "frames", ("conv",), board_model.build, (), board_model.problems),
     Model("BoardNetwork", "resnet", "changes", ("conv",), boards.build, (), boards.problems),
+    Model("GridNetwork", "resnet", "changes", ("grid",), grids.build, (PARTS,), grids.problems),
     Model("network.target", "custom", "latent", ("auto",), custom.build, (PARTS,)),
     Model(
         "ActionValueNetwork",

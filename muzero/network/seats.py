@@ -11,9 +11,9 @@ import torch
 from torch import Tensor, nn
 
 from muzero.config.networks import MLPConfig
-from muzero.network.action_values.network import Scalar
 from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.seat_inputs import SeatInputs
+from muzero.network.support import Scalar
 
 SMALLEST_UNIT = 0.01
 """Lower limit of the advantages' unit, in standard deviations of the returns."""

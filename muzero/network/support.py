@@ -129,3 +129,19 @@ class Support:
         """Returns a boolean mask of the scalars that are outside the support."""
         # Rounding in h can put a scalar equal to `largest` slightly above the last atom.
         return self.to_atoms(x.float()).abs() > self.half * (1.0 + 1e-5)
+
+
+@dataclass(frozen=True, slots=True)
+class Scalar(Support):
+    """Stands in for a support where a network predicts the scalar itself, as its first output."""
+
+    max: float = float("inf")
+    size: int = 1
+    transform: bool = False
+
+    def __post_init__(self) -> None:
+        """Accepts any size."""
+
+    def decode(self, logits: Tensor) -> Tensor:
+        """Returns the scalars `[...]` of outputs `[..., size]`."""
+        return logits[..., 0].float()

@@ -86,3 +86,5 @@ class Batch:
     """
     next_legal: npt.NDArray[np.bool_] | None = None
     """`[B, K, A]` legal actions at `next_observation`, all False if unknown. None as `legal` is."""
+    imagined: npt.NDArray[np.void] | None = None
+    """`[B, k]` records of `replay.imagined`; None without `reanalyze.positions=imagined`."""

@@ -9,7 +9,7 @@ Shapes: `B` batch size, `K` unroll steps, `A` actions, `T` size of a policy targ
 
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -21,6 +21,7 @@ from muzero.envs.base import EnvSpec
 from muzero.replay.batch import Batch
 from muzero.replay.batch_maker import BatchMaker
 from muzero.replay.episode import Segment
+from muzero.replay.imagined import ImaginedPool
 from muzero.replay.limiter import RateLimiter
 from muzero.replay.priorities import Priorities
 from muzero.replay.refresh import TARGET_COLUMNS, fresh_mass, oldest_targets, write_targets
@@ -93,6 +94,7 @@ class ReplayBuffer:
         insert_quantum: int,
         generator: np.random.Generator,
         clock: Callable[[], float] = time.monotonic,
+        imagined: ImaginedPool | None = None,
     ) -> None:
         """Allocate the buffer.
 
@@ -111,6 +113,8 @@ class ReplayBuffer:
         self._tail = tail_length(num_unroll_steps, targets.td_steps)
         self._spec = spec
         self._generator = generator
+        self.imagined = imagined
+        """The imagined positions that every batch also gets, if reanalyze provides any."""
         self.storage = Storage(spec, config.capacity)
         """The stored positions."""
         self._maker = BatchMaker(
@@ -257,7 +261,9 @@ class ReplayBuffer:
         self.limiter.record_sample(len(slot))
         batch = self._maker.make(slot, random_action, weight, self._counts["inserted"])
         self._retire(self._retirement.used_up(columns, slot), "used_up")
-        return batch
+        if self.imagined is None:
+            return batch
+        return replace(batch, imagined=self.imagined.sample(len(slot), self._generator))
 
     def expire(self, newest_version: int) -> int:
         """Stop sampling positions more than `replay.max_behaviour_age` below `newest_version`.
@@ -328,6 +334,11 @@ class ReplayBuffer:
         )
         self._in_flight[slots] = True
         return slots
+
+    def starts(self, count: int) -> IndexArray:
+        """Return `count` uniformly random positions, with replacement; none if it is empty."""
+        rows = np.flatnonzero(self.storage.columns["sampleable"])
+        return self._generator.choice(rows, count) if len(rows) else rows
 
     def outdated_rows(self, slot: IndexArray, newest_version: int) -> IndexArray:
         """Return the positions that samples `slot` `[B]` depend on and whose targets are stale.
@@ -447,7 +458,11 @@ class ReplayBuffer:
         """
         arrays, storage = self.storage.state()
         arrays["weight"] = self.priorities.tree.weights[: len(arrays["generation"])]
+        imagined = {}
+        if self.imagined is not None:
+            arrays["imagined"], imagined["num_imagined"] = self.imagined.state()
         return arrays, {
+            **imagined,
             "storage": storage,
             "limiter": self.limiter.state(),
             "counts": dict(self._counts),
@@ -478,6 +493,9 @@ class ReplayBuffer:
                     f"segment, but these settings need {self._head}; "
                     "restore env.num_stacked_frames in its config.yaml, or start a new run"
                 )
+            if self.imagined is not None and "imagined" in arrays:
+                self.imagined.restore(arrays["imagined"], meta["num_imagined"])
+            arrays = {name: array for name, array in arrays.items() if name != "imagined"}
             arrays, storage = resized(arrays, meta["storage"], self.storage.capacity)
             self.storage.restore(arrays, storage)
             sampleable = self.storage.columns["sampleable"]

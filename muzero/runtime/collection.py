@@ -68,8 +68,7 @@ class LocalCollector:
 
     def __init__(self, builder: Builder) -> None:
         self.selfplay = builder.selfplay()
-        stalest = builder.config.reanalyze.positions == "stalest"
-        self.refresher = builder.refresher() if stalest else None
+        self.refresher = builder.refresher() if builder.config.reanalyze.takes_leases else None
         self._work: Work | None = None
         self._timer = Stopwatch()
 

@@ -29,6 +29,7 @@ from muzero.envs.actions import ActionArray
 from muzero.envs.states import State
 from muzero.inference import root_values
 from muzero.inference.pair import ModelPair
+from muzero.inference.revisits import NO_STATE, make_revisit_cost, no_memories
 from muzero.inference.rules import RulesModel, SearchModel, plant_roots
 from muzero.inference.slots import EveryAction, Slots
 
@@ -102,6 +103,7 @@ class MoveSearcher:
         root_value: `mean`, `policy` or `best`; see `SearchConfig.root_value`.
         make_slots: Given the model, builds the mapping from search candidates to actions. A
             `SearchPair` always searches all actions.
+        revisit_cost: See `SearchConfig.revisit_cost`.
     """
 
     def __init__(
@@ -113,6 +115,7 @@ class MoveSearcher:
         *,
         root_value: str,
         make_slots: Callable[[Model], Slots] = EveryAction,
+        revisit_cost: float = 0.0,
     ) -> None:
         self.model, self.search = model, search
         self._settings, self._root_value = settings, root_value
@@ -129,7 +132,9 @@ class MoveSearcher:
         self.num_simulations_made = 0
         """Simulations run by the last `decide`, including those whose result was ignored."""
         halves = model.halves if isinstance(model, ModelPair) else (model,)
-        self._counted = [CountedModel(half) for half in halves]
+        self._revisits = make_revisit_cost(model, revisit_cost, settings)
+        self._memories = no_memories(model.batch_size)
+        self._counted = [CountedModel(self._revisits or half) for half in halves]
         self._slots = make_slots(self._counted[0])
 
     @property
@@ -165,6 +170,8 @@ class MoveSearcher:
             observation, legal = observation[batch], legal[batch]
         self._count_roots(len(batch))
         root = plant_roots(self.model, observation, states_of(batch), legal)
+        if self._revisits is not None:
+            self._memories[batch] = self._revisits.begin(self._memories[batch], root.value)
         is_needed = np.isin(batch, rows) if self._reuses else np.ones(len(batch), np.bool_)
         is_full, options = self._caps(is_needed, num_simulations, rng)
         root, legal = self._slots.roots(root, legal, rng)
@@ -203,6 +210,8 @@ class MoveSearcher:
 
         Call it after `decide`. The other games start from a new root.
         """
+        if self._revisits is not None:
+            self._memories[np.flatnonzero(~goes_on)] = NO_STATE
         if not self._reuses:
             return
         kept = self.search.keep_subtrees(np.where(goes_on, action, NO_TREE).astype(np.int32))
@@ -211,16 +220,18 @@ class MoveSearcher:
 
     def forget(self) -> None:
         """Discards all kept trees, for when the games have jumped to other positions."""
+        self._memories[:] = NO_STATE
         self._keeps_trees = False
 
     def state(self) -> tuple[dict[str, npt.NDArray[Any]], dict[str, Any] | None]:
-        """Returns the arrays and JSON of the kept trees; empty and None if there are none."""
+        """Returns the arrays of any visited states and kept trees, and the trees' JSON or None."""
+        memories = {} if self._revisits is None else {"visited_states": self._memories.copy()}
         if not self._keeps_trees:
-            return {}, None
+            return memories, None
         arrays = self.search.kept_state()
         if not isinstance(self.model, RulesModel):
             arrays["latents"] = self.model.latents(arrays["num_nodes"])
-        return {_PREFIX + name: array for name, array in arrays.items()}, self._tree_kind()
+        return memories | {_PREFIX + name: x for name, x in arrays.items()}, self._tree_kind()
 
     def restore(
         self,
@@ -234,6 +245,7 @@ class MoveSearcher:
         Trees saved with different search settings, or with latent states in the format of another
         device or precision, are discarded. The next searches then start from new roots.
         """
+        self._memories[:] = arrays.get("visited_states", NO_STATE)
         self._keeps_trees = self._reuses and meta == self._tree_kind()
         if not self._keeps_trees:
             return

@@ -51,6 +51,7 @@ class SelfPlay:
         make_slots: Given the model, builds the mapping from search candidates to actions.
         head, tail: Context positions before and after a segment; see `Recorder`.
         opponents: League opponents. By default the model plays both sides of every game.
+        revisit_cost: See `SearchConfig.revisit_cost`.
     """
 
     def __init__(
@@ -67,13 +68,20 @@ class SelfPlay:
         seed: np.random.SeedSequence,
         make_slots: Callable[[Model], Slots] = EveryAction,
         opponents: NoOpponents | None = None,
+        revisit_cost: float = 0.0,
     ) -> None:
         self.env, self.search = env, search
         self._opponents = opponents or NoOpponents()
         self.model = self._opponents.watch(model)
         self._settings, self._config = settings, config
         self._searcher = MoveSearcher(
-            model, search, settings, config, root_value=root_value, make_slots=make_slots
+            model,
+            search,
+            settings,
+            config,
+            root_value=root_value,
+            make_slots=make_slots,
+            revisit_cost=revisit_cost,
         )
         if isinstance(model, RulesModel) and isinstance(env, SpotCheckedEnv):
             env.spot_check(model.rules)

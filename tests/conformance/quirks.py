@@ -13,7 +13,7 @@ import torch
 import muzero
 from muzero.checkpoint import CheckpointManager
 from muzero.config.store import save_config
-from muzero.network.action_values.network import Scalar
+from muzero.network.support import Scalar
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.players import make_agent
 from tests.conformance import runs

@@ -88,7 +88,7 @@ REJECTED = (
     Exemption("parallel-(?!seats).*", r"move simultaneously, which needs (\S+)"),
     Exemption("aec-(?!seats).*-1", r"has 1 player, which needs (\S+)"),
     Exemption(".*-action_values-2", r"needs one player.*; use (\S+)"),
-    Exemption(".*-muzero-1", r"needs a two-player game.*; use (\S+)"),
+    Exemption("open_spiel-muzero-1", r"needs two players or a grid.*; use (\S+)"),
 )
 """The cells whose runs cannot start. The first row that matches applies."""
 

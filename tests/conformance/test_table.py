@@ -68,8 +68,9 @@ def test_rejection_gives_its_reason_and_advice_that_works(cell):
 
 
 def test_table_has_every_algorithm():
-    assert {name for name, _ in table.ALGORITHMS} == set(algorithms.ALGORITHMS)
-    assert {cell.algorithm for cell in SUPPORTED} == set(algorithms.ALGORITHMS)
+    names = {row.name for row in algorithms.ALGORITHMS.values()}
+    assert {name for name, _ in table.ALGORITHMS} == names
+    assert {cell.algorithm for cell in SUPPORTED} == names
 
 
 def is_adapter(node):

@@ -80,6 +80,7 @@ def test_example_picks_the_agents_moves_without_torch(tmp_path, monkeypatch, cap
         "env=open_spiel env.game=dots_and_boxes network=mlp",  # predicts who moves next
         "env=open_spiel env.game=clobber network=board",
         "env=open_spiel env.game=mancala network.transition=changes",
+        "env=minatar algorithm=muzero",
         "experiment=othello",
         "experiment=go_7x7",
         "env=gym env.id=Pendulum-v1",

@@ -64,7 +64,7 @@ def source(plain, name, feature):
 
 
 def test_every_preset_has_a_row():
-    assert set(ALGORITHMS) == set(config_groups()["algorithm"])
+    assert {row.name for row in ALGORITHMS.values()} == set(config_groups()["algorithm"])
 
 
 @pytest.mark.parametrize(

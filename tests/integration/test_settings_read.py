@@ -56,6 +56,8 @@ ELSEWHERE = {
     "LearnerConfig.max_gradient_lag",
     "ReanalyzeConfig.prefetch",  # with a search process: tests/reanalyze/test_prefetch.py
     "ReanalyzeConfig.max_lag",
+    "ReanalyzeConfig.horizon",  # on grids: tests/grids
+    "ReanalyzeConfig.imagined_per_sample",
     "RuntimeConfig.replica_timeout_seconds",
     "LearnerConfig.max_nonfinite_steps",  # after a non-finite step: test_learner
     "LoggerConfig.wandb_project",  # where wandb is on: test_metrics

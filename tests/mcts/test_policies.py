@@ -40,7 +40,8 @@ def test_settings_match_names_and_defaults_of_search_config():
     # Options that control how the search is run and how its output is used.
     running = {"num_threads", "pipelined", "bfloat16", "device", "cuda_graph", "backend"}
     sampling = {"num_sampled_actions", "wide_sample_share", "evaluates_mode"}  # of SampledModel
-    assert extra == running | sampling | {"root_value", "dynamics", "num_chance_samples"}
+    model = {"dynamics", "num_chance_samples", "revisit_cost"}
+    assert extra == running | sampling | model | {"root_value"}
 
 
 @pytest.mark.parametrize(

@@ -4,12 +4,14 @@ import re
 from dataclasses import fields, replace
 from itertools import product
 
+import numpy as np
 import pytest
 import torch
 
 from muzero.config.compose import compose
 from muzero.config.limits import choices_of
 from muzero.config.networks import MLPConfig, NetworkConfig, ResNetConfig
+from muzero.envs.boards.grid import find_grid
 from muzero.envs.layout import FrameLayout, ObservationPart
 from muzero.network import NetworkSpec, StructuredSpec, make_network
 from muzero.network.checks import network_problems
@@ -52,6 +54,10 @@ def test_table_covers_the_choices_of_the_settings():
 def test_every_combination_builds_its_class_or_gets_advice_that_works(backbone):
     extra = {"value_prefix_size": 4} if backbone is ResNetConfig else {"action_values": True}
     built, derived = set(), {"board": of_game("tic_tac_toe").board, "counts": of_game("nim").counts}
+    frames = np.eye(18)
+    derived["grid"] = find_grid(
+        np.arange(18).reshape(2, 3, 3), frames, np.zeros(18, int), frames, 9
+    )
     for encoder, transition, options in product(ENCODERS, TRANSITIONS, ({}, extra)):
         config = backbone(encoder=encoder, transition=transition, **options, **SMALL)
         spec = replace(BOARD, shows_afterstates=not config.has_action_values, **derived)

@@ -277,7 +277,7 @@ def _stale_targets(config: Config) -> Iterator[str]:
     step of all environments allows at most one batch.
     """
     reanalyze, replay, learner = config.reanalyze, config.replay, config.learner
-    if reanalyze.fresh_fraction == 0 or reanalyze.searches_samples:
+    if reanalyze.fresh_fraction == 0 or reanalyze.positions != "stalest":
         return
     searched = reanalyze.max_share / (1 - reanalyze.max_share)
     if config.runtime.kind == "local":

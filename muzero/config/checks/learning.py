@@ -182,6 +182,11 @@ def _targets(config: Config, facts: Facts) -> Iterator[str]:
 
 
 def _reanalyze(config: Config) -> Iterator[str]:
+    needs_grid = "which needs algorithm=muzero on a single-player grid (docs/grids.md)"
+    if config.reanalyze.imagines and not config.network.has_grid:
+        yield f"reanalyze.positions is 'imagined', {needs_grid}; set it to stalest"
+    if config.search.revisit_cost > 0.0 and not config.network.has_grid:
+        yield f"search.revisit_cost is {config.search.revisit_cost:g}, {needs_grid}; set it to 0"
     if not config.reanalyze.searches_samples:
         return
     if config.gatekeeping.interval > 0:

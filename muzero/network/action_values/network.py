@@ -4,7 +4,7 @@ Shapes: `B` batch size, `L` latent size, `A` policy outputs, `*O` observation sh
 """
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import replace
 
 import torch
 from torch import Tensor, nn
@@ -18,7 +18,7 @@ from muzero.network.action_values.transition import LARGEST_FEATURE, LatentTrans
 from muzero.network.base import MuZeroNetwork, NetworkOutput, NetworkSpec
 from muzero.network.custom import build_encoder
 from muzero.network.encoders.observation import make_encoder
-from muzero.network.support import Support
+from muzero.network.support import Scalar, Support
 
 MIN_STD = 1e-3
 SMALLEST_UNIT = 1e-12
@@ -31,22 +31,6 @@ TRUST_EXPONENT = 4
 """A model must be far better than the critics, since its errors are biases that do not cancel."""
 SEARCH_TRUST = 0.5
 """Weight of a perfect model in the search. Its one-step value is as noisy as the action value."""
-
-
-@dataclass(frozen=True, slots=True)
-class Scalar(Support):
-    """Stands in for a support where a network predicts the scalar itself, as its first output."""
-
-    max: float = float("inf")
-    size: int = 1
-    transform: bool = False
-
-    def __post_init__(self) -> None:
-        """Accepts any size."""
-
-    def decode(self, logits: Tensor) -> Tensor:
-        """Returns the scalars `[...]` of outputs `[..., size]`."""
-        return logits[..., 0].float()
 
 
 class ActionValueNetwork(MuZeroNetwork):
@@ -207,10 +191,14 @@ class ActionValueNetwork(MuZeroNetwork):
         reward, value = self.from_unit(reward), self.from_unit(value)
         return following, torch.stack([reward, value, continues], 1), None
 
+    def model_weight(self) -> Tensor:
+        """Returns the model's weight in the search."""
+        return SEARCH_TRUST * self.model_trust().float()
+
     def edge(self, latent: Tensor, reward_logits: Tensor) -> tuple[Tensor, Tensor]:
         """Returns the reward and continuation `[B]` whose backup mixes Q-value and model."""
         reward, value, continues = reward_logits.float().unbind(1)
-        weight = SEARCH_TRUST * self.model_trust().float()
+        weight = self.model_weight()
         return value + weight * (reward - value), weight * continues
 
     @torch.no_grad()

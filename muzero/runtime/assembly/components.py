@@ -48,6 +48,7 @@ from muzero.selfplay import SelfPlay
 from muzero.selfplay.searching import MoveSearcher
 from muzero.selfplay.seats import SeatPlay
 from reanalyze import Refresher
+from reanalyze.imagine import Imagination
 
 
 @dataclass(frozen=True, slots=True)
@@ -199,6 +200,7 @@ class Builder:
             opponents=join_league(
                 config, num_games, partial(self._plain_searcher, num_games, settings), seed
             ),
+            revisit_cost=config.search.revisit_cost,
         )
 
     def _plain_searcher(self, num_games: int, settings: SearchSettings) -> MoveSearcher:
@@ -234,7 +236,7 @@ class Builder:
         )
         return ModelPair(*halves), search
 
-    def refresher(self, model: SearchModel | None = None) -> Refresher | None:
+    def refresher(self, model: SearchModel | None = None) -> Refresher | Imagination | None:
         """Returns the reanalyze searcher with the untrained network; None if reanalyze is off.
 
         Args:
@@ -244,6 +246,8 @@ class Builder:
         if config.fresh_fraction <= 0.0:
             return None
         settings = with_known_depth(self._search_settings(config.num_simulations), self.spec)
+        if config.imagines:
+            return self._imagination(settings)
         model = model or self.model(config.batch_size, settings.num_simulations)
         if isinstance(model, RulesModel):
             raise ValueError(
@@ -257,6 +261,20 @@ class Builder:
             root_value=self.config.search.root_value,
             make_slots=self.slots(config.batch_size, settings, trains=True),
             with_qvalues=self.config.targets.correction == "retrace",
+            prior_weight=config.prior_weight,
+        )
+
+    def _imagination(self, settings: SearchSettings) -> Imagination:
+        config = self.config.reanalyze
+        size = -(-config.batch_size // config.horizon)
+        if settings.num_simulations <= self.spec.num_actions:  # broad rather than deep
+            settings = replace(
+                settings, max_depth=1, max_num_considered_actions=settings.num_simulations
+            )
+        return Imagination(
+            self.network_model(size, settings.num_simulations + 1),
+            self.search(size, settings),
+            horizon=config.horizon,
             prior_weight=config.prior_weight,
         )
 
@@ -290,6 +308,7 @@ class Builder:
             actions=self.spec.actions,
             make_slots=EveryAction if settings is None else self.slots(batch_size, settings),
             noise=self.config.evaluation.noise_for(self.spec.num_players),
+            revisit_cost=self.config.search.revisit_cost,
         )
 
     def model(

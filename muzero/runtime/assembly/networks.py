@@ -26,6 +26,7 @@ def network_spec(config: Config, spec: EnvSpec) -> NetworkSpec:
         symmetries=spec.symmetries,
         board=spec.board,
         counts=spec.counts,
+        grid=spec.grid,
         is_binary=spec.frame_dtype.kind == "b",
         discount=config.targets.discount or 1.0,
         num_players=spec.num_players,

@@ -5,6 +5,7 @@ import numpy as np
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.replay.buffer import ReplayBuffer
+from muzero.replay.imagined import ImaginedPool, imagined_dtype
 
 
 def make_replay(
@@ -21,6 +22,11 @@ def make_replay(
         with_next_observation: `Builder.needs_next_observation`.
         insert_quantum: Maximum number of positions inserted at once.
     """
+    pool = None
+    if config.reanalyze.imagines:
+        assert spec.grid is not None
+        dtype = imagined_dtype(spec.grid.size, spec.num_actions)
+        pool = ImaginedPool(dtype, config.learner.batch_size, config.reanalyze.imagined_per_sample)
     return ReplayBuffer(
         spec,
         config.replay,
@@ -30,4 +36,5 @@ def make_replay(
         batch_size=config.learner.batch_size,
         insert_quantum=insert_quantum,
         generator=np.random.default_rng(seed),
+        imagined=pool,
     )

@@ -168,7 +168,7 @@ class CentralModels(OwnModels):
     def refreshing(self, builder: Builder) -> Any:
         """Returns the model for reanalyze; None is the default, local model."""
         config = builder.config
-        if not config.reanalyze.searches_stalest:  # servers do not hold the target network
+        if not config.reanalyze.takes_leases:  # servers do not hold the target network
             return None
         simulations = config.reanalyze.num_simulations or config.search.num_simulations
         own = builder.network_model(config.reanalyze.batch_size, simulations + 1)

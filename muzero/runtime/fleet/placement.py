@@ -147,7 +147,7 @@ class Placement:
             is_local = self._cluster.is_local
             options["scheduling_strategy"] = self._supervisor_node if is_local else "SPREAD"
         workers = -(-self.max_workers() // self._runtime.num_inference_servers) + _SPARE_WORKERS
-        clients = workers * (GROUPS + int(config.reanalyze.searches_stalest))
+        clients = workers * (GROUPS + int(config.reanalyze.takes_leases))
         actor_class = _remote(InferenceActor, **options)
         return actor_class.remote(
             _with_device(config, gpus), clients, self._runtime.deadline_seconds

@@ -58,7 +58,9 @@ class Scheduler:
         if config.data.offline:
             limiter.ended = True
         self._batch_size = config.reanalyze.batch_size
-        self._target_freshness = config.reanalyze.fresh_fraction
+        # Imagined episodes refresh no stored target, so there is always more to search.
+        reanalyze = config.reanalyze
+        self._target_freshness = math.inf if reanalyze.imagines else reanalyze.fresh_fraction
         self._lease_seconds, self._reanalyzes = lease_seconds, reanalyzes
         self._searches_samples = reanalyzes and config.reanalyze.searches_samples
         # The learner needs both new positions and searched batches, and each kind of work stops

@@ -141,7 +141,7 @@ def _make_server(builder: Builder, clients: int) -> InferenceServer:
     search, selfplay, reanalyze = config.search, config.selfplay, config.reanalyze
     rows = split_rows(selfplay.num_games)  # of the larger group
     simulations = selfplay.num_simulations or search.num_simulations
-    if reanalyze.searches_stalest:
+    if reanalyze.takes_leases:
         rows = max(rows, reanalyze.batch_size)
         simulations = max(simulations, reanalyze.num_simulations or search.num_simulations)
     default = BatchingRule()

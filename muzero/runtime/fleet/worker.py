@@ -38,6 +38,7 @@ from muzero.weights import Arrays, to_tensors
 from reanalyze import Refreshed, Refresher
 from reanalyze.batch_queue import Assignment
 from reanalyze.batches import search_request
+from reanalyze.imagine import Imagination
 
 logger = logging.getLogger(__name__)
 
@@ -110,7 +111,9 @@ class SearchWorker:
             for group, (num_games, model) in enumerate(models.groups(builder))
         ]
         self._threads = ThreadPoolExecutor(len(self._groups), thread_name_prefix="games")
-        self._refresher: Refresher | None = builder.refresher(models.refreshing(builder))
+        self._refresher: Refresher | Imagination | None = builder.refresher(
+            models.refreshing(builder)
+        )
         self.store: Any = None
         """The weight store of the current lease."""
         self._weights: tuple[int, Arrays] | None = None
@@ -211,7 +214,7 @@ class SearchWorker:
 
     def _local_models(self) -> list[Any]:
         models: list[Any] = [group.model for group in self._groups]
-        if self._refresher is not None and self._config.reanalyze.searches_stalest:
+        if self._refresher is not None and self._config.reanalyze.takes_leases:
             models.append(self._refresher.model)
         return [model for model in models if self._models.takes_weights(model)]
 

@@ -14,7 +14,7 @@ The caller then validates the config, and `complete` fills in the settings that 
 from the environment and from random play (`probe`):
 
 6. The previous action as an input, and the action repeat.
-7. The `encoder`. It precedes chance, because chance codes would flatten an image.
+7. Any grid, and the `encoder`. That precedes chance, because chance codes would flatten an image.
 8. The discount, which the returns of the next step depend on.
 9. `scales`: chance, the reward scale, the supports and the search's value range.
 10. Observation normalization: the statistics of `init_from`, of recorded data or of random play.
@@ -122,6 +122,7 @@ def complete(config: Config, observe: Observer | None = None) -> Config:
     from muzero.train.resolve.fit.action_values import complete_network
     from muzero.train.resolve.fit.muzero import fit_board
     from muzero.train.resolve.fit.seats import complete_seats
+    from muzero.train.resolve.grids import fit_grid
     from muzero.train.resolve.probe import Probe
     from muzero.train.resolve.recorded import fit_normalization
 
@@ -143,6 +144,7 @@ def complete(config: Config, observe: Observer | None = None) -> Config:
     config = fit_board(replace(config, env=describe_env(config.env)), derived)
     probe = Probe(fitted(config, None))
     config = fitted(*scales.fit_action_repeat(config, probe))
+    config = fitted(*fit_grid(config, probe))
     config = fitted(*fit_encoder(config))
     if config.targets.discount is None:
         limit = make_spec(config.env).max_episode_steps

@@ -16,8 +16,8 @@ from muzero.envs.boards.derive import Derived, derive, find_channels
 from muzero.envs.interface import DERIVED, with_interface
 from muzero.envs.random_play import play_randomly
 from muzero.envs.registry import describe_env, make_rules, make_spec
-from muzero.train.resolve import legacy
-from muzero.train.resolve.algorithm import algorithm_for
+from muzero.train.resolve import grids, legacy
+from muzero.train.resolve.algorithm import algorithm_for, has_two_players
 from muzero.train.resolve.command import Command, Settings, block, group_settings, source_config
 
 logger = logging.getLogger(__name__)
@@ -45,8 +45,10 @@ def fit(command: Command) -> Command:
     """Adds the network and the settings that suit the game.
 
     Raises:
-        ValueError: The task is not a two-player game with discrete actions.
+        ValueError: The task is neither a two-player game with discrete actions nor on a grid.
     """
+    if not has_two_players(command.composed):
+        return grids.fit(command.restate("muzero", "search", "targets", "evaluation"))
     name, reason = algorithm_for(command.composed)
     if name != "muzero":
         raise ValueError(

@@ -1,0 +1,113 @@
+"""A cost for returning to a state, so that a deterministic agent does not walk in circles.
+
+Shapes: `B` trees, `n` nodes, `H` remembered states, `L` latent size.
+"""
+
+from collections.abc import Sequence
+from typing import Any
+
+import numpy as np
+import numpy.typing as npt
+
+from mcts import SearchSettings
+from mcts.base import ROOT_INDEX, FloatArray, ModelOutput, Selection
+from muzero.inference.base import NodeArray
+from muzero.inference.local import LocalModel
+
+Keys = npt.NDArray[np.int64]
+
+MEMORY = 64
+"""`H`: an episode remembers this many of its latest states."""
+NO_STATE = -1
+SMALLEST_VALUE = 0.1
+"""Keeps the cost above 0 where the values are 0, in the units of training."""
+
+
+class StateKeys:
+    """Hashes the states in the latents of a `GridNetwork`."""
+
+    def __init__(self, model: LocalModel) -> None:
+        assert model.spec.grid is not None
+        self._model = model
+        # Small enough that their sums are exact in float64.
+        self._factors = np.random.default_rng(0).integers(2**36, size=model.spec.grid.size) * 1.0
+
+    def of(self, latents: FloatArray) -> Keys:
+        """Returns the keys `[n]` of latents `[n, L]`, which are at least 0."""
+        return (latents[:, : len(self._factors)] @ self._factors).astype(np.int64)
+
+    def at(self, rows: NodeArray, nodes: NodeArray) -> Keys:
+        """Returns the keys `[n]` of nodes in the model's trees."""
+        return self.of(self._model.read_nodes(rows, nodes))
+
+
+def no_memories(num_episodes: int) -> Keys:
+    """Returns the memories `[B, H]` of episodes that have just begun."""
+    return np.full((num_episodes, MEMORY), NO_STATE, np.int64)
+
+
+class RevisitCost:
+    """A search model that charges for each earlier visit of the state that an edge reaches.
+
+    Visits count both in the real episode and on the path from the root.
+
+    Args:
+        cost: Of one visit, as a fraction of the root's absolute value.
+    """
+
+    def __init__(self, model: LocalModel, cost: float, num_nodes: int) -> None:
+        self._model, self._cost, self._keys = model, cost, StateKeys(model)
+        self._node_keys, self._parents = np.zeros((2, model.batch_size, num_nodes), np.int64)
+        self._memories, self._costs = no_memories(0), np.zeros(0, np.float32)
+
+    def begin(self, memories: Keys, value: FloatArray) -> Keys:
+        """Starts a search from the model's roots, whose values are `[B]`.
+
+        Returns:
+            The episodes' `memories` `[B, H]`, with the roots added.
+        """
+        rows = np.arange(len(value))
+        roots = self._keys.at(rows, np.full_like(rows, ROOT_INDEX))
+        self._memories = np.column_stack([memories[:, 1:], roots])
+        self._costs = (self._cost * (np.abs(value) + SMALLEST_VALUE)).astype(np.float32)
+        return self._memories
+
+    def remember(self, frames: Sequence[npt.NDArray[Any]]) -> Keys:
+        """Returns the memory `[1, H]` of an episode whose earlier frames are `frames`."""
+        spec, memory = self._model.spec, no_memories(1)
+        assert spec.grid is not None
+        if frames := frames[-MEMORY:]:
+            states = spec.grid.states(np.stack(frames), getattr(spec, "layout", None))
+            memory[0, -len(frames) :] = self._keys.of(states.astype(np.float32))
+        return memory
+
+    def recurrent(self, selection: Selection) -> ModelOutput:
+        """Evaluates the edges, and lowers the rewards of those that return to a state."""
+        output, (row, parent, _, node) = self._model.recurrent(selection), selection
+        keys = self._node_keys[row, node] = self._keys.at(row, node)
+        self._parents[row, node] = parent
+        visits = (self._memories[row] == keys[:, None]).sum(1, dtype=np.float32)
+        while (is_below := parent != ROOT_INDEX).any():
+            visits += is_below & (self._node_keys[row, parent] == keys)
+            parent = self._parents[row, parent]
+        # The state after the end of an episode is arbitrary.
+        reward = output.reward - self._costs[row] * visits * output.discount
+        return ModelOutput(reward, output.discount, output.prior_logits, output.value)
+
+
+def make_revisit_cost(
+    model: object, cost: float, settings: SearchSettings | None
+) -> RevisitCost | None:
+    """Returns the model to search with instead of `model`; None if there is no cost or search.
+
+    Raises:
+        ValueError: The model's states cannot be compared.
+    """
+    if cost == 0.0 or settings is None:
+        return None
+    if not isinstance(model, LocalModel) or model.spec.grid is None:
+        raise ValueError(
+            f"search.revisit_cost={cost:g} needs the learned model of a grid, in the process that "
+            "searches (docs/grids.md); set search.revisit_cost=0"
+        )
+    return RevisitCost(model, cost, settings.num_simulations + 1)

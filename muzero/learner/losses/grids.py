@@ -1,0 +1,226 @@
+"""The objective of a `GridNetwork`.
+
+Real steps train the transition, the legal actions and the advantages. The policy and the value
+learn from the search: from imagined episodes if reanalyze plays any, and otherwise from the targets
+of the real positions.
+
+Shapes: `B` real samples, `M` positions with search targets, `A` actions, `S` bits of a state.
+"""
+
+from collections.abc import Mapping
+from typing import NamedTuple
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from muzero.learner.auxiliary import AuxiliaryLoss
+from muzero.learner.context import (
+    AVERAGED_TARGET,
+    NEXT_OBSERVATION,
+    ORIGINAL_IMAGES,
+    TARGET_NETWORK,
+    Context,
+)
+from muzero.learner.inputs import Inputs
+from muzero.learner.losses.cross_entropy import Part, masked_mean
+from muzero.learner.objective import Loss, Objective
+from muzero.network.base import ILLEGAL_PENALTY
+from muzero.network.grids.network import GridNetwork, Reading
+from muzero.network.grids.transition import Flips
+from muzero.network.transition import Outcome
+
+EVIDENCE_RATE, UNIT_RATE = 0.01, 0.005
+"""Rates of the running statistics, per batch."""
+UNITS_PER_VALUE, SMALLEST_UNIT = 4.0, 0.02
+"""A typical value is this many of the network's units, unless those would be too small."""
+LEAST_REAL_WEIGHT = 0.1
+"""Weight of the advantage loss with a fully trusted model, which keeps the comparison fair."""
+MODEL_WEIGHT = 0.5
+HIGHEST_PRIORITY = 4.0
+
+
+class Searched(NamedTuple):
+    """Positions with search targets. The real ones come first."""
+
+    state: Tensor
+    """`[B + M, S]`, or `[B, S]` if the real positions are the ones with targets."""
+    legal: Tensor
+    """`[M, A]`."""
+    policy: Tensor
+    """`[M, A]`."""
+    value: Tensor
+    """`[M]`."""
+    weight: Tensor
+    """`[M]`."""
+
+
+class Predictions(NamedTuple):
+    """The outputs of the network."""
+
+    latents: Tensor
+    """`[1, B, S]` the real states."""
+    reading: Reading
+    flips: Flips
+
+
+class GridObjective(Objective[Predictions]):
+    """Trains all parts of the network, and measures how far the model can be trusted."""
+
+    requires = frozenset({NEXT_OBSERVATION, ORIGINAL_IMAGES, TARGET_NETWORK, AVERAGED_TARGET})
+    network: GridNetwork
+
+    def __init__(self, context: Context, auxiliary: Mapping[str, AuxiliaryLoss]) -> None:
+        super().__init__(context, auxiliary)
+        if auxiliary:
+            raise ValueError(
+                f"the network of a grid cannot train the losses {', '.join(auxiliary)}, which need "
+                "unrolled latent states; remove them, or set algorithm=latent"
+            )
+        assert isinstance(context.target, GridNetwork)
+        self._target = context.target
+        self._searched: Searched
+        self._real: Outcome
+
+    def weights(self) -> dict[str, float]:
+        """Returns the weight of each term."""
+        config = self.config
+        return {
+            "policy": config.policy_loss_weight,
+            "value": config.value_loss_weight,
+            "advantage": config.value_loss_weight,
+            "frame_legal": 1.0,
+            "next_frame": MODEL_WEIGHT,
+            "frame_end": MODEL_WEIGHT,
+            "reward": MODEL_WEIGHT * config.reward_loss_weight,
+        }
+
+    @torch.no_grad()
+    def prepare(self, inputs: Inputs) -> Inputs:
+        """Converts the observations to states, and collects the targets."""
+        assert inputs.next_observation is not None and inputs.legal is not None
+        state, continues = self.network.observe(inputs.observation), inputs.observation_mask[0]
+        following = self.network.observe(inputs.next_observation[: len(state)])
+        self._real = Outcome(following, inputs.reward[0], continues)
+        if imagined := inputs.imagined:
+            names = "state", "legal", "policy", "value", "weight"
+            more, *targets = (imagined[name].flatten(0, 1).float() for name in names)
+            self._searched = Searched(torch.cat([state, more]), *targets)
+        else:
+            weight = inputs.weight * inputs.value_mask[0]
+            self._searched = Searched(
+                state, inputs.legal, inputs.policy[0], inputs.value[0], weight
+            )
+        return inputs
+
+    def unroll(self, inputs: Inputs) -> Predictions:
+        """Evaluates all positions, and predicts the results of the real actions."""
+        network, state = self.network, self._searched.state
+        real = state[: len(inputs.weight)]
+        flips = network.transition(real, None, inputs.action[0])
+        return Predictions(real[None], network.read(state), flips)
+
+    def terms(self, unrolled: Predictions, inputs: Inputs, scale: Tensor) -> dict[str, Part]:
+        """Returns the losses of the policy, the value, the advantages and the legal actions."""
+        assert inputs.legal is not None
+        searched, unit = self._searched, self.network.unit
+        real = Reading(*(each[: len(inputs.weight)] for each in unrolled.reading))
+        reading = Reading(*(each[-len(searched.value) :] for each in unrolled.reading))
+        logits = reading.policy - ILLEGAL_PENALTY * (1.0 - searched.legal)
+        policy = -(searched.policy * logits.log_softmax(1)).sum(1)
+        value = F.smooth_l1_loss(
+            reading.value[:, 0] / unit, searched.value / unit, reduction="none"
+        )
+        earned = real.value.detach() + real.advantage.gather(1, inputs.action[0, :, None])
+        returns = self._measure_model(unrolled.flips, earned[:, 0].detach(), inputs)
+        advantage = F.smooth_l1_loss(
+            earned[:, 0] / unit, returns / unit, reduction="none", beta=UNITS_PER_VALUE
+        )
+        distrust = (1.0 - self.network.model_weight()).clamp(min=LEAST_REAL_WEIGHT)
+        legal = F.binary_cross_entropy_with_logits(real.legal, inputs.legal, reduction="none")
+        return {
+            "policy": _part(policy, searched.weight),
+            "value": _part(value, searched.weight),
+            "advantage": _part(UNITS_PER_VALUE * advantage, inputs.weight, distrust),
+            "frame_legal": _part(legal.mean(1), inputs.weight),
+        }
+
+    @torch.no_grad()
+    def _measure_model(self, flips: Flips, earned: Tensor, inputs: Inputs) -> Tensor:
+        """Measures how far the model corrects the errors of the action values `earned` `[B]`.
+
+        Returns:
+            The real one-step returns `[B]`, with the values of the target network.
+        """
+        network, outcomes = self.network, (self._real, self.network.transition.outcome(flips))
+        state, reward, continues = (
+            torch.cat(each) for each in list(zip(*outcomes, strict=True))[:3]
+        )
+        value = self._target.read(state).value[:, 0]
+        returns = (reward + self.context.discount * continues * value).view(2, -1)
+        error, correction = returns - earned
+        # The weight that would have been exact. Limited, so that no surprising reward decides it.
+        weight = (error / correction).nan_to_num(0.0).clamp(-1.0, 2.0)
+        mean = weight @ _normalized(inputs.weight * correction.abs())
+        network.evidence.lerp_(self.config.imagination_weight * mean, EVIDENCE_RATE)
+        return returns[0]
+
+    def model_terms(self, unrolled: Predictions, inputs: Inputs, scale: Tensor) -> dict[str, Part]:
+        """Returns the transition's losses. Half of the sampling bias stays, for rare rules."""
+        losses = self.network.transition.losses(unrolled.flips, self._real)
+        return {name: _part(each, inputs.weight.sqrt()) for name, each in losses.items()}
+
+    def finish_step(self) -> None:
+        """Moves the network's unit toward the size of the value targets."""
+        searched, unit = self._searched, self.network.unit
+        size = (searched.value.square() @ _normalized(searched.weight)).sqrt().nan_to_num(0.0)
+        self.network.set_unit(
+            unit.lerp((size / UNITS_PER_VALUE).clamp(min=SMALLEST_UNIT), UNIT_RATE)
+        )
+
+    def priorities(self, loss: Loss, inputs: Inputs) -> Tensor:
+        """Returns the transition's losses, since rare rules are the ones left to learn."""
+        each = sum(loss.parts[name].each for name in ("next_frame", "reward", "frame_end"))
+        assert isinstance(each, Tensor)
+        each = each.clamp(0.0, HIGHEST_PRIORITY)
+        return each + 0.5 * each @ _normalized(inputs.weight)
+
+    def metrics(self, loss: Loss, inputs: Inputs) -> dict[str, Tensor]:
+        """Adds the accuracy of the values and of the model, and the entropy of the policy."""
+        searched, reading, real = self._searched, loss.unrolled.reading, self._real
+        value = reading.value[-len(searched.value) :, 0]
+        policy = reading.policy[-len(value) :] - ILLEGAL_PENALTY * (1.0 - searched.legal)
+        outcome = self.network.transition.outcome(loss.unrolled.flips)
+        assert outcome.reward is not None
+        is_exact = (outcome.state == real.state).all(1).float()
+        searched_means = {
+            "value_error": (value - searched.value).abs(),
+            "value_mean": value,
+            "value_target_mean": searched.value,
+            "policy_entropy": -(policy.softmax(1) * policy.log_softmax(1)).sum(1),
+        }
+        return {
+            **super().metrics(loss, inputs),
+            **{name: masked_mean(x, searched.weight) for name, x in searched_means.items()},
+            "reward_error": masked_mean((outcome.reward - inputs.reward[0]).abs(), inputs.weight),
+            "exact_frames": masked_mean(is_exact, inputs.weight * inputs.observation_mask[0]),
+            "model_trust": self.network.model_weight(),
+        }
+
+    def weight_buffers(self) -> list[Tensor]:
+        """Returns the unit, which the output layers are rescaled with."""
+        return [self.network.unit]
+
+    def undecayed_parameters(self) -> list[nn.Parameter]:
+        """Returns the output layers and embeddings, which Muon leaves to Adam."""
+        named = self.network.named_parameters()
+        return [p for name, p in named if any(x in name for x in ("output", "option", "position"))]
+
+
+def _normalized(weight: Tensor) -> Tensor:
+    return weight / weight.sum().clamp(min=1e-12)
+
+
+def _part(losses: Tensor, weight: Tensor, factor: Tensor | float = 1.0) -> Part:
+    """Returns the weighted mean of `losses` as a term."""
+    return Part(factor * (losses @ _normalized(weight)), losses.detach(), weight)

@@ -1,0 +1,129 @@
+"""A transition that predicts which bits of a grid flip, the reward and the end of the episode.
+
+Shapes: `B` batch size, `N = H W` cells, `P` planes, `G` features, `S = N P + G` bits, `C` channels,
+`S_r` reward atoms.
+"""
+
+from typing import NamedTuple
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from muzero.envs.boards.grid import Grid
+from muzero.network.grids.layers import GridTower, max_pool, split_state
+from muzero.network.layers import zero_init
+from muzero.network.support import Support
+from muzero.network.transition import Outcome
+
+SUMMARY_SIZE = 64
+COPY_LOGIT = 5.0
+"""An untrained transition predicts that no bit flips, with this logit."""
+NEGLIGIBLE = 0.002
+"""Flips with a lower probability are never sampled, since a grid has hundreds of them."""
+MEDIAN = 0.5
+"""The random number that selects the typical outcome of chance."""
+
+
+class Flips(NamedTuple):
+    """What a `GridTransition` predicts."""
+
+    state: Tensor
+    """`[B, S]` before the action."""
+    flips: Tensor
+    """`[B, S]` logits that each bit flips."""
+    reward: Tensor
+    """`[B, S_r]` logits."""
+    continues: Tensor
+    """`[B]` logits that the episode continues."""
+
+
+class GridTransition(nn.Module):
+    """Convolutions that get the action in their first layer, at its cell if it has one."""
+
+    cells: Tensor
+    options: Tensor
+
+    def __init__(self, grid: Grid, reward_support: Support, num_channels: int, num_layers: int):
+        super().__init__()
+        self._grid, self._reward_support = grid, reward_support
+        self.register_buffer("cells", torch.tensor(grid.cells), persistent=False)
+        self.register_buffer("options", torch.tensor(grid.options), persistent=False)
+        num_options, planes, features = (
+            int(grid.options.max()) + 1,
+            grid.num_planes,
+            grid.num_features,
+        )
+        self.tower = GridTower(grid, num_channels, num_layers)
+        self.option = nn.Embedding(num_options, num_channels * (1 + grid.acts_on_cells))
+        self.local = nn.Linear(num_channels, num_channels, bias=False)
+        self.broadcast = nn.Linear(num_channels, num_channels)
+        self.compare = nn.Linear(2 * planes, num_channels)
+        self.summary = nn.Linear(2 * num_channels + features, SUMMARY_SIZE)
+        self.cell_output = nn.Linear(num_channels, 2 * planes)
+        self._parts = reward_support.size, 1, features
+        self.summary_output = zero_init(nn.Linear(SUMMARY_SIZE, sum(self._parts)))
+        self.option.weight.data *= 0.5
+        self.cell_output.bias.data.fill_(-COPY_LOGIT)
+
+    def forward(self, state: Tensor, player: Tensor | None, action: Tensor) -> Flips:
+        """Predicts the results of the actions `[B]` in the states `[B, S]`."""
+        planes, features = split_state(self._grid, state)
+        cells = self.tower(planes, features, self._encode(action))
+        whole = max_pool(cells)
+        cells = self.local(cells).add_(self.broadcast(whole)[:, None, None]).relu_()
+        # Each plane has one output for turning on, and one for turning off.
+        flips = torch.lerp(*self.cell_output(cells).chunk(2, 3), planes)
+        # Rewards usually follow from what changes, such as a box that reaches a target.
+        expected = (planes - flips.detach().sigmoid()).abs_()
+        change = max_pool(self.compare(torch.cat([planes, expected], 3)))
+        summary = self.summary(torch.cat([whole, 3.0 * change, features], 1)).relu_()
+        reward, continues, others = self.summary_output(summary).split(self._parts, 1)
+        flips = torch.cat([flips.flatten(1), others - COPY_LOGIT], 1)
+        return Flips(state, flips, reward, continues[:, 0] + COPY_LOGIT)
+
+    def _encode(self, action: Tensor) -> Tensor:
+        """Returns the actions' contributions to the first layer, `[B, 1 or H, 1 or W, C]`."""
+        grid, option = self._grid, self.option(self.options[action])[:, None, None]
+        if not grid.acts_on_cells:
+            return option  # type: ignore[no-any-return]
+        everywhere, there = option.chunk(2, 3)
+        numbers = torch.arange(grid.height * grid.width, device=action.device)
+        is_there = self.cells[action][:, None, None, None] == numbers.view(grid.height, -1, 1)
+        return torch.addcmul(everywhere, there, is_there.to(there.dtype), value=4.0)
+
+    def outcome(self, prediction: Flips, chance: Tensor | None = None) -> Outcome:
+        """Samples next states, and returns the expected rewards and probabilities of continuing.
+
+        Systematic sampling keeps each plane's expected number of objects, so that exactly one new
+        fruit appears, for example. Independent cells would often give none, or several.
+
+        Args:
+            chance: `[B]` uniform random numbers that decide the outcomes; by default `MEDIAN`.
+        """
+        state, flips = prediction.state, prediction.flips.detach()
+        chance = torch.full_like(state[:, :1], MEDIAN) if chance is None else chance[:, None]
+        expected = (state - F.threshold(flips.sigmoid(), NEGLIGIBLE, 0.0)).abs()
+        # The margin keeps small errors in a plane's sum from adding or removing an object.
+        offset = 0.03 + 0.94 * chance
+        planes, features = split_state(self._grid, expected)
+        counts = (planes.flatten(1, 2).cumsum(1) + offset[:, None]).floor()
+        planes = (counts - F.pad(counts[:, :-1], (0, 0, 1, 0))).clamp(0.0, 1.0)
+        following = torch.cat([planes.flatten(1), (features + offset).floor()], 1)
+        reward = self._reward_support.decode(prediction.reward)
+        return Outcome(following, reward, prediction.continues.sigmoid())
+
+    def losses(self, prediction: Flips, real: Outcome) -> dict[str, Tensor]:
+        """Returns the negative log-likelihoods of the next state, the reward and the end."""
+        assert real.reward is not None and real.continues is not None
+        flipped = (prediction.state - real.state).abs()
+        frame = F.binary_cross_entropy_with_logits(prediction.flips, flipped, reduction="none").sum(
+            1
+        )
+        # Without the target's entropy, so that a learned transition has no replay priority left.
+        target = self._reward_support.two_hot(real.reward)
+        reward = F.kl_div(prediction.reward.log_softmax(1), target, reduction="none").sum(1)
+        end = F.binary_cross_entropy_with_logits(
+            prediction.continues, real.continues, reduction="none"
+        )
+        return {"next_frame": frame * real.continues, "reward": reward, "frame_end": end}

@@ -1,0 +1,56 @@
+"""Small tasks on grids, whose rules and best play are known."""
+
+import gymnasium
+import numpy as np
+from gymnasium import spaces
+
+SIDE = 4
+MOVES = ((-1, 0), (0, 1), (1, 0), (0, -1))
+FORMS = {
+    "planes": spaces.Box(0, 1, (2, SIDE, SIDE), np.float32),
+    "last": spaces.Box(0, 1, (SIDE, SIDE, 2), np.bool_),
+    "codes": spaces.Box(0, 255, (SIDE, SIDE), np.uint8),
+    "parts": spaces.Dict(
+        grid=spaces.Box(0, 1, (2, SIDE, SIDE), np.uint8), clock=spaces.Box(0, 1, (1,), np.float32)
+    ),
+}
+
+
+class Walk(gymnasium.Env):
+    """Reaching a random goal earns 1. Moves off the grid are masked."""
+
+    def __init__(self, form="planes"):
+        self.form, self.observation_space = form, FORMS[form]
+        self.action_space = spaces.Discrete(len(MOVES))
+
+    def reset(self, *, seed=None, options=None):
+        super().reset(seed=seed)
+        cells = self.np_random.choice(SIDE * SIDE, 2, replace=False)
+        self.player, self.goal = (divmod(int(cell), SIDE) for cell in cells)
+        self.clock = 0
+        return self._observe()
+
+    def step(self, action):
+        assert self._legal()[action]
+        self.player, self.clock = tuple(np.add(self.player, MOVES[action])), self.clock + 1
+        (observation, info), has_won = self._observe(), self.player == self.goal
+        return observation, float(has_won), has_won, False, info
+
+    def _legal(self):
+        reached = np.add(self.player, MOVES)
+        return ((reached >= 0) & (reached < SIDE)).all(1)
+
+    def _observe(self):
+        planes = np.zeros((2, SIDE, SIDE), np.uint8)
+        planes[0][self.player] = planes[1][self.goal] = 1
+        observation = {
+            "planes": planes.astype(np.float32),
+            "last": planes.transpose(1, 2, 0) > 0,
+            "codes": planes[0] + 2 * planes[1],
+            "parts": {"grid": planes, "clock": np.float32([self.clock % 2])},
+        }[self.form]
+        return observation, {"action_mask": self._legal()}
+
+
+gymnasium.register("GridWalk-v0", Walk, max_episode_steps=12)
+TASK = ("env=gym", "env.id=tests.grids.games:GridWalk-v0", "algorithm=muzero")

@@ -1,0 +1,105 @@
+"""Runs of `algorithm=muzero` on grids: every form of observation, resuming, and saved agents."""
+
+import json
+import re
+
+import gymnasium
+import numpy as np
+import pytest
+import torch
+
+import muzero
+from muzero.checkpoint import CheckpointManager
+from muzero.config.store import load_config
+from muzero.runtime.assembly.components import Builder
+from tests.grids.games import FORMS, TASK
+
+SMALL = (*TASK, "debug=smoke", "learner.num_steps=8", "runtime.checkpoint_interval=4")
+
+
+def weights(run):
+    manager = CheckpointManager(run.folder / "checkpoints", owner=False)
+    return manager.load(manager.steps()[-1]).tensors("learner")
+
+
+@pytest.fixture(scope="module")
+def run(tmp_path_factory):
+    return muzero.train(*SMALL, f"run_dir={tmp_path_factory.mktemp('grid') / 'run'}")
+
+
+@pytest.mark.parametrize("form", FORMS)
+def test_each_form_of_observation_is_read_as_a_grid(form, tmp_path):
+    settings = f"env.kwargs.form={form}", "learner.num_steps=2", "evaluation.games=0"
+    run = muzero.train(*SMALL, *settings, f"run_dir={tmp_path / 'run'}")
+    agent, grid = run.agent(), Builder.of(load_config(run.folder)).spec.grid
+    assert (grid.height, grid.width, grid.num_features) == (4, 4, form == "parts")
+    observation, info = agent.make_env().reset(seed=0)
+    assert info["action_mask"][agent.choose(observation, info).action]
+    assert agent.model.read_nodes(np.zeros(1, int), np.zeros(1, int))[0, : grid.size].sum() == 2
+
+
+def test_a_resumed_run_equals_an_uninterrupted_one(run, tmp_path):
+    class Stop(muzero.Callback):
+        def on_log(self, step, metrics):
+            return False
+
+    stopped = muzero.train(*SMALL, f"run_dir={tmp_path / 'run'}", callbacks=[Stop()])
+    assert stopped.metrics["learner_step"][-1] < 8
+    resumed = muzero.train(f"resume={stopped.folder}")
+    assert resumed.metrics["reanalyze/positions"][-1] > 0
+    torch.testing.assert_close(weights(resumed), weights(run), rtol=0, atol=0)
+
+
+def test_the_report_shows_imagined_states(run):
+    strip = json.loads((run.folder / "evaluation" / "episode.json").read_text())
+    assert strip["positions"][0]["imagined"].startswith("data:image/png")
+
+
+def test_a_warm_start_keeps_the_grid_and_the_weights(run, tmp_path):
+    settings = "learner.num_steps=1", "learner.learning_rate=1e-9", "evaluation.games=0"
+    warm = muzero.train(*SMALL, *settings, f"init_from={run.folder}", f"run_dir={tmp_path / 'run'}")
+    name = "prediction.tower.stem.weight"
+    torch.testing.assert_close(weights(warm)[f"network/{name}"], weights(run)[f"average/{name}"])
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        ("search.dynamics=rules",),
+        ("search.bfloat16=true", "selfplay.reuse_subtree=true"),
+        (
+            "algorithm=latent",
+            "search.revisit_cost=0.1",
+            "reanalyze=on",
+            "reanalyze.positions=imagined",
+        ),
+    ],
+)
+def test_unsupported_settings_are_rejected_with_advice_that_works(settings, tmp_path):
+    command = *SMALL, "learner.num_steps=1", "evaluation.games=0", f"run_dir={tmp_path / 'run'}"
+    with pytest.raises(ValueError, match="grid") as error:
+        muzero.train(*command, *settings)
+    advice = re.findall(r"(\w+\.\w+) is .*set it to (\w+)", str(error.value))
+    muzero.train(*command, *settings, *map("=".join, advice))
+
+
+def test_a_task_without_a_grid_is_rejected(tmp_path):
+    with pytest.raises(ValueError, match=r"no grid.*algorithm=action_values"):
+        muzero.train("env=gym", "env.id=CartPole-v1", "algorithm=muzero", f"run_dir={tmp_path}/run")
+
+
+@pytest.mark.slow
+def test_it_learns_the_rules_and_the_shortest_paths(tmp_path):
+    settings = "replay.max_env_steps=2500", "evaluation.games=0", f"run_dir={tmp_path / 'run'}"
+    run = muzero.train(*TASK, *settings)
+    assert run.metrics["learner/model_trust"][-1] > 0.9
+    agent, env, num_optimal = run.agent(), gymnasium.make("GridWalk-v0"), 0
+    for seed in range(40):
+        (observation, info), is_over = env.reset(seed=seed), False
+        agent.reset()
+        distance = np.abs(np.subtract(env.unwrapped.player, env.unwrapped.goal)).sum()
+        while not is_over:
+            observation, _, *ends, info = env.step(agent.choose(observation, info).action)
+            is_over = any(ends)
+        num_optimal += env.unwrapped.clock == distance
+    assert num_optimal >= 38
