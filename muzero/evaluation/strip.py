@@ -1,6 +1,5 @@
 """Snapshots of an evaluation episode for the run's report, made by replaying its actions."""
 
-import base64
 import json
 import logging
 import time
@@ -15,14 +14,17 @@ from muzero.envs.base import EnvSpec
 from muzero.envs.rendering import Scene, Stage, make_stage
 from muzero.envs.stacking import FrameStack
 from muzero.evaluation.agent import BatchedAgent
+from muzero.evaluation.imagined_line import draw_line, grid_model
 from muzero.host.durable import replace_file
-from muzero.metrics.png import encode_png
+from muzero.inference.local import LocalModel
+from muzero.metrics.png import png_url
 
 logger = logging.getLogger(__name__)
 
 STRIP = "episode.json"
 """Name of the snapshot file in a run's `evaluation` directory."""
 MAX_IMAGES = 40
+IMAGINED_MOVES = 5
 _MAX_PIXELS = 240  # length of the longer side
 # simulators can be slow: without a GPU, MuJoCo renders about ten frames per second
 _MAX_SECONDS = 5.0
@@ -51,7 +53,7 @@ def keep_strip(
         seed: Seed with which the batch of environments was reset.
         actions: Actions of the first episode of the first environment.
         step: Learner step of the agent.
-        agent: The evaluated agent; needed only for a batched simulator.
+        agent: The evaluated agent, for a batched simulator and for the model of a grid.
     """
     try:
         title = f"the first evaluated episode of learner step {step}"
@@ -62,8 +64,8 @@ def keep_strip(
                 title, choose = f"an episode of learner step {step}", _live(spec, agent)
             else:
                 choose = _recorded(spec, actions)
-            stage = make_stage(config, spec)
-            positions = _play(stage, _stage_seed(config, seed), choose, len(actions))
+            stage, model = make_stage(config, spec), grid_model(getattr(agent, "model", None))
+            positions = _play(stage, _stage_seed(config, seed), choose, len(actions), model)
         path.parent.mkdir(parents=True, exist_ok=True)
         # Write atomically, because the run's report reads this file.
         replace_file(path, json.dumps({"title": title, "positions": positions}).encode())
@@ -104,24 +106,34 @@ def _live(spec: EnvSpec, agent: BatchedAgent | None) -> _Choose:
     return choose
 
 
-def _play(stage: Stage, seed: int, choose: _Choose, length: int) -> list[dict[str, Any]]:
+def _play(
+    stage: Stage, seed: int, choose: _Choose, length: int, model: LocalModel | None
+) -> list[dict[str, Any]]:
     shown, end = _shown(length), time.monotonic() + _MAX_SECONDS
-    score, positions = 0.0, []
+    score, frames, actions = 0.0, [], []
+    positions: dict[int, dict[str, Any]] = {}
     try:
         scene = stage.reset(seed)
         for number in range(length):
             action = choose(number, scene)
             if number in shown:
-                positions.append(_picture(scene) | _caption(number, score, stage.named(action)))
+                positions[number] = _picture(scene) | _caption(number, score, stage.named(action))
+            if model is not None:
+                frames.append(scene.frame.copy())
+                actions.append(action)
             is_last = number + 1 == length or time.monotonic() > end
             scene = stage.step(action, draws=is_last or number + 1 in shown)
             score += scene.score
             if is_last or scene.is_over:
                 break
-        positions.append(_picture(scene) | _caption(number + 1, score))
+        last = _picture(scene) | _caption(number + 1, score)
     finally:
         stage.close()
-    return positions
+    # The model does not learn the state after an end, so the last move is left out.
+    for number, position in positions.items():
+        if model is not None and (line := actions[:-1][number : number + IMAGINED_MOVES]):
+            position["imagined"] = png_url(draw_line(model, frames[number:][: len(line) + 1], line))
+    return [*positions.values(), last]
 
 
 def _play_game(config: OpenSpielConfig, seed: int, actions: Sequence[Any]) -> list[dict[str, Any]]:
@@ -155,5 +167,4 @@ def _picture(scene: Scene) -> dict[str, str]:
     if isinstance(picture, str):
         return {"board": picture}
     every = -(-max(picture.shape[:2]) // _MAX_PIXELS)
-    png = encode_png(np.ascontiguousarray(picture[::every, ::every]))
-    return {"picture": f"data:image/png;base64,{base64.b64encode(png).decode()}"}
+    return {"picture": png_url(np.ascontiguousarray(picture[::every, ::every]))}

@@ -1,5 +1,6 @@
 """A minimal PNG encoder for TensorBoard, the report and the play page."""
 
+import base64
 import struct
 import zlib
 
@@ -31,3 +32,8 @@ def encode_png(image: npt.NDArray[np.uint8]) -> bytes:
         + chunk(b"IDAT", zlib.compress(lines.tobytes()))
         + chunk(b"IEND", b"")
     )
+
+
+def png_url(image: npt.NDArray[np.uint8]) -> str:
+    """Returns the `data:` URL of an image for `encode_png`."""
+    return "data:image/png;base64," + base64.b64encode(encode_png(image)).decode()

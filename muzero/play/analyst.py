@@ -21,10 +21,13 @@ from mcts.base import ROOT_INDEX, BoolArray, Selection
 from muzero.checkpoint import CheckpointError, CheckpointManager
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.numbering import UNCHANGED
+from muzero.envs.rendering import Image
 from muzero.envs.states import State
+from muzero.evaluation.imagined_line import draw_line, grid_model
 from muzero.evaluation.noise import ChoiceNoise
 from muzero.evaluation.players import AgentPlayer
 from muzero.evaluation.saved_tree import SavedTree
+from muzero.inference.revisits import RevisitCost, make_revisit_cost
 from muzero.inference.rules import SearchModel, plant_roots
 from muzero.inference.slots import Slots
 from muzero.play.analysis import Analysis
@@ -48,6 +51,8 @@ class AgentInput(NamedTuple):
     """`[1, A]` mask of legal actions."""
     states: Sequence[State] | None = None
     """`[1]` simulator state, for a search with the rules."""
+    earlier: Sequence[npt.NDArray[Any]] = ()
+    """The latest frames before this one, for `search.revisit_cost`."""
 
 
 class Checkpoints(Protocol):
@@ -125,6 +130,7 @@ class Analyst:
         self._search: Search | None = None
         self._model: SearchModel | None = None
         self._slots: Slots
+        self._revisits: RevisitCost | None = None
         self._weights: Mapping[str, Tensor] = {}
         self._step: int | None = None
         self._num_simulations = 0
@@ -194,6 +200,8 @@ class Analyst:
                 mask = np.isin(np.arange(seen.legal.shape[1]), allowed)
                 seen = seen._replace(legal=seen.legal & numbering.columns(mask, mover))
             root, legal = slots.roots(root, seen.legal, None)
+            if self._revisits is not None:
+                self._revisits.begin(self._revisits.remember(seen.earlier), root.value)
             search.begin(root, legal, self._noise.draw(search.settings, legal))
             while (selection := search.select()) is not None:
                 search.update(slots.model.recurrent(selection))
@@ -261,6 +269,16 @@ class Analyst:
                 )
             return predictions
 
+    def imagine(
+        self, frames: Sequence[npt.NDArray[Any]], actions: Sequence[int], step: int
+    ) -> Image | None:
+        """Return the result of `draw_line`, or None if the run has no model of a grid."""
+        if (model := grid_model(self._unroller)) is None:
+            return None
+        with self._exclusive():
+            self._load(step)
+            return draw_line(model, frames, actions)
+
     def _board_player(self) -> AgentPlayer:
         assert self._player is not None, "only OpenSpiel's games have states"
         return self._player
@@ -302,7 +320,8 @@ class Analyst:
             self._search = self.builder.search(1, self._noise.scaled(settings))
             self._model = self.builder.model(1, num_simulations)
             self._model.load(self._weights, step)
-            self._slots = self.builder.slots(1, settings)(self._model)
+            self._revisits = make_revisit_cost(self._model, config.search.revisit_cost, settings)
+            self._slots = self.builder.slots(1, settings)(self._revisits or self._model)
             self._num_simulations = num_simulations
         return self._search, self._model, self._slots
 

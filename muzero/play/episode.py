@@ -1,6 +1,5 @@
 """An episode that the agent plays step by step while the user watches."""
 
-import base64
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
@@ -9,13 +8,16 @@ import numpy as np
 from mcts.base import ROOT_INDEX
 from muzero.envs.rendering import Scene, Stage, make_stage
 from muzero.envs.stacking import FrameStack
-from muzero.metrics.png import encode_png
+from muzero.inference.revisits import MEMORY
+from muzero.metrics.png import png_url
 from muzero.play.analysis import Analysis
 from muzero.play.analyst import MAX_SIMULATIONS, AgentInput, Analyst
 from muzero.play.errors import RequestError, Versioned
 from muzero.runtime.periodic_evaluation.evaluator import limited_env
 
 MAX_LINE = 8
+PAST_MOVES = PLANNED_MOVES = 3
+"""The imagined line starts this many moves ago, and continues with the search's plan."""
 
 
 class Episode(Versioned):
@@ -50,6 +52,9 @@ class Episode(Versioned):
         self.scores = [0.0] * spec.num_players
         self.values: list[float] = []
         """Search value of each position, from the perspective of the player who moved."""
+        self._frames: list[Any] = []
+        """On a grid: the latest frames, ending with the current one."""
+        self._imagined: str | None = None
         self._begin()
 
     def warm_up(self) -> None:
@@ -85,6 +90,9 @@ class Episode(Versioned):
             self.actions.append(analysis.move)
             self.values.append(analysis.value)
             self.scores[player] += self.scene.score
+            if self._frames:
+                self._frames = [*self._frames[-MEMORY:], self.scene.frame.copy()]
+                self._imagined = self._imagine(analysis)
 
     def change(
         self, version: int, *, step: int | None = None, num_simulations: int | None = None
@@ -134,7 +142,8 @@ class Episode(Versioned):
                     "is_over": scene.is_over,
                     "steps_per_second": self._stage.steps_per_second,
                 },
-                "picture": None if isinstance(shown, str) else _data_url(shown),
+                "picture": None if isinstance(shown, str) else png_url(shown),
+                "imagined": self._imagined,
                 "text": shown if isinstance(shown, str) else None,
                 "remark": self._stage.remark,
                 "last": self._stage.named(self.actions[-1]) if self.actions else None,
@@ -151,7 +160,12 @@ class Episode(Versioned):
     def _search(self, version: int) -> Analysis:
         with self.lock:
             self.check_version(version)
-            seen = AgentInput(self._stack.observation, self.scene.legal[None], self.scene.states)
+            seen = AgentInput(
+                self._stack.observation,
+                self.scene.legal[None],
+                self.scene.states,
+                self._frames[:-1],
+            )
             step, num_simulations = self.step, self.num_simulations
         return self.analyst.analyse(seen, step, num_simulations, lambda: self.version != version)
 
@@ -161,6 +175,18 @@ class Episode(Versioned):
         self._stack.reset_rows(np.ones(1, np.bool_), self.scene.frame[None])
         self.analysis, self.actions, self.values = None, [], []
         self.scores = [0.0] * len(self.scores)
+        has_grid = self.analyst.builder.spec.grid is not None
+        self._frames, self._imagined = [self.scene.frame.copy()] * has_grid, None
+
+    def _imagine(self, analysis: Analysis) -> str | None:
+        """Draw the last moves and the plan as the model imagines them, and as they happened."""
+        if self.scene.is_over:  # the model does not learn the state after an end
+            return self._imagined
+        tree, past = analysis.tree, self.actions[-PAST_MOVES:]
+        (played,) = (node for node in tree.children(ROOT_INDEX) if tree.move(node) == past[-1])
+        plan = [tree.move(node) for node in tree.line(played, 1 + PLANNED_MOVES)[1:]]
+        image = self.analyst.imagine(self._frames[-len(past) - 1 :], [*past, *plan], self.step)
+        return None if image is None else png_url(image)
 
     def _analysis_json(self, analysis: Analysis) -> dict[str, Any]:
         """Return a search as JSON: root actions, best first, and the principal variation."""
@@ -179,7 +205,3 @@ class Episode(Versioned):
             "moves": sorted(moves, key=lambda move: (not move["best"], -move["visits"])),
             "line": [named(tree.move(node)) for node in moves_expected],
         }
-
-
-def _data_url(image: Any) -> str:
-    return "data:image/png;base64," + base64.b64encode(encode_png(image)).decode()

@@ -47,6 +47,8 @@ function show(view) {
   if ($("headline").textContent !== headline) { $("headline").textContent = headline; say(isOver ? `After ${count} moves.` : count ? "" : "Press Play to start."); }
   $("picture").hidden = view.picture === null;
   if (view.picture !== null) $("picture").src = view.picture;
+  $("model").hidden = view.imagined === null;
+  if (view.imagined !== null) $("imagined").src = view.imagined;
   $("text").hidden = view.text === null;
   $("text").textContent = view.text || "";
   $("remark").textContent = view.remark;
