@@ -17,6 +17,7 @@ from suite.trial import Step, Trial, summary
 
 OPPONENTS = ("rollout:100", "rollout:1000")
 MATCH_SIMULATIONS, MAX_OPENING_MOVES, MAX_ROUNDS = 64, 4, 20
+_COMPARED = ("score", "solved")
 
 
 def held_out(trial: Trial, run: Run) -> Result:
@@ -36,15 +37,19 @@ def held_out(trial: Trial, run: Run) -> Result:
                 return [agent.choose(*steps[0], env=trial.envs[0]).action]
             observations, infos = zip(*steps, strict=True)
             masks = [info["action_mask"] for info in infos if "action_mask" in info]
-            return agent.act(list(observations), np.array(masks) if masks else None)
+            legal = np.array(masks) if masks else None
+            return agent.act(list(observations), legal, episodes=trial.running)
 
+        trial.successes.clear()
         size = 1 if needs_episode else trial.episodes
         for first in range(0, trial.episodes, size):
             agent.reset()
             returns += trial.returns(act, range(first, first + size))
-        return summary(returns)
+        solved = {"solved": mean(trial.successes)} if trial.successes else {}
+        return summary(returns) | solved
 
-    return play(None) | {"score_without_search": play(0)["score"]}
+    alone = {f"{name}_without_search": x for name, x in play(0).items() if name in _COMPARED}
+    return play(None) | alone
 
 
 def atari(trial: Trial, run: Run) -> Result:

@@ -37,16 +37,19 @@ class Env:
     kwargs: Mapping[str, Any] = field(default_factory=dict)
     pixels: bool = False
     """Whether a MiniGrid task shows RGB images instead of a grid of symbols."""
+    whole_grid: bool = False
+    """Whether a MiniGrid task shows the whole grid instead of the agent's view."""
 
     def make(self, render_mode: str | None = None) -> gymnasium.Env[Any, Any]:
         """Creates the environment."""
         if self.id.startswith("MinAtar/") and self.id not in gymnasium.registry:
             importlib.import_module("minatar.gym").register_envs()
-        env = gymnasium.make(
-            self.id, max_episode_steps=self.max_steps, render_mode=render_mode, **self.kwargs
-        )
+        rendering = {"render_mode": render_mode} if render_mode else {}
+        env = gymnasium.make(self.id, max_episode_steps=self.max_steps, **rendering, **self.kwargs)
         if self.id.startswith("minigrid:"):
             wrappers = importlib.import_module("minigrid.wrappers")
+            if self.whole_grid:
+                env = wrappers.FullyObsWrapper(env)
             if self.pixels:
                 env = wrappers.RGBImgPartialObsWrapper(env)
             env = wrappers.ImgObsWrapper(env)  # drops the mission text

@@ -41,6 +41,10 @@ class Trial:
         self._start: float | None = None
         self._last = 0, 0.0
         self.envs: list[gymnasium.Env[Any, Any]] = []
+        self.running: list[gymnasium.Env[Any, Any]] = []
+        """The environments that `returns` is asking actions for."""
+        self.successes: list[bool] = []
+        """The last `info["success"]` of each finished episode that has one."""
 
     def budget(self) -> list[str]:
         """Returns the trainer's setting for the budget, if there is one."""
@@ -87,11 +91,13 @@ class Trial:
         running = {env: env.reset(seed=seed) for env, seed in zip(self.envs, seeds, strict=False)}
         totals = dict.fromkeys(running, 0.0)
         while running:
+            self.running = list(running)
             for env, action in zip(list(running), act(list(running.values())), strict=True):
                 observation, reward, terminated, truncated, info = env.step(action)
                 totals[env], running[env] = totals[env] + float(reward), (observation, info)
                 if terminated or truncated:
                     del running[env]
+                    self.successes += [bool(info["success"])] if "success" in info else []
         return list(totals.values())
 
     def progress(self, steps: int, policy: Policy) -> float:
