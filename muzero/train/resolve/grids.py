@@ -101,4 +101,4 @@ def _source(config: Config) -> Config | None:
 
 
 def _advice(config: Config) -> str:
-    return f"use algorithm={algorithm_for(config)[0]} (docs/grids.md lists the requirements)"
+    return f"use algorithm={algorithm_for(config)[0]}"
