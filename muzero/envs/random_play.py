@@ -115,7 +115,8 @@ def play_randomly(
     else:
         measures = env.spec.frame_dtype == np.float32
     moments, has_illegal_actions = None, False
-    layout, steps = env.spec.layout, []
+    layout = env.spec.layout
+    steps: list[tuple[npt.NDArray[Any], ...]] = []
     keeps_steps = grid_channels(env.spec.frame_shape, layout) is not None
     try:
         now = env.reset(seed=0)

@@ -57,7 +57,8 @@ class RevisitCost:
 
     def __init__(self, model: LocalModel, cost: float, num_nodes: int) -> None:
         self._model, self._cost, self._keys = model, cost, StateKeys(model)
-        self._node_keys, self._parents = np.zeros((2, model.batch_size, num_nodes), np.int64)
+        self._node_keys = np.zeros((model.batch_size, num_nodes), np.int64)
+        self._parents = np.zeros((model.batch_size, num_nodes), np.int32)
         self._memories, self._costs = no_memories(0), np.zeros(0, np.float32)
 
     def begin(self, memories: Keys, value: FloatArray) -> Keys:

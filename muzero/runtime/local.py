@@ -31,7 +31,7 @@ from muzero.runtime.report import Reporter
 from muzero.runtime.signals import GracefulStop, StopRequested, interruptible
 from muzero.selfplay import Totals
 from muzero.weights import WeightStore, copy_state, to_arrays
-from reanalyze import Lease
+from reanalyze import Lease, Refresher
 from reanalyze.local import LocalReanalyze
 
 STEPS_PER_TICK = 4
@@ -99,11 +99,14 @@ class LocalRuntime(Runtime):
         )
         held.callback(self.collector.close)
         self.timer = Stopwatch()
-        refresher, submit = None, None
+        refresher: Refresher | None = None
+        submit = None
         if self.reanalyze_process is not None:
             submit = self.reanalyze_process.submit
         elif config.reanalyze.searches_samples:
-            refresher = builder.refresher()
+            searcher = builder.refresher()
+            assert isinstance(searcher, Refresher)
+            refresher = searcher
         self.refreshing = LocalReanalyze(
             config, self.replay, self.learner, self.timer, refresher=refresher, submit=submit
         )

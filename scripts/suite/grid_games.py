@@ -54,7 +54,7 @@ class Grid(gymnasium.Env[Any, Any]):
         return frame
 
     def pick(self, items: Sequence[Cell]) -> Cell:
-        return items[self.np_random.integers(len(items))]
+        return items[int(self.np_random.integers(len(items)))]
 
     def cells(self, margin: int = 0) -> list[Cell]:
         inside = range(margin, self.side - margin)
@@ -205,6 +205,6 @@ class KeyMaze(Grid):
         return self.observe(), float(found + solved), solved, False, {"success": solved}
 
 
-gymnasium.register("Sokoban-v0", Sokoban, max_episode_steps=50)
-gymnasium.register("Snake-v0", Snake, max_episode_steps=400)
-gymnasium.register("KeyMaze-v0", KeyMaze, max_episode_steps=60)
+gymnasium.register("Sokoban-v0", f"{__name__}:Sokoban", max_episode_steps=50)
+gymnasium.register("Snake-v0", f"{__name__}:Snake", max_episode_steps=400)
+gymnasium.register("KeyMaze-v0", f"{__name__}:KeyMaze", max_episode_steps=60)

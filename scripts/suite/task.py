@@ -44,7 +44,7 @@ class Env:
         """Creates the environment."""
         if self.id.startswith("MinAtar/") and self.id not in gymnasium.registry:
             importlib.import_module("minatar.gym").register_envs()
-        rendering = {"render_mode": render_mode} if render_mode else {}
+        rendering: dict[str, Any] = {"render_mode": render_mode} if render_mode else {}
         env = gymnasium.make(self.id, max_episode_steps=self.max_steps, **rendering, **self.kwargs)
         if self.id.startswith("minigrid:"):
             wrappers = importlib.import_module("minigrid.wrappers")

@@ -70,7 +70,9 @@ def test_every_preset_has_a_row():
 @pytest.mark.parametrize(
     ("name", "feature"),
     [
-        pytest.param(name, feature, marks=CHECKS[feature][2])
+        pytest.param(
+            name, feature, marks=CHECKS[feature][2] + SLOW * bool(ALGORITHMS[name].variant)
+        )
         for name, feature in CELLS
         if is_offered(name, feature) and feature != "gpu"  # tests/device has those
     ],

@@ -152,11 +152,11 @@ class GridObjective(Objective[Predictions]):
         Returns:
             The real one-step returns `[B]`, with the values of the target network.
         """
-        network, outcomes = self.network, (self._real, self.network.transition.outcome(flips))
-        state, reward, continues = (
-            torch.cat(each) for each in list(zip(*outcomes, strict=True))[:3]
-        )
-        value = self._target.read(state).value[:, 0]
+        network, real, predicted = self.network, self._real, self.network.transition.outcome(flips)
+        assert predicted.reward is not None and predicted.continues is not None
+        reward = torch.cat([inputs.reward[0], predicted.reward])
+        continues = torch.cat([inputs.observation_mask[0], predicted.continues])
+        value = self._target.read(torch.cat([real.state, predicted.state])).value[:, 0]
         returns = (reward + self.context.discount * continues * value).view(2, -1)
         error, correction = returns - earned
         # The weight that would have been exact. Limited, so that no surprising reward decides it.

@@ -73,7 +73,8 @@ class GridTransition(nn.Module):
         whole = max_pool(cells)
         cells = self.local(cells).add_(self.broadcast(whole)[:, None, None]).relu_()
         # Each plane has one output for turning on, and one for turning off.
-        flips = torch.lerp(*self.cell_output(cells).chunk(2, 3), planes)
+        on, off = self.cell_output(cells).chunk(2, 3)
+        flips = torch.lerp(on, off, planes)
         # Rewards usually follow from what changes, such as a box that reaches a target.
         expected = (planes - flips.detach().sigmoid()).abs_()
         change = max_pool(self.compare(torch.cat([planes, expected], 3)))
@@ -86,7 +87,7 @@ class GridTransition(nn.Module):
         """Returns the actions' contributions to the first layer, `[B, 1 or H, 1 or W, C]`."""
         grid, option = self._grid, self.option(self.options[action])[:, None, None]
         if not grid.acts_on_cells:
-            return option  # type: ignore[no-any-return]
+            return option
         everywhere, there = option.chunk(2, 3)
         numbers = torch.arange(grid.height * grid.width, device=action.device)
         is_there = self.cells[action][:, None, None, None] == numbers.view(grid.height, -1, 1)

@@ -78,14 +78,15 @@ def fit_grid(config: Config, probe: Probe) -> tuple[Config, str | None]:
     if spec.num_players > 1 or why_no_grid(config, spec):
         return config, None  # the network's checks explain what is missing
     if source := _source(config):
-        before = saved_interface(source.env)
-        if before["spec"] == saved_interface(config.env)["spec"]:
-            env = with_interface(config.env, **{DERIVED: before[DERIVED]})
+        saved = saved_interface(source.env)
+        if saved["spec"] == saved_interface(config.env)["spec"]:
+            env = with_interface(config.env, **{DERIVED: saved[DERIVED]})
             return replace(config, env=env), "the grid has the planes of init_from"
     channels, steps = grid_channels(spec.frame_shape, spec.layout), probe.result(config.env).steps
     assert channels is not None and steps is not None
+    before, action, after = steps
     try:
-        grid = find_grid(channels, *steps, spec.num_actions)
+        grid = find_grid(channels, before, action, after, spec.num_actions)
     except ValueError as error:
         raise ValueError(
             f"algorithm=muzero cannot read {spec.name}: {error}; {_advice(config)}"
