@@ -80,7 +80,7 @@ def test_example_picks_the_agents_moves_without_torch(tmp_path, monkeypatch, cap
         "env=open_spiel env.game=dots_and_boxes network=mlp",  # predicts who moves next
         "env=open_spiel env.game=clobber network=board",
         "env=open_spiel env.game=mancala network.transition=changes",
-        "env=minatar algorithm=muzero",
+        "env=minatar network=grid env.stochastic=false replay.min_size=64",
         "experiment=othello",
         "experiment=go_7x7",
         "env=gym env.id=Pendulum-v1",
@@ -95,6 +95,8 @@ def test_models_match_the_search_model_and_their_description(settings):
     weights, size = random_weights(builder), 4
     if "outcome_head.2.bias" in weights:  # a predicted end of the game would make the values 0
         weights["outcome_head.2.bias"][-2] = -100.0
+    if "evidence" in weights:  # without trust, the discounts would be 0
+        weights["evidence"].fill_(0.5)
     files = onnx_files(builder, weights, 7)
     models = json.loads(files["agent.json"])["models"]
 

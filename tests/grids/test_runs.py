@@ -2,6 +2,7 @@
 
 import json
 import re
+from contextlib import closing
 
 import gymnasium
 import numpy as np
@@ -11,6 +12,8 @@ import torch
 import muzero
 from muzero.checkpoint import CheckpointManager
 from muzero.config.store import load_config
+from muzero.play.analyst import Analyst, RunCheckpoints
+from muzero.play.episode import Episode
 from muzero.runtime.assembly.components import Builder
 from tests.grids.games import FORMS, TASK
 
@@ -53,6 +56,18 @@ def test_a_resumed_run_equals_an_uninterrupted_one(run, tmp_path):
 def test_the_report_shows_imagined_states(run):
     strip = json.loads((run.folder / "evaluation" / "episode.json").read_text())
     assert strip["positions"][0]["imagined"].startswith("data:image/png")
+
+
+def test_the_play_page_shows_imagined_states(run):
+    builder = Builder.of(load_config(run.folder))
+    episode = Episode(
+        Analyst(builder, RunCheckpoints(run.folder)), step=8, num_simulations=8, seed=1
+    )
+    with closing(episode):
+        assert episode.view()["imagined"] is None
+        episode.advance(episode.version)
+        assert not episode.scene.is_over
+        assert episode.view()["imagined"].startswith("data:image/png")
 
 
 def test_a_warm_start_keeps_the_grid_and_the_weights(run, tmp_path):

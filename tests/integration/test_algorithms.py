@@ -56,7 +56,7 @@ def is_offered(name, feature):
 
 @pytest.fixture(scope="module")
 def plain(tmp_path_factory):
-    return cache(lambda name: train(name, tmp_path_factory.mktemp(name) / "run").folder)
+    return cache(lambda name: train(name, tmp_path_factory.mktemp("plain") / "run").folder)
 
 
 def source(plain, name, feature):
