@@ -27,12 +27,14 @@ from muzero.evaluation.aggregate import iqm
 COLUMNS = {
     "muzero": "Trainer",
     "no_model": "Without the model",
+    "no_reanalyze": "Without reanalyze",
+    "action_values": "Action values",
     "model_free": "Model-free agent",
     "ppo": "PPO",
     "sac_dqn": "SAC or DQN",
 }
 KEY = ("budget", "task", "agent", "seed")
-MEASURED = ("score", "score_without_search", "env_steps", "seconds", "points", *MEASURES)
+MEASURED = ("score", "score_without_search", "solved", "env_steps", "seconds", "points", *MEASURES)
 MEASURED += tuple(name.replace("mean_return", "standard_error") for name in MEASURES)
 Run = dict[str, Any]
 
@@ -89,6 +91,8 @@ def task_rows(runs: list[Run], budget: str, *groups: str) -> list[list[str]]:
         if agent == "muzero" or agent not in COLUMNS:
             title = "Without search" if agent in COLUMNS else f"`{agent}` without search"
             columns[title] = agent, "score_without_search"
+    if any("solved" in run for task in tasks for run in results[task][agents[0]].values()):
+        columns["Fraction solved"] = agents[0], "solved"
     columns |= {"Steps": (agents[0], "env_steps"), "CPU seconds": (agents[0], "seconds")}
 
     def by_seed(task: str, agent: str, name: str) -> list[float]:
@@ -106,7 +110,9 @@ def task_rows(runs: list[Run], budget: str, *groups: str) -> list[list[str]]:
         cells = [by_seed(task, "random", "score"), [good.score] if good else []]
         for agent, name in columns.values():
             values = by_seed(task, agent, name)
-            cells.append(values if "score" in name else [float(np.median(values))])
+            cells.append(
+                values if "score" in name or name == "solved" else [float(np.median(values))]
+            )
         rows.append([task, *("; ".join(map(_number, cell)) for cell in cells)])
     if len(tasks) >= 4:
         rows.append(["Interquartile mean", "0", "1", *(aggregate(*x) for x in columns.values())])
