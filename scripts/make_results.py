@@ -114,7 +114,7 @@ def task_rows(runs: list[Run], budget: str, *groups: str) -> list[list[str]]:
                 values if "score" in name or name == "solved" else [float(np.median(values))]
             )
         rows.append([task, *("; ".join(map(_number, cell)) for cell in cells)])
-    if len(tasks) >= 4:
+    if len(tasks) >= 4 and any(TASKS[task].good for task in tasks):
         rows.append(["Interquartile mean", "0", "1", *(aggregate(*x) for x in columns.values())])
     return rows
 
