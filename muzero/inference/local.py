@@ -24,10 +24,12 @@ from muzero.frozen.networks.chance_mlp import StochasticMLP
 from muzero.inference.base import NetworkModel, NodeArray, check_sizes
 from muzero.inference.board_evaluator import BoardEvaluator
 from muzero.inference.evaluators import ModuleEvaluator, StochasticEvaluator
+from muzero.inference.grid_evaluator import GridEvaluator
 from muzero.inference.precision import bfloat16_unit
 from muzero.network.base import MuZeroNetwork
 from muzero.network.boards.network import BoardNetwork
 from muzero.network.chance import StochasticNetwork
+from muzero.network.grids.network import GridNetwork
 from muzero.network.mlp import MLPNetwork
 from muzero.network.resnet import ResNetNetwork
 
@@ -251,6 +253,8 @@ def _compiled(
         "bfloat16": bfloat16,
         "num_threads": num_threads,
     }
+    if type(network) is GridNetwork and not bfloat16:
+        return GridEvaluator(network)
     if not has_builtin_layers(network):
         return None
     if type(network) in _COMPILED_MLPS:

@@ -5,6 +5,7 @@ from contextlib import contextmanager
 
 from torch import nn
 
+from muzero.accel.grids.modules import GRID_SUBSTITUTES
 from muzero.accel.standard_layers import is_unmodified, replaced_layers
 from muzero.accel.training.fusing import enable_kernels
 from muzero.accel.training.modules import (
@@ -14,6 +15,7 @@ from muzero.accel.training.modules import (
     KernelScaling,
     KernelTrunk,
 )
+from muzero.network.grids.network import GridPrediction
 from muzero.network.layers import ConvNorm, LatentScaling
 from muzero.network.mlp import MLPNetwork, Trunk
 from muzero.network.row_actions import RowInput
@@ -26,6 +28,7 @@ _SUBSTITUTES: dict[type[nn.Module], type[nn.Module]] = {
     Head: KernelHead,
     Trunk: KernelTrunk,
     MLPNetwork: KernelMLP,
+    **GRID_SUBSTITUTES,
 }
 _KNOWN_LAYERS = {
     *_SUBSTITUTES,
@@ -56,7 +59,7 @@ class TrainingKernels:
             (module, type(module), _SUBSTITUTES[type(module)])
             for network in networks
             for module in network.modules()
-            if type(module) in _SUBSTITUTES and all(map(_is_standard, replaced_layers(module)))
+            if type(module) in _SUBSTITUTES and _can_substitute(module)
         ]
 
     @contextmanager
@@ -71,6 +74,11 @@ class TrainingKernels:
         finally:
             for module, plain, _ in self._modules:
                 object.__setattr__(module, "__class__", plain)
+
+
+def _can_substitute(module: nn.Module) -> bool:
+    # The kernel of a `GridPrediction` replaces no layer.
+    return type(module) is GridPrediction or all(map(_is_standard, replaced_layers(module)))
 
 
 def _is_standard(layer: nn.Module) -> bool:

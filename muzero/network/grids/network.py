@@ -64,23 +64,26 @@ class GridPrediction(nn.Module):
 
     def forward(self, state: Tensor) -> tuple[Tensor, Tensor]:
         """Maps states `[B, S]` to values `[B, 1]` and three outputs for each action `[B, A, 3]`."""
-        grid, (planes, features) = self._grid, split_state(self._grid, state)
+        planes, features = split_state(self._grid, state)
         cells = self.tower(planes, features)
-        weights = F.pad(
-            planes / planes.sum((1, 2), keepdim=True).clamp(min=1.0), (0, 0, 1, 1, 1, 1)
-        )
+        hidden = self.head(torch.cat([self.pool(cells, planes).flatten(1), features], 1))
+        actions = self.option_output(hidden).unflatten(1, (-1, 3))
+        if self.cell_output is not None:
+            local = F.pad(self.cell_output(cells).flatten(1, 2), (0, 0, 0, 1)).unflatten(2, (-1, 3))
+            actions = (4.0 * local + actions[:, None]).flatten(1, 2).index_select(1, self.slots)
+        return self.value_output(hidden), actions
+
+    def pool(self, cells: Tensor, planes: Tensor) -> Tensor:
+        """Returns `[B, 2 + 5 P, C]`: the maximum, the means around each plane's bits, the mean."""
+        grid, counts = self._grid, planes.sum((1, 2), keepdim=True).clamp(min=1.0)
+        weights = F.pad(planes / counts, (0, 0, 1, 1, 1, 1))
         masks = [
             weights[:, 1 + y : 1 + y + grid.height, 1 + x : 1 + x + grid.width]
             for y, x in NEIGHBORS
         ]
         masks.append(torch.full_like(planes[..., :1], 1.0 / self._num_cells))
         means = torch.cat(masks, 3).flatten(1, 2).transpose(1, 2) @ cells.flatten(1, 2)
-        hidden = self.head(torch.cat([max_pool(cells), means.flatten(1), features], 1))
-        actions = self.option_output(hidden).unflatten(1, (-1, 3))
-        if self.cell_output is not None:
-            local = F.pad(self.cell_output(cells).flatten(1, 2), (0, 0, 0, 1)).unflatten(2, (-1, 3))
-            actions = (4.0 * local + actions[:, None]).flatten(1, 2).index_select(1, self.slots)
-        return self.value_output(hidden), actions
+        return torch.cat([max_pool(cells)[:, None], means], 1)
 
 
 class GridNetwork(MuZeroNetwork):
@@ -109,6 +112,7 @@ class GridNetwork(MuZeroNetwork):
         num_channels: int,
         num_layers: int,
         hidden_size: int,
+        transition_size: int = 0,
     ) -> None:
         super().__init__()
         grid = spec.grid

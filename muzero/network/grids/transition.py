@@ -69,19 +69,25 @@ class GridTransition(nn.Module):
     def forward(self, state: Tensor, player: Tensor | None, action: Tensor) -> Flips:
         """Predicts the results of the actions `[B]` in the states `[B, S]`."""
         planes, features = split_state(self._grid, state)
-        cells = self.tower(planes, features, self._encode(action))
-        whole = max_pool(cells)
-        cells = self.local(cells).add_(self.broadcast(whole)[:, None, None]).relu_()
-        # Each plane has one output for turning on, and one for turning off.
-        on, off = self.cell_output(cells).chunk(2, 3)
-        flips = torch.lerp(on, off, planes)
+        whole, flips = self.read_cells(self.tower(planes, features, self._encode(action)), planes)
         # Rewards usually follow from what changes, such as a box that reaches a target.
-        expected = (planes - flips.detach().sigmoid()).abs_()
-        change = max_pool(self.compare(torch.cat([planes, expected], 3)))
+        change = self.summarize(planes, (planes - flips.detach().sigmoid()).abs_())
         summary = self.summary(torch.cat([whole, 3.0 * change, features], 1)).relu_()
         reward, continues, others = self.summary_output(summary).split(self._parts, 1)
         flips = torch.cat([flips.flatten(1), others - COPY_LOGIT], 1)
         return Flips(state, flips, reward, continues[:, 0] + COPY_LOGIT)
+
+    def read_cells(self, cells: Tensor, planes: Tensor) -> tuple[Tensor, Tensor]:
+        """Maps the tower's output to its maximum `[B, C]` and the flip logits `[B, H, W, P]`."""
+        whole = max_pool(cells)
+        cells = self.local(cells).add_(self.broadcast(whole)[:, None, None]).relu_()
+        # Each plane has one output for turning on, and one for turning off.
+        on, off = self.cell_output(cells).chunk(2, 3)
+        return whole, torch.lerp(on, off, planes)
+
+    def summarize(self, planes: Tensor, expected: Tensor) -> Tensor:
+        """Returns features `[B, C]` of the change from `planes` to the `expected` next ones."""
+        return max_pool(self.compare(torch.cat([planes, expected], 3)))
 
     def _encode(self, action: Tensor) -> Tensor:
         """Returns the actions' contributions to the first layer, `[B, 1 or H, 1 or W, C]`."""
@@ -108,11 +114,15 @@ class GridTransition(nn.Module):
         # The margin keeps small errors in a plane's sum from adding or removing an object.
         offset = 0.03 + 0.94 * chance
         planes, features = split_state(self._grid, expected)
-        counts = (planes.flatten(1, 2).cumsum(1) + offset[:, None]).floor()
-        planes = (counts - F.pad(counts[:, :-1], (0, 0, 1, 0))).clamp(0.0, 1.0)
+        planes = self.sample(planes.flatten(1, 2), offset[:, 0])
         following = torch.cat([planes.flatten(1), (features + offset).floor()], 1)
         reward = self._reward_support.decode(prediction.reward)
         return Outcome(following, reward, prediction.continues.sigmoid())
+
+    def sample(self, expected: Tensor, offset: Tensor) -> Tensor:
+        """Sets the bits `[B, N, P]` at which `offset` `[B]` plus a plane's sum passes an integer."""
+        counts = (expected.cumsum(1) + offset[:, None, None]).floor()
+        return (counts - F.pad(counts[:, :-1], (0, 0, 1, 0))).clamp(0.0, 1.0)
 
     def losses(self, prediction: Flips, real: Outcome) -> dict[str, Tensor]:
         """Returns the negative log-likelihoods of the next state, the reward and the end."""
