@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from muzero.config.algorithms import algorithm_of
 from muzero.config.checks.single import settings
 from muzero.config.schema import Config
-from muzero.config.validate import check
+from muzero.train.preparation import check_for_task
 from muzero.train.resolve import order
 from muzero.train.resolve.command import Choice, Recompose, Settings, as_overrides
 
@@ -50,14 +50,7 @@ class DryRun:
 
         builder = Builder.of(config)
         spec = builder.spec
-        check(
-            config,
-            num_players=spec.num_players,
-            return_bounds=spec.return_bounds,
-            max_episode_steps=spec.max_episode_steps,
-            turn_order=spec.turn_order,
-            has_action_rows=spec.actions.is_row,
-        )
+        check_for_task(config, spec)
         network = builder.network()
         saved = Choice({}, "a resumed run keeps its saved settings", algorithm_of(config).name)
         chosen = next((each for each in self._choices if each.algorithm), saved)

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from muzero.config.algorithms import algorithm_of
 from muzero.config.schema import Config, OpenSpielConfig
+from muzero.config.validate import check
 from muzero.host.engine_command import PREFIX as ENGINE_PREFIX
 from muzero.host.engine_command import is_gnubg
 from muzero.host.literal import command_line
@@ -15,6 +16,7 @@ from muzero.train.resolve.order import adapt, complete
 
 if TYPE_CHECKING:
     from muzero.checkpoint import Checkpoint
+    from muzero.envs.base import EnvSpec
     from muzero.network.base import MuZeroNetwork
     from muzero.runtime.assembly.components import Builder
     from muzero.runtime.launch import Runtime
@@ -33,7 +35,6 @@ def prepare(config: Config) -> "Runtime":
     _precompile(config)
     # These take seconds to import, which would slow down `--help`.
     from muzero.config.store import CONFIG_FILE, save_changes
-    from muzero.config.validate import check
     from muzero.runtime.assembly.components import Builder
     from muzero.runtime.custom_network import check_custom_network
     from muzero.runtime.device_check import check_device
@@ -59,14 +60,7 @@ def prepare(config: Config) -> "Runtime":
     if config.evaluation.games > 0 and config.runtime.kind == "ray":
         _check_engines(config)
     checkpoint = _newest(builder, run_dir) if config.resume else None
-    check(
-        config,
-        num_players=spec.num_players,
-        return_bounds=spec.return_bounds,
-        max_episode_steps=spec.max_episode_steps,
-        turn_order=spec.turn_order,
-        has_action_rows=spec.actions.is_row,
-    )
+    check_for_task(config, spec)
     check_custom_network(builder)
     network = builder.network()
     if warning := _unused_frame_differences(config, network):
@@ -114,6 +108,18 @@ def prepare(config: Config) -> "Runtime":
     elif config is not wanted and (run_dir / CONFIG_FILE).is_file():
         save_changes(config, run_dir, 0)
     return runtime
+
+
+def check_for_task(config: Config, spec: "EnvSpec") -> None:
+    """Raises ValueError if the config does not suit the environment."""
+    check(
+        config,
+        num_players=spec.num_players,
+        return_bounds=spec.return_bounds,
+        max_episode_steps=spec.max_episode_steps,
+        turn_order=spec.turn_order,
+        has_action_rows=spec.actions.is_row,
+    )
 
 
 def _precompile(config: Config) -> None:
