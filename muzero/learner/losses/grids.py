@@ -7,6 +7,7 @@ of the real positions.
 Shapes: `B` real samples, `M` positions with search targets, `A` actions, `S` bits of a state.
 """
 
+import logging
 from collections.abc import Mapping
 from typing import NamedTuple
 
@@ -30,6 +31,8 @@ from muzero.network.grids.network import GridNetwork, Reading
 from muzero.network.grids.transition import Flips
 from muzero.network.transition import Outcome
 
+logger = logging.getLogger(__name__)
+
 EVIDENCE_RATE, UNIT_RATE = 0.01, 0.005
 """Rates of the running statistics, per batch."""
 UNITS_PER_VALUE, SMALLEST_UNIT = 4.0, 0.02
@@ -38,6 +41,14 @@ LEAST_REAL_WEIGHT = 0.1
 """Weight of the advantage loss with a fully trusted model, which keeps the comparison fair."""
 MODEL_WEIGHT = 0.5
 HIGHEST_PRIORITY = 4.0
+VERDICTS = {
+    0.25: "it hardly improves the predictions of real returns, so those carry the learning",
+    0.85: "it misses part of the rules, so targets mix its predictions with real returns",
+    1.0: "it predicts real returns, so imagined episodes and the search carry the learning",
+}
+"""By the highest trust that each applies to."""
+REPORTS_PER_VERDICT = 50
+"""Computations of the metrics between two verdicts, in which the trust can settle."""
 
 
 class Searched(NamedTuple):
@@ -81,6 +92,7 @@ class GridObjective(Objective[Predictions]):
         self._target = context.target
         self._searched: Searched
         self._real: Outcome
+        self._verdict, self._num_reports = "", 0
 
     def weights(self) -> dict[str, float]:
         """Returns the weight of each term."""
@@ -206,6 +218,16 @@ class GridObjective(Objective[Predictions]):
             "exact_frames": masked_mean(is_exact, inputs.weight * inputs.observation_mask[0]),
             "model_trust": self.network.model_weight(),
         }
+
+    def warn(self, metrics: Mapping[str, float]) -> None:
+        """Logs what the learning rests on, whenever that has changed."""
+        self._num_reports += 1
+        if self._num_reports % REPORTS_PER_VERDICT == 0:
+            trust = metrics["model_trust"]
+            verdict = next(text for most, text in VERDICTS.items() if not trust > most)
+            if verdict != self._verdict:
+                logger.info("the model has a trust of %.2f: %s", trust, verdict)
+            self._verdict = verdict
 
     def weight_buffers(self) -> list[Tensor]:
         """Returns the unit, which the output layers are rescaled with."""
