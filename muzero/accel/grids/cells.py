@@ -122,7 +122,7 @@ class Heads(NamedTuple):
 def read_cells(
     cells: Array, planes: Array, heads: Heads, scratch: Array, whole: Array, flips: Array
 ) -> None:
-    """Compute `GridTransition.read_cells` for `cells` `[B, N, D]`, with `scratch` `[3, N, wide]`."""
+    """Compute `GridTransition.read_cells` for `cells` `[B, N, D]`. `scratch` has 3 matrices."""
     (_, num_cells, num_planes), zero = planes.shape, fill(0.0)
     shift, hidden, logits = scratch[0], scratch[1], scratch[2]
     for state in range(len(cells)):

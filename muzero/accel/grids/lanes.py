@@ -140,7 +140,9 @@ def _emit_windows(builder: Any, count: int, depth: Value, x: Any, weight: Value)
             row = _after(builder, _after(builder, start, y, row_bytes), block, block_bytes)
             kernels = _after(builder, weight, block, 9 * LANES * _BYTES)
             left = builder.sub(depth, builder.mul(block, number(LANES)))
-            lanes = builder.select(builder.icmp_signed("<", left, number(LANES)), left, number(LANES))
+            lanes = builder.select(
+                builder.icmp_signed("<", left, number(LANES)), left, number(LANES)
+            )
             add_lane = partial(_emit_taps, builder, row, _after(builder, kernels, y, 3 * _BYTES))
             return vectors.loop(builder, lanes, sums, add_lane)
 
@@ -180,7 +182,9 @@ def add_outer_products(typing: Any, count: Any, a: Any, b: Any, out: Any) -> Any
 
         places = [_after(builder, out, lane, 9 * _BYTES) for lane in range(LANES)]
         before = [vectors.load(builder, place, _REGISTER) for place in places]
-        for place, total in zip(places, vectors.loop(builder, count, before, add_cell), strict=True):
+        for place, total in zip(
+            places, vectors.loop(builder, count, before, add_cell), strict=True
+        ):
             vectors.store(builder, total, place)
         return context.get_dummy_value()
 

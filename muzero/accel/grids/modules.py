@@ -173,7 +173,10 @@ class KernelGridTransition(GridTransition):
             return super().summarize(planes, expected)
         weight, bias = _array(self.packed[-1]), self.compare.bias
         before, after = (_array(each.flatten(1, 2)) for each in (planes, expected))
-        out, scratch = planes.new_empty(len(planes), weight.shape[1]), empty(before.shape[1], weight.shape[1])
+        out, scratch = (
+            planes.new_empty(len(planes), weight.shape[1]),
+            empty(before.shape[1], weight.shape[1]),
+        )
         cell_kernels.summarize(before, after, weight, scratch, out.numpy())
         return out[:, : len(bias)] + bias
 

@@ -65,7 +65,10 @@ def _stem(planes: Array, stem: Array, sums: Array, is_backward: bool) -> None:
                 for block in range(len(sums)):
                     for i in range(3):
                         for j in range(3):
-                            tap, cell = (plane, i, j, block * LANES), (block, y + 2 - i, x + 2 - j, 0)
+                            tap, cell = (
+                                (plane, i, j, block * LANES),
+                                (block, y + 2 - i, x + 2 - j, 0),
+                            )
                             total = add(read(stem, tap), read(sums, cell))
                             if is_backward:
                                 write(stem, tap, total)

@@ -112,7 +112,6 @@ class GridNetwork(MuZeroNetwork):
         num_channels: int,
         num_layers: int,
         hidden_size: int,
-        transition_size: int = 0,
     ) -> None:
         super().__init__()
         grid = spec.grid

@@ -120,7 +120,7 @@ class GridTransition(nn.Module):
         return Outcome(following, reward, prediction.continues.sigmoid())
 
     def sample(self, expected: Tensor, offset: Tensor) -> Tensor:
-        """Sets the bits `[B, N, P]` at which `offset` `[B]` plus a plane's sum passes an integer."""
+        """Sets the bits `[B, N, P]` where `offset` `[B]` plus a plane's sum passes an integer."""
         counts = (expected.cumsum(1) + offset[:, None, None]).floor()
         return (counts - F.pad(counts[:, :-1], (0, 0, 1, 0))).clamp(0.0, 1.0)
 
