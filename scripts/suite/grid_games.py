@@ -1,9 +1,10 @@
-"""Single-player games with binary planes `[C, H, W]` and a new random layout in each episode.
+"""Single-player games on grids, with a new random layout in each episode.
 
 The actions are up, right, down and left. `info["success"]` is whether a puzzle was solved.
 """
 
 # ruff: noqa: D102
+import importlib
 from collections.abc import Sequence
 from itertools import pairwise
 from typing import Any
@@ -205,6 +206,60 @@ class KeyMaze(Grid):
         return self.observe(), float(found + solved), solved, False, {"success": solved}
 
 
+class Merge(gymnasium.Env[Any, Any]):
+    """The game 2048, with the exponents of its tiles as integer codes, and an action mask."""
+
+    def __init__(self) -> None:
+        self.observation_space = spaces.Box(0, 17, (4, 4), np.uint8)
+        self.action_space = spaces.Discrete(len(MOVES))
+        self.board = np.zeros((4, 4), np.uint8)
+
+    def reset(self, *, seed: int | None = None, options: Any = None) -> tuple[Any, dict[str, Any]]:
+        super().reset(seed=seed)
+        self.board = np.zeros((4, 4), np.uint8)
+        self.spawn()
+        return self.spawn()
+
+    def step(self, action: Any) -> Step:
+        self.board, reward = self.slide(int(action))
+        observation, info = self.spawn()
+        return observation, reward, not info["action_mask"].any(), False, info
+
+    def spawn(self) -> tuple[Any, dict[str, Any]]:
+        cell = self.np_random.choice(np.flatnonzero(self.board == 0))
+        self.board.flat[cell] = 1 + (self.np_random.random() < 0.1)
+        mask = [(self.slide(action)[0] != self.board).any() for action in range(len(MOVES))]
+        return self.board.copy(), {"action_mask": np.array(mask)}
+
+    def slide(self, action: int) -> tuple[Any, float]:
+        """Returns the board after a move, and the sum of the merged tiles."""
+        rows, reward = [], 0.0
+        for row in np.rot90(self.board, action + 1).tolist():  # the move is now to the left
+            tiles, merged = [each for each in row if each], []
+            while tiles:
+                merged.append(tiles.pop(0))
+                if tiles and tiles[0] == merged[-1]:
+                    merged[-1] = tiles.pop(0) + 1
+                    reward += 2.0 ** merged[-1]
+            rows.append(merged + [0] * (4 - len(merged)))
+        return np.rot90(np.array(rows, np.uint8), -action - 1).copy(), reward
+
+
+def small_tetris(render_mode: str | None = None) -> gymnasium.Env[Any, Any]:
+    """Returns Tetris-Gymnasium on 10x6 cells, with planes for all and for falling tiles."""
+    env = importlib.import_module("tetris_gymnasium.envs").Tetris(render_mode, width=6, height=10)
+    inside = np.s_[: -env.padding, env.padding : -env.padding]
+
+    def planes(seen: Any) -> Any:
+        tiles = seen["board"][inside] > 0
+        return np.stack([tiles, tiles & (seen["active_tetromino_mask"][inside] > 0)])
+
+    space = spaces.Box(0, 1, (2, 10, 6), np.bool_)  # type: ignore[arg-type]
+    return gymnasium.wrappers.TransformObservation(env, planes, space)
+
+
+gymnasium.register("Merge-v0", f"{__name__}:Merge", max_episode_steps=2_000)
+gymnasium.register("SmallTetris-v0", f"{__name__}:small_tetris", max_episode_steps=1_000)
 gymnasium.register("Sokoban-v0", f"{__name__}:Sokoban", max_episode_steps=50)
 gymnasium.register("Snake-v0", f"{__name__}:Snake", max_episode_steps=400)
 gymnasium.register("KeyMaze-v0", f"{__name__}:KeyMaze", max_episode_steps=60)
