@@ -12,10 +12,10 @@ from mcts import ModelOutput, RootOutput, Search, Selection, draw_noise, run
 from mcts.base import ROOT_INDEX, BoolArray, FloatArray, IntArray
 from muzero.envs.seats import masked_softmax
 from muzero.inference.local import LocalModel
-from muzero.inference.revisits import Keys, StateKeys
-from muzero.network.base import ILLEGAL_PENALTY
+from muzero.inference.revisits import GridModel, Keys, StateKeys
 from muzero.replay.imagined import imagined_dtype
 from muzero.replay.storage import RootPositions
+from reanalyze.episodes import Episodes, LearnedEpisodes, Moves, SimulatedEpisodes
 from reanalyze.leases import Refreshed, Roots
 
 TEMPERATURE = 0.02
@@ -46,7 +46,7 @@ class _Step(NamedTuple):
 class _RootEdges:
     """Forwards the search's requests, and keeps what the model predicts for the roots' actions."""
 
-    def __init__(self, model: LocalModel, size: int) -> None:
+    def __init__(self, model: GridModel, size: int) -> None:
         shape = size, model.spec.num_actions
         self._model, self.node = model, np.zeros(shape, np.int32)
         self.discount, self.value = np.zeros((2, *shape), np.float32)
@@ -74,39 +74,37 @@ class Imagination:
     of an episode back to its earlier positions.
 
     Args:
-        model: Of a `GridNetwork`, with room for `B` trees.
+        model: Of a `GridNetwork`, with room for `B` trees. With the rules, the episodes are
+            `SimulatedEpisodes`, and the stored positions only state how many to search.
         prior_weight: Exponent of the policy prior in the targets; see `reanalyze.refresh.temper`.
     """
 
     def __init__(
-        self, model: LocalModel, search: Search, *, horizon: int, prior_weight: float
+        self, model: GridModel, search: Search, *, horizon: int, prior_weight: float
     ) -> None:
         assert model.spec.grid is not None
         self.model, self.search = model, search
+        self.episodes: Episodes = (
+            LearnedEpisodes(model) if isinstance(model, LocalModel) else SimulatedEpisodes(model)
+        )
         self._horizon, self._prior_weight = horizon, prior_weight
         self._state_size, self._keys = model.spec.grid.size, StateKeys(model)
 
     def refresh(self, positions: RootPositions | Roots) -> Refreshed:
         """Returns the searched positions and their targets. Stored targets do not change."""
-        model, starts = self.model, positions
-        size = -(-len(starts.legal) // self._horizon)
+        model, episodes = self.model, self.episodes
+        size = -(-len(positions.legal) // self._horizon)
         # The observations distinguish the leases that are searched with the same weights.
-        rng = np.random.default_rng([model.version, zlib.crc32(starts.observation[:8].tobytes())])
+        lease = zlib.crc32(positions.observation[:8].tobytes())
+        rng = np.random.default_rng([model.version, lease])
         rows, roots = np.arange(size, dtype=np.int32), np.full(size, ROOT_INDEX, np.int32)
-        logits, value = np.zeros((size, model.spec.num_actions), np.float32), np.zeros(size, "f4")
-        legal, has_ended, num_used = np.zeros(logits.shape, np.bool_), np.ones(size, np.bool_), 0
         edges, seen, steps = _RootEdges(model, size), [], []
+        episodes.begin(positions, size)
         for _ in range(self._horizon):
-            if count := int(has_ended.sum()):
-                used, num_used = (num_used + np.arange(count)) % len(starts.legal), num_used + count
-                root = model.roots(starts.observation[used], rows[has_ended])
-                logits[has_ended], value[has_ended] = root.prior_logits, root.value
-                legal[has_ended] = starts.legal[used]
-            latent = model.read_nodes(rows, roots)
-            latent[:, -1] = rng.random(size)  # all actions of a position share their chance
-            model.write_nodes(rows, roots, latent)
+            root, legal = episodes.roots(rng)
+            logits, latent = root.prior_logits, model.read_nodes(rows, roots)
             seen.append(self._keys.of(latent))
-            qvalues, is_searched = self._search(edges, RootOutput(logits, value), legal, rng)
+            qvalues, is_searched = self._search(edges, root, legal, rng)
             scores = self._scores(logits, qvalues, _temperature(qvalues))
             action = self._choose(edges, scores, is_searched, np.stack(seen, 1), rng)
             discount = edges.discount[rows, action]
@@ -116,9 +114,8 @@ class Imagination:
             steps.append(
                 _Step(state, legal, logits, qvalues, is_searched, action, discount, value.copy())
             )
-            model.copy_nodes(rows, edges.node[rows, action], roots)
-            logits = edges.logits(rows, action)
-            legal = logits > logits.max(1, keepdims=True) - ILLEGAL_PENALTY / 2
+            reached = RootOutput(edges.logits(rows, action), value)
+            episodes.advance(Moves(action, edges.node[rows, action], reached, has_ended))
         return self._targets(steps)
 
     def _search(

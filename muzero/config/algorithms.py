@@ -182,7 +182,6 @@ _ROWS = (
         is_used=lambda config: config.network.has_grid,
         fit="muzero.train.resolve.fit.muzero:fit",
         lacks={
-            ("rules",): "its imagined episodes start from stored observations",
             ("codes", "losses"): "it has no learned latent state",
             ("league",): "it is for one player",
             ("central",): "its searches compare the states in their trees",

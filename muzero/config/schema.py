@@ -112,9 +112,9 @@ class SearchConfig:
     """For continuous actions in evaluation and play: make the policy's most likely action one of
     the candidates, so that the search deviates from it only for a higher value.
     """
-    revisit_cost: float = limited(0.0, AT_LEAST_0)
-    """For grids: the [cost of returning to a state](grids.md#loops) of the same episode, for each
-    earlier visit, as a fraction of the current value. Imagined targets do not include it.
+    revisit_cost: float | None = limited(None, AT_LEAST_0)
+    """For one player with discrete actions: the [cost of returning to a state](grids.md#loops) of
+    the same episode, for each earlier visit. Null chooses 0.1 or 0 from random play.
     """
     num_threads: int = limited(1, AT_LEAST_1)
     """Number of threads that the batch of trees is split across. Results do not depend on it."""

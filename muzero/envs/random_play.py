@@ -12,6 +12,7 @@ import numpy as np
 import numpy.typing as npt
 
 from muzero.config.environments import EnvConfig, GymConfig
+from muzero.envs.base import BoolArray
 from muzero.envs.boards.grid import grid_channels
 from muzero.envs.layout import frame_values
 from muzero.envs.normalization import Moments
@@ -49,6 +50,10 @@ class RandomPlay:
     """On a grid, for the first moves that ended no episode: the numbers in the frames before them,
     the actions, and the numbers after them.
     """
+    best_loop: float | None = None
+    """The largest return between two equal observations of an episode; None if there were none,
+    and with stacking or continuous actions.
+    """
 
     @property
     def num_steps(self) -> int:
@@ -85,6 +90,29 @@ class RandomPlay:
         return self.num_ends == 0 and bool((self.rewards == min(0.0, self.rewards.flat[0])).all())
 
 
+class _Loops:
+    """Finds the largest return between two equal observations of an episode."""
+
+    def __init__(self, num_rows: int) -> None:
+        self.best: float | None = None
+        self._returns = np.zeros(num_rows)
+        self._visits: list[dict[int, float]] = [{} for _ in range(num_rows)]
+
+    def add(
+        self, seen: list[int], score: npt.NDArray[Any], ended: BoolArray, playing: BoolArray
+    ) -> None:
+        """Adds one move `[B]` from the observations with the hashes `seen`."""
+        for row in np.flatnonzero(playing):
+            visits, so_far = self._visits[row], float(self._returns[row])
+            if seen[row] in visits:
+                earned = round(so_far - visits[seen[row]], 6)  # rewards may cancel
+                self.best = earned if self.best is None else max(self.best, earned)
+            visits[seen[row]] = so_far
+            if ended[row]:
+                visits.clear()
+        self._returns += score
+
+
 def play_randomly(
     config: EnvConfig,
     discount: float,
@@ -108,6 +136,7 @@ def play_randomly(
     outcomes: dict[int, int] = {}
     masks: dict[int, int] = {}
     compares = config.num_stacked_frames == 1 and not env.spec.actions.is_row
+    loops = _Loops(num_rows)
     num_again = num_different = num_aliased = 0
     stack = FrameStack(env.spec, num_rows)
     if isinstance(config, GymConfig):
@@ -150,6 +179,8 @@ def play_randomly(
             longest = max(longest, int(lasted.max()))
             lasted[ended] = 0
             rewards.append(now.score)
+            if compares:
+                loops.add(seen, now.score, ended, playing)
             onward.append(np.where(ended, 0.0, np.where(now.to_play == mover, 1.0, -1.0)))
             for row in np.flatnonzero(~now.truncated) if compares else ():
                 move = hash((seen[row], int(actions[row])))
@@ -171,6 +202,7 @@ def play_randomly(
         has_illegal_actions=has_illegal_actions,
         moments=moments,
         steps=tuple(map(np.concatenate, zip(*steps, strict=True))) if steps else None,
+        best_loop=loops.best,
     )
 
 

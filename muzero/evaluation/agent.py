@@ -20,6 +20,7 @@ from muzero.envs.seats import masked_softmax
 from muzero.envs.states import STATE, State
 from muzero.evaluation.choice import Choice, Frames
 from muzero.evaluation.noise import ChoiceNoise
+from muzero.evaluation.repeats import move_keys, with_moves, with_repeat_cost
 from muzero.evaluation.saved_tree import SavedTree
 from muzero.inference.revisits import Keys, make_revisit_cost, no_memories
 from muzero.inference.rules import RulesModel, SearchModel, plant_roots
@@ -161,6 +162,7 @@ class Agent:
             )
         )
         self._revisits = make_revisit_cost(model, revisit_cost, settings)
+        self._repeat_cost = revisit_cost if self._revisits is None else 0.0
         self._memories: dict[Hashable, Keys] = {}
         self._actions, self._slots = actions, make_slots(self._revisits or model)
 
@@ -234,19 +236,19 @@ class Agent:
             legal = np.ones((1, self.num_actions), np.bool_)
         if not legal.any():
             raise ValueError("there is no legal action here: the episode is over")
-        root = plant_roots(self.model, self.frames.see(seen.observation[0]), seen.states, legal)
+        stacked = self.frames.see(seen.observation[0])
+        root = plant_roots(self.model, stacked, seen.states, legal)
         first, tree = self.translator.first_action, None
-        if self._search is None:
-            best, value = self._without_search(root.prior_logits, legal), root.value[0]
+        best, output = self._decide(stacked, root, legal, [None])
+        if self._search is None or output is None:
+            value = root.value[0]
             visits = np.zeros((1, 0), np.int32)
             policy: FloatArray = np.zeros((1, 0))
             slots = np.zeros(0, np.int64)
             if not self._actions.is_row:
                 policy, slots = masked_softmax(root.prior_logits, legal), np.flatnonzero(legal[0])
         else:
-            output = self._run(self._search, root, legal, [None])
-            best, value = self._slots.actions(output.best_action), output.value[0]
-            visits, policy = output.visits, output.policy
+            value, visits, policy = output.value[0], output.visits, output.policy
             slots = np.flatnonzero(output.policy[0] if self._actions.is_row else legal[0])
             tree = SavedTree.of(
                 self._search.tree,
@@ -394,13 +396,44 @@ class Agent:
                 "all False"
             )
         root = plant_roots(self.model, observation, states, legal)
-        if self._search is None:
-            return self._without_search(root.prior_logits, legal), root.value
-        output = self._run(self._search, root, legal, episodes)
-        return self._slots.actions(output.best_action), output.value
+        best, output = self._decide(observation, root, legal, episodes)
+        return best, root.value if output is None else output.value
 
-    def _without_search(self, logits: FloatArray, legal: BoolArray) -> ActionArray:
-        return self._actions.most_likely(logits, legal)
+    def _decide(
+        self,
+        observation: npt.NDArray[Any],
+        root: RootOutput,
+        legal: BoolArray,
+        episodes: Sequence[Hashable] | None,
+    ) -> tuple[ActionArray, SearchOutput | None]:
+        """Returns the best actions from `root`, and the output of the search if there is one."""
+        keys = memories = None
+        if self._repeat_cost and episodes is not None:
+            keys, memories = (
+                move_keys(observation, self.num_actions),
+                self._recall(episodes, len(legal)),
+            )
+            logits = with_repeat_cost(root.prior_logits, legal, keys, memories, self._repeat_cost)
+            root = RootOutput(logits, root.value)
+        if self._search is None:
+            best, output = self._actions.most_likely(root.prior_logits, legal), None
+        else:
+            output = self._run(self._search, root, legal, episodes)
+            best = self._slots.actions(output.best_action)
+        if keys is not None and memories is not None:
+            self._remember(episodes, with_moves(memories, keys, best))
+        return best, output
+
+    def _recall(self, episodes: Sequence[Hashable] | None, count: int) -> Keys:
+        memories = no_memories(count)
+        for row, name in enumerate(episodes or ()):
+            memories[row] = self._memories.pop(name, memories[row])
+        return memories
+
+    def _remember(self, episodes: Sequence[Hashable] | None, memories: Keys) -> None:
+        self._memories.update(zip(episodes or (), memories, strict=False))
+        while len(self._memories) > MOST_EPISODES:
+            del self._memories[next(iter(self._memories))]
 
     def _run(
         self,
@@ -410,13 +443,9 @@ class Agent:
         episodes: Sequence[Hashable] | None,
     ) -> SearchOutput:
         if self._revisits is not None:
-            memories = no_memories(len(legal))
-            for row, name in enumerate(episodes or ()):
-                memories[row] = self._memories.pop(name, memories[row])
-            memories = self._revisits.begin(memories, root.value)
-            self._memories.update(zip(episodes or (), memories, strict=False))
-            while len(self._memories) > MOST_EPISODES:
-                del self._memories[next(iter(self._memories))]
+            self._remember(
+                episodes, self._revisits.begin(self._recall(episodes, len(legal)), root.value)
+            )
         root, legal = self._slots.roots(root, legal, None)
         noise = self._noise.draw(search.settings, legal)
         output = run(search, self._slots.model, root, legal, noise)

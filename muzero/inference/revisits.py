@@ -12,9 +12,11 @@ import numpy.typing as npt
 from mcts import SearchSettings
 from mcts.base import ROOT_INDEX, FloatArray, ModelOutput, Selection
 from muzero.inference.base import NodeArray
+from muzero.inference.grid_rules import GridRulesModel
 from muzero.inference.local import LocalModel
 
 Keys = npt.NDArray[np.int64]
+GridModel = LocalModel | GridRulesModel
 
 MEMORY = 64
 """`H`: an episode remembers this many of its latest states."""
@@ -26,7 +28,7 @@ SMALLEST_VALUE = 0.1
 class StateKeys:
     """Hashes the states in the latents of a `GridNetwork`."""
 
-    def __init__(self, model: LocalModel) -> None:
+    def __init__(self, model: GridModel) -> None:
         assert model.spec.grid is not None
         self._model = model
         # Small enough that their sums are exact in float64.
@@ -55,7 +57,7 @@ class RevisitCost:
         cost: Of one visit, as a fraction of the root's absolute value.
     """
 
-    def __init__(self, model: LocalModel, cost: float, num_nodes: int) -> None:
+    def __init__(self, model: GridModel, cost: float, num_nodes: int) -> None:
         self._model, self._cost, self._keys = model, cost, StateKeys(model)
         self._node_keys = np.zeros((model.batch_size, num_nodes), np.int64)
         self._parents = np.zeros((model.batch_size, num_nodes), np.int32)
@@ -97,18 +99,12 @@ class RevisitCost:
 
 
 def make_revisit_cost(
-    model: object, cost: float, settings: SearchSettings | None
+    model: object, cost: float | None, settings: SearchSettings | None
 ) -> RevisitCost | None:
-    """Returns the model to search with instead of `model`; None if there is no cost or search.
+    """Returns the model to search with instead of `model`.
 
-    Raises:
-        ValueError: The model's states cannot be compared.
+    It is None without a cost or a search, and for models whose states cannot be compared.
     """
-    if cost == 0.0 or settings is None:
+    if not cost or settings is None or not isinstance(model, GridModel):
         return None
-    if not isinstance(model, LocalModel) or model.spec.grid is None:
-        raise ValueError(
-            f"search.revisit_cost={cost:g} needs the learned model of a grid, in the process that "
-            "searches (docs/grids.md); set search.revisit_cost=0"
-        )
-    return RevisitCost(model, cost, settings.num_simulations + 1)
+    return model.spec.grid and RevisitCost(model, cost, settings.num_simulations + 1)

@@ -16,7 +16,7 @@ import numpy as np
 import numpy.typing as npt
 from torch import Tensor
 
-from mcts import Search
+from mcts import RootOutput, Search
 from mcts.base import ROOT_INDEX, BoolArray, Selection
 from muzero.checkpoint import CheckpointError, CheckpointManager
 from muzero.config.environments import OpenSpielConfig
@@ -26,8 +26,9 @@ from muzero.envs.states import State
 from muzero.evaluation.imagined_line import draw_line, grid_model
 from muzero.evaluation.noise import ChoiceNoise
 from muzero.evaluation.players import AgentPlayer
+from muzero.evaluation.repeats import move_keys, with_repeat_cost
 from muzero.evaluation.saved_tree import SavedTree
-from muzero.inference.revisits import RevisitCost, make_revisit_cost
+from muzero.inference.revisits import Keys, RevisitCost, make_revisit_cost
 from muzero.inference.rules import SearchModel, plant_roots
 from muzero.inference.slots import Slots
 from muzero.play.analysis import Analysis
@@ -52,7 +53,9 @@ class AgentInput(NamedTuple):
     states: Sequence[State] | None = None
     """`[1]` simulator state, for a search with the rules."""
     earlier: Sequence[npt.NDArray[Any]] = ()
-    """The latest frames before this one, for `search.revisit_cost`."""
+    """The latest frames before this one, for `search.revisit_cost` on a grid."""
+    moves: Keys | None = None
+    """`[1, H]` the episode's latest moves, for `search.revisit_cost` with other networks."""
 
 
 class Checkpoints(Protocol):
@@ -199,6 +202,11 @@ class Analyst:
             if allowed is not None:
                 mask = np.isin(np.arange(seen.legal.shape[1]), allowed)
                 seen = seen._replace(legal=seen.legal & numbering.columns(mask, mover))
+            cost = self.builder.config.search.revisit_cost
+            if cost and seen.moves is not None:
+                keys = move_keys(seen.observation, seen.legal.shape[1])
+                logits = with_repeat_cost(root.prior_logits, seen.legal, keys, seen.moves, cost)
+                root = RootOutput(logits, root.value)
             root, legal = slots.roots(root, seen.legal, None)
             if self._revisits is not None:
                 self._revisits.begin(self._revisits.remember(seen.earlier), root.value)

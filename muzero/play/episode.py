@@ -8,7 +8,8 @@ import numpy as np
 from mcts.base import ROOT_INDEX
 from muzero.envs.rendering import Scene, Stage, make_stage
 from muzero.envs.stacking import FrameStack
-from muzero.inference.revisits import MEMORY
+from muzero.evaluation.repeats import move_keys, with_moves
+from muzero.inference.revisits import MEMORY, Keys, no_memories
 from muzero.metrics.png import png_url
 from muzero.play.analysis import Analysis
 from muzero.play.analyst import MAX_SIMULATIONS, AgentInput, Analyst
@@ -55,6 +56,7 @@ class Episode(Versioned):
         self._frames: list[Any] = []
         """On a grid: the latest frames, ending with the current one."""
         self._imagined: str | None = None
+        self._moves: Keys | None = None
         self._begin()
 
     def warm_up(self) -> None:
@@ -85,6 +87,9 @@ class Episode(Versioned):
         analysis = self._search(version)
         with self.changing(version):
             self.scene = self._thread.submit(self._stage.step, analysis.move).result()
+            if self._moves is not None:
+                keys = move_keys(self._stack.observation, len(self.scene.legal))
+                self._moves = with_moves(self._moves, keys, np.array([analysis.move]))
             self._stack.push(self.scene.frame[None])
             self.analysis = analysis
             self.actions.append(analysis.move)
@@ -165,6 +170,7 @@ class Episode(Versioned):
                 self.scene.legal[None],
                 self.scene.states,
                 self._frames[:-1],
+                self._moves,
             )
             step, num_simulations = self.step, self.num_simulations
         return self.analyst.analyse(seen, step, num_simulations, lambda: self.version != version)
@@ -177,6 +183,8 @@ class Episode(Versioned):
         self.scores = [0.0] * len(self.scores)
         has_grid = self.analyst.builder.spec.grid is not None
         self._frames, self._imagined = [self.scene.frame.copy()] * has_grid, None
+        counts_moves = self.analyst.builder.config.search.revisit_cost and not has_grid
+        self._moves = no_memories(1) if counts_moves else None
 
     def _imagine(self, analysis: Analysis) -> str | None:
         """Draw the last moves and the plan as the model imagines them, and as they happened."""

@@ -52,5 +52,30 @@ class Walk(gymnasium.Env):
         return observation, {"action_mask": self._legal()}
 
 
+class Odd(Walk):
+    """`Walk` with one property that the automatic choices have to notice."""
+
+    def __init__(self, kind):
+        super().__init__()
+        self.kind = kind
+
+    def step(self, action):
+        if self.kind == "slippery":
+            self.player = self.player if self.np_random.random() < 0.5 else self._moved(action)
+            return self._result(0.0)
+        self.player = self._moved(action)
+        return self._result(1.0 if self.kind == "income" else 0.0)
+
+    def _moved(self, action):
+        return tuple(np.add(self.player, MOVES[action]))
+
+    def _result(self, income):
+        (observation, info), has_won = self._observe(), self.player == self.goal
+        if self.kind == "real":
+            observation = 0.5 * observation + 0.5 * self.np_random.random(observation.shape, "f4")
+        return observation, income + has_won, has_won, False, info
+
+
+gymnasium.register("GridOdd-v0", Odd, max_episode_steps=12)
 gymnasium.register("GridWalk-v0", Walk, max_episode_steps=12)
 TASK = ("env=gym", "env.id=tests.grids.games:GridWalk-v0", "algorithm=muzero")

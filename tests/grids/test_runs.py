@@ -41,16 +41,35 @@ def test_each_form_of_observation_is_read_as_a_grid(form, tmp_path):
     assert agent.model.read_nodes(np.zeros(1, int), np.zeros(1, int))[0, : grid.size].sum() == 2
 
 
-def test_a_resumed_run_equals_an_uninterrupted_one(run, tmp_path):
+@pytest.mark.parametrize("dynamics", ["learned", "rules"])
+def test_a_resumed_run_equals_an_uninterrupted_one(dynamics, tmp_path):
     class Stop(muzero.Callback):
         def on_log(self, step, metrics):
             return False
 
-    stopped = muzero.train(*SMALL, f"run_dir={tmp_path / 'run'}", callbacks=[Stop()])
+    command = *SMALL, f"search.dynamics={dynamics}", "replay.samples_per_insert=1"
+    run = muzero.train(*command, f"run_dir={tmp_path / 'whole'}")
+    stopped = muzero.train(*command, f"run_dir={tmp_path / 'run'}", callbacks=[Stop()])
     assert stopped.metrics["learner_step"][-1] < 8
+    searched = stopped.metrics["reanalyze/positions"][-1]
     resumed = muzero.train(f"resume={stopped.folder}")
-    assert resumed.metrics["reanalyze/positions"][-1] > 0
+    assert resumed.metrics["reanalyze/positions"][-1] > searched > 0
     torch.testing.assert_close(weights(resumed), weights(run), rtol=0, atol=0)
+
+
+@pytest.mark.parametrize(
+    ("algorithm", "num_simulations"), [("action_values", 0), ("action_values", 4), ("muzero", 0)]
+)
+def test_an_untrained_agent_leaves_a_loop(algorithm, num_simulations, tmp_path):
+    settings = f"algorithm={algorithm}", "learner.num_steps=1", "evaluation.games=0"
+    run = muzero.train(*SMALL, *settings, f"run_dir={tmp_path / 'run'}")
+    agent, env = run.agent(num_simulations=num_simulations), gymnasium.make("GridWalk-v0")
+    observation, info = env.reset(seed=0)
+    first = agent.choose(observation, info).action
+    assert {agent.choose(observation, info).action for _ in range(32)} - {first}
+    assert {agent.act([observation], info["action_mask"][None])[0] for _ in range(32)} == {first}
+    agent.reset()
+    assert agent.choose(observation, info).action == first
 
 
 def test_the_report_shows_imagined_states(run):
@@ -80,14 +99,9 @@ def test_a_warm_start_keeps_the_grid_and_the_weights(run, tmp_path):
 @pytest.mark.parametrize(
     "settings",
     [
-        ("search.dynamics=rules",),
+        ("search.dynamics=rules", "env.stochastic=true"),
         ("search.bfloat16=true", "selfplay.reuse_subtree=true"),
-        (
-            "algorithm=latent",
-            "search.revisit_cost=0.1",
-            "reanalyze=on",
-            "reanalyze.positions=imagined",
-        ),
+        ("algorithm=latent", "reanalyze=on", "reanalyze.positions=imagined"),
     ],
 )
 def test_unsupported_settings_are_rejected_with_advice_that_works(settings, tmp_path):

@@ -9,7 +9,6 @@ search:
   num_simulations: 16
   max_num_considered_actions: 8
   value_scale: 0.5
-  revisit_cost: 0.1
   bfloat16: false
 
 selfplay:

@@ -15,6 +15,7 @@ def learning_problems(config: Config, facts: Facts) -> Iterator[str]:
     yield from _targets(config, facts)
     yield from _ownership(config, facts)
     yield from _reanalyze(config)
+    yield from _revisits(config, facts)
 
 
 def _augmentation(config: Config) -> Iterator[str]:
@@ -181,12 +182,19 @@ def _targets(config: Config, facts: Facts) -> Iterator[str]:
         )
 
 
+def _revisits(config: Config, facts: Facts) -> Iterator[str]:
+    has_more_players = config.env.seats or (facts.num_players or 1) > 1
+    if config.search.revisit_cost and (has_more_players or facts.has_action_rows):
+        yield (
+            f"search.revisit_cost is {config.search.revisit_cost:g}, which needs one player and "
+            "discrete actions; set it to 0"
+        )
+
+
 def _reanalyze(config: Config) -> Iterator[str]:
     needs_grid = "which needs algorithm=muzero on a single-player grid (docs/grids.md)"
     if config.reanalyze.imagines and not config.network.has_grid:
         yield f"reanalyze.positions is 'imagined', {needs_grid}; set it to stalest"
-    if config.search.revisit_cost > 0.0 and not config.network.has_grid:
-        yield f"search.revisit_cost is {config.search.revisit_cost:g}, {needs_grid}; set it to 0"
     if not config.reanalyze.searches_samples:
         return
     if config.gatekeeping.interval > 0:

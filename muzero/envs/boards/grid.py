@@ -73,7 +73,10 @@ class Grid:
         self, frames: npt.NDArray[np.number], layout: FrameLayout | None
     ) -> npt.NDArray[np.bool_]:
         """Converts `T` frames to states."""
-        values = frame_values(layout, frames).reshape(len(frames), -1)
+        return self.bits(frame_values(layout, frames).reshape(len(frames), -1))
+
+    def bits(self, values: npt.NDArray[np.number]) -> npt.NDArray[np.bool_]:
+        """Converts the numbers `[T, V]` of frames to states."""
         numbers = values[:, self.entries].astype(np.float32)
         return (numbers > self.intervals[0]) & (numbers <= self.intervals[1])
 

@@ -5,6 +5,7 @@ Shapes: `n` states, `A` actions, `C` chance outcomes, `*F` shape of one frame.
 
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import cached_property
 from typing import Any, NamedTuple
 
 import gymnasium
@@ -13,7 +14,7 @@ import numpy.typing as npt
 
 from muzero.config.environments import GymConfig
 from muzero.envs.base import BoolArray, EnvSpec, FloatArray
-from muzero.envs.gym.adapter import make_row
+from muzero.envs.gym.adapter import Row, make_row
 from muzero.envs.gym.copies import derived_key, make_copier
 from muzero.envs.gym.frames import MASK
 from muzero.envs.gym.wrappers import AnyEnv, Info
@@ -82,8 +83,20 @@ class GymRules:
         self.num_outcomes = num_samples if config.stochastic else 0
         self._reward_scale = config.reward_scale or 1.0
         # Converts the actions and results of all copies. Index 1 keeps it from repeating warnings.
-        self._row = make_row(replace(config, max_restarts=0), 1)
+        self._config = replace(config, max_restarts=0)
+        self._row = make_row(self._config, 1)
         self.copier = make_copier(self._row.env)
+
+    def start(self, seed: int) -> GymState:
+        """Returns the first state of the episode with this seed, including its frame."""
+        frame, info = self._starter.reset(seed=seed)
+        player, legal = info.get("to_play", 0), info.get(MASK)
+        state = self.copy(RunningEnv(self._starter.env, (seed, 0), player, legal))
+        return state._replace(frame=frame.copy())
+
+    @cached_property
+    def _starter(self) -> Row:
+        return make_row(self._config, 1)
 
     def copy(self, state: GymState | RunningEnv) -> GymState:
         """Returns a snapshot of a running environment, or the given snapshot."""

@@ -3,7 +3,7 @@
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
-from typing import Any
+from typing import TYPE_CHECKING, Any, cast
 
 import numpy as np
 import torch
@@ -17,9 +17,11 @@ from muzero.envs.base import OWNERSHIP, EnvSpec
 from muzero.envs.registry import make_env, make_rules, make_spec
 from muzero.evaluation.agent import Agent
 from muzero.inference.chance_rules import ChanceRulesModel
+from muzero.inference.grid_rules import GridRulesModel
 from muzero.inference.local import LocalModel, choose_search_device
 from muzero.inference.pair import ModelPair
 from muzero.inference.precision import choose_bfloat16
+from muzero.inference.revisits import GridModel
 from muzero.inference.rules import NetworkRulesModel, RulesModel, SearchModel
 from muzero.inference.slots import EveryAction, Slots
 from muzero.inference.stochastic import StochasticLocalModel
@@ -49,6 +51,9 @@ from muzero.selfplay.searching import MoveSearcher
 from muzero.selfplay.seats import SeatPlay
 from reanalyze import Refresher
 from reanalyze.imagine import Imagination
+
+if TYPE_CHECKING:
+    from muzero.envs.gym.rules import GymRules
 
 
 @dataclass(frozen=True, slots=True)
@@ -200,7 +205,7 @@ class Builder:
             opponents=join_league(
                 config, num_games, partial(self._plain_searcher, num_games, settings), seed
             ),
-            revisit_cost=config.search.revisit_cost,
+            revisit_cost=config.search.revisit_cost or 0.0,
         )
 
     def _plain_searcher(self, num_games: int, settings: SearchSettings) -> MoveSearcher:
@@ -271,8 +276,10 @@ class Builder:
             settings = replace(
                 settings, max_depth=1, max_num_considered_actions=settings.num_simulations
             )
+        model = self.model(size, settings.num_simulations)
+        assert isinstance(model, GridModel)
         return Imagination(
-            self.network_model(size, settings.num_simulations + 1),
+            model,
             self.search(size, settings),
             horizon=config.horizon,
             prior_weight=config.prior_weight,
@@ -308,7 +315,7 @@ class Builder:
             actions=self.spec.actions,
             make_slots=EveryAction if settings is None else self.slots(batch_size, settings),
             noise=self.config.evaluation.noise_for(self.spec.num_players),
-            revisit_cost=self.config.search.revisit_cost,
+            revisit_cost=self.config.search.revisit_cost or 0.0,
         )
 
     def model(
@@ -321,6 +328,8 @@ class Builder:
             return network
         num_nodes, samples = num_simulations + 1, self.config.search.num_chance_samples
         rules = make_rules(self.config.env, num_samples=samples)
+        if self.spec.grid is not None:
+            return GridRulesModel(cast("GymRules", rules), network, num_nodes=num_nodes)
         if self.num_rules_outcomes == 0:
             return NetworkRulesModel(rules, network, num_nodes=num_nodes)
         return ChanceRulesModel(

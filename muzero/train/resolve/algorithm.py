@@ -38,8 +38,14 @@ def choose_algorithm(command: Command) -> tuple[str, str]:
     return name, reason
 
 
+def leaves_choice_to_task(command: Command) -> bool:
+    """Returns whether a command has one player, and states neither an algorithm nor a recipe."""
+    is_stated = "algorithm" in command.given or command.config.network.has_action_values
+    return not (is_stated or legacy.why_latent(command) or has_two_players(command.config))
+
+
 def algorithm_for(config: Config) -> tuple[str, str]:
-    """Returns the algorithm for a task that needs no seats, and the reason for it."""
+    """Returns the algorithm for a task that needs no seats and uses no grid, and the reason."""
     if has_two_players(config):
         if make_spec(config.env).actions.is_row:
             return "latent", "the game has two players, and vectors as actions"

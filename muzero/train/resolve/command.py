@@ -11,6 +11,7 @@ import yaml
 
 from muzero.config.schema import Config
 from muzero.config.store import CONFIG_FILE, config_dir, config_groups, load_config
+from muzero.envs.interface import DERIVED, with_interface
 from muzero.storage.runs import run_folder
 
 Settings = dict[str, Any]
@@ -80,6 +81,15 @@ class Command:
     def note(self, text: str) -> "Command":
         """Adds a remark to the log and the dry run."""
         return replace(self, choices=(*self.choices, Choice({}, text, is_note=True)))
+
+    def with_derived(self, derived: Mapping[str, Any]) -> "Command":
+        """Saves what random play showed about a board or a grid in the environment's interface."""
+
+        def add(config: Config) -> Config:
+            return replace(config, env=with_interface(config.env, **{DERIVED: derived}))
+
+        recompose = self.recompose
+        return replace(self, composed=add(self.composed), recompose=lambda x: add(recompose(x)))
 
     def restate(self, algorithm: str, *groups: str) -> "Command":
         """Restores the settings of these groups of the command, which the preset has replaced."""

@@ -1,14 +1,20 @@
 """Fits `algorithm=muzero` to a single-player task on a grid."""
 
+import math
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 
 from muzero.config.environments import GymConfig
 from muzero.config.schema import Config
+from muzero.config.validate import problems
 from muzero.envs.base import EnvSpec
 from muzero.envs.boards.board import to_plain
-from muzero.envs.boards.grid import MAX_SIDE, find_grid, grid_channels
+from muzero.envs.boards.grid import MAX_SIDE, Grid, find_grid, grid_channels
+from muzero.envs.boards.surprises import surprise_rate
 from muzero.envs.interface import DERIVED, saved_interface, with_interface
-from muzero.envs.registry import make_spec
+from muzero.envs.random_play import RandomPlay
+from muzero.envs.registry import describe_env, make_spec
+from muzero.train.resolve import legacy
 from muzero.train.resolve.algorithm import algorithm_for
 from muzero.train.resolve.budget import Effort, schedule
 from muzero.train.resolve.command import Command, Settings, block, source_config
@@ -19,6 +25,8 @@ SEARCHES_PER_SAMPLE = 2.0
 """Positions that reanalyze searches for each real one that the learner samples."""
 MOST_CANDIDATES = 8
 """Actions that self-play and reanalyze try in each position."""
+SMALL_BUDGET, MOST_SURPRISES = 50_000, 0.04
+"""With more steps and a higher `surprise_rate`, action values learn more in the same time."""
 _WIDTHS = ("num_channels", "num_blocks", "head_hidden_size")
 
 
@@ -31,6 +39,47 @@ def why_no_grid(config: Config, spec: EnvSpec) -> str | None:
     if grid_channels(spec.frame_shape, spec.layout) is None:
         return f"its observation has no grid with 2 to {MAX_SIDE} cells along each side"
     return "env.num_stacked_frames is above 1" if spec.num_stacked_frames > 1 else None
+
+
+def by_default(
+    command: Command, given: Mapping[str, str], fitted: Callable[[Command], Command]
+) -> Command | str | None:
+    """Tries `algorithm=muzero` for a single-player command that names no algorithm.
+
+    Args:
+        given: The overrides of the user, without those that `init_from` added.
+        fitted: Adds that algorithm's preset and settings.
+
+    Returns:
+        The fitted command. Otherwise the reason against it, or None if the task has no grid.
+    """
+    config = command.config
+    if not isinstance(config.env, GymConfig) or why_no_grid(config, make_spec(config.env)):
+        return None
+    if reason := legacy.why_not_grid(replace(command, given=given)):
+        return reason
+    command = fitted(command)
+    if conflicts := problems(command.config):
+        return conflicts[0].partition(";")[0]
+    if _source(config):
+        return command
+    env = describe_env(command.config.env)
+    played = Probe(command.config).glance(env)
+    try:
+        grid = _find(make_spec(env), played)
+    except ValueError as error:
+        return str(error)
+    is_small = (config.replay.max_env_steps or math.inf) <= SMALL_BUDGET
+    if not is_small and config.search.dynamics == "learned" and "network" not in given:
+        assert played.steps is not None
+        before, action, after = played.steps
+        rate = surprise_rate(grid, grid.bits(before), action, grid.bits(after))
+        if rate > MOST_SURPRISES:
+            return (
+                f"hidden state or chance decides {rate:.0%} of random moves, and a model then pays "
+                f"only with replay.max_env_steps of at most {SMALL_BUDGET:,}"
+            )
+    return command.with_derived({"grid": to_plain(grid)})
 
 
 def fit(command: Command) -> Command:
@@ -82,17 +131,27 @@ def fit_grid(config: Config, probe: Probe) -> tuple[Config, str | None]:
         if saved["spec"] == saved_interface(config.env)["spec"]:
             env = with_interface(config.env, **{DERIVED: saved[DERIVED]})
             return replace(config, env=env), "the grid has the planes of init_from"
-    channels, steps = grid_channels(spec.frame_shape, spec.layout), probe.result(config.env).steps
-    assert channels is not None and steps is not None
-    before, action, after = steps
+    if has_glanced := spec.grid is not None:
+        probe.num_steps += probe.glance_steps
     try:
-        grid = find_grid(channels, before, action, after, spec.num_actions)
+        grid = _find(spec, probe.result(config.env))
     except ValueError as error:
+        if has_glanced:
+            return config, f"in longer random play {error}; values count as the nearest earlier one"
         raise ValueError(
             f"algorithm=muzero cannot read {spec.name}: {error}; {_advice(config)}"
         ) from error
     env = with_interface(config.env, **{DERIVED: {"grid": to_plain(grid)}})
     return replace(config, env=env), f"random moves show {grid.summary}"
+
+
+def _find(spec: EnvSpec, played: RandomPlay) -> Grid:
+    channels = grid_channels(spec.frame_shape, spec.layout)
+    assert channels is not None and played.steps is not None
+    before, action, after = played.steps
+    if len(action) == 0:
+        raise ValueError("every random move ended its episode")
+    return find_grid(channels, before, action, after, spec.num_actions)
 
 
 def _source(config: Config) -> Config | None:

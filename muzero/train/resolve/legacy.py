@@ -29,6 +29,21 @@ _NETWORK_OF_BOARDS = {each.name for each in fields(ResNetConfig)} - {
     *("encoder", "downsample", "transition_size", "num_chance_codes", "projection_size"),
     *("num_dynamics_blocks", "spatial_policy", "value_prefix_size", "stem"),
 }
+_NOT_FOR_GRIDS = (
+    *("network", "targets", "reanalyze", "env.normalize_observations", "env.previous_action"),
+    *("env.info_keys", "learner.num_unroll_steps", "learner.novelty_bonus", "learner.max_shift"),
+    *("learner.intensity_noise", "env.stochastic"),
+)
+"""Prefixes of settings and groups. The next two list the exceptions."""
+_OPTIONS_OF_GRIDS = {
+    "network": ("grid",),
+    "reanalyze": ("on", "off"),
+    "reanalyze.positions": ("imagined",),
+}
+_SETTINGS_OF_GRIDS = (
+    *("network.size", "targets.discount", "reanalyze.horizon", "reanalyze.imagined_per_sample"),
+    *("reanalyze.max_share", "reanalyze.batch_size", "reanalyze.num_simulations"),
+)
 
 
 def without_task_recipe(config: Config, overrides: Sequence[str]) -> Sequence[str]:
@@ -79,6 +94,23 @@ def _why_not_action_values(command: Command) -> str | None:
         ):
             return f"the command sets {name}={value}"
     return _other_network_setting(command, shared)
+
+
+def why_not_grid(command: Command) -> str | None:
+    """Returns why a task on a grid keeps the algorithm that released versions gave the command.
+
+    It does so if a setting was written for another network, or for targets from real returns.
+    """
+    config, source = command.config, source_config(command.config)
+    if source is not None and not source.network.has_grid:
+        return f"init_from={config.init_from} has another network"
+    if command.custom_file:
+        return f"the custom file {command.custom_file} may state how to train"
+    for name, value in command.given.items():
+        is_known = value in _OPTIONS_OF_GRIDS.get(name, ()) or name in _SETTINGS_OF_GRIDS
+        if not is_known and (name.startswith(_NOT_FOR_GRIDS) or name in LATENT_ONLY):
+            return f"the command sets {name}={value}"
+    return None
 
 
 def _why_not_muzero(command: Command) -> str | None:

@@ -5,6 +5,7 @@ An explicit setting always wins, and a later step keeps what an earlier one chos
 `adapt` adds overrides to the command:
 
 1. `algorithm`: the task's algorithm and its preset, unless `legacy` selects the latent model.
+   `grids` may claim a single-player task after a few random moves.
 2. `inheritance`: the interface of `init_from`.
 3. `recipe_scales`: a warning if a recipe's scales were fitted to another environment.
 4. `fit`: the algorithm's settings for the task and the budget.
@@ -16,7 +17,7 @@ from the environment and from random play (`probe`):
 6. The previous action as an input, and the action repeat.
 7. Any grid, and the `encoder`. That precedes chance, because chance codes would flatten an image.
 8. The discount, which the returns of the next step depend on.
-9. `scales`: chance, the reward scale, the supports and the search's value range.
+9. `scales`: chance, the reward scale, the supports and the search's value range. Then `loops`.
 10. Observation normalization: the statistics of `init_from`, of recorded data or of random play.
 
 A game with seats is not probed.
@@ -33,7 +34,7 @@ from muzero.config.checks.single import single_problems
 from muzero.config.discount import fit_discount
 from muzero.config.schema import Config
 from muzero.config.validate import check, problems
-from muzero.train.resolve.algorithm import choose_algorithm
+from muzero.train.resolve.algorithm import choose_algorithm, leaves_choice_to_task
 from muzero.train.resolve.command import Choice, Command, Recompose, as_overrides, given_settings
 from muzero.train.resolve.legacy import without_task_recipe
 from muzero.train.resolve.recipe_scales import inherited_scales
@@ -74,6 +75,17 @@ def adapt(
         logger.warning(warning)
     overrides = without_task_recipe(config, overrides)
     plain = Command(config, given_settings(overrides), recompose)
+    on_grid = None
+    if name != "seats" and leaves_choice_to_task(Command(config, given, recompose)):
+        from muzero.train.resolve.grids import by_default
+
+        task = "the task has one player and a grid"
+        on_grid = by_default(plain, given, lambda command: _fitted(command, "muzero", task))
+    if isinstance(on_grid, Command):
+        _report(on_grid, observe)
+        return on_grid.config
+    if on_grid is not None:
+        reason += f" (its grid is not used, because {on_grid})"
     command = _fitted(plain, name, reason)
     is_optional = ALGORITHMS[name].alternative and "algorithm" in command.chosen
     if is_optional and (conflicts := problems(command.config)) and not problems(config):
@@ -123,6 +135,7 @@ def complete(config: Config, observe: Observer | None = None) -> Config:
     from muzero.train.resolve.fit.muzero import fit_board
     from muzero.train.resolve.fit.seats import complete_seats
     from muzero.train.resolve.grids import fit_grid
+    from muzero.train.resolve.loops import fit_revisit_cost
     from muzero.train.resolve.probe import Probe
     from muzero.train.resolve.recorded import fit_normalization
 
@@ -153,6 +166,7 @@ def complete(config: Config, observe: Observer | None = None) -> Config:
         config = fitted(config, f"episodes {length}: targets.discount={config.targets.gamma:g}")
     config = fitted(*scales.fit_scales(config, probe))
     config = fitted(*complete_network(config, probe))
+    config = fitted(*fit_revisit_cost(config, probe))
     if "normalization" in saved_interface(config.env):
         logger.info("init_from: observations are normalized with the source's statistics")
     elif measured := fit_normalization(config):

@@ -23,6 +23,7 @@ LONGEST_EPISODE = 50_000
 """Steps after which the probe gives up on an episode, whatever its time limit."""
 BUDGET_FRACTION = 0.1
 """Fraction of `replay.max_env_steps` that all probing together may use."""
+GLANCE_MOVES = 512
 RESET_CHECK_MOVES = 8
 """Moves beyond the longest episode in which to look for state that survives `reset()`."""
 LONGEST_RESET_CHECK = 1_000
@@ -59,6 +60,20 @@ class Probe:
         if repeat not in self._results:
             self._results[repeat] = self._whole_episodes(env)
         return replace(self._results[repeat], discount=discount)
+
+    def has_played(self, env: EnvConfig) -> bool:
+        """Returns whether `result` costs no further steps."""
+        return _repeat(env) in self._results
+
+    def glance(self, env: EnvConfig) -> RandomPlay:
+        """Plays `glance_steps`, which are enough to see which network suits a task."""
+        return self._play(env, self.glance_steps, self._size)
+
+    @property
+    def glance_steps(self) -> int:
+        """The number of steps of `glance`."""
+        most = GLANCE_MOVES if self._budget is None else min(GLANCE_MOVES, self._budget // 8)
+        return whole_batch(max(most, 2), self._size)
 
     def report(self, env: EnvConfig) -> None:
         """Logs the problems that random play revealed, and the number of steps it used.

@@ -82,12 +82,7 @@ def fit(command: Command) -> Command:
             f"The search learns the rules. search.dynamics=rules lets it use those of {env.name} "
             f"instead{condition}, which usually plays better after the same time"
         )
-
-    def with_board(config: Config) -> Config:
-        return replace(config, env=with_interface(config.env, **{DERIVED: _plain(derived)}))
-
-    recompose, composed = command.recompose, with_board(command.composed)
-    return replace(command, composed=composed, recompose=lambda more: with_board(recompose(more)))
+    return command.with_derived(_plain(derived))
 
 
 def fit_board(config: Config, derived: Mapping[str, Any] | None) -> Config:

@@ -1,0 +1,43 @@
+"""Keeps an agent from walking in circles if its search cannot compare states, or if it has none.
+
+Shapes: `B` positions, `A` actions, `H` remembered moves, `*O` observation shape.
+"""
+
+import hashlib
+from typing import Any
+
+import numpy as np
+import numpy.typing as npt
+
+from mcts.base import BoolArray, FloatArray
+from muzero.inference.revisits import Keys
+
+LOGITS_PER_COST = 20.0
+"""Least factor from `search.revisit_cost` to logits."""
+
+
+def move_keys(observation: npt.NDArray[Any], num_actions: int) -> Keys:
+    """Returns a key `[B, A]`, at least 0, for each action at the observations `[B, *O]`."""
+    digests = (hashlib.blake2b(each.tobytes(), digest_size=7).digest() for each in observation)
+    keys = np.array([int.from_bytes(each, "big") for each in digests], np.int64)
+    return keys[:, None] + np.arange(num_actions)
+
+
+def with_repeat_cost(
+    logits: FloatArray, legal: BoolArray, keys: Keys, memories: Keys, cost: float
+) -> FloatArray:
+    """Lowers each of the `logits` `[B, A]` for every time that its move is in `memories` `[B, H]`.
+
+    The step grows with the spread of the legal logits, so that a sharp policy gives way too.
+    """
+    repeats = (keys[:, :, None] == memories[:, None]).sum(2, dtype=np.float32)
+    is_known = legal & np.isfinite(logits)
+    highest = np.where(is_known, logits, -np.inf).max(1, keepdims=True)
+    spread = highest - np.where(is_known, logits, highest).min(1, keepdims=True)
+    lowered: FloatArray = logits - cost * np.maximum(LOGITS_PER_COST, spread) * repeats
+    return lowered
+
+
+def with_moves(memories: Keys, keys: Keys, action: npt.NDArray[Any]) -> Keys:
+    """Returns the `memories` `[B, H]` after the moves `action` `[B]` among `keys` `[B, A]`."""
+    return np.column_stack([memories[:, 1:], keys[np.arange(len(action)), action]])

@@ -1,0 +1,66 @@
+"""Which commands get `algorithm=muzero` on a grid without naming it, and a cost for loops."""
+
+import logging
+
+import pytest
+
+from muzero.config.algorithms import algorithm_of
+from muzero.config.compose import compose_unchecked
+from muzero.train.resolve.order import adapt, complete
+
+WALK = ("env=gym", "env.id=tests.grids.games:GridWalk-v0")
+GRIDS = "muzero on grids"
+
+
+def odd(kind):
+    return "env=gym", "env.id=tests.grids.games:GridOdd-v0", f"env.kwargs.kind={kind}"
+
+
+def adapted(*given):
+    return adapt(compose_unchecked(given), given, lambda more: compose_unchecked([*more, *given]))
+
+
+@pytest.mark.parametrize(
+    ("command", "algorithm"),
+    [
+        (WALK, GRIDS),
+        ((*WALK, "runtime.minutes=5", "network.size=small", "reanalyze=on"), GRIDS),
+        ((*odd("slippery"), "replay.max_env_steps=50000"), GRIDS),
+        ((*odd("slippery"), "search.dynamics=rules"), GRIDS),
+        ((*WALK, "algorithm=action_values"), "action_values"),
+        ((*WALK, "reanalyze=sampled"), "latent"),
+    ],
+)
+def test_the_algorithm_of_a_command(command, algorithm):
+    assert algorithm_of(adapted(*command)).label == algorithm
+
+
+@pytest.mark.parametrize(
+    ("command", "reason"),
+    [
+        ((*odd("slippery"), "replay.max_env_steps=50001"), "hidden state or chance decides"),
+        (odd("real"), "need over 64 binary planes"),
+        ((*WALK, "network.hidden_sizes=[32]"), "the command sets network.hidden_sizes"),
+        ((*WALK, "targets.td_steps=5"), "the command sets targets.td_steps"),
+        ((*WALK, "search.pipelined=true"), "search.pipelined is True"),
+    ],
+)
+def test_the_log_says_why_a_grid_keeps_action_values(command, reason, caplog):
+    with caplog.at_level(logging.INFO):
+        assert algorithm_of(adapted(*command)).label == "action_values"
+    assert reason in caplog.text
+
+
+@pytest.mark.parametrize(
+    ("command", "cost"),
+    [
+        (WALK, 0.1),
+        (odd("income"), 0.0),
+        ((*WALK, "search.revisit_cost=0"), 0.0),
+        ((*WALK, "algorithm=action_values"), 0.1),
+        ((*odd("slippery"), "algorithm=action_values"), 0.0),
+        (("env=gym", "env.id=CartPole-v1"), 0.0),
+    ],
+)
+def test_loops_have_a_cost_unless_they_earn_rewards_or_chance_ends_them(command, cost):
+    assert complete(adapted(*command, "replay.min_size=100")).search.revisit_cost == cost
