@@ -13,11 +13,13 @@ __all__ = [
     "export_agent",
     "load_agent",
     "make_env",
+    "solve",
     "train",
 ]
 
 if TYPE_CHECKING:
     from muzero.deploy.export import export_agent
+    from muzero.evaluation.solve import solve
     from muzero.inference.network_check import check_network
     from muzero.runtime.players import load_agent
 
@@ -36,4 +38,8 @@ def __getattr__(name: str) -> Any:
         from muzero.inference.network_check import check_network
 
         return check_network
+    if name == "solve":
+        from muzero.evaluation.solve import solve
+
+        return solve
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

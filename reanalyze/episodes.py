@@ -11,7 +11,7 @@ import numpy as np
 from mcts import RootOutput
 from mcts.base import ROOT_INDEX, BoolArray, FloatArray, IntArray
 from muzero.envs.states import State
-from muzero.inference.grid_rules import GridRulesModel
+from muzero.inference.entity_rules import EntityRulesModel
 from muzero.inference.local import LocalModel
 from muzero.network.base import ILLEGAL_PENALTY
 from muzero.replay.storage import RootPositions
@@ -108,7 +108,7 @@ class SimulatedEpisodes:
     cost, and the seed and the actions of an episode are enough to restore it.
     """
 
-    def __init__(self, model: GridRulesModel) -> None:
+    def __init__(self, model: EntityRulesModel) -> None:
         self.model, self._size = model, 0
         self._episodes: list[_Simulated | None] = [None] * model.batch_size
 

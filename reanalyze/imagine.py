@@ -12,7 +12,7 @@ from mcts import ModelOutput, RootOutput, Search, Selection, draw_noise, run
 from mcts.base import ROOT_INDEX, BoolArray, FloatArray, IntArray
 from muzero.envs.seats import masked_softmax
 from muzero.inference.local import LocalModel
-from muzero.inference.revisits import GridModel, Keys, StateKeys
+from muzero.inference.revisits import EntityModel, Keys, StateKeys
 from muzero.replay.imagined import imagined_dtype
 from muzero.replay.storage import RootPositions
 from reanalyze.episodes import Episodes, LearnedEpisodes, Moves, SimulatedEpisodes
@@ -30,7 +30,7 @@ REVISIT_COST = 2.0
 class _Step(NamedTuple):
     """One move of `B` imagined episodes."""
 
-    state: BoolArray
+    state: FloatArray
     legal: BoolArray
     logits: FloatArray
     qvalues: FloatArray
@@ -46,7 +46,7 @@ class _Step(NamedTuple):
 class _RootEdges:
     """Forwards the search's requests, and keeps what the model predicts for the roots' actions."""
 
-    def __init__(self, model: GridModel, size: int) -> None:
+    def __init__(self, model: EntityModel, size: int) -> None:
         shape = size, model.spec.num_actions
         self._model, self.node = model, np.zeros(shape, np.int32)
         self.discount, self.value = np.zeros((2, *shape), np.float32)
@@ -74,21 +74,21 @@ class Imagination:
     of an episode back to its earlier positions.
 
     Args:
-        model: Of a `GridNetwork`, with room for `B` trees. With the rules, the episodes are
+        model: Of an `EntityNetwork`, with room for `B` trees. With the rules, the episodes are
             `SimulatedEpisodes`, and the stored positions only state how many to search.
         prior_weight: Exponent of the policy prior in the targets; see `reanalyze.refresh.temper`.
     """
 
     def __init__(
-        self, model: GridModel, search: Search, *, horizon: int, prior_weight: float
+        self, model: EntityModel, search: Search, *, horizon: int, prior_weight: float
     ) -> None:
-        assert model.spec.grid is not None
+        assert model.spec.entities is not None
         self.model, self.search = model, search
         self.episodes: Episodes = (
             LearnedEpisodes(model) if isinstance(model, LocalModel) else SimulatedEpisodes(model)
         )
         self._horizon, self._prior_weight = horizon, prior_weight
-        self._state_size, self._keys = model.spec.grid.size, StateKeys(model)
+        self._entities, self._keys = model.spec.entities, StateKeys(model)
 
     def refresh(self, positions: RootPositions | Roots) -> Refreshed:
         """Returns the searched positions and their targets. Stored targets do not change."""
@@ -109,7 +109,7 @@ class Imagination:
             action = self._choose(edges, scores, is_searched, np.stack(seen, 1), rng)
             discount = edges.discount[rows, action]
             has_ended = model.discount * rng.random(size) >= discount
-            state, value = latent[:, : self._state_size] > 0.5, edges.value[rows, action]
+            state, value = latent[:, : self._entities.size], edges.value[rows, action]
             discount = np.where(has_ended, 0.0, discount)
             steps.append(
                 _Step(state, legal, logits, qvalues, is_searched, action, discount, value.copy())
@@ -154,7 +154,7 @@ class Imagination:
 
     def _targets(self, steps: list[_Step]) -> Refreshed:
         size, num_actions = steps[0].legal.shape
-        records = np.zeros((len(steps), size), imagined_dtype(self._state_size, num_actions))
+        records = np.zeros((len(steps), size), imagined_dtype(self._entities, num_actions))
         temperature = _temperature(np.concatenate([step.qvalues for step in steps]))
         value = steps[-1].next_value
         for step, record in zip(steps[::-1], records[::-1], strict=True):

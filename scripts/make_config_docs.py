@@ -84,10 +84,11 @@ def models_page() -> str:
         ),
     ]
     sizes = [
-        "| `network.size` | `network=mlp` | `network=resnet` |",
-        "| --- | --- | --- |",
+        "| `network.size` | `network=mlp` | `network=resnet` | `network=table` |",
+        "| --- | --- | --- | --- |",
         *(
-            f"| `{size}` | {_widths(widths['mlp'])} | {_widths(widths['resnet'])} |"
+            f"| `{size}` | {_widths(widths['mlp'])} | {_widths(widths['resnet'])} | "
+            f"{_widths(widths['table'])} |"
             for size, widths in SIZES.items()
         ),
     ]

@@ -86,6 +86,7 @@ def test_the_wheel_uses_its_own_files(python: Path, tmp_path: Path) -> None:
         "muzero-inspect",
         "muzero-export",
         "muzero-play",
+        "muzero-solve",
         "muzero-check-env",
     ],
 )

@@ -31,7 +31,7 @@ class ExportArguments:
 
 def main() -> None:
     """Entry point of the command."""
-    run_command(export, ExportArguments, program="muzero-export", overrides=False)
+    run_command(export, ExportArguments, program="muzero-export")
 
 
 def export(arguments: ExportArguments, overrides: list[str]) -> None:
@@ -49,6 +49,7 @@ def export(arguments: ExportArguments, overrides: list[str]) -> None:
         checkpoint=arguments.checkpoint,
         step=arguments.step,
         licence=arguments.licence,
+        overrides=overrides,
     )
     run_dir, folder, step = exported.source, exported.folder, exported.learner_step
     final = {

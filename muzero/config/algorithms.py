@@ -4,7 +4,7 @@ Functions of higher layers are given as `module:name`, and imported when they ar
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pkgutil import resolve_name
 from typing import Any
 
@@ -130,6 +130,34 @@ class Algorithm:
 
 
 _REANALYZE = ("reanalyze", "sampled", "fleet")
+_GRIDS = Algorithm(
+    name="muzero",
+    variant="grids",
+    example="env=minatar",
+    is_used=lambda config: config.network.has_grid,
+    fit="muzero.train.resolve.fit.muzero:fit",
+    lacks={
+        ("codes", "losses"): "it has no learned latent state",
+        ("league",): "it is for one player",
+        ("central",): "its searches compare the states in their trees",
+    },
+    requires={
+        "algorithm=muzero does not support other transitions for one player": {
+            "network.transition": "changes"
+        },
+        "the latents of a grid or table need float32": {
+            "search.bfloat16": False,
+            "learner.bfloat16": False,
+        },
+        "the search of a grid or table compares the states in its trees": {
+            "search.pipelined": False,
+            "search.num_sampled_actions": None,
+            "selfplay.reuse_subtree": False,
+        },
+    },
+    own_settings=("reanalyze.horizon", "reanalyze.imagined_per_sample"),
+    also_reads=("learner.imagination_weight", "learner.target_network_interval"),
+)
 _ROWS = (
     Algorithm(
         name="seats",
@@ -175,33 +203,12 @@ _ROWS = (
         ),
         also_reads=("learner.target_network_interval", "network.size", "network.hidden_sizes"),
     ),
-    Algorithm(
-        name="muzero",
-        variant="grids",
-        example="env=minatar",
-        is_used=lambda config: config.network.has_grid,
-        fit="muzero.train.resolve.fit.muzero:fit",
-        lacks={
-            ("codes", "losses"): "it has no learned latent state",
-            ("league",): "it is for one player",
-            ("central",): "its searches compare the states in their trees",
-        },
-        requires={
-            "algorithm=muzero on grids does not support other transitions": {
-                "network.transition": "changes"
-            },
-            "the latents of a grid need float32": {
-                "search.bfloat16": False,
-                "learner.bfloat16": False,
-            },
-            "the search of a grid compares its states with the episode's": {
-                "search.pipelined": False,
-                "search.num_sampled_actions": None,
-                "selfplay.reuse_subtree": False,
-            },
-        },
-        own_settings=("reanalyze.horizon", "reanalyze.imagined_per_sample"),
-        also_reads=("learner.imagination_weight", "learner.target_network_interval"),
+    _GRIDS,
+    replace(
+        _GRIDS,
+        variant="tables",
+        example="env=gym env.id=muzero.envs.problems:Tour-v0",
+        is_used=lambda config: config.network.kind == "table",
     ),
     Algorithm(
         name="muzero",
@@ -248,5 +255,5 @@ def unused_by_algorithm(config: Config) -> Unused:
     algorithm = algorithm_of(config)
     yield from algorithm.unused(config)
     for other in _ROWS:
-        if other is not algorithm:
+        if other.own_settings != algorithm.own_settings:
             yield other.own_settings, f"only algorithm={other.label} uses it"

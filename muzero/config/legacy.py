@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 
 from muzero.config.networks import MLPConfig, NetworkConfig
 
-LISTED_NETWORKS = ("mlp", "resnet", "resnet_atari", "board", "grid", "custom")
+LISTED_NETWORKS = ("mlp", "resnet", "resnet_atari", "board", "grid", "table", "custom")
 """The presets that the help and the manual list. Recipes and older commands use the others."""
 
 

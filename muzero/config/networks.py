@@ -23,14 +23,17 @@ SIZES: dict[str, dict[str, dict[str, Any]]] = {
     "small": {
         "mlp": {"latent_size": 64, "hidden_sizes": [128]},
         "resnet": {"num_channels": 32, "num_blocks": 2, "num_dynamics_blocks": 1},
+        "table": {"num_channels": 32, "num_blocks": 2},
     },
     "medium": {
         "mlp": {"latent_size": 64, "hidden_sizes": [256]},
         "resnet": {"num_channels": 48, "num_blocks": 3, "num_dynamics_blocks": 1},
+        "table": {"num_channels": 64, "num_blocks": 3},
     },
     "large": {
         "mlp": {"latent_size": 128, "hidden_sizes": [256]},
         "resnet": {"num_channels": 64, "num_blocks": 4, "num_dynamics_blocks": None},
+        "table": {"num_channels": 128, "num_blocks": 4},
     },
 }
 """The widths that `network.size` stands for, by backbone."""
@@ -41,7 +44,7 @@ class NetworkConfig:
     """Settings shared by all networks."""
 
     kind: str = MISSING
-    """The [backbone](models.md): `mlp`, `resnet` or `custom`."""
+    """The [backbone](models.md): `mlp`, `resnet`, `table` or `custom`."""
     encoder: str | None = field(
         default=None, metadata={"choices": ("auto", "flat", "conv", "motion", "glimpse", "grid")}
     )
@@ -103,6 +106,11 @@ class NetworkConfig:
     def has_grid(self) -> bool:
         """Whether it is the network of a single-player grid, as in `network=grid`."""
         return (self.kind, self.encoder) == ("resnet", "grid")
+
+    @property
+    def has_entities(self) -> bool:
+        """Whether it is the network of a single-player grid or table."""
+        return self.has_grid or self.kind == "table"
 
     @property
     def has_action_values(self) -> bool:
@@ -232,6 +240,17 @@ class ResNetConfig(NetworkConfig):
         NetworkConfig.__post_init__(self)
         if self.transition == "frames" and self.transition_size == 0:
             self.transition_size = 24
+
+
+@dataclass(kw_only=True, slots=True)
+class TableConfig(NetworkConfig):
+    """Attention between the rows of a [table](tables.md), for one player."""
+
+    kind: str = "table"
+    num_channels: int = limited(32, AT_LEAST_1)
+    """Width of each row's features. It must be even."""
+    num_blocks: int = limited(2, AT_LEAST_0)
+    """Transformer blocks of the prediction."""
 
 
 @dataclass(kw_only=True, slots=True)

@@ -24,7 +24,13 @@ from muzero.config.limits import (
     limited_list,
     one_of,
 )
-from muzero.config.networks import CustomNetworkConfig, MLPConfig, NetworkConfig, ResNetConfig
+from muzero.config.networks import (
+    CustomNetworkConfig,
+    MLPConfig,
+    NetworkConfig,
+    ResNetConfig,
+    TableConfig,
+)
 from muzero.config.replay import ReanalyzeConfig, ReplayConfig, TargetsConfig
 from muzero.config.runtime import RayRuntimeConfig, RuntimeConfig
 
@@ -332,6 +338,7 @@ ENVS: dict[str, type[EnvConfig]] = {
 NETWORKS: dict[str, type[NetworkConfig]] = {
     "mlp": MLPConfig,
     "resnet": ResNetConfig,
+    "table": TableConfig,
     "custom": CustomNetworkConfig,
 }
 RUNTIMES: dict[str, type[RuntimeConfig]] = {"local": RuntimeConfig, "ray": RayRuntimeConfig}

@@ -208,10 +208,15 @@ def _write(config: Config, target: Path, header: list[str]) -> None:
     replace_file(target, text.encode("utf-8", "surrogateescape"))
 
 
-def load_config(run_dir: str | Path, overrides: Sequence[str] = ()) -> Config:
+def load_config(
+    run_dir: str | Path, overrides: Sequence[str] = (), *, resizes: bool = False
+) -> Config:
     """Loads a run's config and applies `overrides`, such as `learner.num_steps=20000`.
 
     The settings of a downloaded agent are restricted first (`muzero.config.downloaded`).
+
+    Args:
+        resizes: Whether `env.kwargs` may change if the network reads a table, for playing.
 
     Raises:
         ValueError: There is no run, or an override is unknown, has the wrong type or is not
@@ -236,8 +241,9 @@ def load_config(run_dir: str | Path, overrides: Sequence[str] = ()) -> Config:
         raise ValueError(f"{path} cannot be read: {error}{_repair(run)}") from error
     if absent := [str(name) for name in merged if name not in saved and name not in _NOT_SAVED]:
         _warn_if_truncated(run, *absent)
+    free = ("env.kwargs.",) if resizes and merged.network.kind == "table" else ()
     for override in overrides:
-        _apply(merged, override, run, overrides)
+        _apply(merged, override, run, overrides, free)
     config = to_config(merged)
     # Set last, so that `${...}` in a path is not interpolated.
     config.run_dir = config.run_dir or str(run)
@@ -351,8 +357,10 @@ def _typed_settings(*chosen: str) -> DictConfig:
     return schema
 
 
-def _apply(config: DictConfig, text: str, run: Path, overrides: Sequence[str]) -> None:
-    """Applies `text`, one of `overrides`, to `config`."""
+def _apply(
+    config: DictConfig, text: str, run: Path, overrides: Sequence[str], free: tuple[str, ...]
+) -> None:
+    """Applies `text`, one of `overrides`. Settings with a `free` prefix may always change."""
     if text.startswith("init_from="):
         raise ValueError(
             f"init_from= starts a new run, but {run} has weights of its own; omit init_from= or "
@@ -379,7 +387,7 @@ def _apply(config: DictConfig, text: str, run: Path, overrides: Sequence[str]) -
             f"{key} does not apply to the run in {run}, which has "
             f"{section}.kind={config[section].kind}; leave it out"
         )
-    if (
+    if not key.startswith(free) and (
         (section in FIXED_SECTIONS and key not in NEVER_FIXED)
         or OmegaConf.is_dict(OmegaConf.select(config, key))
         or key not in _settings(config)

@@ -197,10 +197,10 @@ def _search(config: Config, facts: Facts) -> Iterator[str]:
                 "search.dynamics is 'rules', but env.vectorization is 'async', which keeps the "
                 "environments in other processes; set env.vectorization to sync"
             )
-        if config.network.has_grid and getattr(config.env, "stochastic", None):
+        if config.network.has_entities and getattr(config.env, "stochastic", None):
             yield (
-                "env.stochastic is true, but the search of a grid has no chance nodes: it samples "
-                "one outcome for each move; set it to false"
+                "env.stochastic is true, but the search of a grid or table has no chance nodes: it "
+                "samples one outcome for each move; set it to false"
             )
         if config.reanalyze.fresh_fraction > 0 and not config.reanalyze.imagines:
             yield (

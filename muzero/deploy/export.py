@@ -1,18 +1,18 @@
 """Writes a run's agent to a new directory: as a small run to share, or as ONNX models."""
 
 import shutil
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass
 from pathlib import Path
 
 from muzero.checkpoint import CheckpointError, CheckpointManager
 from muzero.config.downloaded import MARKER, is_downloaded
-from muzero.config.store import CONFIG_FILE, load_config
+from muzero.config.store import CONFIG_FILE
 from muzero.host.durable import replace_file
 from muzero.report.agent_card import CARD, make_card
 from muzero.runtime.assembly.components import Builder
-from muzero.runtime.players import acting_weights, open_checkpoint
+from muzero.runtime.players import acting_weights, load_config_for_inference, open_checkpoint
 from muzero.storage.exported import record_step
 from muzero.storage.runs import check_checkpoint, results_folder, saved_run
 
@@ -37,6 +37,7 @@ def export_agent(
     checkpoint: str = "newest",
     step: int | None = None,
     licence: str = "apache-2.0",
+    overrides: Sequence[str] = (),
 ) -> Export:
     """Exports the agent of a run, as `muzero-export` does.
 
@@ -53,6 +54,7 @@ def export_agent(
         checkpoint: `newest`, or `best`: the one with the best evaluation during training.
         step: Learner step of the checkpoint, instead of `checkpoint`.
         licence: Licence to state in the model card, as a Hugging Face Hub identifier.
+        overrides: For `onnx`: settings of `env`, such as those of a table with more rows.
 
     Raises:
         ValueError: An argument is invalid, `to` exists, or the agent cannot be exported. Nothing
@@ -63,6 +65,10 @@ def export_agent(
         raise ValueError(f"format={format!r} must be agent or onnx")
     if format == "agent" and to is None:
         raise ValueError("to has no value; give one with to=... (Directory to create)")
+    if other := [each for each in overrides if format != "onnx" or not each.startswith("env.")]:
+        raise ValueError(
+            f"{other[0]} cannot be changed: an export takes only env.* with format=onnx"
+        )
     source = saved_run(run_dir)
     saved = open_checkpoint(source, step, best=checkpoint == "best")
     folder = Path(to or results_folder(run_dir) / "onnx" / f"step_{saved.step:08d}")
@@ -71,7 +77,7 @@ def export_agent(
     if format == "onnx":
         from muzero.deploy.onnx import onnx_files
 
-        builder = Builder.of(load_config(source, ["runtime.device=cpu"]))
+        builder = Builder.of(load_config_for_inference(source, [*overrides, "runtime.device=cpu"]))
         files = onnx_files(builder, *acting_weights(saved, builder))
         with _new_folder(folder):
             for name, content in files.items():

@@ -14,6 +14,7 @@ from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
 from muzero.envs.boards.board import Board
 from muzero.envs.boards.counts import Counts
 from muzero.envs.boards.grid import Grid
+from muzero.envs.boards.table import Table
 from muzero.envs.layout import FrameLayout
 from muzero.envs.symmetry import Symmetries
 
@@ -88,6 +89,8 @@ class EnvSpec:
     """Likewise, for a game whose position is a list of counts instead."""
     grid: Grid | None = field(default=None, compare=False)
     """Likewise, for a single-player task on a grid."""
+    table: Table | None = field(default=None, compare=False)
+    """Likewise, for a single-player task with a row for each entity."""
     notes: tuple[str, ...] = field(default=(), compare=False)
     """Non-obvious decisions about how the environment is interpreted, for the user to check."""
     warnings: tuple[str, ...] = field(default=(), compare=False)
@@ -118,6 +121,11 @@ class EnvSpec:
                 f"{self.name}: chance_channels={chance} must be distinct indices on a frame's "
                 f"first axis, 0 to {self.frame_shape[0] - 1}"
             )
+
+    @property
+    def entities(self) -> Grid | Table | None:
+        """The cells or rows of a single-player task, if its network reads them."""
+        return self.grid or self.table
 
     @property
     def observation_shape(self) -> tuple[int, ...]:

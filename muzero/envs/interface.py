@@ -20,6 +20,7 @@ from muzero.envs.base import EnvSpec
 from muzero.envs.boards.board import Board, from_plain
 from muzero.envs.boards.counts import Counts
 from muzero.envs.boards.grid import Grid
+from muzero.envs.boards.table import Table
 from muzero.envs.symmetry import Symmetries
 
 AnyConfig = TypeVar("AnyConfig", bound=EnvConfig)
@@ -36,7 +37,7 @@ SUPPORT_SETTINGS = (
     *("network.reward_support_max", "network.reward_support_size", "network.support_transform"),
 )
 DERIVED = "board_game"
-"""What a new run derived from random games of a two-player game; see `muzero.envs.boards`."""
+"""What a new run derived from random play; see `muzero.envs.boards`."""
 INHERITED = "inherited"
 """Until a new run's config is complete: the entries that it takes from `init_from`."""
 
@@ -160,6 +161,8 @@ def with_derived(spec: EnvSpec, derived: dict[str, Any]) -> EnvSpec:
             spec = replace(spec, counts=Counts(**from_plain(derived["counts"])))
         if "grid" in derived:
             spec = replace(spec, grid=Grid(**from_plain(derived["grid"])))
+        if "table" in derived:
+            spec = replace(spec, table=Table(**from_plain(derived["table"])))
         if "symmetries" in derived:
             spec = replace(spec, symmetries=Symmetries(**from_plain(derived["symmetries"])))
     return spec

@@ -14,6 +14,7 @@ import numpy.typing as npt
 from muzero.config.environments import EnvConfig, GymConfig
 from muzero.envs.base import BoolArray
 from muzero.envs.boards.grid import grid_channels
+from muzero.envs.boards.table import part_shapes, row_counts
 from muzero.envs.layout import frame_values
 from muzero.envs.normalization import Moments
 from muzero.envs.registry import make_env
@@ -47,7 +48,7 @@ class RandomPlay:
     moments: Moments | None
     """Frame statistics, unless `env.normalize_observations` is false or frames have no units."""
     steps: tuple[npt.NDArray[Any], ...] | None = field(default=None, repr=False)
-    """On a grid, for the first moves that ended no episode: the numbers in the frames before them,
+    """On a grid or table, for the first moves that ended no episode: the numbers before them,
     the actions, and the numbers after them.
     """
     best_loop: float | None = None
@@ -146,7 +147,9 @@ def play_randomly(
     moments, has_illegal_actions = None, False
     layout = env.spec.layout
     steps: list[tuple[npt.NDArray[Any], ...]] = []
-    keeps_steps = grid_channels(env.spec.frame_shape, layout) is not None
+    keeps_steps = grid_channels(env.spec.frame_shape, layout) is not None or bool(
+        row_counts(part_shapes(env.spec.frame_shape, layout), env.spec.num_actions)
+    )
     try:
         now = env.reset(seed=0)
         if measures:

@@ -12,11 +12,11 @@ import numpy.typing as npt
 from mcts import SearchSettings
 from mcts.base import ROOT_INDEX, FloatArray, ModelOutput, Selection
 from muzero.inference.base import NodeArray
-from muzero.inference.grid_rules import GridRulesModel
+from muzero.inference.entity_rules import EntityRulesModel
 from muzero.inference.local import LocalModel
 
 Keys = npt.NDArray[np.int64]
-GridModel = LocalModel | GridRulesModel
+EntityModel = LocalModel | EntityRulesModel
 
 MEMORY = 64
 """`H`: an episode remembers this many of its latest states."""
@@ -26,16 +26,17 @@ SMALLEST_VALUE = 0.1
 
 
 class StateKeys:
-    """Hashes the states in the latents of a `GridNetwork`."""
+    """Hashes the states in the latents of an `EntityNetwork`."""
 
-    def __init__(self, model: GridModel) -> None:
-        assert model.spec.grid is not None
+    def __init__(self, model: EntityModel) -> None:
+        assert model.spec.entities is not None
         self._model = model
         # Small enough that their sums are exact in float64.
-        self._factors = np.random.default_rng(0).integers(2**36, size=model.spec.grid.size) * 1.0
+        size = model.spec.entities.size
+        self._factors = np.random.default_rng(0).integers(2**36, size=size) * 1.0
 
     def of(self, latents: FloatArray) -> Keys:
-        """Returns the keys `[n]` of latents `[n, L]`, which are at least 0."""
+        """Returns the keys `[n]` of latents `[n, L]`, which for a grid are at least 0."""
         return (latents[:, : len(self._factors)] @ self._factors).astype(np.int64)
 
     def at(self, rows: NodeArray, nodes: NodeArray) -> Keys:
@@ -57,7 +58,7 @@ class RevisitCost:
         cost: Of one visit, as a fraction of the root's absolute value.
     """
 
-    def __init__(self, model: GridModel, cost: float, num_nodes: int) -> None:
+    def __init__(self, model: EntityModel, cost: float, num_nodes: int) -> None:
         self._model, self._cost, self._keys = model, cost, StateKeys(model)
         self._node_keys = np.zeros((model.batch_size, num_nodes), np.int64)
         self._parents = np.zeros((model.batch_size, num_nodes), np.int32)
@@ -105,6 +106,6 @@ def make_revisit_cost(
 
     It is None without a cost or a search, and for models whose states cannot be compared.
     """
-    if not cost or settings is None or not isinstance(model, GridModel):
+    if not cost or settings is None or not isinstance(model, EntityModel):
         return None
-    return model.spec.grid and RevisitCost(model, cost, settings.num_simulations + 1)
+    return RevisitCost(model, cost, settings.num_simulations + 1) if model.spec.grid else None

@@ -16,6 +16,7 @@ from muzero.envs.actions import PLAIN, ActionSpec
 from muzero.envs.boards.board import Board
 from muzero.envs.boards.counts import Counts
 from muzero.envs.boards.grid import Grid
+from muzero.envs.boards.table import Table
 from muzero.envs.symmetry import Symmetries
 from muzero.network.auxiliary import SimSiam
 from muzero.network.layers import ConvNorm, halve_gradient
@@ -58,7 +59,9 @@ class NetworkSpec:
     counts: Counts | None = field(default=None, compare=False, repr=False)
     """What that transition needs in a game without a board."""
     grid: Grid | None = field(default=None, compare=False, repr=False)
-    """What it needs in a single-player task."""
+    """What it needs on a single-player grid."""
+    table: Table | None = field(default=None, compare=False, repr=False)
+    """Likewise, for a single-player task with a row for each entity."""
     is_binary: bool = False
     """Whether all entries of an observation are 0 or 1."""
     discount: float = 1.0
@@ -75,6 +78,11 @@ class NetworkSpec:
     """Whether the network's `root` uses action masks, so that a search has to pass them."""
     return_bounds: tuple[float, float] | None = None
     """Lowest and highest return, in training units. Supports without a set range fit them."""
+
+    @property
+    def entities(self) -> Grid | Table | None:
+        """The cells or rows of a single-player task, if its network reads them."""
+        return self.grid or self.table
 
 
 class NetworkOutput(NamedTuple):

@@ -18,7 +18,7 @@ def network_problems(config: NetworkConfig, spec: NetworkSpec) -> list[str]:
     """Returns one message for each setting that does not fit `spec`."""
     problems = list(field_problems(config, "network."))
     if type(config) is NetworkConfig or config.kind not in NETWORKS:
-        return [*problems, f"network.kind is {config.kind!r}; choose mlp, resnet or custom"]
+        return [*problems, f"network.kind is {config.kind!r}; choose mlp, resnet, table or custom"]
     if any(line.startswith(("network.encoder", "network.transition ")) for line in problems):
         return problems
     choice = Choice.of(config, spec)

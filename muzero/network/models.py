@@ -15,6 +15,7 @@ from muzero.network.boards import network as boards
 from muzero.network.encoders.choice import choose_encoder, is_packed
 from muzero.network.encoders.images import IMAGE_ENCODERS
 from muzero.network.grids import network as grids
+from muzero.network.tables import network as tables
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,6 +98,7 @@ MODELS = (
     Model("BoardModel", "resnet", "frames", ("conv",), board_model.build, (), board_model.problems),
     Model("BoardNetwork", "resnet", "changes", ("conv",), boards.build, (), boards.problems),
     Model("GridNetwork", "resnet", "changes", ("grid",), grids.build, (PARTS,), grids.problems),
+    Model("TableNetwork", "table", "changes", ("auto",), tables.build, (PARTS,), tables.problems),
     Model("network.target", "custom", "latent", ("auto",), custom.build, (PARTS,)),
     Model(
         "ActionValueNetwork",
@@ -161,7 +163,7 @@ def unsupported(choice: Choice, spec: NetworkSpec) -> str:
         choice.changes_for(model)
         for model in MODELS
         # Do not advise what needs code, another kind of observation or a rare kind of game.
-        if (model.backbone == choice.backbone or model.backbone != "custom")
+        if (model.backbone == choice.backbone or model.backbone not in ("table", "custom"))
         and (model.backbone != "resnet" or has_image)
         and (model.transition not in ("frames", "changes") or model.transition == choice.transition)
     ]

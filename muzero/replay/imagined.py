@@ -1,10 +1,13 @@
 """The positions of imagined episodes, which reanalyze adds and batches sample.
 
-Shapes: `B` batch size, `k` imagined positions per real sample, `S` bits of a state, `A` actions.
+Shapes: `B` batch size, `k` imagined positions per real sample, `S` size of a state, `A` actions.
 """
 
 import numpy as np
 import numpy.typing as npt
+
+from muzero.envs.boards.grid import Grid
+from muzero.envs.boards.table import Table
 
 Records = npt.NDArray[np.void]
 
@@ -12,11 +15,11 @@ BATCHES_KEPT = 80
 """The pool holds the positions of this many batches. Older targets come from older weights."""
 
 
-def imagined_dtype(state_size: int, num_actions: int) -> np.dtype[np.void]:
+def imagined_dtype(entities: Grid | Table, num_actions: int) -> np.dtype[np.void]:
     """Returns the record of one position: its state, legal actions and search targets."""
     return np.dtype(
         [
-            ("state", np.bool_, (state_size,)),
+            ("state", np.bool_ if isinstance(entities, Grid) else np.float32, (entities.size,)),
             ("legal", np.bool_, (num_actions,)),
             ("policy", np.float32, (num_actions,)),
             ("value", np.float32),

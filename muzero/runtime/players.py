@@ -10,6 +10,8 @@ from muzero.checkpoint import Checkpoint, CheckpointError, CheckpointManager
 from muzero.config.environments import GymConfig, OpenSpielConfig
 from muzero.config.schema import Config
 from muzero.config.store import load_config
+from muzero.config.validate import check_for_playing
+from muzero.envs.resizing import with_current_size
 from muzero.evaluation.agent import Agent
 from muzero.evaluation.choice import Frames
 from muzero.evaluation.players import AgentPlayer, StatesTranslator
@@ -26,12 +28,13 @@ def load_config_for_inference(run_dir: str | Path, overrides: Sequence[str] = ()
     """Loads a run's config to evaluate or play its agent on this machine.
 
     The GPU that the run was trained on is replaced by `auto` if this machine does not have it. A
-    device named in `overrides` is kept.
+    device named in `overrides` is kept. A table gets the number of rows that its environment has.
 
     Raises:
         ValueError: `load_config` rejects the saved config or the overrides.
     """
-    config = load_config(run_dir, overrides)
+    config = load_config(run_dir, overrides, resizes=True)
+    config.env = with_current_size(config.env)
     device = config.runtime.device
     if device.startswith("cuda") and not any(o.startswith("runtime.device=") for o in overrides):
         try:
@@ -110,6 +113,7 @@ def load_agent(
     num_simulations: int | None = None,
     batch_size: int = 64,
     device: str = "auto",
+    overrides: Sequence[str] = (),
 ) -> Agent:
     """Loads the agent of a run.
 
@@ -130,9 +134,14 @@ def load_agent(
             without search.
         batch_size: Number of positions searched at once; larger batches are split.
         device: `auto`, `cpu` or a CUDA device.
+        overrides: Changes to the saved settings, such as `env.kwargs.size=50`. An agent that reads
+            a table plays with any number of rows.
     """
     folder = run_folder(run_dir)
-    config = load_config(folder)
+    config = load_config(folder, overrides, resizes=True)
+    config.env = with_current_size(config.env)
+    if overrides:
+        check_for_playing(config)
     config.runtime.device = device
     builder = Builder.of(config)
     weights, version = acting_weights(open_checkpoint(folder, step), builder)

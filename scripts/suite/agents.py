@@ -19,7 +19,8 @@ def random_play(trial: Trial) -> Result:
     space.seed(trial.seed)
 
     def policy(_: Any, info: Mapping[str, Any]) -> Any:
-        return space.sample(info["action_mask"]) if "action_mask" in info else space.sample()
+        mask = info.get("action_mask")
+        return space.sample() if mask is None else space.sample(mask.astype("int8"))
 
     return trial.finish(policy)
 

@@ -20,6 +20,7 @@ _SCHEMAS = {
     "muzero-evaluate atari": ("muzero.evaluate.atari", "AtariArguments"),
     "muzero-inspect": ("muzero.inspect_run", "InspectArguments"),
     "muzero-export": ("muzero.export", "ExportArguments"),
+    "muzero-solve": ("muzero.cli.solve", "SolveArguments"),
     "muzero-play": ("muzero.play.__main__", "PlayArguments"),
 }
 _BLOCK = re.compile(r"(<!-- not run: .+? -->\n+)?```(\w*)\n((?s:.*?))```")

@@ -125,7 +125,7 @@ def test_a_new_unit_changes_no_prediction():
 
 @pytest.mark.parametrize("count", [5, 80, 203])
 def test_the_pool_keeps_the_newest_positions_across_a_resume(count):
-    dtype = imagined_dtype(3, 2)
+    dtype = imagined_dtype(GRID, 2)
     records = np.zeros(count + 7, dtype)
     records["value"] = np.arange(len(records))
     pool, resumed = ImaginedPool(dtype, 1, 1), ImaginedPool(dtype, 1, 1)

@@ -21,7 +21,7 @@ MAX_CELLS = 10
 _REGISTER, _BYTES = ir.VectorType(FLOAT, LANES), 4 * LANES
 
 
-class _Lanes(types.Type):  # type: ignore[misc,name-defined]
+class _Lanes(types.Type):
     """`LANES` float32 values."""
 
 

@@ -117,17 +117,17 @@ class _Pool(torch.autograd.Function):
     @staticmethod
     def forward(ctx: Any, cells: Tensor, planes: Tensor) -> Tensor:
         out = cells.new_zeros(len(cells), 2 + len(NEIGHBORS) * planes.shape[3], cells.shape[3])
-        ctx.saved = _array(cells), _array(planes), NEIGHBORS
-        cell_kernels.pool(*ctx.saved, out.numpy())
+        ctx.saved = inputs = _array(cells), _array(planes)
+        cell_kernels.pool(*inputs, NEIGHBORS, out.numpy())
         ctx.save_for_backward(out)
         return out
 
     @staticmethod
     def backward(ctx: Any, gradient: Tensor) -> tuple[Tensor, None]:
-        (cells, planes, _), (pooled,) = ctx.saved, ctx.saved_tensors
+        (cells, planes), (pooled,) = ctx.saved, ctx.saved_tensors
         out = gradient.new_empty(cells.shape)
-        pooled, gradient = _array(pooled), _array(gradient)  # type: ignore[assignment]
-        cell_kernels.pool_backward(cells, planes, NEIGHBORS, pooled, gradient, out.numpy())
+        outputs = _array(pooled), _array(gradient)
+        cell_kernels.pool_backward(cells, planes, NEIGHBORS, *outputs, out.numpy())
         return out, None
 
 

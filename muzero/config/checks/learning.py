@@ -192,8 +192,8 @@ def _revisits(config: Config, facts: Facts) -> Iterator[str]:
 
 
 def _reanalyze(config: Config) -> Iterator[str]:
-    needs_grid = "which needs algorithm=muzero on a single-player grid (docs/grids.md)"
-    if config.reanalyze.imagines and not config.network.has_grid:
+    needs_grid = "which needs algorithm=muzero on a single-player grid or table (docs/grids.md)"
+    if config.reanalyze.imagines and not config.network.has_entities:
         yield f"reanalyze.positions is 'imagined', {needs_grid}; set it to stalest"
     if not config.reanalyze.searches_samples:
         return

@@ -13,6 +13,7 @@ import numpy.typing as npt
 
 from muzero.envs.boards.counts import Counts
 from muzero.envs.boards.grid import Grid
+from muzero.envs.boards.table import Table
 from muzero.envs.symmetry import IndexArray, Symmetries
 
 
@@ -55,7 +56,7 @@ class Board:
         return int(self.options[self.squares[..., 0] < self.height * self.width].max()) + 1
 
 
-def to_plain(described: Board | Counts | Grid | Symmetries) -> dict[str, Any]:
+def to_plain(described: Board | Counts | Grid | Table | Symmetries) -> dict[str, Any]:
     """Converts a description to JSON types. Tables are compressed, since chess has large ones."""
     values = {each.name: getattr(described, each.name) for each in fields(described)}
     return {name: _packed(x) if isinstance(x, np.ndarray) else x for name, x in values.items()}

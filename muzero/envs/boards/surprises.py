@@ -15,8 +15,8 @@ def surprise_rate(grid: Grid, before: BoolArray, action: IndexArray, after: Bool
     """Returns the fraction of the moves, between the states `[T, S]`, that hold a surprise.
 
     An object is a surprise if it leaves its cell although it stayed the last time that it had the
-    same cell, neighbors, features and action, or the other way round. Arrivals do not count: they
-    may come from afar, and the model samples new objects well.
+    same cell, neighbors, row, column, features and action, or the other way round. Arrivals do not
+    count: they may come from afar, and the model samples new objects well.
     """
     shape, size = (-1, grid.height, grid.width, grid.num_planes), grid.size - grid.num_features
     planes = before[:, :size].reshape(shape)
@@ -27,7 +27,8 @@ def surprise_rate(grid: Grid, before: BoolArray, action: IndexArray, after: Bool
     last: dict[tuple[object, ...], bytes] = {}
     is_surprising = np.zeros(len(action), np.bool_)
     for move, y, x in np.argwhere(is_movable).tolist():
-        key = y, x, int(action[move]), windows[move, y, x].tobytes(), before[move, size:].tobytes()
+        seen = windows[move, y, x], planes[move, y], planes[move, :, x], before[move, size:]
+        key = y, x, int(action[move]), *(each.tobytes() for each in seen)
         outcome = leaves[move, y, x].tobytes()
         is_surprising[move] |= last.get(key, outcome) != outcome
         last[key] = outcome

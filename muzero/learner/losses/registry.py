@@ -15,7 +15,7 @@ from muzero.learner.losses.action_values import ActionValueObjective
 from muzero.learner.losses.afterstates import AfterstateObjective
 from muzero.learner.losses.changes import ChangesObjective
 from muzero.learner.losses.contrast import Contrast
-from muzero.learner.losses.grids import GridObjective
+from muzero.learner.losses.entities import EntityObjective
 from muzero.learner.losses.latent import Consistency, LatentPrediction
 from muzero.learner.losses.optional import OptionalLoss
 from muzero.learner.losses.seats import SeatObjective
@@ -25,7 +25,7 @@ from muzero.network.action_values.network import ActionValueNetwork
 from muzero.network.base import MuZeroNetwork
 from muzero.network.boards.changes import ChangesNetwork
 from muzero.network.chance import StochasticNetwork
-from muzero.network.grids.network import GridNetwork
+from muzero.network.entities import EntityNetwork
 from muzero.network.seats import SeatNetwork
 
 OBJECTIVES: dict[tuple[type, bool], type[Objective[Any]]] = {
@@ -35,7 +35,7 @@ OBJECTIVES: dict[tuple[type, bool], type[Objective[Any]]] = {
     (FrameModel, True): FrameObjective,
     (BoardModel, False): BoardObjective,
     (ChangesNetwork, False): ChangesObjective,
-    (GridNetwork, False): GridObjective,
+    (EntityNetwork, False): EntityObjective,
     (ActionValueNetwork, False): ActionValueObjective,
     (SeatNetwork, False): SeatObjective,
 }

@@ -11,18 +11,13 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.envs.boards.grid import Grid
+from muzero.network.entities import COPY_LOGIT, MEDIAN, NEGLIGIBLE, sample_systematically
 from muzero.network.grids.layers import GridTower, max_pool, split_state
 from muzero.network.layers import zero_init
 from muzero.network.support import Support
 from muzero.network.transition import Outcome
 
 SUMMARY_SIZE = 64
-COPY_LOGIT = 5.0
-"""An untrained transition predicts that no bit flips, with this logit."""
-NEGLIGIBLE = 0.002
-"""Flips with a lower probability are never sampled, since a grid has hundreds of them."""
-MEDIAN = 0.5
-"""The random number that selects the typical outcome of chance."""
 
 
 class Flips(NamedTuple):
@@ -120,9 +115,8 @@ class GridTransition(nn.Module):
         return Outcome(following, reward, prediction.continues.sigmoid())
 
     def sample(self, expected: Tensor, offset: Tensor) -> Tensor:
-        """Sets the bits `[B, N, P]` where `offset` `[B]` plus a plane's sum passes an integer."""
-        counts = (expected.cumsum(1) + offset[:, None, None]).floor()
-        return (counts - F.pad(counts[:, :-1], (0, 0, 1, 0))).clamp(0.0, 1.0)
+        """Samples bits `[B, N, P]`. It is a method so that a kernel can replace it."""
+        return sample_systematically(expected, offset)
 
     def losses(self, prediction: Flips, real: Outcome) -> dict[str, Tensor]:
         """Returns the negative log-likelihoods of the next state, the reward and the end."""

@@ -17,11 +17,11 @@ from muzero.envs.base import OWNERSHIP, EnvSpec
 from muzero.envs.registry import make_env, make_rules, make_spec
 from muzero.evaluation.agent import Agent
 from muzero.inference.chance_rules import ChanceRulesModel
-from muzero.inference.grid_rules import GridRulesModel
+from muzero.inference.entity_rules import EntityRulesModel
 from muzero.inference.local import LocalModel, choose_search_device
 from muzero.inference.pair import ModelPair
 from muzero.inference.precision import choose_bfloat16
-from muzero.inference.revisits import GridModel
+from muzero.inference.revisits import EntityModel
 from muzero.inference.rules import NetworkRulesModel, RulesModel, SearchModel
 from muzero.inference.slots import EveryAction, Slots
 from muzero.inference.stochastic import StochasticLocalModel
@@ -277,7 +277,7 @@ class Builder:
                 settings, max_depth=1, max_num_considered_actions=settings.num_simulations
             )
         model = self.model(size, settings.num_simulations)
-        assert isinstance(model, GridModel)
+        assert isinstance(model, EntityModel)
         return Imagination(
             model,
             self.search(size, settings),
@@ -328,8 +328,8 @@ class Builder:
             return network
         num_nodes, samples = num_simulations + 1, self.config.search.num_chance_samples
         rules = make_rules(self.config.env, num_samples=samples)
-        if self.spec.grid is not None:
-            return GridRulesModel(cast("GymRules", rules), network, num_nodes=num_nodes)
+        if self.spec.entities is not None:
+            return EntityRulesModel(cast("GymRules", rules), network, num_nodes=num_nodes)
         if self.num_rules_outcomes == 0:
             return NetworkRulesModel(rules, network, num_nodes=num_nodes)
         return ChanceRulesModel(

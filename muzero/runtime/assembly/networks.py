@@ -27,6 +27,7 @@ def network_spec(config: Config, spec: EnvSpec) -> NetworkSpec:
         board=spec.board,
         counts=spec.counts,
         grid=spec.grid,
+        table=spec.table,
         is_binary=spec.frame_dtype.kind == "b",
         discount=config.targets.discount or 1.0,
         num_players=spec.num_players,

@@ -24,8 +24,8 @@ def make_replay(
     """
     pool = None
     if config.reanalyze.imagines:
-        assert spec.grid is not None
-        dtype = imagined_dtype(spec.grid.size, spec.num_actions)
+        assert spec.entities is not None
+        dtype = imagined_dtype(spec.entities, spec.num_actions)
         pool = ImaginedPool(dtype, config.learner.batch_size, config.reanalyze.imagined_per_sample)
     return ReplayBuffer(
         spec,

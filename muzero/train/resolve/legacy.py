@@ -36,7 +36,7 @@ _NOT_FOR_GRIDS = (
 )
 """Prefixes of settings and groups. The next two list the exceptions."""
 _OPTIONS_OF_GRIDS = {
-    "network": ("grid",),
+    "network": ("grid", "table"),
     "reanalyze": ("on", "off"),
     "reanalyze.positions": ("imagined",),
 }
@@ -96,13 +96,13 @@ def _why_not_action_values(command: Command) -> str | None:
     return _other_network_setting(command, shared)
 
 
-def why_not_grid(command: Command) -> str | None:
-    """Returns why a task on a grid keeps the algorithm that released versions gave the command.
+def why_not_entities(command: Command) -> str | None:
+    """Returns why a grid or table keeps the algorithm that released versions gave the command.
 
     It does so if a setting was written for another network, or for targets from real returns.
     """
     config, source = command.config, source_config(command.config)
-    if source is not None and not source.network.has_grid:
+    if source is not None and not source.network.has_entities:
         return f"init_from={config.init_from} has another network"
     if command.custom_file:
         return f"the custom file {command.custom_file} may state how to train"

@@ -5,7 +5,7 @@ An explicit setting always wins, and a later step keeps what an earlier one chos
 `adapt` adds overrides to the command:
 
 1. `algorithm`: the task's algorithm and its preset, unless `legacy` selects the latent model.
-   `grids` may claim a single-player task after a few random moves.
+   `entities` may claim a single-player task after a few random moves.
 2. `inheritance`: the interface of `init_from`.
 3. `recipe_scales`: a warning if a recipe's scales were fitted to another environment.
 4. `fit`: the algorithm's settings for the task and the budget.
@@ -15,7 +15,7 @@ The caller then validates the config, and `complete` fills in the settings that 
 from the environment and from random play (`probe`):
 
 6. The previous action as an input, and the action repeat.
-7. Any grid, and the `encoder`. That precedes chance, because chance codes would flatten an image.
+7. Any grid or table, and the `encoder`. That precedes chance, whose codes would flatten an image.
 8. The discount, which the returns of the next step depend on.
 9. `scales`: chance, the reward scale, the supports and the search's value range. Then `loops`.
 10. Observation normalization: the statistics of `init_from`, of recorded data or of random play.
@@ -75,17 +75,14 @@ def adapt(
         logger.warning(warning)
     overrides = without_task_recipe(config, overrides)
     plain = Command(config, given_settings(overrides), recompose)
-    on_grid = None
     if name != "seats" and leaves_choice_to_task(Command(config, given, recompose)):
-        from muzero.train.resolve.grids import by_default
+        from muzero.train.resolve.entities import by_default
 
-        task = "the task has one player and a grid"
-        on_grid = by_default(plain, given, lambda command: _fitted(command, "muzero", task))
-    if isinstance(on_grid, Command):
-        _report(on_grid, observe)
-        return on_grid.config
-    if on_grid is not None:
-        reason += f" (its grid is not used, because {on_grid})"
+        claimed = by_default(plain, given)
+        if isinstance(claimed, Command):
+            _report(claimed, observe)
+            return claimed.config
+        reason += f" (algorithm=muzero is not used, because {claimed})" if claimed else ""
     command = _fitted(plain, name, reason)
     is_optional = ALGORITHMS[name].alternative and "algorithm" in command.chosen
     if is_optional and (conflicts := problems(command.config)) and not problems(config):
@@ -131,10 +128,10 @@ def complete(config: Config, observe: Observer | None = None) -> Config:
     from muzero.envs.registry import describe_env, make_spec
     from muzero.train.resolve import scales
     from muzero.train.resolve.encoder import fit_encoder
+    from muzero.train.resolve.entities import fit_entities
     from muzero.train.resolve.fit.action_values import complete_network
     from muzero.train.resolve.fit.muzero import fit_board
     from muzero.train.resolve.fit.seats import complete_seats
-    from muzero.train.resolve.grids import fit_grid
     from muzero.train.resolve.loops import fit_revisit_cost
     from muzero.train.resolve.probe import Probe
     from muzero.train.resolve.recorded import fit_normalization
@@ -157,7 +154,7 @@ def complete(config: Config, observe: Observer | None = None) -> Config:
     config = fit_board(replace(config, env=describe_env(config.env)), derived)
     probe = Probe(fitted(config, None))
     config = fitted(*scales.fit_action_repeat(config, probe))
-    config = fitted(*fit_grid(config, probe))
+    config = fitted(*fit_entities(config, probe))
     config = fitted(*fit_encoder(config))
     if config.targets.discount is None:
         limit = make_spec(config.env).max_episode_steps

@@ -16,7 +16,7 @@ from muzero.envs.boards.derive import Derived, derive, find_channels
 from muzero.envs.interface import DERIVED, with_interface
 from muzero.envs.random_play import play_randomly
 from muzero.envs.registry import describe_env, make_rules, make_spec
-from muzero.train.resolve import grids, legacy
+from muzero.train.resolve import entities, legacy
 from muzero.train.resolve.algorithm import algorithm_for, has_two_players
 from muzero.train.resolve.command import Command, Settings, block, group_settings, source_config
 
@@ -45,10 +45,10 @@ def fit(command: Command) -> Command:
     """Adds the network and the settings that suit the game.
 
     Raises:
-        ValueError: The task is neither a two-player game with discrete actions nor on a grid.
+        ValueError: The task is neither a two-player game with discrete actions nor a grid or table.
     """
     if not has_two_players(command.composed):
-        return grids.fit(command.restate("muzero", "search", "targets", "evaluation"))
+        return entities.fit(command)
     name, reason = algorithm_for(command.composed)
     if name != "muzero":
         raise ValueError(

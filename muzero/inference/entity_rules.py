@@ -1,6 +1,6 @@
-"""Search model that steps the simulator of a grid, and can compare the states in its trees.
+"""Search model that steps the simulator of a grid or table, and keeps the states of its trees.
 
-Shapes: `n` nodes, `S` bits of a state.
+Shapes: `n` nodes, `S` size of a state.
 """
 
 from typing import TYPE_CHECKING
@@ -17,8 +17,8 @@ if TYPE_CHECKING:
     from muzero.envs.gym.rules import GymRules
 
 
-class GridRulesModel(NetworkRulesModel):
-    """`NetworkRulesModel` of a `GridNetwork`. Each edge has one sampled outcome of chance."""
+class EntityRulesModel(NetworkRulesModel):
+    """`NetworkRulesModel` of an `EntityNetwork`. Each edge has one sampled outcome of chance."""
 
     rules: "GymRules"
 
@@ -31,8 +31,8 @@ class GridRulesModel(NetworkRulesModel):
     def read_nodes(self, rows: NodeArray, nodes: NodeArray) -> FloatArray:
         """Returns the states `[n, S]`, which are also the start of the learned model's latents."""
         spec = self.rules.spec
-        assert spec.grid is not None and self._stacks is not None
-        return spec.grid.states(self._stacks[rows, nodes], spec.layout).astype(np.float32)
+        assert spec.entities is not None and self._stacks is not None
+        return spec.entities.states(self._stacks[rows, nodes], spec.layout).astype(np.float32)
 
     def state_at(self, row: int, node: int) -> State | None:
         """Returns the simulator state of a node, or None after the end of the episode."""

@@ -1,15 +1,15 @@
-"""The objective of a `GridNetwork`.
+"""The objective of an `EntityNetwork`.
 
 Real steps train the transition, the legal actions and the advantages. The policy and the value
 learn from the search: from imagined episodes if reanalyze plays any, and otherwise from the targets
 of the real positions.
 
-Shapes: `B` real samples, `M` positions with search targets, `A` actions, `S` bits of a state.
+Shapes: `B` real samples, `M` positions with search targets, `A` actions, `S` size of a state.
 """
 
 import logging
 from collections.abc import Mapping
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import torch
 from torch import Tensor, nn
@@ -27,8 +27,7 @@ from muzero.learner.inputs import Inputs
 from muzero.learner.losses.cross_entropy import Part, masked_mean
 from muzero.learner.objective import Loss, Objective
 from muzero.network.base import ILLEGAL_PENALTY
-from muzero.network.grids.network import GridNetwork, Reading
-from muzero.network.grids.transition import Flips
+from muzero.network.entities import EntityNetwork, Reading
 from muzero.network.transition import Outcome
 
 logger = logging.getLogger(__name__)
@@ -41,6 +40,8 @@ LEAST_REAL_WEIGHT = 0.1
 """Weight of the advantage loss with a fully trusted model, which keeps the comparison fair."""
 MODEL_WEIGHT = 0.5
 HIGHEST_PRIORITY = 4.0
+EXACT = 0.1
+"""A standardized number that is predicted within this counts as exact."""
 VERDICTS = {
     0.25: "it hardly improves the predictions of real returns, so those carry the learning",
     0.85: "it misses part of the rules, so targets mix its predictions with real returns",
@@ -72,23 +73,23 @@ class Predictions(NamedTuple):
     latents: Tensor
     """`[1, B, S]` the real states."""
     reading: Reading
-    flips: Flips
+    changes: Any
 
 
-class GridObjective(Objective[Predictions]):
+class EntityObjective(Objective[Predictions]):
     """Trains all parts of the network, and measures how far the model can be trusted."""
 
     requires = frozenset({NEXT_OBSERVATION, ORIGINAL_IMAGES, TARGET_NETWORK, AVERAGED_TARGET})
-    network: GridNetwork
+    network: EntityNetwork
 
     def __init__(self, context: Context, auxiliary: Mapping[str, AuxiliaryLoss]) -> None:
         super().__init__(context, auxiliary)
         if auxiliary:
             raise ValueError(
-                f"the network of a grid cannot train the losses {', '.join(auxiliary)}, which need "
-                "unrolled latent states; remove them, or set algorithm=latent"
+                f"the network of a grid or table cannot train the losses {', '.join(auxiliary)}, "
+                "which need unrolled latent states; remove them, or set algorithm=latent"
             )
-        assert isinstance(context.target, GridNetwork)
+        assert isinstance(context.target, EntityNetwork)
         self._target = context.target
         self._searched: Searched
         self._real: Outcome
@@ -129,8 +130,8 @@ class GridObjective(Objective[Predictions]):
         """Evaluates all positions, and predicts the results of the real actions."""
         network, state = self.network, self._searched.state
         real = state[: len(inputs.weight)]
-        flips = network.transition(real, None, inputs.action[0])
-        return Predictions(real[None], network.read(state), flips)
+        changes = network.transition(real, None, inputs.action[0])
+        return Predictions(real[None], network.read(state), changes)
 
     def terms(self, unrolled: Predictions, inputs: Inputs, scale: Tensor) -> dict[str, Part]:
         """Returns the losses of the policy, the value, the advantages and the legal actions."""
@@ -144,7 +145,7 @@ class GridObjective(Objective[Predictions]):
             reading.value[:, 0] / unit, searched.value / unit, reduction="none"
         )
         earned = real.value.detach() + real.advantage.gather(1, inputs.action[0, :, None])
-        returns = self._measure_model(unrolled.flips, earned[:, 0].detach(), inputs)
+        returns = self._measure_model(unrolled.changes, earned[:, 0].detach(), inputs)
         advantage = F.smooth_l1_loss(
             earned[:, 0] / unit, returns / unit, reduction="none", beta=UNITS_PER_VALUE
         )
@@ -158,13 +159,17 @@ class GridObjective(Objective[Predictions]):
         }
 
     @torch.no_grad()
-    def _measure_model(self, flips: Flips, earned: Tensor, inputs: Inputs) -> Tensor:
+    def _measure_model(self, changes: Any, earned: Tensor, inputs: Inputs) -> Tensor:
         """Measures how far the model corrects the errors of the action values `earned` `[B]`.
 
         Returns:
             The real one-step returns `[B]`, with the values of the target network.
         """
-        network, real, predicted = self.network, self._real, self.network.transition.outcome(flips)
+        network, real, predicted = (
+            self.network,
+            self._real,
+            self.network.transition.outcome(changes),
+        )
         assert predicted.reward is not None and predicted.continues is not None
         reward = torch.cat([inputs.reward[0], predicted.reward])
         continues = torch.cat([inputs.observation_mask[0], predicted.continues])
@@ -179,7 +184,7 @@ class GridObjective(Objective[Predictions]):
 
     def model_terms(self, unrolled: Predictions, inputs: Inputs, scale: Tensor) -> dict[str, Part]:
         """Returns the transition's losses. Half of the sampling bias stays, for rare rules."""
-        losses = self.network.transition.losses(unrolled.flips, self._real)
+        losses = self.network.transition.losses(unrolled.changes, self._real)
         return {name: _part(each, inputs.weight.sqrt()) for name, each in losses.items()}
 
     def finish_step(self) -> None:
@@ -202,9 +207,9 @@ class GridObjective(Objective[Predictions]):
         searched, reading, real = self._searched, loss.unrolled.reading, self._real
         value = reading.value[-len(searched.value) :, 0]
         policy = reading.policy[-len(value) :] - ILLEGAL_PENALTY * (1.0 - searched.legal)
-        outcome = self.network.transition.outcome(loss.unrolled.flips)
+        outcome = self.network.transition.outcome(loss.unrolled.changes)
         assert outcome.reward is not None
-        is_exact = (outcome.state == real.state).all(1).float()
+        is_exact = ((outcome.state - real.state).abs() < EXACT).all(1).float()
         searched_means = {
             "value_error": (value - searched.value).abs(),
             "value_mean": value,

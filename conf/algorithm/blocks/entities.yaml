@@ -1,4 +1,4 @@
-# Added to algorithm=muzero for one player. See docs/grids.md.
+# Added to algorithm=muzero for one player. See docs/grids.md and docs/tables.md.
 env:
   action_repeat: 1
   # The transition samples chance itself, and reads intervals instead of magnitudes.

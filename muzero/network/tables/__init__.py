@@ -1,0 +1,1 @@
+"""The network of `algorithm=muzero` for one player and a table with a row for each entity."""

@@ -1,0 +1,58 @@
+"""One problem, picking every row once, in each form of observation and action."""
+
+import gymnasium
+import numpy as np
+from gymnasium import spaces
+
+TOUR = ("env=gym", "env.id=muzero.envs.problems:Tour-v0")
+PICK = ("env=gym", "env.id=tests.tables.tasks:Pick-v0")
+
+
+class Pick(gymnasium.Env):
+    """The bounds of `worth` grow with the size. `others` actions without a row come first."""
+
+    def __init__(self, form="box", size=5, options=1, others=0, row_major=True, declared=None):
+        self.form, self.size, self.others = form, size, others
+        self.metadata = {"table": declared}
+        index = np.arange(size * options)
+        self.rows = index // options if row_major else index % size
+        self.action_space = spaces.Discrete(others + size * options)
+        box = lambda *shape: spaces.Box(0, 4 * size, shape, np.float32)  # noqa: E731
+        self.observation_space = {
+            "box": box(size, 2),
+            "hidden": box(size, 2),
+            "transposed": box(2, size),
+            "global": spaces.Dict(table=box(size, 2), clock=box(2)),
+            "columns": spaces.Dict(worth=box(size), taken=spaces.MultiBinary(size)),
+            "matrix": spaces.Dict(edges=box(size, size), taken=spaces.MultiBinary(size)),
+        }[form]
+
+    def reset(self, *, seed=None, options=None):
+        super().reset(seed=seed)
+        self.worth = self.np_random.uniform(1, 9, self.size).astype(np.float32)
+        self.taken, self.clock = np.zeros(self.size, np.int8), 0
+        return self._observe()
+
+    def step(self, action):
+        self.clock, reward = self.clock + 1, 0.0
+        if action >= self.others:
+            row = self.rows[action - self.others]
+            self.taken[row], reward = 1, float(self.worth[row]) / self.clock
+        observation, info = self._observe()
+        return observation, reward, bool(self.taken.all()) or self.clock == 19, False, info
+
+    def _observe(self):
+        table = np.column_stack([self.worth, self.taken]).astype(np.float32)
+        observation = {
+            "box": table,
+            "hidden": table * np.float32([1, 0]),
+            "transposed": table.T.copy(),
+            "global": {"table": table, "clock": np.float32([self.clock, 1])},
+            "columns": {"worth": self.worth, "taken": self.taken.copy()},
+            "matrix": {"edges": abs(self.worth[:, None] - self.worth), "taken": self.taken.copy()},
+        }[self.form]
+        is_free = (self.taken == 0) | self.taken.all()
+        return observation, {"action_mask": np.append([True] * self.others, is_free[self.rows]) > 0}
+
+
+gymnasium.register("Pick-v0", Pick)
