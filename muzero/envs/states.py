@@ -3,6 +3,7 @@
 Shapes: `n` states, `A` actions, `C` chance outcomes, `*F` shape of one frame.
 """
 
+import zlib
 from collections.abc import Sequence
 from typing import Any, NamedTuple, Protocol, runtime_checkable
 
@@ -48,6 +49,11 @@ class SpotCheckedEnv(Protocol):
     def spot_check(self, rules: "GameRules") -> None:
         """Makes `step` compare some results with those of `rules`, and raise if they differ."""
         ...
+
+
+def start_key(frame: npt.NDArray[Any]) -> int:
+    """Returns a number that identifies an instance by its first frame `[*F]`."""
+    return zlib.crc32(frame.tobytes())
 
 
 def states_of(env: BatchedEnv, rows: Sequence[int]) -> list[State] | None:

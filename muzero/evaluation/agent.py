@@ -94,6 +94,16 @@ class Translator(Protocol):
         ...
 
 
+class KnownEpisode(NamedTuple):
+    """The best episode that training on one fixed instance has played."""
+
+    start: int
+    """The `start_key` of its first frame."""
+    actions: list[int]
+    """The trainer's actions."""
+    score: float
+
+
 @dataclass(slots=True)
 class Effort:
     """Search work that an agent has done since it was created."""
@@ -144,6 +154,8 @@ class Agent:
         """Adapter for the environment's observations and actions; None uses the trainer's."""
         self.env_config: EnvConfig | None = None
         """The environment that the agent was trained in; set by `load_agent`."""
+        self.best_episode: KnownEpisode | None = None
+        """What `muzero.solve` starts from; set by `load_agent`."""
         self.read_masks: Callable[[Any], BoolArray] | None = None
         """Converts a batch of the environment's action masks to `[B, A]`, if they differ."""
         self.read_states: Callable[[Any, Any], Sequence[State]] | None = None

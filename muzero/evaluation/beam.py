@@ -102,6 +102,14 @@ class BeamSearch:
             beam = list(children.values())
         return is_exhaustive
 
+    def follow(self, actions: list[int]) -> None:
+        """Plays a known episode, which becomes the best if it is legal, complete and better."""
+        beam = [self._start]
+        for depth, action in enumerate(actions):
+            if not beam or not (legal := self._rules.legal([beam[0].state]))[0, action]:
+                return
+            beam = self._play(beam, np.array([action]), np.zeros(legal.shape), depth)
+
     def _evaluate(
         self, beam: list[Line], is_due: Callable[[], bool]
     ) -> tuple[npt.NDArray[np.float64], npt.NDArray[np.float64]] | None:

@@ -11,7 +11,7 @@ import numpy as np
 
 from muzero.config.environments import GymConfig
 from muzero.envs.registry import make_rules
-from muzero.envs.states import RunningEnv
+from muzero.envs.states import RunningEnv, start_key
 from muzero.evaluation.agent import Agent
 from muzero.evaluation.beam import BeamSearch
 from muzero.inference.local import LocalModel
@@ -57,6 +57,7 @@ def solve(
 
     It runs beam searches of doubling width over copies of the environment, ranked in turn by the
     agent's policy and by its values. Their order is fixed, so more time never gives a lower score.
+    If the agent was trained on this instance only, it starts from the best episode of training.
     The search continues past `seconds` only until it has one complete episode.
 
     Example:
@@ -99,6 +100,8 @@ def solve(
         network.discount,
         rules.spec.max_episode_steps or LONGEST_EPISODE,
     )
+    if (known := agent.best_episode) and known.start == start_key(seen.observation[0]):
+        search.follow(known.actions)
     is_optimal = _widen(search, lambda: search.best is not None and clock() >= deadline)
     if search.best is None:
         raise ValueError(

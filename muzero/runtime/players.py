@@ -17,6 +17,7 @@ from muzero.evaluation.choice import Frames
 from muzero.evaluation.players import AgentPlayer, StatesTranslator
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.devices import choose_device
+from muzero.runtime.best_episode import best_episode
 from muzero.runtime.fit import check_fit
 from muzero.storage.exported import exported_step
 from muzero.storage.runs import run_folder
@@ -144,8 +145,11 @@ def load_agent(
         check_for_playing(config)
     config.runtime.device = device
     builder = Builder.of(config)
-    weights, version = acting_weights(open_checkpoint(folder, step), builder)
-    return make_agent(builder, weights, version, batch_size, num_simulations)
+    checkpoint = open_checkpoint(folder, step)
+    agent = make_agent(builder, *acting_weights(checkpoint, builder), batch_size, num_simulations)
+    if builder.spec.entities is not None:
+        agent.best_episode = best_episode(checkpoint)
+    return agent
 
 
 def make_agent(

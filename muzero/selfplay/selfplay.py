@@ -24,6 +24,7 @@ from muzero.inference.slots import EveryAction, Slots
 from muzero.replay.episode import AS_POLICY, UNKNOWN, Segment
 from muzero.replay.ownership import with_final_ownership
 from muzero.replay.recorder import Recorder
+from muzero.selfplay.best_episode import BestEpisode
 from muzero.selfplay.epsilon_ladder import EpsilonLadder
 from muzero.selfplay.exploration import Exploration
 from muzero.selfplay.held_actions import HeldActions
@@ -90,6 +91,7 @@ class SelfPlay:
         self._context = {"head": head, "tail": tail}
         self.totals = Totals()
         self._tally = Tally()
+        self._best = BestEpisode(is_on=env.spec.entities is not None and not env.spec.is_batched)
         self._begin(int(env_seed.generate_state(1)[0]))
 
     def _begin(self, seed: int) -> None:
@@ -112,6 +114,7 @@ class SelfPlay:
         )
         self._stack = FrameStack(spec, env.batch_size)
         self._time_step = env.reset(seed)
+        self._best.begin(self._time_step.frame)
         everyone = np.ones(env.batch_size, np.bool_)
         self._stack.reset_rows(everyone, self._time_step.frame)
         self.openings = Openings(env.batch_size, config)
@@ -259,6 +262,8 @@ class SelfPlay:
             "sums": self._tally.state(),
             "trees": tree_kind,
         }
+        if best := self._best.state():
+            meta["best_episode"] = best
         return arrays, meta | league
 
     def restore(self, arrays: dict[str, npt.NDArray[Any]], meta: dict[str, Any]) -> str | None:
@@ -271,6 +276,7 @@ class SelfPlay:
         self.totals = Totals(**meta["totals"])
         self._tally.restore(meta["sums"])
         self._opponents.restore(meta)
+        self._best.restore(meta.get("best_episode"))
         try:
             self._restore_episodes(arrays, meta)
         except Exception as error:  # the user's environment may have changed in any way
@@ -329,11 +335,13 @@ class SelfPlay:
             segments = [with_final_ownership(segment) for segment in segments]
         self.openings.advance(action, self.moves, ended)
         self._held.release(before, after)
+        self._best.add(action, before.playing)
         self.moves += 1
         self._scores += np.where(before.to_play == 0, after.score, -after.score)
         self._stack.push(after.frame)
         if ended.any():
             self._note_episodes(ended & before.playing)
+            self._best.end(ended, self._scores, after.frame)
             self._stack.reset_rows(ended, after.frame)
             self.moves[ended] = 0
             self._scores[ended] = 0.0

@@ -11,7 +11,8 @@ PICK = ("env=gym", "env.id=tests.tables.tasks:Pick-v0")
 class Pick(gymnasium.Env):
     """The bounds of `worth` grow with the size. `others` actions without a row come first."""
 
-    def __init__(self, form="box", size=5, options=1, others=0, row_major=True, declared=None):
+    def __init__(self, form="box", size=5, options=1, others=0, row_major=True, declared=None, fixed=False):
+        self.fixed = fixed
         self.form, self.size, self.others = form, size, others
         self.metadata = {"table": declared}
         index = np.arange(size * options)
@@ -28,7 +29,7 @@ class Pick(gymnasium.Env):
         }[form]
 
     def reset(self, *, seed=None, options=None):
-        super().reset(seed=seed)
+        super().reset(seed=0 if self.fixed else seed)
         self.worth = self.np_random.uniform(1, 9, self.size).astype(np.float32)
         self.taken, self.clock = np.zeros(self.size, np.int8), 0
         return self._observe()

@@ -90,6 +90,21 @@ def test_solve_finds_and_proves_the_optimum_of_a_small_instance(run, tmp_path):
     assert tour_length(cities, found["actions"]) == pytest.approx(best)
 
 
+def test_a_run_on_one_instance_keeps_its_best_episode(run, tmp_path):
+    settings = "env.kwargs.fixed=true", "env.kwargs.size=8", f"run_dir={tmp_path / 'run'}"
+    first = muzero.train(*PICK, *SMALL, *settings)
+    agent, means = first.agent(), first.metrics.measured("selfplay/score")[1]
+    known, env = agent.best_episode, agent.make_env()
+    env.reset()
+    assert sum(env.step(action)[1] for action in known.actions) == pytest.approx(known.score)
+    assert known.score > means.max()
+    found = muzero.solve(agent, seconds=1, clock=count(step=2).__next__)
+    assert found.actions == known.actions
+    resumed = muzero.train(f"resume={first.folder}", "learner.num_steps=9")
+    assert resumed.agent().best_episode.score >= known.score
+    assert run.agent().best_episode is None
+
+
 def test_more_time_never_gives_a_lower_score(run):
     agent = run.agent()
     found = [muzero.solve(agent, seconds=n, clock=count().__next__) for n in (1, 60, 150, 400)]
