@@ -428,13 +428,16 @@ class Agent:
             logits = with_repeat_cost(root.prior_logits, legal, keys, memories, self._repeat_cost)
             root = RootOutput(logits, root.value)
         if self._search is None:
-            best, output = self._actions.most_likely(root.prior_logits, legal), None
+            best, output = self._without_search(root.prior_logits, legal), None
         else:
             output = self._run(self._search, root, legal, episodes)
             best = self._slots.actions(output.best_action)
         if keys is not None and memories is not None:
             self._remember(episodes, with_moves(memories, keys, best))
         return best, output
+
+    def _without_search(self, logits: FloatArray, legal: BoolArray) -> ActionArray:
+        return self._actions.most_likely(logits, legal)
 
     def _recall(self, episodes: Sequence[Hashable] | None, count: int) -> Keys:
         memories = no_memories(count)

@@ -93,14 +93,15 @@ def solve(
     instance: dict[str, Any] = {"seed": seed, "options": options}
     seen = translator.position(*env.reset(**instance))
     start = rules.copy(RunningEnv(env, (seed, 0), 0, None if seen.legal is None else seen.legal[0]))
+    frame = seen.observation[0].astype(rules.spec.frame_dtype)
     search = BeamSearch(
         rules,
         lambda observation, legal: network.predict(model_input(network, observation, legal)),
-        start._replace(frame=seen.observation[0].copy()),
+        start._replace(frame=frame),
         network.discount,
         rules.spec.max_episode_steps or LONGEST_EPISODE,
     )
-    if (known := agent.best_episode) and known.start == start_key(seen.observation[0]):
+    if (known := agent.best_episode) and known.start == start_key(frame):
         search.follow(known.actions)
     is_optimal = _widen(search, lambda: search.best is not None and clock() >= deadline)
     if search.best is None:

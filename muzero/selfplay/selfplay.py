@@ -53,6 +53,7 @@ class SelfPlay:
         head, tail: Context positions before and after a segment; see `Recorder`.
         opponents: League opponents. By default the model plays both sides of every game.
         revisit_cost: See `SearchConfig.revisit_cost`.
+        keeps_best_episode: See `BestEpisode`. It needs one player and discrete actions.
     """
 
     def __init__(
@@ -70,6 +71,7 @@ class SelfPlay:
         make_slots: Callable[[Model], Slots] = EveryAction,
         opponents: NoOpponents | None = None,
         revisit_cost: float = 0.0,
+        keeps_best_episode: bool = False,
     ) -> None:
         self.env, self.search = env, search
         self._opponents = opponents or NoOpponents()
@@ -91,7 +93,7 @@ class SelfPlay:
         self._context = {"head": head, "tail": tail}
         self.totals = Totals()
         self._tally = Tally()
-        self._best = BestEpisode(is_on=env.spec.entities is not None and not env.spec.is_batched)
+        self._best = BestEpisode(is_on=keeps_best_episode and not env.spec.is_batched)
         self._begin(int(env_seed.generate_state(1)[0]))
 
     def _begin(self, seed: int) -> None:

@@ -78,7 +78,10 @@ def check_command(line: str, folder: Path) -> None:
     own = [argument for argument in arguments if not argument.startswith("-")]
     run = folder / "run"
     if any(argument.startswith(("resume=", "run=")) for argument in own):
-        save_config(_recipe(), run)
+        resizes = "muzero-train" not in program and "env.kwargs." in line  # only tables can
+        save_config(
+            compose(["env=gym", "env.id=Tour-v0", "network=table"]) if resizes else _recipe(), run
+        )
     if program == "muzero-train":
         overrides = [argument for argument in own if not argument.startswith("resume=")]
         if len(overrides) < len(own):
@@ -96,4 +99,4 @@ def check_command(line: str, folder: Path) -> None:
         )
         if not getattr(settings, "runs", None):
             assert settings.run
-            load_config(run, overrides)
+            load_config(run, overrides, resizes=True)

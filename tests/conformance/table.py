@@ -36,6 +36,7 @@ ADAPTERS = {
     ),
 }
 OTHER_CLASSES = {
+    **dict.fromkeys(("Tour", "Knapsack", "Jobs"), "it is an example problem, not an adapter"),
     "AtariEnv": "it runs only the ROMs of ale-py, so it cannot present the task",
     "SeatBatch": "it only batches the games of the adapters with seats",
     **dict.fromkeys(
@@ -88,7 +89,7 @@ REJECTED = (
     Exemption("parallel-(?!seats).*", r"move simultaneously, which needs (\S+)"),
     Exemption("aec-(?!seats).*-1", r"has 1 player, which needs (\S+)"),
     Exemption(".*-action_values-2", r"needs one player.*; use (\S+)"),
-    Exemption("open_spiel-muzero-1", r"needs two players or a grid.*; use (\S+)"),
+    Exemption("open_spiel-muzero-1", r"needs two players, a grid or a table.*; use (\S+)"),
 )
 """The cells whose runs cannot start. The first row that matches applies."""
 

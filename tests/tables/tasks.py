@@ -11,7 +11,9 @@ PICK = ("env=gym", "env.id=tests.tables.tasks:Pick-v0")
 class Pick(gymnasium.Env):
     """The bounds of `worth` grow with the size. `others` actions without a row come first."""
 
-    def __init__(self, form="box", size=5, options=1, others=0, row_major=True, declared=None, fixed=False):
+    def __init__(
+        self, form="box", size=5, options=1, others=0, row_major=True, declared=None, fixed=False
+    ):
         self.fixed = fixed
         self.form, self.size, self.others = form, size, others
         self.metadata = {"table": declared}

@@ -206,6 +206,7 @@ class Builder:
                 config, num_games, partial(self._plain_searcher, num_games, settings), seed
             ),
             revisit_cost=config.search.revisit_cost or 0.0,
+            keeps_best_episode=config.network.has_entities,
         )
 
     def _plain_searcher(self, num_games: int, settings: SearchSettings) -> MoveSearcher:
