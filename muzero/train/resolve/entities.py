@@ -36,7 +36,7 @@ SEARCHES_PER_SAMPLE = 2.0
 CANDIDATES = {"grid": (8, 8), "table": (2, 4)}
 """Most actions that self-play and reanalyze try in each position."""
 HELD_ACTION_RATE = 0.03
-SMALL_BUDGET, MOST_SURPRISES = 50_000, 0.04
+SMALL_BUDGET, MOST_SURPRISES = 50_000, 0.01
 """With more steps and a higher `surprise_rate`, action values learn more in the same time."""
 DECLARABLE = {"num_rows": int, "first_action": int, "is_row_major": bool}
 """The entries of an environment's `metadata["table"]`."""
