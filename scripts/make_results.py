@@ -29,6 +29,7 @@ COLUMNS = {
     "no_model": "Without the model",
     "no_reanalyze": "Without reanalyze",
     "action_values": "Action values",
+    "rules": "With the rules",
     "model_free": "Model-free agent",
     "ppo": "PPO",
     "sac_dqn": "SAC or DQN",
