@@ -23,6 +23,12 @@ MEDIAN = 0.5
 """The random number that selects the typical outcome of chance."""
 
 
+def sampling_offset(chance: Tensor) -> Tensor:
+    """Converts uniform random numbers to the offsets of `sample_systematically`."""
+    # The margin keeps small errors in a plane's sum from adding or removing an object.
+    return 0.03 + 0.94 * chance
+
+
 def sample_systematically(expected: Tensor, offset: Tensor) -> Tensor:
     """Sets the bits `[B, N, P]` where `offset` `[B]` plus a plane's sum passes an integer."""
     counts = (expected.cumsum(1) + offset[:, None, None]).floor()

@@ -11,7 +11,13 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.envs.boards.grid import Grid
-from muzero.network.entities import COPY_LOGIT, MEDIAN, NEGLIGIBLE, sample_systematically
+from muzero.network.entities import (
+    COPY_LOGIT,
+    MEDIAN,
+    NEGLIGIBLE,
+    sample_systematically,
+    sampling_offset,
+)
 from muzero.network.grids.layers import GridTower, max_pool, split_state
 from muzero.network.layers import zero_init
 from muzero.network.support import Support
@@ -106,8 +112,7 @@ class GridTransition(nn.Module):
         state, flips = prediction.state, prediction.flips.detach()
         chance = torch.full_like(state[:, :1], MEDIAN) if chance is None else chance[:, None]
         expected = (state - F.threshold(flips.sigmoid(), NEGLIGIBLE, 0.0)).abs()
-        # The margin keeps small errors in a plane's sum from adding or removing an object.
-        offset = 0.03 + 0.94 * chance
+        offset = sampling_offset(chance)
         planes, features = split_state(self._grid, expected)
         planes = self.sample(planes.flatten(1, 2), offset[:, 0])
         following = torch.cat([planes.flatten(1), (features + offset).floor()], 1)

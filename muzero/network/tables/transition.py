@@ -12,7 +12,13 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.envs.boards.table import Table
-from muzero.network.entities import COPY_LOGIT, MEDIAN, NEGLIGIBLE, sample_systematically
+from muzero.network.entities import (
+    COPY_LOGIT,
+    MEDIAN,
+    NEGLIGIBLE,
+    sample_systematically,
+    sampling_offset,
+)
 from muzero.network.layers import zero_init
 from muzero.network.tables.layers import RowEncoder, split_state
 from muzero.network.transition import Outcome
@@ -101,7 +107,7 @@ class TableTransition(nn.Module):
         table, size = self._table, prediction.changes.shape[1]
         before, fixed = prediction.state[:, :size], prediction.state[:, size:]
         chance = torch.full_like(before[:, 0], MEDIAN) if chance is None else chance
-        offset = 0.03 + 0.94 * chance
+        offset = sampling_offset(chance)
         changes = F.threshold(prediction.changes.detach().sigmoid(), NEGLIGIBLE, 0.0)
         expected = torch.where(self.is_flag, (before - changes).abs(), 0.0)
         rows, features = expected.split([size - table.num_features, table.num_features], 1)
