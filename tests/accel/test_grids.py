@@ -23,7 +23,7 @@ CASES = {
 }
 
 
-def make(height, width, num_planes, num_features, on_cells, num_channels, seed=0):
+def make(height, width, num_planes, num_features, on_cells, num_channels, seed=0, num_layers=3):
     """Returns a network without zero layers, and observations with one empty plane."""
     torch.manual_seed(seed)
     num_cells = height * width
@@ -41,7 +41,7 @@ def make(height, width, num_planes, num_features, on_cells, num_channels, seed=0
         NetworkSpec(observation_shape=(size,), num_actions=num_actions, grid=grid),
         reward_support=Support(1.0, 3),
         num_channels=num_channels,
-        num_layers=3,
+        num_layers=num_layers,
         hidden_size=8,
     )
     for parameter in network.parameters():
@@ -90,6 +90,13 @@ def test_searches_get_the_same_edges_after_loading_weights(case, calls):
         results.append([astuple(root), astuple(edge), model.read_nodes(rows, 0 * rows + 1)])
     assert len(calls) == 3
     torch.testing.assert_close(*results, rtol=1e-4, atol=1e-5)
+
+
+def test_a_tower_without_residual_layers_can_be_searched():
+    network, observation, _ = make(*CASES["default widths"], num_layers=0)
+    model = LocalModel(network, batch_size=BATCH, num_nodes=1, discount=0.9)
+    expected = network.read(observation).value[:, 0].detach()
+    np.testing.assert_allclose(model.roots(observation.numpy()).value, expected, atol=1e-5)
 
 
 def test_a_tower_with_a_hook_is_called():

@@ -88,7 +88,9 @@ class KernelGridTower(GridTower):
     """The result of `pack`. Whoever sets it must do so again after the weights change."""
 
     def pack(self) -> list[Tensor]:
-        """Returns the parameters as `tower.Weights`."""
+        """Returns the parameters as `tower.Weights`; none if there is no layer for the kernels."""
+        if not self.layers:
+            return []
         kernels = torch.stack([layer.get_parameter("weight") for layer in self.layers])
         missing = -kernels.shape[1] % LANES
         kernels = F.pad(kernels, (0, 0, 0, 0, 0, missing, 0, missing)).unflatten(1, (-1, LANES))
