@@ -25,6 +25,8 @@ from muzero.network.transition import Outcome
 
 REWARD_UNIT = 0.25
 """The reward that an output of 1 stands for. Returns of random play reach about 1."""
+REWARD_PER_ROW, THRESHOLD_GAIN = 0.1, 3.0
+"""Scale each row's term of the reward, and its first weights, since costs start at thresholds."""
 REWARD_PRECISION, NUMBER_PRECISION, QUADRATIC = 0.03, 0.1, 4.0
 """Errors count in these units, and their losses are quadratic up to that many of them."""
 UNCHANGED = 1e-6
@@ -76,13 +78,20 @@ class TableTransition(nn.Module):
         )
         self._parts = 1, 1, features, features
         self.summary_output = zero_init(nn.Linear(2 * num_channels, sum(self._parts)))
+        self.row_reward_entries = nn.Linear(3 * columns, num_channels)
+        self.row_reward_context = nn.Linear(num_channels, num_channels, bias=False)
+        self.row_reward_hidden = nn.Linear(num_channels, num_channels)
+        self.row_reward_output = zero_init(nn.Linear(num_channels, 1))
         self.option.weight.data *= 0.3
+        self.row_reward_context.weight.data *= 0.3
+        self.row_reward_entries.weight.data *= THRESHOLD_GAIN
 
     def forward(self, state: Tensor, player: Tensor | None, action: Tensor) -> Changes:
         """Predicts the results of the actions `[B]` in the states `[B, S]`."""
         index = torch.arange(self._table.num_rows, device=state.device)
         is_chosen = (self.rows[action][:, None] == index).to(state.dtype)[..., None]
-        sums, context = self.encoder(split_state(self._table, state), is_chosen)
+        parts = split_state(self._table, state)
+        sums, context = self.encoder(parts, is_chosen)
         option = self.option(self.options[action])
         x = (sums + option[:, None]).relu_()
         x = (x + self.hidden(x)).relu_()
@@ -90,6 +99,11 @@ class TableTransition(nn.Module):
         pooled = [(x * is_chosen).sum(1), x.amax(1), x.mean(1), context + option]
         summary = self.summary_output(self.summary(torch.cat(pooled, 1)))
         reward, continues, others, more = summary.split(self._parts, 1)
+        with torch.no_grad():
+            is_flag = self.is_flag[: self._table.num_columns]
+            step = torch.where(is_flag, 1.0 - 2.0 * parts.rows, difference)
+            after = parts.rows + step * (changes - COPY_LOGIT).sigmoid()
+        reward = reward + REWARD_PER_ROW * self._row_rewards(x, parts.rows, after, is_chosen)
         return Changes(
             state,
             torch.cat([changes.flatten(1), others], 1) - COPY_LOGIT,
@@ -97,6 +111,17 @@ class TableTransition(nn.Module):
             REWARD_UNIT * reward[:, 0],
             continues[:, 0] + COPY_LOGIT,
         )
+
+    def _row_rewards(self, x: Tensor, before: Tensor, after: Tensor, is_chosen: Tensor) -> Tensor:
+        """Returns a sum `[B, 1]` over the rows, from their entries `[B, N, F]` around the action.
+
+        A row's cost is often a simple function of its next entries, as a late job's is.
+        """
+        chosen = (before * is_chosen).sum(1, keepdim=True).expand_as(before)
+        entries = self.row_reward_entries(torch.cat([before, after, chosen], 2))
+        hidden = self.row_reward_hidden((entries + self.row_reward_context(x)).relu_()).relu_()
+        total: Tensor = self.row_reward_output(hidden.sum(1))
+        return total
 
     def outcome(self, prediction: Changes, chance: Tensor | None = None) -> Outcome:
         """Samples the flags as a grid's planes are, and gives other entries their mean changes.
