@@ -33,9 +33,15 @@ COLUMNS = {
     "model_free": "Model-free agent",
     "ppo": "PPO",
     "sac_dqn": "SAC or DQN",
+    "quarter_reanalyze": "A quarter of the reanalyze",
+    "fourfold_reanalyze": "Four times the reanalyze",
+    "masked_ppo": "Masked PPO",
+    "simple_rule": "Simple rule",
+    "optimum": "Optimum",
 }
 KEY = ("budget", "task", "agent", "seed")
 MEASURED = ("score", "score_without_search", "solved", "env_steps", "seconds", "points", *MEASURES)
+MEASURED += ("score_of_solve",)
 MEASURED += tuple(name.replace("mean_return", "standard_error") for name in MEASURES)
 Run = dict[str, Any]
 
@@ -92,8 +98,9 @@ def task_rows(runs: list[Run], budget: str, *groups: str) -> list[list[str]]:
         if agent == "muzero" or agent not in COLUMNS:
             title = "Without search" if agent in COLUMNS else f"`{agent}` without search"
             columns[title] = agent, "score_without_search"
-    if any("solved" in run for task in tasks for run in results[task][agents[0]].values()):
-        columns["Fraction solved"] = agents[0], "solved"
+    for title, name in {"Fraction solved": "solved", "`solve`": "score_of_solve"}.items():
+        if any(name in run for task in tasks for run in results[task][agents[0]].values()):
+            columns[title] = agents[0], name
     columns |= {"Steps": (agents[0], "env_steps"), "CPU seconds": (agents[0], "seconds")}
 
     def by_seed(task: str, agent: str, name: str) -> list[float]:

@@ -62,6 +62,40 @@ def sb3(trial: Trial, *, off_policy: bool) -> Result:
     return trial.finish(policy)
 
 
+class _Masked(gymnasium.Wrapper[Any, Any, Any, Any]):
+    """Offers the last `info["action_mask"]` as sb3-contrib expects it."""
+
+    def reset(self, **arguments: Any) -> Any:
+        observation, self._info = self.env.reset(**arguments)
+        return observation, self._info
+
+    def step(self, action: Any) -> Any:
+        *result, self._info = self.env.step(action)
+        return *result, self._info
+
+    def action_masks(self) -> Any:
+        return self._info["action_mask"]
+
+
+def masked_ppo(trial: Trial) -> Result:
+    """Runs sb3-contrib's `MaskablePPO` with its default hyperparameters, in 8 environments."""
+    vectors = importlib.import_module("stable_baselines3.common.vec_env")
+    space = trial.make_env().observation_space
+    envs = vectors.DummyVecEnv(
+        [lambda: _Masked(gymnasium.wrappers.FlattenObservation(trial.make_env()))] * 8
+    )
+    model = importlib.import_module("sb3_contrib").MaskablePPO(
+        "MlpPolicy", envs, n_steps=2_048 // 8, seed=trial.seed, device="cpu"
+    )
+
+    def policy(observation: Any, info: Mapping[str, Any]) -> Any:
+        flat = gymnasium.spaces.flatten(space, observation)
+        return model.predict(flat, action_masks=info["action_mask"], deterministic=True)[0].item()
+
+    model.learn(trial.steps or 10**9, lambda *_: trial.progress(model.num_timesteps, policy) < 1.0)
+    return trial.finish(policy)
+
+
 class Race(muzero.Callback):
     """Ends a run at the task's good score or its time limit, which includes evaluations."""
 

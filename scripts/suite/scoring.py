@@ -3,6 +3,7 @@
 import contextlib
 import io
 import json
+import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from statistics import mean
@@ -10,6 +11,7 @@ from typing import Any
 
 import numpy as np
 
+import muzero
 from muzero.config.store import load_config
 from muzero.runs import Run
 from suite.task import Result, RunDirs
@@ -23,11 +25,8 @@ _COMPARED = ("score", "solved")
 def held_out(trial: Trial, run: Run) -> Result:
     """Plays the task's held-out episodes without noise, with and without search."""
     config = load_config(run.folder)
-    needs_episode = (
-        config.env.num_stacked_frames != 1
-        or getattr(config.env, "previous_action", False)
-        or config.search.dynamics == "rules"
-    )
+    sees_actions = getattr(config.env, "previous_action", False)
+    needs_episode = config.env.num_stacked_frames != 1 and not sees_actions
 
     def play(num_simulations: int | None) -> Result:
         agent, returns = run.agent(num_simulations=num_simulations), []
@@ -38,7 +37,8 @@ def held_out(trial: Trial, run: Run) -> Result:
             observations, infos = zip(*steps, strict=True)
             masks = [info["action_mask"] for info in infos if "action_mask" in info]
             legal = np.array(masks) if masks else None
-            return agent.act(list(observations), legal, episodes=trial.running)
+            states = trial.running if config.search.dynamics == "rules" else None
+            return agent.act(list(observations), legal, states, episodes=trial.running)
 
         trial.successes.clear()
         size = 1 if needs_episode else trial.episodes
@@ -50,6 +50,16 @@ def held_out(trial: Trial, run: Run) -> Result:
 
     alone = {f"{name}_without_search": x for name, x in play(0).items() if name in _COMPARED}
     return play(None) | alone
+
+
+def solved(trial: Trial, run: Run) -> Result:
+    """Adds to `held_out` the mean score of `muzero.solve` with a CPU second per instance."""
+    agent, first = run.agent(), trial.task.first_episode_seed
+    found = mean(
+        muzero.solve(agent, seconds=1.0, seed=seed, clock=time.process_time).score
+        for seed in range(first, first + trial.episodes)
+    )
+    return held_out(trial, run) | {"score_of_solve": found}
 
 
 def atari(trial: Trial, run: Run) -> Result:
