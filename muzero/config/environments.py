@@ -128,7 +128,8 @@ class GymConfig(EnvConfig):
     """
     previous_action: bool | None = False
     """Add the action that led to each frame to that frame: discrete choices one-hot, and zeros at
-    the start of an episode. With null, a new run enables it if `network.memory` is set.
+    the start of an episode. With null, a new run enables it if `network.memory` is set, or if it
+    [finds hidden state](action_values.md#hidden-state).
     """
     normalize_observations: bool | None = False
     """Standardize observations with the mean and standard deviation of random play. The statistics

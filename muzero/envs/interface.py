@@ -38,6 +38,10 @@ SUPPORT_SETTINGS = (
 )
 DERIVED = "board_game"
 """What a new run derived from random play; see `muzero.envs.boards`."""
+RANDOM_SCORE = "random_score"
+"""The mean score of random play and its standard error, for the run's verdict."""
+FOUND_HISTORY = "found_history"
+"""Present if the run, and not its command, decided that the agent sees its history."""
 INHERITED = "inherited"
 """Until a new run's config is complete: the entries that it takes from `init_from`."""
 

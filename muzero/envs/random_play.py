@@ -15,6 +15,7 @@ from muzero.config.environments import EnvConfig, GymConfig
 from muzero.envs.base import BoolArray
 from muzero.envs.boards.grid import grid_channels
 from muzero.envs.boards.table import part_shapes, row_counts
+from muzero.envs.hidden_state import MOST_FEATURES, Trace
 from muzero.envs.layout import frame_values
 from muzero.envs.normalization import Moments
 from muzero.envs.registry import make_env
@@ -55,6 +56,8 @@ class RandomPlay:
     """The largest return between two equal observations of an episode; None if there were none,
     and with stacking or continuous actions.
     """
+    trace: Trace | None = field(default=None, repr=False)
+    """The first steps, if an observation is one short vector."""
 
     @property
     def num_steps(self) -> int:
@@ -84,6 +87,13 @@ class RandomPlay:
             following = reward + self.discount * sign * following
             largest = max(largest, float(np.abs(following).max()))
         return largest
+
+    @property
+    def scores(self) -> npt.NDArray[np.float64]:
+        """The sum of the rewards of each finished episode."""
+        totals, ends = self.rewards.cumsum(0).T, (self.onward == 0.0).T
+        each = (np.diff(total[end], prepend=0.0) for total, end in zip(totals, ends, strict=True))
+        return np.concatenate(list(each))
 
     @property
     def found_nothing(self) -> bool:
@@ -150,6 +160,9 @@ def play_randomly(
     keeps_steps = grid_channels(env.spec.frame_shape, layout) is not None or bool(
         row_counts(part_shapes(env.spec.frame_shape, layout), env.spec.num_actions)
     )
+    traced: list[tuple[npt.NDArray[Any], ...]] = []
+    is_short = env.spec.observation_shape[0] + env.spec.num_actions <= MOST_FEATURES
+    keeps_trace = len(env.spec.observation_shape) == 1 and is_short
     try:
         now = env.reset(seed=0)
         if measures:
@@ -177,6 +190,10 @@ def play_randomly(
                     frame_values(layout, each).reshape(num_rows, -1) for each in (frame, now.frame)
                 )
                 steps.append((before[~ended], actions[~ended], after[~ended]))
+            if keeps_trace and len(traced) * num_rows < NUM_MOVES:
+                encoded = actions if actions.ndim > 1 else np.eye(env.spec.num_actions)[actions]
+                values = frame_values(layout, frame).astype(np.float64)
+                traced.append((values, encoded.astype(np.float64), now.score.astype(float), ended))
             num_ends += int(now.terminated.sum())
             lasted += 1
             longest = max(longest, int(lasted.max()))
@@ -206,6 +223,7 @@ def play_randomly(
         moments=moments,
         steps=tuple(map(np.concatenate, zip(*steps, strict=True))) if steps else None,
         best_loop=loops.best,
+        trace=Trace(*map(np.stack, zip(*traced, strict=True))) if traced else None,
     )
 
 

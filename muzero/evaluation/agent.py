@@ -19,6 +19,7 @@ from muzero.envs.numbering import UNCHANGED, Numbering
 from muzero.envs.seats import masked_softmax
 from muzero.envs.states import STATE, State
 from muzero.evaluation.choice import Choice, Frames
+from muzero.evaluation.histories import MOST_EPISODES, Histories
 from muzero.evaluation.noise import ChoiceNoise
 from muzero.evaluation.repeats import move_keys, with_moves, with_repeat_cost
 from muzero.evaluation.saved_tree import SavedTree
@@ -31,8 +32,6 @@ if TYPE_CHECKING:
 
 PREVIOUS_ACTION = "muzero/previous_action"
 """The entry of `info` in which `Agent.choose` passes the previous action to its adapter."""
-MOST_EPISODES = 10_000
-"""An agent remembers the states of this many episodes, and then forgets the least recent."""
 
 
 class BatchedAgent(Protocol):
@@ -163,6 +162,8 @@ class Agent:
         self.frames = Frames()
         """The frames of this episode that `choose` needs for the next stacked observation."""
         self._previous_action: Any = None
+        self.histories: Histories | None = None
+        """Those of the adapter, whose `positions` then also takes the names of the episodes."""
         self._search = (
             None
             if settings is None
@@ -288,6 +289,8 @@ class Agent:
         """Clears the frames and states that it has seen. Call it at the start of an episode."""
         self._memories.clear()
         self.frames.forget()
+        if self.histories is not None:
+            self.histories.clear()
         self._previous_action = None
 
     def act(
@@ -311,9 +314,9 @@ class Agent:
             to_play: `[B]` players to move, for raw observations of a two-player game.
             episodes: `[B]` a distinct name for the episode of each position, such as its number.
                 With `search.revisit_cost`, the agent then avoids the states that it saw earlier in
-                that episode, until `reset`.
+                that episode, until `reset`. With `env.previous_action`, it keeps their histories.
         """
-        seen, legal = self._read(observation, legal, states, to_play)
+        seen, legal = self._read(observation, legal, states, to_play, episodes)
         observation, states = seen.observation, seen.states
         actions = self._actions.first_legal(legal)
         # A forced move needs no search.
@@ -323,7 +326,10 @@ class Agent:
             searched = None if states is None else [states[row] for row in rows.tolist()]
             names = None if episodes is None else [episodes[row] for row in rows.tolist()]
             actions[rows], _ = self._judge(observation[rows], legal[rows], searched, names)
-        return self._named(actions, seen)
+        named: ActionArray = self._named(actions, seen)
+        if self.histories is not None and episodes is not None:
+            self.histories.played(episodes, named)
+        return named
 
     def judge(
         self,
@@ -372,11 +378,13 @@ class Agent:
         legal: BoolArray | None,
         states: Sequence[State] | None,
         to_play: Any,
+        episodes: Sequence[Hashable] | None = None,
     ) -> tuple[Positions, BoolArray]:
         """Returns the positions and their masks in the form that the search takes."""
         parsed = Positions(given)
         if self.translator is not None:
-            parsed = self.translator.positions(given, to_play)
+            names = () if self.histories is None else (episodes,)
+            parsed = self.translator.positions(given, to_play, *names)
         if legal is None:
             legal = parsed.legal
         elif self.read_masks is not None:

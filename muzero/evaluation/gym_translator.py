@@ -4,7 +4,8 @@ They convert the environment's observations and actions to and from the trainer'
 positions, `*O` shape of an observation as the network sees it.
 """
 
-from collections.abc import Mapping, Sequence
+import warnings
+from collections.abc import Hashable, Mapping, Sequence
 from typing import Any
 
 import gymnasium
@@ -21,8 +22,10 @@ from muzero.envs.gym.frames import MASK
 from muzero.envs.gym.parts import encode_action
 from muzero.envs.gym.pettingzoo import adapted
 from muzero.envs.gym.wrappers import RepeatedActions, layers, repeated
+from muzero.envs.interface import FOUND_HISTORY, saved_interface
 from muzero.envs.states import STATE, RunningEnv, State
 from muzero.evaluation.agent import PREVIOUS_ACTION, Positions
+from muzero.evaluation.histories import Histories
 
 
 class GymTranslator:
@@ -42,13 +45,17 @@ class GymTranslator:
         self._action_repeat, self._num_states = config.action_repeat, 0
         self._sees_actions = bool(config.previous_action)
         self._num_stacked = stacked = config.num_stacked_frames
+        self._found_history = FOUND_HISTORY in saved_interface(config)
+        self.histories = Histories(stacked)
         channels, *board = self._frames.frame_shape
         self._shape = (channels * stacked, *board)
         self._own_shape: tuple[int, ...] | None = None
         if self._frames.box_shape is not None:
             self._own_shape = (stacked,) * (stacked > 1) + self._frames.box_shape
 
-    def positions(self, given: Any, to_play: Any = None) -> Positions:
+    def positions(
+        self, given: Any, to_play: Any = None, episodes: Sequence[Hashable] | None = None
+    ) -> Positions:
         """Converts `B` observations from the environment. Observations `[B, *O]` pass unchanged.
 
         Args:
@@ -56,6 +63,8 @@ class GymTranslator:
                 stacking, each element is a sequence of recent observations, oldest first, as from
                 gymnasium.wrappers.FrameStackObservation.
             to_play: `[B]` players to move in a two-player game; `[B, frames]` with stacking.
+            episodes: `[B]` names of the episodes. An agent that observes its previous actions then
+                takes their latest observations, and keeps the earlier ones itself.
         """
         if isinstance(given, dict) or (
             isinstance(given, tuple) and isinstance(self._space, spaces.Tuple)
@@ -92,10 +101,7 @@ class GymTranslator:
                     f"environment does, or [{seen}] as the network sees them{hint}"
                 )
         if self._sees_actions:
-            raise ValueError(
-                "this agent also observes its previous actions (env.previous_action), which a "
-                "batch of observations does not include; play each episode with agent.choose"
-            )
+            return self._with_history(given, episodes)
         if self._two_players and to_play is None:
             raise ValueError(
                 "in a two-player game an observation does not show who is to move: give to_play, "
@@ -124,6 +130,25 @@ class GymTranslator:
         ]
         observation = np.stack(rows).astype(self._frames.frame_dtype)
         return Positions(observation, self._legal([frames[-1] for frames in newest]))
+
+    def _with_history(self, given: Any, episodes: Sequence[Hashable] | None) -> Positions:
+        if episodes is None or self._two_players:
+            problem = (
+                "this agent also observes its previous actions (env.previous_action), which a "
+                "batch of observations does not include; play each episode with agent.choose, or "
+                "with one player, name the episodes in agent.act(..., episodes=...)"
+            )
+            if not self._found_history:
+                raise ValueError(problem)
+            # Such a call was valid for this run's command until runs began to find hidden state.
+            warnings.warn(f"{problem}. It now plays without a history, and badly", stacklevel=5)
+        histories = self.histories if episodes is not None else Histories(self._num_stacked)
+        names = range(len(given)) if episodes is None else episodes
+        stacks = [
+            histories.see(name, self._frame(observation, 0, histories.action(name)))
+            for name, observation in zip(names, given, strict=True)
+        ]
+        return Positions(np.concatenate(stacks, dtype=self._frames.frame_dtype), self._legal(given))
 
     def masks(self, given: Any) -> BoolArray:
         """Converts `B` masks from the environment to `[B, A]` legal actions."""

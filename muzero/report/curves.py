@@ -7,10 +7,11 @@ from dataclasses import dataclass, replace
 import numpy as np
 
 from muzero.metrics.table import MetricsTable
-from muzero.report.charts import Line, Numbers, chart
+from muzero.report.charts import COLOURS, Line, Numbers, chart
 
 LEARNER_STEP, SECONDS = "learner_step", "time/elapsed_seconds"
 X_LABELS = {LEARNER_STEP: "learner steps", SECONDS: "minutes"}
+SCORE = "Score"
 POINTS = "Points per game (draw = 0.5)"
 OPTIMAL = "Optimal move rate over all positions"
 RETURNS = "Mean return by opponent (95% interval)"
@@ -30,9 +31,14 @@ class Curve:
     line: Line
 
 
-def curves(table: MetricsTable, x: str = LEARNER_STEP) -> list[Curve]:
-    """Return a run's curves over learner steps or elapsed minutes."""
-    return [*_evaluations(table, x), *_selfplay(table, x), *_losses(table, x)]
+def curves(table: MetricsTable, x: str = LEARNER_STEP, random: float | None = None) -> list[Curve]:
+    """Return a run's curves over learner steps or elapsed minutes, next to random play's score."""
+    found = [*_evaluations(table, x), *_selfplay(table, x), *_losses(table, x)]
+    end = max((each.line.x.max(initial=0.0) for each in found if each.chart == SCORE), default=0.0)
+    if random is not None and end > 0.0:
+        level = Line(name="random", x=np.array([0, end]), y=np.full(2, random), colour=COLOURS[-1])
+        found.append(Curve(SCORE, level))
+    return found
 
 
 def line_of(table: MetricsTable, metric: str, x: str = LEARNER_STEP, name: str = "") -> Line:
@@ -58,7 +64,7 @@ def _evaluations(table: MetricsTable, x: str) -> Iterator[Curve]:
     if "evaluation/score_mean" in table:
         mean = line_of(table, "evaluation/score_mean", x, "evaluation mean")
         spread = _aligned(table, table["evaluation/score_mean"], "evaluation/score_std")
-        yield Curve("Score", replace(mean, low=mean.y - spread, high=mean.y + spread))
+        yield Curve(SCORE, replace(mean, low=mean.y - spread, high=mean.y + spread))
     if "evaluation/optimal_move_rate" in table:
         yield Curve(OPTIMAL, line_of(table, "evaluation/optimal_move_rate", x, "fraction"))
 
@@ -69,8 +75,8 @@ def _aligned(table: MetricsTable, values: Numbers, metric: str) -> Numbers:
 
 
 def _selfplay(table: MetricsTable, x: str) -> Iterator[Curve]:
-    if "evaluation/score_mean" in table:
-        yield Curve("Score", line_of(table, "selfplay/score", x, "self-play (with exploration)"))
+    if "selfplay/score" in table:
+        yield Curve(SCORE, line_of(table, "selfplay/score", x, "self-play (exploring)"))
     yield Curve("Moves per game in self-play", line_of(table, "selfplay/game_length", x, "moves"))
 
 

@@ -30,6 +30,7 @@ class Settings(NamedTuple):
     """What this run has instead of that; empty where the recipe is no longer to be had."""
     num_steps: int | None
     """Learner steps that it is to make; None where it trains for a time."""
+    config: Config
 
 
 def settings_of(run_dir: Path) -> Settings | None:
@@ -54,13 +55,13 @@ def settings_of(run_dir: Path) -> Settings | None:
     try:
         recipe, run = flat_settings(compose([*choices, *needed])), flat_settings(config)
     except ValueError:  # a recipe of the user's own, or of another version
-        return Settings(commands, " ".join(choices), [], num_steps)
+        return Settings(commands, " ".join(choices), [], num_steps, config)
     differences = [
         Difference(name, recipe.get(name, "-"), value)
         for name, value in run.items()
         if recipe.get(name) != value
     ]
-    return Settings(commands, " ".join([*choices, *needed]), differences, num_steps)
+    return Settings(commands, " ".join([*choices, *needed]), differences, num_steps, config)
 
 
 def flat_settings(config: Config) -> dict[str, str]:

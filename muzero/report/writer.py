@@ -15,6 +15,7 @@ from muzero.report.games import games_of
 from muzero.report.history import History
 from muzero.report.league import HEADER, league_of
 from muzero.report.settings import Settings, settings_of
+from muzero.report.verdict import random_score, verdict
 
 REPORT = "report.html"
 _MAX_TIME_FRACTION = 0.02
@@ -81,13 +82,17 @@ def make_report(run_dir: Path, history: History, settings: Settings | None) -> s
     newest, table = history.newest, history.table()
     games = games_of(run_dir, int(newest.get("evaluation/learner_step") or 0))
     name = Path(run_dir).absolute()
+    said = escape(" ".join(verdict(settings.config, table))) if settings else ""
+    random = settings and random_score(settings.config)
+    level = random.mean if random else None
     body = [
         f"<p class=faint>{escape(str(name))}</p>",
         sections.section(
             "Progress",
             sections.facts(newest, settings and settings.num_steps) + sections.results(newest),
         ),
-        learning_curves({x: draw(curves(table, x), x) for x in (LEARNER_STEP, SECONDS)}),
+        sections.section("Verdict", said and f"<p>{said}</p>"),
+        learning_curves({x: draw(curves(table, x, level), x) for x in (LEARNER_STEP, SECONDS)}),
         sections.section("Game viewer", _STEPPER) if games else "",
         sections.section("The learned model", diagnosis_html(run_dir)),
         sections.section("League", sections.table(HEADER, league_of(run_dir))),

@@ -10,6 +10,8 @@ from muzero.config.schema import Config
 from muzero.host.interrupt import raise_if_interrupted
 from muzero.metrics import MetricsLogger, Row
 from muzero.metrics.progress import Progress
+from muzero.report.history import History
+from muzero.report.verdict import verdict
 from muzero.runtime.callbacks import Callbacks
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
 from muzero.runtime.periodic_evaluation.worker import Evaluation
@@ -95,6 +97,8 @@ class Runtime(ABC):
                 if self._stop_step is not None and self.learner_step >= self._stop_step:
                     stop.request(f"stopping after learner step {self.learner_step}")
             self._end(stop)
+        if not stop.requested:
+            self._log(" ".join(verdict(config, History.of(self.run_dir).table())))
         return self.evaluations.newest
 
     def __enter__(self) -> Self:

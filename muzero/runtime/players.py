@@ -175,6 +175,7 @@ def add_translator(builder: Builder, agent: Agent) -> None:
 
         agent.translator = translator = GymTranslator(config.env)
         agent.read_masks, agent.read_states = translator.masks, translator.states
+        agent.histories = translator.histories if config.env.previous_action else None
     elif isinstance(config.env, OpenSpielConfig):
         agent.translator = StatesTranslator(agent, config.env)
         return  # a state contains its history

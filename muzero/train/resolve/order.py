@@ -14,7 +14,7 @@ An explicit setting always wins, and a later step keeps what an earlier one chos
 The caller then validates the config, and `complete` fills in the settings that are still null,
 from the environment and from random play (`probe`):
 
-6. The previous action as an input, and the action repeat.
+6. The previous action as an input, the action repeat, and any `history`.
 7. Any grid or table, and the `encoder`. That precedes chance, whose codes would flatten an image.
 8. The discount, which the returns of the next step depend on.
 9. `scales`: chance, the reward scale, the supports and the search's value range. Then `loops`.
@@ -132,6 +132,7 @@ def complete(config: Config, observe: Observer | None = None) -> Config:
     from muzero.train.resolve.fit.action_values import complete_network
     from muzero.train.resolve.fit.muzero import fit_board
     from muzero.train.resolve.fit.seats import complete_seats
+    from muzero.train.resolve.history import fit_history, leaves_history_open
     from muzero.train.resolve.loops import fit_revisit_cost
     from muzero.train.resolve.probe import Probe
     from muzero.train.resolve.recorded import fit_normalization
@@ -147,6 +148,7 @@ def complete(config: Config, observe: Observer | None = None) -> Config:
         config = complete_seats(config)
         return _finished(fitted(replace(config, env=describe_env(config.env)), None))
     chooses_inputs = getattr(config.env, "previous_action", False) is None
+    chooses_history = leaves_history_open(config)
     config = scales.fit_previous_action(config)
     if chooses_inputs and getattr(config.env, "previous_action", False):
         config = fitted(config, "a memory also reads actions: env.previous_action=true")
@@ -154,6 +156,8 @@ def complete(config: Config, observe: Observer | None = None) -> Config:
     config = fit_board(replace(config, env=describe_env(config.env)), derived)
     probe = Probe(fitted(config, None))
     config = fitted(*scales.fit_action_repeat(config, probe))
+    if chooses_history:
+        config = fitted(*fit_history(config, probe))
     config = fitted(*fit_entities(config, probe))
     config = fitted(*fit_encoder(config))
     if config.targets.discount is None:
@@ -170,7 +174,7 @@ def complete(config: Config, observe: Observer | None = None) -> Config:
         config = fitted(measured, "the recorded data decide how observations are normalized")
     else:
         config = fitted(*scales.fit_normalization(config, probe))
-    config = _finished(config, probe)
+    config = _finished(replace(config, env=probe.with_random_score(config.env)), probe)
     if not config.data.offline:
         probe.report(config.env)
     return config

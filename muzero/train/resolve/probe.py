@@ -8,6 +8,7 @@ from functools import cached_property
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.config.schema import Config
 from muzero.envs.check import copy_problem, state_across_resets
+from muzero.envs.interface import RANDOM_SCORE, with_interface
 from muzero.envs.random_play import NUM_MOVES, NUM_ROWS, RandomPlay, omitted_state, play_randomly
 from muzero.envs.registry import make_spec
 from muzero.envs.whole_batches import simulator_size, whole_batch
@@ -64,6 +65,19 @@ class Probe:
     def has_played(self, env: EnvConfig) -> bool:
         """Returns whether `result` costs no further steps."""
         return _repeat(env) in self._results
+
+    def forget(self) -> None:
+        """Drops the results, after a change of the frames that they describe."""
+        self._results.clear()
+
+    def with_random_score(self, env: EnvConfig) -> EnvConfig:
+        """Saves the score of a single player's random episodes, if some have been played."""
+        if not self.has_played(env) or make_spec(env).num_players > 1:
+            return env
+        if len(scores := self.result(env).scores) < 2:
+            return env
+        measured = scores.mean(), scores.std(ddof=1) / len(scores) ** 0.5
+        return with_interface(env, **{RANDOM_SCORE: [float(f"{each:.6g}") for each in measured]})
 
     def glance(self, env: EnvConfig) -> RandomPlay:
         """Plays `glance_steps`, which are enough to see which network suits a task."""

@@ -60,6 +60,11 @@ def fit(command: Command) -> Command:
     ):
         if getattr(config.env, name, value) is None:
             command = command.insist({f"env.{name}": value}, reason)
+    has_memory = getattr(config.network, "memory", "none") != "none"
+    is_open = getattr(config.env, "previous_action", False) is None and not has_memory
+    if is_open and ("env.num_stacked_frames" in command.stated or command.custom_file):
+        reason = "the command decides how many frames the agent sees"
+        command = command.insist({"env.previous_action": "false"}, reason)
     if getattr(config.network, "embedding_size", 0) > 0:
         reason = "the bonus needs standardized features instead of a learned latent state"
         command = command.insist({"learner.novelty_bonus": 0.0}, reason)

@@ -1,0 +1,181 @@
+"""A run's verdict: its score next to random play, whether it still rose, and what to try next.
+
+Shapes: `n` log records.
+"""
+
+import math
+import re
+from typing import NamedTuple
+
+import numpy as np
+
+from muzero.config.schema import Config
+from muzero.envs.interface import RANDOM_SCORE, saved_interface
+from muzero.metrics.table import MetricsTable
+from muzero.report.charts import Numbers
+
+CLEAR = 2.0
+"""Standard errors by which two scores must differ."""
+NOTABLE = 0.05
+"""Fraction of the whole gain that a late rise or fall must exceed."""
+MIN_RECORDS = 3
+"""Log records that a mean of self-play needs, since its error is estimated from their spread."""
+_OPPONENT = re.compile(r"evaluation/(.+)/(win_rate|mean_return)")
+
+
+class Estimate(NamedTuple):
+    """A mean and its standard error."""
+
+    mean: float
+    error: float
+
+    def exceeds(self, other: "Estimate", margin: float = 0.0) -> bool:
+        """Returns whether it is higher than `other` by more than the noise and than `margin`."""
+        return self.mean - other.mean > max(CLEAR * math.hypot(self.error, other.error), margin)
+
+    def __str__(self) -> str:
+        return f"{_number(self.mean)} ± {_number(self.error, 2)}"
+
+
+class _Findings(NamedTuple):
+    result: str
+    has_learned: bool | None
+    """None if there is nothing to compare with."""
+    evaluations: list[Estimate]
+    """In order; higher is better."""
+    late: list[Estimate]
+    """The last two stages of the curve that shows the trend, or fewer."""
+    gain: float
+
+
+def random_score(config: Config) -> Estimate | None:
+    """Returns the score of random play, if the start of the run measured it."""
+    saved = saved_interface(config.env).get(RANDOM_SCORE)
+    # Evaluation episodes of another length have other scores.
+    is_comparable = config.evaluation.games == 0 or config.evaluation.max_episode_steps is None
+    return Estimate(*saved) if saved and is_comparable else None
+
+
+def verdict(config: Config, table: MetricsTable) -> list[str]:
+    """Returns the sentences of the verdict on a run with these metrics."""
+    found = _of_scores(config, table) or _of_matches(table)
+    if found is None:
+        return ["The run has no scores, since it was not evaluated. Run muzero-evaluate."]
+    margin = NOTABLE * abs(found.gain)
+    if found.evaluations and max(found.evaluations).exceeds(found.evaluations[-1], margin):
+        return [
+            found.result,
+            "An earlier evaluation was clearly better.",
+            "Use that agent with checkpoint=best, and confirm it with muzero-evaluate.",
+        ]
+    if found.has_learned is False:
+        return [
+            found.result,
+            "It has not clearly learned anything.",
+            "Check the warnings in train.log and run muzero-check-env. If they show nothing, give "
+            "it more time, or a reward that random play sometimes earns.",
+        ]
+    if len(found.late) < 2:
+        return [found.result, "There are too few results to tell whether it was still improving."]
+    if found.late[1].exceeds(found.late[0], margin):
+        return [
+            found.result,
+            "It was still improving.",
+            f"Train for longer: raise {_limit(config)}.",
+        ]
+    return [
+        found.result,
+        "It was no longer clearly improving.",
+        "If that is not good enough, muzero-inspect show=model looks for the weakest part.",
+    ]
+
+
+def _of_scores(config: Config, table: MetricsTable) -> _Findings | None:
+    """Judges a single-player run by its last evaluation, or else by its last episodes."""
+    means, spreads = (table.measured(f"evaluation/score_{name}")[1] for name in ("mean", "std"))
+    count = max(config.evaluation.games - 1, 1)
+    evaluations = [Estimate(x, y / math.sqrt(count)) for x, y in zip(means, spreads, strict=False)]
+    steps, scores = table.measured("selfplay/score", "env_steps")
+    if not evaluations and len(scores) == 0:
+        return None
+    quarters = _means(steps, scores, [0.5, 0.75, 1.0])
+    late = quarters if len(quarters) == 2 else evaluations[-2:]
+    played = quarters[-1] if len(quarters) == 2 else _estimate(scores[-MIN_RECORDS:])
+    final = evaluations[-1] if evaluations else played
+    subject = "The agent scores" if evaluations else "With exploration, the last episodes scored"
+    result = f"{subject} {final}"
+    if (baseline := random_score(config)) is not None:
+        result, has_learned = f"{result}, and random play {baseline}.", final.exceeds(baseline)
+    elif len(scores) >= 2 * MIN_RECORDS:
+        baseline = _estimate(scores[:MIN_RECORDS])
+        result = f"{result}, and the first episodes of training {baseline}."
+        # An agent that was trained before may have nothing left to learn.
+        has_learned = None if config.init_from else final.exceeds(baseline)
+    else:
+        return _Findings(f"{result}.", None, evaluations, late, 0.0)
+    return _Findings(result, has_learned, evaluations, late, final.mean - baseline.mean)
+
+
+def _of_matches(table: MetricsTable) -> _Findings | None:
+    """Judges a game of several players by its results against the opponents."""
+    curves = {
+        found[1]: curve
+        for name in table
+        if (found := _OPPONENT.fullmatch(name)) and (curve := _results(table, *found.groups()))
+    }
+    # Random players in all seats have the agent's score if it has learned nothing.
+    only_random = curves.pop("random_only", [None])[-1]
+    has_seats = any(name.endswith("/mean_return") for name in table)
+    if not curves:
+        return None
+    baseline = only_random if has_seats else Estimate(0.5, 0.0)
+    unit = "a mean return of" if has_seats else "points per game (a draw is 0.5) of"
+    results = ", ".join(f"{curve[-1]} against {name}" for name, curve in curves.items())
+    result = f"The agent has {unit} {results}."
+    if only_random is not None:
+        result += f" Random players have {only_random}."
+    own = [curves[name][-1] for name in ("random", "self") if name in curves]
+    has_learned = any(each.exceeds(baseline) for each in own) if own and baseline else None
+    if only_random is None:  # then the returns against itself say nothing
+        curves = {name: curve for name, curve in curves.items() if name != "self"} or curves
+    hardest = min(curves.values(), key=lambda curve: curve[-1].mean)
+    return _Findings(result, has_learned, hardest, hardest[-2:], hardest[-1].mean - hardest[0].mean)
+
+
+def _results(table: MetricsTable, opponent: str, kind: str) -> list[Estimate]:
+    """Returns the mean return or the points per game in each evaluation against an opponent."""
+
+    def column(name: str) -> Numbers:
+        return table.measured(f"evaluation/{opponent}/{name}")[1]
+
+    if kind == "mean_return":
+        return list(map(Estimate, column(kind), column("standard_error")))
+    results = []
+    for won, drawn, games in zip(*map(column, (kind, "draw_rate", "distinct_games")), strict=False):
+        points = won + drawn / 2
+        results.append(Estimate(points, math.sqrt(max(won + drawn / 4 - points**2, 0.0) / games)))
+    return results
+
+
+def _means(steps: Numbers, scores: Numbers, fractions: list[float]) -> list[Estimate]:
+    """Returns the mean of `scores` `[n]` between these fractions of the run, where it has one."""
+    parts = np.searchsorted(np.multiply(fractions, steps.max(initial=0.0)), steps)
+    each = (scores[parts == part] for part in range(1, len(fractions)))
+    return [_estimate(part) for part in each if len(part) >= MIN_RECORDS]
+
+
+def _estimate(scores: Numbers) -> Estimate:
+    if len(scores) < 2:
+        return Estimate(float(scores.sum()), 0.0)
+    return Estimate(float(scores.mean()), float(scores.std(ddof=1)) / math.sqrt(len(scores)))
+
+
+def _limit(config: Config) -> str:
+    """Returns the setting that ended the run."""
+    if config.runtime.minutes is not None:
+        return "runtime.minutes"
+    return "learner.num_steps" if config.replay.max_env_steps is None else "replay.max_env_steps"
+
+
+def _number(value: float, digits: int = 3) -> str:
+    return f"{value:,.0f}" if abs(value) >= 10**digits - 0.5 else f"{value:z.{digits}g}"

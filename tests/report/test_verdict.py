@@ -1,0 +1,93 @@
+"""A run's verdict compares it with random play, and tells its trend and the next step."""
+
+import logging
+
+import numpy as np
+import pytest
+
+import muzero
+from muzero.config.compose import compose
+from muzero.config.store import load_config
+from muzero.envs.interface import RANDOM_SCORE, with_interface
+from muzero.metrics.table import make_table
+from muzero.report.curves import curves
+from muzero.report.verdict import random_score, verdict
+from tests.runtime.runs import SMOKE
+
+STEPS = np.arange(1, 41)
+NOISE = np.random.default_rng(0).normal(0.0, 3.0, len(STEPS))
+
+
+def judge(scores, evaluations=(), *settings, random=(20.0, 1.0)):
+    config = compose(["env=gym", "env.id=CartPole-v1", "evaluation.games=10", *settings])
+    if random:
+        config.env = with_interface(config.env, **{RANDOM_SCORE: random})
+    rows = [{"learner_step": step, "env_steps": 100 * step} for step in STEPS]
+    for row, score in zip(rows, scores + NOISE[: len(scores)], strict=False):
+        row["selfplay/score"] = score
+    for row, mean in zip(rows[9::10], evaluations, strict=False):
+        row |= {"evaluation/score_mean": mean, "evaluation/score_std": 9.0}
+    return " ".join(verdict(config, make_table(rows)))
+
+
+def test_flat_run_without_evaluations_has_learned_nothing():
+    said = judge(np.full(40, 20.0))
+    assert "random play 20 ± 1." in said and "not clearly learned anything" in said
+
+
+@pytest.mark.parametrize(
+    ("setting", "limit"),
+    [("runtime.minutes=1", "runtime.minutes"), ("replay.max_env_steps=9000", "max_env_steps")],
+)
+def test_rising_run_is_told_to_raise_its_own_budget(setting, limit):
+    said = judge(20.0 + 5.0 * STEPS, (), setting)
+    assert "It was still improving" in said and said.endswith(f"{limit}.")
+
+
+def test_level_run_reports_its_last_evaluation():
+    said = judge(np.minimum(20.0 * STEPS, 300.0), (250.0, 402.0, 398.0, 400.0))
+    assert said.startswith("The agent scores 400 ± 3, and") and "no longer" in said
+
+
+@pytest.mark.parametrize("last", [200.0, 10.0])
+def test_collapsed_run_is_told_to_use_its_best_checkpoint(last):
+    assert "checkpoint=best" in judge(np.full(40, 300.0), (250.0, 400.0, 390.0, last))
+
+
+def test_first_episodes_replace_unmeasured_random_play():
+    said = judge(np.full(40, 50.0), random=None)
+    assert "first episodes" in said and "not clearly learned anything" in said
+
+
+def test_run_without_finished_episodes_says_so():
+    assert "has no scores" in judge(np.empty(0))
+
+
+@pytest.mark.parametrize(
+    ("won", "expected"), [((0.4, 0.45), "not clearly learned"), ((0.6, 0.9), "still improving")]
+)
+def test_board_game_is_compared_with_half_of_the_points(won, expected):
+    rows = [
+        {"learner_step": step}
+        | {f"evaluation/random/{name}": x for name, x in (("win_rate", rate), ("draw_rate", 0.1))}
+        | {"evaluation/random/distinct_games": 100}
+        for step, rate in enumerate(won)
+    ]
+    assert expected in " ".join(verdict(compose(["experiment=tictactoe"]), make_table(rows)))
+
+
+def test_random_play_is_a_level_line_across_the_scores():
+    table = make_table([{"learner_step": step, "selfplay/score": 1.0} for step in (10, 30)])
+    (line,) = [each.line for each in curves(table, random=7.0) if each.line.name == "random"]
+    assert line.x.tolist() == [0, 30] and line.y.tolist() == [7.0, 7.0]
+
+
+def test_run_without_evaluation_logs_and_reports_its_verdict(tmp_path, caplog):
+    settings = "env=gym", "env.id=CartPole-v1", "evaluation.games=0", "replay.min_size=200"
+    with caplog.at_level(logging.INFO):
+        muzero.train(*SMOKE, *settings, f"run_dir={tmp_path}")
+    random = random_score(load_config(tmp_path))
+    assert random.mean == pytest.approx(22.0, abs=5.0)  # CartPole's is known
+    page = (tmp_path / "report.html").read_text(encoding="utf-8")
+    assert f"random play {random}." in caplog.text and f"random play {random}." in page
+    assert ">random</text>" in page
