@@ -63,8 +63,8 @@ def best_lags(trace: Trace) -> list[Evidence]:
     """Returns, for each target, the earlier step that lowers its leave-one-out error the most."""
     frames, actions = trace.frames, trace.actions
     age = np.zeros(trace.ends.shape, np.int64)
-    for step in range(1, len(age)):
-        age[step] = np.where(trace.ends[step - 1], 0, age[step - 1] + 1)
+    for index, ends in enumerate(trace.ends[:-1]):
+        age[index + 1] = np.where(ends, 0, age[index] + 1)
     # The frame after an end is the next episode's, and a first step has no history.
     step, row = (x[:MOST_SAMPLES] for x in np.nonzero(~trace.ends[:-1] & (age[:-1] > 0)))
     if len(step) < MIN_SAMPLES:

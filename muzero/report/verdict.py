@@ -104,6 +104,7 @@ def _of_scores(config: Config, table: MetricsTable) -> _Findings | None:
     final = evaluations[-1] if evaluations else played
     subject = "The agent scores" if evaluations else "With exploration, the last episodes scored"
     result = f"{subject} {final}"
+    has_learned: bool | None
     if (baseline := random_score(config)) is not None:
         result, has_learned = f"{result}, and random play {baseline}.", final.exceeds(baseline)
     elif len(scores) >= 2 * MIN_RECORDS:

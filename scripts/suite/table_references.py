@@ -76,14 +76,15 @@ def shortest_tour(distances: Any, seconds: float = math.inf) -> float:
 def shortest_makespan(durations: Any, machines: Any, seconds: float) -> float:
     """Returns the makespan of CP-SAT's best schedule for a job shop."""
     model, horizon = _cp_sat().CpModel(), int(np.sum(durations))
-    makespan, uses = model.new_int_var(0, horizon, ""), {}
+    makespan = model.new_int_var(0, horizon, "")
+    uses: dict[int, list[Any]] = {}
     for lengths, route in zip(durations, machines, strict=True):
         starts = [model.new_int_var(0, horizon, "") for _ in lengths]
         operations = zip(pairwise([*starts, makespan]), lengths, route, strict=True)
         for (start, following), length, machine in operations:
             model.add(start + length <= following)
             interval = model.new_fixed_size_interval_var(start, length, "")
-            uses[machine] = [*uses.get(machine, ()), interval]
+            uses.setdefault(machine, []).append(interval)
     for intervals in uses.values():
         model.add_no_overlap(intervals)
     model.minimize(makespan)

@@ -15,7 +15,7 @@ The caller then validates the config, and `complete` fills in the settings that 
 from the environment and from random play (`probe`):
 
 6. The previous action as an input, the action repeat, and any `history`.
-7. Any grid or table, and the `encoder`. That precedes chance, whose codes would flatten an image.
+7. `layouts` and the `encoder`. That precedes chance, whose codes would flatten an image.
 8. The discount, which the returns of the next step depend on.
 9. `scales`: chance, the reward scale, the supports and the search's value range. Then `loops`.
 10. Observation normalization: the statistics of `init_from`, of recorded data or of random play.
@@ -128,11 +128,11 @@ def complete(config: Config, observe: Observer | None = None) -> Config:
     from muzero.envs.registry import describe_env, make_spec
     from muzero.train.resolve import scales
     from muzero.train.resolve.encoder import fit_encoder
-    from muzero.train.resolve.entities import fit_entities
     from muzero.train.resolve.fit.action_values import complete_network
     from muzero.train.resolve.fit.muzero import fit_board
     from muzero.train.resolve.fit.seats import complete_seats
     from muzero.train.resolve.history import fit_history, leaves_history_open
+    from muzero.train.resolve.layouts import fit_entities
     from muzero.train.resolve.loops import fit_revisit_cost
     from muzero.train.resolve.probe import Probe
     from muzero.train.resolve.recorded import fit_normalization
