@@ -37,7 +37,7 @@ function show() {
   if (picture) place.append(Object.assign(new Image(), {src: picture, alt: `Step ${at}`}));
   else if (typeof board === "string") place.append(Object.assign(document.createElement("pre"), {textContent: board}));
   else drawBoard(board, at && typeof all[at - 1].board !== "string" ? all[at - 1].board : null);
-  if (imagined) place.append(
+  if (imagined) place.prepend(
     Object.assign(new Image(), {src: imagined, alt: "The next states as the model imagined them, and as they were"}),
     Object.assign(document.createElement("p"), {textContent: "The next moves. Top: what the model imagines from this position. Bottom: what really happened. Red cells differ."}));
   const next = move ? `${who ? who + " plays " : "then "}${move}` : "the end";
