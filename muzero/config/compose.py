@@ -2,7 +2,6 @@
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
-from copy import deepcopy
 from functools import lru_cache
 
 import hydra
@@ -14,7 +13,7 @@ from omegaconf import DictConfig, open_dict
 
 from muzero.config.overrides import check_overrides, for_hydra
 from muzero.config.schema import Config
-from muzero.config.sources import recipe_sources
+from muzero.config.sources import cloned, recipe_sources
 from muzero.config.store import config_dir, parse_override, to_config
 from muzero.config.validate import check
 
@@ -40,7 +39,7 @@ def compose_unchecked(overrides: Sequence[str], run_dir: str = "runs/composed") 
     values = list(filter(_is_value, given))
     choices = [each.input_line for each in given if not _is_value(each)]
     try:
-        composed = deepcopy(_compose_choices(config_dir(), tuple(choices)))
+        composed = cloned(_compose_choices(config_dir(), tuple(choices)))
         ConfigLoaderImpl._apply_overrides_to_config(values, composed)
     except HydraException as error:
         raise ValueError(str(error)) from error

@@ -22,7 +22,7 @@ from muzero.config.downloaded import check_literal, is_downloaded, restrict
 from muzero.config.legacy import listed
 from muzero.config.new_run import new_run_command
 from muzero.config.schema import VARIANTS, Config
-from muzero.config.sources import maximize_in_optuna, read_yaml, register_sources
+from muzero.config.sources import cloned, maximize_in_optuna, read_yaml, register_sources
 from muzero.config.suggest import explain_unknown
 from muzero.config.tiers import list_tier
 from muzero.host.durable import replace_file
@@ -233,8 +233,8 @@ def load_config(
             raise ValueError(f"it has no section {absent[0]}" if saved else "it is empty")
         if saved.env.kind == "gym" and "preprocessing" not in saved.env:
             saved.env.preprocessing = "dtype"  # the preprocessing that older runs were trained with
-        merged = OmegaConf.merge(_typed_settings(*(saved[name].kind for name in VARIANTS)), saved)
-        assert isinstance(merged, DictConfig)
+        merged = cloned(_typed_settings(*(saved[name].kind for name in VARIANTS)))
+        merged.merge_with(saved)
         merged.run_dir, merged.resume, merged.init_from = "", None, None
     except Exception as error:
         # Whatever is wrong with the file, the user has to know which file it was.

@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import Any
 
 from muzero.config.league import league_folder
+from muzero.config.schema import Config
 from muzero.config.store import load_config
 
 HEADER = (
@@ -18,14 +19,17 @@ HEADER = (
 )
 
 
-def league_of(run_dir: Path) -> list[list[str]]:
+def league_of(run_dir: Path, config: Config | None = None) -> list[list[str]]:
     """Return a table row under `HEADER` for each learning player; empty without a league.
 
     Players of other runs are included. Older games decay, so the game count is an effective count.
+
+    Args:
+        config: The run's, if it has been loaded already.
     """
     if not (run_dir / "config.yaml").is_file():
         return []
-    folder = league_folder(load_config(run_dir).league, run_dir)
+    folder = league_folder((config or load_config(run_dir)).league, run_dir)
     if folder is None:
         return []
     rows = []

@@ -82,8 +82,9 @@ def make_report(run_dir: Path, history: History, settings: Settings | None) -> s
     newest, table = history.newest, history.table()
     games = games_of(run_dir, int(newest.get("evaluation/learner_step") or 0))
     name = Path(run_dir).absolute()
-    said = escape(" ".join(verdict(settings.config, table))) if settings else ""
-    random = settings and random_score(settings.config)
+    config = settings.config if settings else None
+    said = escape(" ".join(verdict(config, table))) if config else ""
+    random = random_score(config) if config else None
     level = random.mean if random else None
     body = [
         f"<p class=faint>{escape(str(name))}</p>",
@@ -95,7 +96,7 @@ def make_report(run_dir: Path, history: History, settings: Settings | None) -> s
         learning_curves({x: draw(curves(table, x, level), x) for x in (LEARNER_STEP, SECONDS)}),
         sections.section("Game viewer", _STEPPER) if games else "",
         sections.section("The learned model", diagnosis_html(run_dir)),
-        sections.section("League", sections.table(HEADER, league_of(run_dir))),
+        sections.section("League", sections.table(HEADER, league_of(run_dir, config))),
         sections.section("Where the time went", sections.times(table)),
         sections.section("Settings", sections.settings(settings)),
     ]
