@@ -5,6 +5,8 @@ import numpy as np
 from gymnasium import spaces
 
 TOUR = ("env=gym", "env.id=muzero.envs.problems:Tour-v0")
+from muzero.envs.problems import Knapsack
+
 PICK = ("env=gym", "env.id=tests.tables.tasks:Pick-v0")
 
 
@@ -58,4 +60,24 @@ class Pick(gymnasium.Env):
         return observation, {"action_mask": np.append([True] * self.others, is_free[self.rows]) > 0}
 
 
+class PaddedKnapsack(Knapsack):
+    """Has 6 to 12 items. The other rows are zeros, and a last column marks the real ones."""
+
+    def __init__(self):
+        super().__init__(12, 2.0)
+        self.observation_space = gymnasium.spaces.Box(0, 2, (12, 5), np.float32)
+
+    def reset(self, *, seed=None, options=None):
+        self.is_real = np.ones(12, bool)
+        super().reset(seed=seed)
+        self.is_real = np.arange(12) < self.np_random.integers(6, 13)
+        self.taken = ~self.is_real
+        return self._observe()
+
+    def _observe(self):
+        rows, info = super()._observe()
+        return np.column_stack([rows, self.is_real]) * self.is_real[:, None], info
+
+
+gymnasium.register("PaddedKnapsack-v0", PaddedKnapsack)
 gymnasium.register("Pick-v0", Pick)

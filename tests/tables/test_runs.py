@@ -2,7 +2,7 @@
 
 import json
 import random
-from itertools import count, permutations
+from itertools import count, permutations, product
 
 import gymnasium
 import numpy as np
@@ -135,3 +135,19 @@ def test_it_finds_shorter_tours_than_the_nearest_neighbour_rule(tmp_path):
             observation, reward, is_over, _, info = env.step(agent.choose(observation, info).action)
             scores.append(reward)
     assert sum(scores) / 200 > -3.3  # on these instances the rule has -3.49, and the optimum -3.13
+
+
+@pytest.mark.slow
+def test_it_learns_a_padded_table(tmp_path):
+    task = "env=gym", "env.id=tests.tables.tasks:PaddedKnapsack-v0", "evaluation.games=0"
+    run = muzero.train(*task, "learner.num_steps=600", f"run_dir={tmp_path / 'run'}")
+    agent = run.agent(num_simulations=0)
+    env, scores = agent.make_env(), np.zeros(2)
+    for seed, follows_rule in product(range(200), (0, 1)):
+        (observation, info), is_over = env.reset(seed=seed), False
+        while not is_over:
+            density = env.unwrapped.values / env.unwrapped.weights * info["action_mask"]
+            action = density.argmax() if follows_rule else agent.choose(observation, info).action
+            observation, reward, is_over, _, info = env.step(action)
+            scores[follows_rule] += reward
+    assert scores[0] > 0.99 * scores[1]
