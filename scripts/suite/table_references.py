@@ -70,7 +70,7 @@ def shortest_tour(distances: Any, seconds: float = math.inf) -> float:
     arcs = [(i, j, model.new_bool_var("")) for i, j in permutations(range(len(distances)), 2)]
     model.add_circuit(arcs)
     model.minimize(sum(int(distances[i, j]) * is_used for i, j, is_used in arcs))
-    return _minimum(model, seconds)
+    return _minimum(model, seconds, linearization=2)  # adds the cuts that prove tours optimal
 
 
 def shortest_makespan(durations: Any, machines: Any, seconds: float) -> float:
@@ -95,11 +95,11 @@ def _cp_sat() -> Any:
     return importlib.import_module("ortools.sat.python.cp_model")
 
 
-def _minimum(model: Any, seconds: float) -> float:
+def _minimum(model: Any, seconds: float, linearization: int = 1) -> float:
     """Solves a model on one core. Returns infinity if no solution is found in time."""
     solver = _cp_sat().CpSolver()
     solver.parameters.num_workers, solver.parameters.max_time_in_seconds = 1, seconds
-    solver.parameters.linearization_level = 2  # adds the cuts that prove tours optimal
+    solver.parameters.linearization_level = linearization
     is_found = solver.solve(model) in (_cp_sat().OPTIMAL, _cp_sat().FEASIBLE)
     return float(solver.objective_value) if is_found else math.inf
 

@@ -4,9 +4,9 @@ import gymnasium
 import numpy as np
 from gymnasium import spaces
 
-TOUR = ("env=gym", "env.id=muzero.envs.problems:Tour-v0")
 from muzero.envs.problems import Knapsack
 
+TOUR = ("env=gym", "env.id=muzero.envs.problems:Tour-v0")
 PICK = ("env=gym", "env.id=tests.tables.tasks:Pick-v0")
 
 
