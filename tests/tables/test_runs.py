@@ -11,6 +11,8 @@ import torch
 
 import muzero
 from muzero.config.store import load_config
+from muzero.envs.gym.rules import StateInInfo
+from muzero.envs.registry import make_rules
 from muzero.runtime.assembly.components import Builder
 from tests.grids.games import TASK as WALK
 from tests.grids.test_runs import weights
@@ -111,6 +113,15 @@ def test_more_time_never_gives_a_lower_score(run):
     scores = [each.score for each in found]
     assert scores == sorted(scores) and scores[0] < scores[-1]
     assert not found[-1].is_optimal and sorted(found[0].actions) == list(range(1, 12))
+
+
+def test_solve_takes_no_snapshots_for_the_info_of_an_agent_with_the_rules(run, monkeypatch):
+    agent, calls = run.agent(), []
+    env = StateInInfo(agent.make_env(), make_rules(agent.env_config))
+    monkeypatch.setattr(StateInInfo, "_with_state", lambda _, info: calls.append(1) or info)
+    found = muzero.solve(agent, env, seconds=150, clock=count().__next__)
+    # Two resets, and the replayed steps except the last.
+    assert len(calls) == 2 + len(found.actions) - 1 < found.num_steps
 
 
 def test_solve_finds_the_goal_of_a_grid_and_rejects_chance(tmp_path):

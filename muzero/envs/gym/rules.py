@@ -102,8 +102,10 @@ class GymRules:
         """Returns a snapshot of a running environment, or the given snapshot."""
         if isinstance(state, GymState):
             return state
+        # Otherwise each step of a copy would copy these rules, and take another snapshot.
+        env = state.env.env if isinstance(state.env, StateInInfo) else state.env
         try:
-            snapshot = self.copier.capture(state.env)
+            snapshot = self.copier.capture(env)
         except Exception as error:
             raise self._cannot_copy(error) from error
         return GymState(snapshot, derived_key(*state.position), state.to_play, state.legal)
