@@ -35,6 +35,7 @@ COLUMNS = {
     "sac_dqn": "SAC or DQN",
     "quarter_reanalyze": "A quarter of the reanalyze",
     "fourfold_reanalyze": "Four times the reanalyze",
+    "no_history": "Without the history",
     "masked_ppo": "Masked PPO",
     "simple_rule": "Simple rule",
     "optimum": "Optimum",

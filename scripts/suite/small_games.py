@@ -205,6 +205,14 @@ class Rain(gym.Env[Any, Any]):
         return image, float(caught), self.drops == self.DROPS, False, {}
 
 
+def blind_pole(render_mode: str | None = None) -> gym.Env[Any, Any]:
+    """Creates CartPole without its two velocities."""
+    env = gym.make("CartPole-v1", render_mode=render_mode).unwrapped
+    space = spaces.Box(-5, 5, (2,), np.float32)
+    return gym.wrappers.TransformObservation(env, lambda seen: seen[::2], space)
+
+
+register("BlindPole-v0", "suite.small_games:blind_pole")
 register("Lamp-v0", "suite.small_games:Lamp", max_episode_steps=1)
 register("Pennies-v0", "suite.small_games:Lamp", max_episode_steps=1, kwargs={"price": 0.001})
 register("Key-v0", "suite.small_games:Key", max_episode_steps=50)

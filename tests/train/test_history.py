@@ -35,9 +35,9 @@ class Delayed(gymnasium.Env):
         return self.x, 1.0, False, False, {}
 
 
-gymnasium.register("BlindPole-v0", blind_pole, max_episode_steps=500)
+gymnasium.register("NoVelocities-v0", blind_pole, max_episode_steps=500)
 gymnasium.register("Delayed-v0", Delayed, max_episode_steps=50)
-BLIND = f"env.id={__name__}:BlindPole-v0"
+BLIND = f"env.id={__name__}:NoVelocities-v0"
 
 
 @pytest.mark.parametrize(
