@@ -207,7 +207,7 @@ _ROWS = (
     replace(
         _GRIDS,
         variant="tables",
-        example="env=gym env.id=muzero.envs.problems:Tour-v0",
+        example="env=gym env.id=muzero.envs.problems:muzero/Tour-v0",
         is_used=lambda config: config.network.kind == "table",
     ),
     Algorithm(

@@ -1,7 +1,7 @@
 """Three combinatorial problems with a row for each entity, as examples to run and to copy.
 
-Use them as `env=gym env.id=muzero.envs.problems:Tour-v0`. Each episode is a new random instance,
-unless `reset` gets one in `options`.
+Use them as `env=gym env.id=muzero.envs.problems:muzero/Tour-v0`. Each episode is a new random
+instance, unless `reset` gets one in `options`.
 """
 
 from typing import Any
@@ -117,5 +117,5 @@ class Jobs(gymnasium.Env[Any, Any]):
         return observation | {"done": self.done.astype(np.int8)}, {"action_mask": mask}
 
 
-for _problem in (Tour, Knapsack, Jobs):
-    gymnasium.register(f"{_problem.__name__}-v0", f"{__name__}:{_problem.__name__}")
+for _problem in (Tour, Knapsack, Jobs):  # in a namespace, since users may choose the same names
+    gymnasium.register(f"muzero/{_problem.__name__}-v0", f"{__name__}:{_problem.__name__}")

@@ -6,7 +6,7 @@ from gymnasium import spaces
 
 from muzero.envs.problems import Knapsack
 
-TOUR = ("env=gym", "env.id=muzero.envs.problems:Tour-v0")
+TOUR = ("env=gym", "env.id=muzero.envs.problems:muzero/Tour-v0")
 PICK = ("env=gym", "env.id=tests.tables.tasks:Pick-v0")
 
 

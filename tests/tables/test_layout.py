@@ -78,7 +78,9 @@ def test_rows_share_their_weights_but_know_their_position():
 
 
 def test_the_transition_learns_flags_numbers_and_rewards():
-    made = builder("env=gym", "env.id=muzero.envs.problems:Knapsack-v0", "env.kwargs.num_items=8")
+    made = builder(
+        "env=gym", "env.id=muzero.envs.problems:muzero/Knapsack-v0", "env.kwargs.num_items=8"
+    )
     network, env = made.network(), make_env(made.config.env, 64)
     state = network.observe(torch.tensor(env.reset(0).frame))
     action = torch.arange(64) % 8
