@@ -130,9 +130,9 @@ def _of_matches(table: MetricsTable) -> _Findings | None:
     if not curves:
         return None
     baseline = only_random if has_seats else Estimate(0.5, 0.0)
-    unit = "a mean return of" if has_seats else "points per game (a draw is 0.5) of"
+    unit = "mean return" if has_seats else "a win is 1, and a draw 0.5"
     results = ", ".join(f"{curve[-1]} against {name}" for name, curve in curves.items())
-    result = f"The agent has {unit} {results}."
+    result = f"The agent scores {results} ({unit})."
     if only_random is not None:
         result += f" Random players have {only_random}."
     own = [curves[name][-1] for name in ("random", "self") if name in curves]
