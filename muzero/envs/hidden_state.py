@@ -55,11 +55,11 @@ class Evidence(NamedTuple):
 
 def find_hidden_state(trace: Trace) -> Evidence | None:
     """Returns the evidence that needs the longest history, or None if no history clearly helps."""
-    unexplained = (each for each in best_lags(trace) if each.before > UNEXPLAINED)
+    unexplained = (each for each in _best_lags(trace) if each.before > UNEXPLAINED)
     return max((x for x in unexplained if x.after < REMAINING * x.before), default=None)
 
 
-def best_lags(trace: Trace) -> list[Evidence]:
+def _best_lags(trace: Trace) -> list[Evidence]:
     """Returns, for each target, the earlier step that lowers its leave-one-out error the most."""
     frames, actions = trace.frames, trace.actions
     age = np.zeros(trace.ends.shape, np.int64)

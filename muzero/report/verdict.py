@@ -56,38 +56,36 @@ def random_score(config: Config) -> Estimate | None:
     return Estimate(*saved) if saved and is_comparable else None
 
 
-def verdict(config: Config, table: MetricsTable) -> list[str]:
-    """Returns the sentences of the verdict on a run with these metrics."""
+def verdict(config: Config, table: MetricsTable) -> str:
+    """Returns the verdict on a run with these metrics."""
     found = _of_scores(config, table) or _of_matches(table)
     if found is None:
-        return ["The run has no scores, since it was not evaluated. Run muzero-evaluate."]
+        return "The run has no scores, since it was not evaluated. Run muzero-evaluate."
+    return f"{found.result} {_advice(config, found)}"
+
+
+def _advice(config: Config, found: _Findings) -> str:
+    """Returns the trend of a run, and what to try next."""
     margin = NOTABLE * abs(found.gain)
     if found.evaluations and max(found.evaluations).exceeds(found.evaluations[-1], margin):
-        return [
-            found.result,
-            "An earlier evaluation was clearly better.",
-            "Use that agent with checkpoint=best, and confirm it with muzero-evaluate.",
-        ]
+        return (
+            "An earlier evaluation was clearly better. Use that agent with checkpoint=best, and "
+            "confirm it with muzero-evaluate."
+        )
     if found.has_learned is False:
-        return [
-            found.result,
-            "It has not clearly learned anything.",
-            "Check the warnings in train.log and run muzero-check-env. If they show nothing, give "
-            "it more time, or a reward that random play sometimes earns.",
-        ]
+        return (
+            "It has not clearly learned anything. Check the warnings in train.log and run "
+            "muzero-check-env. If they show nothing, give it more time, or a reward that random "
+            "play sometimes earns."
+        )
     if len(found.late) < 2:
-        return [found.result, "There are too few results to tell whether it was still improving."]
+        return "There are too few results to tell whether it was still improving."
     if found.late[1].exceeds(found.late[0], margin):
-        return [
-            found.result,
-            "It was still improving.",
-            f"Train for longer: raise {_limit(config)}.",
-        ]
-    return [
-        found.result,
-        "It was no longer clearly improving.",
-        "If that is not good enough, muzero-inspect show=model looks for the weakest part.",
-    ]
+        return f"It was still improving. Train for longer: raise {_limit(config)}."
+    return (
+        "It was no longer clearly improving. If that is not good enough, muzero-inspect show=model "
+        "looks for the weakest part."
+    )
 
 
 def _of_scores(config: Config, table: MetricsTable) -> _Findings | None:

@@ -98,7 +98,7 @@ class Runtime(ABC):
                     stop.request(f"stopping after learner step {self.learner_step}")
             self._end(stop)
         if not stop.requested:
-            self._log(" ".join(verdict(config, History.of(self.run_dir).table())))
+            self._log(verdict(config, History.of(self.run_dir).table()))
         return self.evaluations.newest
 
     def __enter__(self) -> Self:

@@ -1,4 +1,4 @@
-"""A run's verdict compares it with random play, and tells its trend and the next step."""
+"""A run's verdict compares it with random play, and reports its trend and the next step."""
 
 import logging
 
@@ -27,7 +27,7 @@ def judge(scores, evaluations=(), *settings, random=(20.0, 1.0)):
         row["selfplay/score"] = score
     for row, mean in zip(rows[9::10], evaluations, strict=False):
         row |= {"evaluation/score_mean": mean, "evaluation/score_std": 9.0}
-    return " ".join(verdict(config, make_table(rows)))
+    return verdict(config, make_table(rows))
 
 
 def test_flat_run_without_evaluations_has_learned_nothing():
@@ -73,7 +73,7 @@ def test_board_game_is_compared_with_half_of_the_points(won, expected):
         | {"evaluation/random/distinct_games": 100}
         for step, rate in enumerate(won)
     ]
-    assert expected in " ".join(verdict(compose(["experiment=tictactoe"]), make_table(rows)))
+    assert expected in verdict(compose(["experiment=tictactoe"]), make_table(rows))
 
 
 def test_random_play_is_a_level_line_across_the_scores():
