@@ -5,7 +5,8 @@
 
 A table follows a comment `<!-- generated: BUDGET GROUP... -->`. It shows every recorded seed of
 every agent that ran these groups of tasks with this budget. `<!-- generated: games -->` and
-`<!-- generated: seats -->` show all runs of games with several players, and
+`<!-- generated: seats -->` show all runs of games with several players (or those of the groups that
+follow `games`), and
 `<!-- generated: good -->` the source of each good score. `--figure` also draws the README's
 docs/images/untuned.svg.
 """
@@ -71,6 +72,8 @@ def read_runs(directory: Path) -> list[Run]:
 def table(runs: list[Run], *words: str) -> str:
     """Returns the Markdown table that the words of a comment name."""
     special = {"games": games_rows, "seats": seats_rows, "good": source_rows}.get(words[0])
+    if words[0] == "games" and words[1:]:
+        runs = [run for run in runs if any(run["task"] in GROUPS[name] for name in words[1:])]
     head, *body = special(runs) if special else task_rows(runs, *words)
     return "".join(f"| {' | '.join(row)} |\n" for row in (head, ["---"] * len(head), *body))
 

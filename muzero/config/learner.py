@@ -56,6 +56,14 @@ class LearnerConfig:
     latent state and the encoding of the real observation, relative to the variance of those
     encodings.
     """
+    legal_loss_weight: float = limited(4.0, AT_LEAST_0)
+    """With `network.transition=changes` and two players: weight of the loss on legal moves, which
+    is a mean over all actions.
+    """
+    decay_transition: bool = False
+    """With `network.transition=changes` and two players: treat the transition's linear layers like
+    the other matrices, which get weight decay and Muon. Otherwise Adam trains them without decay.
+    """
     ownership_loss_weight: float = limited(1.5, AT_LEAST_0)
     """With `env.ownership`: weight of the loss on the final ownership and score."""
     next_observations: bool = False

@@ -212,6 +212,10 @@ class ResNetConfig(NetworkConfig):
     """For the [board network](algorithms.md#the-board-network): read values mainly from the mean
     and maximum of each channel over the board, instead of from the dense head.
     """
+    pooled_legality: bool = False
+    """For the board network: let the whole board decide whether a kind of move is legal, as when a
+    capture elsewhere is compulsory.
+    """
     transition_size: int = limited(0, AT_LEAST_0)
     """Width of the convolutions that [predict frames](algorithms.md#predicted-frames). With
     `transition=frames`, 0 uses 24. `num_dynamics_blocks` is then the number of additional

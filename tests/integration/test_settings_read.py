@@ -51,6 +51,9 @@ RUNS = [
 ELSEWHERE = {
     "MLPConfig.size",  # while the config is composed: test_dependent
     "ResNetConfig.size",
+    "ResNetConfig.pooled_legality",  # by the board network: tests/train/test_long_games.py
+    "LearnerConfig.legal_loss_weight",
+    "LearnerConfig.decay_transition",
     "ResNetConfig.global_pooling",  # by the board network: tests/train/test_boards.py
     "LearnerConfig.sync",  # with several learners: tests/runtime/replicas
     "LearnerConfig.max_gradient_lag",

@@ -45,8 +45,12 @@ def builder(command):
         (f"{MANCALA} network.size=small", "mlp", "changes"),
         (f"{MANCALA} network.latent_size=8", "mlp", "latent"),
         (f"{MANCALA} search.dynamics=rules", "mlp", "latent"),
-        ("env=open_spiel env.game=pig", "mlp", "codes"),
-        ("env=open_spiel env.game=pig search.dynamics=rules", "mlp", "latent"),
+        ("env=open_spiel env.game=pig", "mlp", "changes"),
+        ("env=open_spiel env.game=pig search.max_depth=4", "mlp", "codes"),
+        ("env=open_spiel env.game=pig network.size=small", "mlp", "codes"),
+        ("env=open_spiel env.game=backgammon", "mlp", "codes"),
+        ("env=open_spiel env.game=einstein_wurfelt_nicht", "resnet", "changes"),
+        ("env=open_spiel env.game=pig search.dynamics=rules", "mlp", "changes"),
         (f"{TIC_TAC_TOE} network.latent_size=8", "mlp", "latent"),
         (f"{TIC_TAC_TOE} network=resnet_small", "resnet", "latent"),
         (f"{TIC_TAC_TOE} env.num_stacked_frames=2", "mlp", "latent"),
@@ -135,6 +139,7 @@ def test_compiled_search_model_equals_the_modules(command):
         for name, x in network.state_dict().items()
     }
     frame, outputs = make_env(builder(command).config.env, 3).reset(0).frame, []
+    frame = np.concatenate([frame] * network.spec.num_stacked_frames, 1)
     rows = np.arange(3, dtype=np.int32)
     for model in models:
         model.load(state, 1)

@@ -1,5 +1,6 @@
 # The widths that algorithm=muzero gives to network=board.
 network:
   num_channels: 32
-  num_blocks: 2
+  num_blocks: 4
   global_pooling: true
+  pooled_legality: true

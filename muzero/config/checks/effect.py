@@ -277,7 +277,11 @@ def _stale_targets(config: Config) -> Iterator[str]:
     step of all environments allows at most one batch.
     """
     reanalyze, replay, learner = config.reanalyze, config.replay, config.learner
-    if reanalyze.fresh_fraction == 0 or reanalyze.positions != "stalest":
+    # An age of 0 asks for all the work that `max_share` allows.
+    if (
+        0 in (reanalyze.fresh_fraction, reanalyze.max_target_age)
+        or reanalyze.positions != "stalest"
+    ):
         return
     searched = reanalyze.max_share / (1 - reanalyze.max_share)
     if config.runtime.kind == "local":

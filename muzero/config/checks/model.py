@@ -16,6 +16,8 @@ _READ_WITH = {
     ("network.num_chance_codes",): ("codes",),
     ("learner.chance_loss_weight",): ("codes", "mlp frames"),
     ("network.global_pooling",): ("mlp", "changes"),
+    ("network.pooled_legality",): ("changes",),
+    ("learner.legal_loss_weight", "learner.decay_transition"): ("changes",),
 }
 """The transitions, backbones or pairs of them that use each setting."""
 _READ_BY = {

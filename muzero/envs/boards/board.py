@@ -44,6 +44,8 @@ class Board:
     """`[2, A]` what distinguishes the actions of a square, such as a direction. Actions without a
     square have the highest numbers, one each.
     """
+    has_chance: bool = False
+    """Whether chance follows a move, so that a predicted position is an afterstate."""
 
     @property
     def num_planes(self) -> int:

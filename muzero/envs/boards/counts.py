@@ -1,6 +1,6 @@
 """The description of a game whose position is a list of counts, such as the seeds in each pit.
 
-Shapes: `T` positions, `F` entries of a frame without the last, which is the player to move.
+Shapes: `T` positions, `F` counts, `E` entries of a frame without the player to move.
 """
 
 from dataclasses import dataclass
@@ -13,6 +13,8 @@ from muzero.envs.symmetry import IndexArray
 MAX_ENTRIES = 256
 """A move is predicted by dense layers, which have to learn the rules for each entry separately."""
 MAX_COUNT = 1_000
+MAX_CATEGORIES = 16
+"""A longer one-hot group is read as a number, such as a score."""
 TOLERANCE = 0.01
 """Largest distance of a count from an integer. It allows for fractions in float32."""
 
@@ -22,15 +24,26 @@ class Counts:
     """How to read a frame as integers."""
 
     factors: npt.NDArray[np.float64]
-    """`[F]` the factor that turns each entry into an integer."""
+    """`[E]` the factor that turns each entry into an integer. Consecutive groups of `E / F` of
+    those add up to one count.
+    """
     lowest: IndexArray
     """`[F]`. This and `highest` are what random games showed, and are not limits."""
     highest: IndexArray
+    has_chance: bool = False
+    """Whether chance follows a move, so that a predicted position is an afterstate."""
+
+    @property
+    def is_one_hot(self) -> bool:
+        """Whether a frame shows each count as a one-hot group."""
+        return len(self.factors) > len(self.lowest)
 
 
 def find_counts(frames: npt.NDArray[np.float32]) -> Counts | None:
-    """Describes frames `[T, F + 1]`, if each entry takes only multiples of one unit."""
+    """Describes frames `[T, E + 1]`, if each entry has one unit, or if they are one-hot numbers."""
     entries = frames[:, :-1].astype(np.float64)
+    if one_hot := _one_hot_counts(entries):
+        return one_hot
     if entries.shape[1] > MAX_ENTRIES:
         return None
     factors = np.array([_factor(values) for values in entries.T])
@@ -39,6 +52,19 @@ def find_counts(frames: npt.NDArray[np.float32]) -> Counts | None:
         return None
     integers = counts.astype(np.int64)
     return Counts(factors=factors, lowest=integers.min(0), highest=integers.max(0))
+
+
+def _one_hot_counts(entries: npt.NDArray[np.float64]) -> Counts | None:
+    """Describes entries `[T, E]` that are equally long groups, each a one-hot number."""
+    num_counts, total = int(entries[0].sum()), entries.shape[1]
+    if not 0 < num_counts <= MAX_ENTRIES or total % num_counts:
+        return None
+    groups, size = entries.reshape(len(entries), num_counts, -1), total // num_counts
+    is_one_hot = np.isin(groups, (0.0, 1.0)).all() and (groups.sum(2) == 1.0).all()
+    if not (is_one_hot and MAX_CATEGORIES < size <= MAX_COUNT + 1):
+        return None
+    counts, factors = groups.argmax(2), np.tile(np.arange(size, dtype=np.float64), num_counts)
+    return Counts(factors=factors, lowest=counts.min(0), highest=counts.max(0))
 
 
 def _factor(values: npt.NDArray[np.float64]) -> float:

@@ -55,6 +55,13 @@ class Derived(NamedTuple):
     branching_factor: float = 0.0
     """Mean number of legal moves; 0 without a board."""
 
+    def with_chance(self) -> "Derived":
+        """Returns the description of a game in which chance follows a move."""
+        board = self.board and replace(self.board, has_chance=True)
+        return self._replace(
+            board=board, counts=self.counts and replace(self.counts, has_chance=True)
+        )
+
 
 class _Reading(NamedTuple):
     """One way to read frames as a board, with its layout."""
@@ -101,7 +108,7 @@ def derive(config: EnvConfig) -> Derived:
                 and (games.frames[:, -1] == games.players).all()
                 and (counts := find_counts(games.frames))
             ):
-                summary = f"a position is {len(counts.factors)} counts, without a board"
+                summary = f"a position is {len(counts.lowest)} counts, without a board"
                 return Derived(length, summary=summary, counts=counts)
             return Derived(length)
         planes, handover, layout, rate, _ = max(readings, key=lambda reading: reading.hit_rate)

@@ -17,9 +17,6 @@ from muzero.network.base import ILLEGAL_PENALTY, LEAST_LEGAL_LOGIT, Unrolled
 from muzero.network.boards.changes import Change, ChangesNetwork
 from muzero.network.transition import Outcome
 
-LEGAL_WEIGHT = 4.0
-"""Of the mean over the actions. A sum would dominate the features that values share."""
-
 
 class BoardUnrolled(NamedTuple):
     """The fields of `Unrolled`, followed by the predictions of the rules."""
@@ -46,7 +43,7 @@ class ChangesObjective(MuZeroObjective):
 
     def weights(self) -> dict[str, float]:
         """Adds the rules. The frame's weight is small, since gradients are clipped jointly."""
-        legal = LEGAL_WEIGHT / self.network.spec.num_actions
+        legal = self.config.legal_loss_weight / self.network.spec.num_actions
         return super().weights() | {"next_frame": 0.1, "frame_legal": legal, "frame_end": 0.5}
 
     def prepare(self, inputs: Inputs) -> Inputs:
@@ -90,8 +87,15 @@ class ChangesObjective(MuZeroObjective):
         }
 
     def undecayed_parameters(self) -> list[nn.Parameter]:
-        """Returns the transition's: its labels have no noise, so decay would only add a bias."""
-        return list(self.network.transition.parameters())
+        """Returns the transition's: its labels have no noise, so decay would only add a bias.
+
+        `learner.decay_transition` leaves out its linear layers, which Muon trains faster than Adam.
+        """
+        transition = self.network.transition
+        assert isinstance(transition, nn.Module)
+        layers = transition.modules() if self.config.decay_transition else ()
+        matrices = {layer.weight for layer in layers if isinstance(layer, nn.Linear)}
+        return [each for each in transition.parameters() if each not in matrices]
 
     def _first_outcome(self, inputs: Inputs) -> Outcome:
         """Returns the real result of the first move."""

@@ -10,6 +10,7 @@ from typing import NamedTuple
 
 import torch
 from torch import Tensor
+from torch.nn import functional as F
 
 from muzero.config.networks import NetworkConfig
 from muzero.network.base import (
@@ -61,6 +62,9 @@ class ChangesNetwork(MuZeroNetwork):
     value of a position that has just ended is learned, so that it makes up for an uncertain reward.
     Values and rewards after that are 0.
 
+    In a game with chance, a predicted position is marked as an afterstate. Its value is trained on
+    what really followed, and so averages over the outcomes.
+
     Args:
         shape: `(N, P)`.
     """
@@ -73,8 +77,11 @@ class ChangesNetwork(MuZeroNetwork):
         shape: tuple[int, int],
         value_support: Support,
         reward_support: Support,
+        *,
+        has_chance: bool = False,
     ) -> None:
         super().__init__()
+        self.has_chance = has_chance
         self.spec, self.value_support, self.reward_support = spec, value_support, reward_support
         self._shape, self.latent_shape = shape, (shape[0] * shape[1] + 2,)
 
@@ -88,13 +95,20 @@ class ChangesNetwork(MuZeroNetwork):
 
     @abstractmethod
     def hand_over(self, position: Tensor, passes: Tensor) -> Tensor:
-        """Shows the positions where `passes` `[B]` (int64) is 1 in the other player's view."""
+        """Returns what the transition predicts of positions.
 
-    def after(self, outcome: Outcome, player: Tensor) -> tuple[Tensor, Tensor]:
+        It is shown in the other player's view where `passes` `[B]` (int64) is 1.
+        """
+
+    @abstractmethod
+    def follow(self, position: Tensor, state: Tensor, passes: Tensor) -> Tensor:
+        """Returns the positions after moves from `position`, given the `state` of their outcome."""
+
+    def after(self, position: Tensor, outcome: Outcome, player: Tensor) -> tuple[Tensor, Tensor]:
         """Returns the positions and players after an outcome of the transition."""
         assert outcome.stays is not None
         passes = (~outcome.stays).long() if self.spec.has_turn_head else torch.ones_like(player)
-        return self.hand_over(outcome.state, passes), (player + passes) % 2
+        return self.follow(position, outcome.state, passes), (player + passes) % 2
 
     def represent(self, observation: Tensor) -> Tensor:
         """Returns the latents `[B, N P + 2]` of games that have not ended."""
@@ -120,7 +134,7 @@ class ChangesNetwork(MuZeroNetwork):
         """
         position, player, phase = self._unpacked(latent)
         change = self.transition(position, player, action)
-        position, player = self.after(self.transition.outcome(change), player)
+        position, player = self.after(position, self.transition.outcome(change), player)
         reading, is_playing = self.read(position, player), phase == PLAYING
         phase = torch.where(is_playing, ENDED * (reading.end > 0.0), PAST_THE_END)
         return NetworkOutput(
@@ -153,22 +167,29 @@ class ChangesNetwork(MuZeroNetwork):
         for step, played in enumerate(action):
             change = self.transition(positions[-1], players[-1], played)
             outcome = self.transition.outcome(change._replace(position=change.position.float()))
-            if stays is not None:
+            if stays is not None and not self.has_chance:
                 same = torch.where(stays[step] < 0.0, change.turn, stays[step]) > 0.0
                 outcome = outcome._replace(stays=same)
-            position, player = self.after(outcome, players[-1])
+            position, player = self.after(positions[-1], outcome, players[-1])
             changes.append(change)
             positions.append(position)
             players.append(player)
         position, player = torch.cat(positions), torch.cat(players)
         steps = len(positions), len(observation)
         reading = Reading(*(each.unflatten(0, steps) for each in self.read(position, player)))
+        turns = torch.stack([change.turn for change in changes])
+        if stays is not None and self.has_chance and self.spec.has_turn_head:
+            # The true turn would reveal the outcome, so the value changes its sign instead.
+            differs = ((stays >= 0.0) & ((stays > 0.0) != (turns > 0.0))).cumsum(0) % 2
+            is_opposite = F.pad(differs, (0, 0, 1, 0))[..., None] == 1
+            value = torch.where(is_opposite, reading.value.flip(2), reading.value)
+            reading = reading._replace(value=value)
         unrolled = Unrolled(
             _packed(position, player, torch.zeros_like(player)).unflatten(0, steps),
             reading.policy,
             reading.value,
             reading.reward[1:],
-            torch.stack([change.turn for change in changes]) if self.spec.has_turn_head else None,
+            turns if self.spec.has_turn_head else None,
         )
         return unrolled, reading, changes[0]
 
@@ -186,7 +207,6 @@ def unmet(config: NetworkConfig, spec: NetworkSpec, own: Mapping[str, bool]) -> 
     """Yields a message if a shared requirement, or one of a subclass's `own`, is not met."""
     requirements = {
         **own,
-        "env.num_stacked_frames=1": spec.num_stacked_frames == 1,
         "network.num_chance_codes=0": config.num_chance_codes == 0,
         "network.projection_size=0": config.projection_size == 0,
     }

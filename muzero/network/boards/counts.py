@@ -1,9 +1,11 @@
 """Predicted changes in a game whose position is a list of counts.
 
-Shapes: `B` batch size, `F` counts, `A` actions. A position is `[B, F, 1]`, and `player` is `[B]`.
+Shapes: `B` batch size, `F` counts, `E` entries of a frame without the player, `A` actions. A
+position is `[B, F, 1]`, and `player` is `[B]`.
 """
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 import numpy as np
 import torch
@@ -62,7 +64,7 @@ class CountTransition(nn.Module):
         self.action = nn.Embedding(2 * num_actions, 2 * HIDDEN_SIZE)
         nn.init.normal_(self.action.weight, std=0.5)
         self.hidden = nn.Linear(HIDDEN_SIZE, HIDDEN_SIZE)
-        self.change = zero_init(nn.Linear(HIDDEN_SIZE, 2 * len(counts.factors) + 1))
+        self.change = zero_init(nn.Linear(HIDDEN_SIZE, 2 * len(counts.lowest) + 1))
 
     def forward(self, position: Tensor, player: Tensor | None, action: Tensor) -> Change:
         """Predicts `[B, F, 2]`: the logit that a count is 0, and its value otherwise."""
@@ -103,7 +105,12 @@ class CountNetwork(ChangesNetwork):
     ) -> None:
         counts = spec.counts
         assert counts is not None
-        super().__init__(spec, (len(counts.factors), 1), value_support, reward_support)
+        self._num_counts = len(counts.lowest)
+        if counts.has_chance:  # one more count marks an afterstate
+            lowest, highest = np.append(counts.lowest, 0), np.append(counts.highest, 1)
+            counts = replace(counts, lowest=lowest, highest=highest)
+        shape = len(counts.lowest), 1
+        super().__init__(spec, shape, value_support, reward_support, has_chance=counts.has_chance)
         self._parts = spec.num_actions, spec.num_actions, value_support.size, reward_support.size, 1
         # As integers, so that a cast of the network to bfloat16 does not round them.
         factors = torch.tensor(np.rint(counts.factors * FACTOR_STEPS)).long()
@@ -114,9 +121,12 @@ class CountNetwork(ChangesNetwork):
         self.head = zero_init(nn.Linear(hidden_sizes[-1], 2 * sum(self._parts)))
 
     def observe(self, observation: Tensor) -> tuple[Tensor, Tensor]:
-        """Returns the positions and players of observations `[B, F + 1]`."""
+        """Returns the positions and players of observations `[B, E + 1]`."""
         frame = self.scaled(observation, torch.float32)
         counts = frame[:, :-1] * (self.factors.float() / FACTOR_STEPS)
+        counts = F.pad(
+            counts.unflatten(1, (self._num_counts, -1)).sum(2), (0, int(self.has_chance))
+        )
         return counts[..., None].to(self.head.weight.dtype), (frame[:, -1] > 0.0).long()
 
     def read(self, position: Tensor, player: Tensor) -> Reading:
@@ -129,6 +139,10 @@ class CountNetwork(ChangesNetwork):
     def hand_over(self, position: Tensor, passes: Tensor) -> Tensor:
         """Returns `position`: the transition learns any change of view."""
         return position
+
+    def follow(self, position: Tensor, state: Tensor, passes: Tensor) -> Tensor:
+        """Returns `state`, marked as an afterstate if the game has chance."""
+        return F.pad(state[:, :-1], (0, 0, 0, 1), value=1.0) if self.has_chance else state
 
     def prepare_inference(self) -> None:
         """Folds BatchNorm into the linear layers, in place."""
@@ -146,4 +160,5 @@ def problems(config: MLPConfig, spec: NetworkSpec) -> Iterator[str]:
         "a two-player game whose observation is a vector of counts, or network=board for one "
         "with a board (see docs/board_games.md)"
     )
-    return unmet(config, spec, {game: spec.counts is not None})
+    own = {game: spec.counts is not None, "env.num_stacked_frames=1": spec.num_stacked_frames == 1}
+    return unmet(config, spec, own)

@@ -9,6 +9,7 @@ from dataclasses import replace
 
 import torch
 from torch import Tensor, nn
+from torch.nn import functional as F
 
 from muzero.config.networks import ResNetConfig
 from muzero.network.base import NetworkSpec
@@ -63,6 +64,9 @@ class BoardNetwork(ChangesNetwork):
 
     Policy and legal moves add a term from each action's square, whose weights all squares share, to
     a dense head.
+
+    With two stacked frames, a position has two more planes: the squares that the last move changed,
+    and whether the same player made it. With chance, one more marks an afterstate.
     """
 
     def __init__(
@@ -74,17 +78,21 @@ class BoardNetwork(ChangesNetwork):
         num_blocks: int,
         towers: Towers,
         global_pooling: bool = False,
+        pooled_legality: bool = False,
     ) -> None:
         assert spec.board is not None
         board, channels = spec.board, towers.num_channels
-        shape = board.height * board.width, board.num_planes
-        super().__init__(spec, shape, value_support, reward_support)
+        self._remembers = spec.num_stacked_frames == 2
+        num_planes = board.num_planes + 2 * self._remembers + board.has_chance
+        shape = board.height * board.width, num_planes
+        super().__init__(spec, shape, value_support, reward_support, has_chance=board.has_chance)
         self._board = board.height, board.width
         self._scalars = value_support.size, reward_support.size, 1
         self._parts = spec.num_actions, spec.num_actions, sum(self._scalars)
-        planes = replace(spec, observation_shape=(board.num_planes + 2, *self._board))
+        planes = replace(spec, observation_shape=(num_planes + 2, *self._board))
+        planes = replace(planes, num_stacked_frames=1)
         self.view, self.slots = BoardView(board), ActionSlots(board)
-        self.transition = ChangeTransition(board)
+        self.transition = ChangeTransition(board, num_planes, pools=self._remembers)
         self.tower = Tower(replace(towers, spec=planes), num_blocks, sum(self._parts))
         self.policy_square = zero_init(nn.Linear(channels, board.num_square_options))
         self.legal_square = zero_init(nn.Linear(channels, board.num_square_options))
@@ -94,10 +102,19 @@ class BoardNetwork(ChangesNetwork):
             self.pooled = Trunk(2 * channels, [width], norm)
             self.tower.init_sparse()
         self.anywhere = zero_init(nn.Linear(width, sum(self._scalars)))
+        self.legal_anywhere = None
+        if pooled_legality:
+            self.legal_anywhere = zero_init(nn.Linear(channels, board.num_square_options))
 
     def observe(self, observation: Tensor) -> tuple[Tensor, Tensor]:
         """Returns the positions and players of observations `[B, *O]`."""
-        position, player = self.view(self.scaled(observation, torch.float32))
+        frames = self.scaled(observation, torch.float32).chunk(self.spec.num_stacked_frames, 1)
+        position, player = self.view(frames[-1])
+        if self._remembers:
+            before, mover = self.view(frames[0])
+            position = self.view.with_last_move(position, before, (mover != player).long())
+        if self.has_chance:
+            position = F.pad(position, (0, 1))
         return position.to(self.anywhere.weight.dtype), player
 
     def read(self, position: Tensor, player: Tensor) -> Reading:
@@ -106,20 +123,30 @@ class BoardNetwork(ChangesNetwork):
         # The plane of ones tells empty squares from the padding.
         planes = torch.cat((position, side, torch.ones_like(side)), 2)
         features, dense = self.tower(to_image(planes, self._board))
+        largest, by_square = features.amax(1), self.legal_square(features)
+        if self.legal_anywhere is not None:
+            by_square = by_square + self.legal_anywhere(largest)[:, None]
         if self.pooled is None:
-            overall = SQUARE_GAIN / 4 * self.anywhere(features.amax(1))
+            overall = SQUARE_GAIN / 4 * self.anywhere(largest)
         else:
-            pooled = torch.cat((features.amax(1), MEAN_GAIN * features.mean(1)), 1)
+            pooled = torch.cat((largest, MEAN_GAIN * features.mean(1)), 1)
             overall, dense = POOLED_GAIN * self.anywhere(self.pooled(pooled)), DENSE_GAIN * dense
         policy, legal, scalars = dense.split(self._parts, 1)
         policy = policy.add(self.slots(self.policy_square(features), player), alpha=SQUARE_GAIN)
-        legal = legal.add(self.slots(self.legal_square(features), player), alpha=SQUARE_GAIN)
+        legal = legal.add(self.slots(by_square, player), alpha=SQUARE_GAIN)
         value, reward, end = (scalars + overall).split(self._scalars, 1)
         return Reading(policy, RULE_GAIN * legal, value, reward, RULE_GAIN * end[:, 0])
 
     def hand_over(self, position: Tensor, passes: Tensor) -> Tensor:
-        """Shows the positions where `passes` is 1 in the other player's view."""
+        """Returns the game's own planes, in the other player's view where `passes` is 1."""
         return self.view.hand_over(position, passes)
+
+    def follow(self, position: Tensor, state: Tensor, passes: Tensor) -> Tensor:
+        """Hands `state` over, and adds the planes that the network keeps itself."""
+        state = self.view.hand_over(state, passes)
+        if self._remembers:
+            state = self.view.with_last_move(state, position, passes)
+        return F.pad(state, (0, 1), value=1.0) if self.has_chance else state
 
 
 def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> BoardNetwork:
@@ -130,6 +157,7 @@ def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> Board
         towers=towers,
         num_blocks=config.num_blocks,
         global_pooling=config.global_pooling,
+        pooled_legality=config.pooled_legality,
         **supports,
     )
 
@@ -137,5 +165,9 @@ def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> Board
 def problems(config: ResNetConfig, spec: NetworkSpec) -> Iterator[str]:
     """Yields a message if a requirement of predicted changes is not met."""
     game = "a two-player game whose actions are played on a board (see docs/board_games.md)"
-    own = {game: spec.board is not None, "network.downsample=1": config.downsample == 1}
+    own = {
+        game: spec.board is not None,
+        "network.downsample=1": config.downsample == 1,
+        "env.num_stacked_frames=1 or 2": spec.num_stacked_frames <= 2,
+    }
     return unmet(config, spec, own)

@@ -16,7 +16,7 @@ from muzero.network.transition import Outcome
 
 MAX_RADIUS = 8
 """The window reaches this many squares from the move in each direction."""
-HIDDEN_SIZE, SQUARE_SIZE, MESSAGE_SIZE = 128, 16, 4
+HIDDEN_SIZE, SQUARE_SIZE, MESSAGE_SIZE, SUMMARY_SIZE = 128, 16, 4, 16
 COPY_LOGIT = 4.0
 """An untrained transition predicts that nothing changes, with this logit."""
 GAIN = 4.0
@@ -45,9 +45,15 @@ class ChangeTransition(nn.Module):
     """`[N + 1, N]` the inverse: where each square lies in the window around another."""
     is_binary: Tensor
 
-    def __init__(self, board: Board) -> None:
+    def __init__(self, board: Board, num_planes: int | None = None, pools: bool = False) -> None:
+        """Reads `num_planes` planes, of which it predicts the first ones: those of the board.
+
+        Args:
+            pools: Whether the MLP also reads the largest features of all squares. They tell it what
+                the last move did, wherever that was.
+        """
         super().__init__()
-        size, num_planes = board.height * board.width, board.num_planes
+        size, num_planes = board.height * board.width, num_planes or board.num_planes
         num_options = int(board.options.max()) + 1
         window, places = _windows(board.height, board.width)
         tables = {"window": window, "places": places, "is_binary": board.is_binary}
@@ -63,7 +69,12 @@ class ChangeTransition(nn.Module):
         self.send = nn.Linear(HIDDEN_SIZE, (window.shape[1] + 1) * MESSAGE_SIZE)
         self.broadcast = nn.Linear(HIDDEN_SIZE, SQUARE_SIZE + 1)
         self.receive = nn.Linear(num_planes + MESSAGE_SIZE, SQUARE_SIZE)
-        self.change = zero_init(nn.Linear(SQUARE_SIZE, num_planes))
+        self.change = zero_init(nn.Linear(SQUARE_SIZE, board.num_planes))
+        self.summary = None
+        if pools:
+            self.summary = nn.ModuleList(
+                [nn.Linear(num_planes, SUMMARY_SIZE), nn.Linear(SUMMARY_SIZE, HIDDEN_SIZE)]
+            )
         self.mixing = None
         if board.num_square_options > 1 and num_options * size**2 <= MAX_MIXING_SIZE:
             stays = STAY_LOGIT / MIXING_GAIN * torch.eye(size)
@@ -75,13 +86,16 @@ class ChangeTransition(nn.Module):
         square, option = self.squares[player, action], self.options[player, action]
         seen = _gather(F.pad(position, (0, 0, 0, 1)), self.window[square])
         scale, shift = self.option(2 * option + player).chunk(2, 1)
-        x = torch.addcmul(shift, self.read(seen.flatten(1)) + self.square(square), 1.0 + scale)
-        x = x.relu()
+        x = self.read(seen.flatten(1)) + self.square(square)
+        if self.summary is not None:
+            x = x + self.summary[1](GAIN * self.summary[0](position).amax(1))
+        x = torch.addcmul(shift, x, 1.0 + scale).relu()
         x = x + self.hidden(x).relu()
         messages = _gather(self.send(x).unflatten(1, (-1, MESSAGE_SIZE)), self.places[square])
         shared, turn = self.broadcast(x).split((SQUARE_SIZE, 1), 1)
         own = self.receive(torch.cat((position.to(messages.dtype), messages), 2)) + shared[:, None]
         change = self.change(own.relu_())
+        position = position[..., : change.shape[2]]
         logits = COPY_LOGIT * (2.0 * position - 1.0) + GAIN * change
         result = torch.where(self.is_binary, logits, position + change / GAIN)
         if self.mixing is not None:

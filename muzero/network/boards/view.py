@@ -20,6 +20,7 @@ class BoardView(nn.Module):
 
     entries: Tensor
     handover: Tensor
+    is_binary: Tensor
     marks: Tensor
     levels: Tensor
 
@@ -31,6 +32,7 @@ class BoardView(nn.Module):
         tables = {
             "entries": board.entries.transpose(0, 2, 1).reshape(2, -1),
             "handover": np.stack([np.arange(planes.size), (squares * num_planes + planes).ravel()]),
+            "is_binary": board.is_binary,
             "marks": board.is_binary & has_levels,
             # As integers, so that a cast of the network to bfloat16 does not round them.
             "levels": np.nan_to_num(np.rint(board.levels * LEVEL_STEPS), nan=2.0**62).astype(int),
@@ -51,8 +53,17 @@ class BoardView(nn.Module):
         return torch.where(self.marks, matches, values * (1.0 - matches)), player
 
     def hand_over(self, position: Tensor, passes: Tensor) -> Tensor:
-        """Shows the positions where `passes` `[B]` (int64) is 1 in the other player's view."""
-        return position.flatten(1).gather(1, self.handover[passes]).view_as(position)
+        """Shows the board's planes in the other player's view where `passes` `[B]` is 1."""
+        position = position[..., : self._shape[0]]
+        return position.flatten(1).gather(1, self.handover[passes]).view(position.shape)
+
+    def with_last_move(self, position: Tensor, before: Tensor, passes: Tensor) -> Tensor:
+        """Adds planes for the squares that differ from `before`, and for `1 - passes`."""
+        differs = (self.hand_over(before, passes) != position) & self.is_binary
+        # A plane that changes everywhere, such as a castling right, says nothing about squares.
+        changed = (differs & ~differs.all(1, keepdim=True)).any(2)
+        stays = (passes == 0)[:, None].expand_as(changed)
+        return torch.cat((position, torch.stack((changed, stays), 2).to(position.dtype)), 2)
 
 
 class ActionSlots(nn.Module):

@@ -5,6 +5,7 @@ from typing import NamedTuple
 
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
+from muzero.train.resolve.command import Command
 
 OPT_OUTS = ("experiment", "debug", "reanalyze")
 """Groups that state how to train, so that the budget only ends data collection."""
@@ -23,6 +24,27 @@ class Effort(NamedTuple):
     min_ratio: float
     max_ratio: float
     learner_steps: int = MAX_LEARNER_STEPS
+
+
+MUZERO_EFFORT, MUZERO_BUDGET = Effort(0.5, 8.0, 2_200), 20_000
+"""Above that budget, the learner steps of `algorithm=muzero` grow with its square root."""
+
+
+def fit_muzero_budget(command: Command) -> Command:
+    """Adds the schedule of `algorithm=muzero`, if the command has a budget of steps."""
+    config, given = command.config, command.given
+    budget = config.replay.max_env_steps
+    if budget is None or budget < 1 or "debug" in given:
+        return command
+    steps = round(MUZERO_EFFORT.learner_steps * max(budget / MUZERO_BUDGET, 1.0) ** 0.5)
+    settings = schedule(config, budget, given, MUZERO_EFFORT._replace(learner_steps=steps))
+    return command.insist(settings, f"the budget is {budget:,} steps")
+
+
+def reanalyze_share(config: Config, searches_per_sample: float) -> float:
+    """Returns the `reanalyze.max_share` that searches this many positions per learner sample."""
+    searches = searches_per_sample * config.replay.samples_per_insert
+    return round(searches / (1.0 + searches), 4)
 
 
 def preset_groups(spec: EnvSpec) -> dict[str, object]:

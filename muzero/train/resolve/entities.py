@@ -15,7 +15,7 @@ from muzero.envs.random_play import RandomPlay
 from muzero.envs.registry import make_spec
 from muzero.train.resolve import legacy
 from muzero.train.resolve.algorithm import algorithm_for
-from muzero.train.resolve.budget import Effort, schedule
+from muzero.train.resolve.budget import fit_muzero_budget, reanalyze_share
 from muzero.train.resolve.command import Choice, Command, Settings, block
 from muzero.train.resolve.layouts import (
     declared_table,
@@ -26,8 +26,6 @@ from muzero.train.resolve.layouts import (
     why_no_layout,
 )
 
-EFFORT, EFFORT_BUDGET = Effort(0.5, 8.0, 2_200), 20_000
-"""Above that budget, the learner steps grow with its square root."""
 SEARCHES_PER_SAMPLE = 2.0
 """Positions that reanalyze searches for each real one that the learner samples."""
 CANDIDATES = {"grid": (8, 8), "table": (2, 4)}
@@ -124,17 +122,12 @@ def _fit(command: Command, found: Grid | Table, played: RandomPlay | None) -> Co
     if kind == "grid" and played and played.largest_reward == 0.0:
         reason = "random moves found no reward, and held ones get further"
         command = command.choose({"selfplay.held_action_rate": HELD_ACTION_RATE}, reason)
-    config, given = command.config, command.given
-    if (budget := config.replay.max_env_steps) and budget > 0 and "debug" not in given:
-        steps = round(EFFORT.learner_steps * max(budget / EFFORT_BUDGET, 1.0) ** 0.5)
-        settings = schedule(config, budget, given, EFFORT._replace(learner_steps=steps))
-        command = command.insist(settings, f"the budget is {budget:,} steps")
+    config, command = command.config, fit_muzero_budget(command)
     num_actions = len(found.cells) if isinstance(found, Grid) else found.num_actions
     acting, count = (min(num_actions, most) for most in CANDIDATES[kind])
     settings = {"selfplay.num_simulations": acting}
     if config.reanalyze.imagines:
-        searches = SEARCHES_PER_SAMPLE * command.config.replay.samples_per_insert
         settings["reanalyze.num_simulations"] = count
-        settings["reanalyze.max_share"] = round(searches / (1.0 + searches), 4)
+        settings["reanalyze.max_share"] = reanalyze_share(command.config, SEARCHES_PER_SAMPLE)
     command = command.choose(settings, "training tries actions once each, in many positions")
     return command.with_derived({kind: to_plain(found)})

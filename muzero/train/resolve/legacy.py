@@ -29,6 +29,11 @@ _NETWORK_OF_BOARDS = {each.name for each in fields(ResNetConfig)} - {
     *("encoder", "downsample", "transition_size", "num_chance_codes", "projection_size"),
     *("num_dynamics_blocks", "spatial_policy", "value_prefix_size", "stem"),
 }
+_OF_CHANCE_CODES = (
+    *("search", "search.kind", "search.max_depth", "selfplay.max_depth", "selfplay.reuse_subtree"),
+    *("learner.num_unroll_steps", "learner.chance_loss_weight", "learner.commitment_loss_weight"),
+    *("learner.afterstate_value_loss_weight", "env.stochastic"),
+)
 _NOT_FOR_GRIDS = (
     *("network", "targets", "reanalyze", "env.normalize_observations", "env.previous_action"),
     *("env.info_keys", "learner.num_unroll_steps", "learner.novelty_bonus", "learner.max_shift"),
@@ -130,16 +135,27 @@ def why_latent_network(command: Command, *, has_counts: bool) -> str | None:
     source = source_config(config)
     if source is not None and transition_of(source.network) != "changes":
         return f"init_from={config.init_from} has one"
+    is_inherited = source and source.env.num_stacked_frames == config.env.num_stacked_frames
     for name, needs_latent in (
         ("network", given.get("network") != ("mlp" if has_counts else "board")),
         ("network.transition", given.get("network.transition") != "changes"),
-        ("env.num_stacked_frames", config.env.num_stacked_frames > 1),
+        ("env.num_stacked_frames", config.env.num_stacked_frames > 1 and not is_inherited),
         ("env.ownership", getattr(config.env, "ownership", False)),
         ("learner.latent_loss_weight", config.learner.latent_loss_weight > 0.0),
     ):
         if needs_latent and name in given:
             return f"the command sets {name}={given[name]}"
     return _other_network_setting(command, _NETWORK_OF_COUNTS if has_counts else _NETWORK_OF_BOARDS)
+
+
+def why_chance_codes(command: Command) -> str | None:
+    """Returns why a game with chance keeps the latent model, whose search has chance nodes."""
+    if "network.transition" in command.given or command.config.init_from is not None:
+        return None
+    for name, value in command.given.items():
+        if name in _OF_CHANCE_CODES or name.startswith("network"):
+            return f"the command sets {name}={value} in a game with chance"
+    return None
 
 
 def _other_network_setting(command: Command, supported: Collection[str]) -> str | None:

@@ -51,3 +51,14 @@ class Pawns(gymnasium.Env):
         board, sign = self.board.tolist(), self.sign
         mask = [d == sign == board[r][c] != board[r + d][c + s] for r, c, d, s in STEPS]
         return {"to_play": int(sign < 0), "action_mask": np.array(mask)}
+
+
+class SlipperyPawns(Pawns):
+    """After a move, a die decides whether the same player moves again."""
+
+    def step(self, action):
+        observation, reward, ended, _, info = super().step(action)
+        if not ended and self.np_random.random() < 0.25:
+            self.sign = -self.sign
+            info = self.info()
+        return observation, reward, ended, False, info

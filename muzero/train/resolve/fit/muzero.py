@@ -13,32 +13,20 @@ from muzero.config.validate import problems
 from muzero.envs.base import EnvSpec
 from muzero.envs.boards.board import to_plain
 from muzero.envs.boards.derive import Derived, derive, find_channels
-from muzero.envs.interface import DERIVED, with_interface
+from muzero.envs.interface import DERIVED, saved_interface, with_interface
 from muzero.envs.random_play import play_randomly
 from muzero.envs.registry import describe_env, make_rules, make_spec
-from muzero.train.resolve import entities, legacy
+from muzero.train.resolve import entities, games, legacy
 from muzero.train.resolve.algorithm import algorithm_for, has_two_players
 from muzero.train.resolve.command import Command, Settings, block, group_settings, source_config
 
 logger = logging.getLogger(__name__)
 
-MOST_CANDIDATES = 64
-"""Actions that the root considers in a game with more legal moves than this."""
-OPENING_FRACTION, OPENING_LENGTH, MAX_OPENING_MOVES = 0.9, 0.7, 16
-"""Random openings last up to `OPENING_LENGTH` of a random game. Values are learned from the end
-of the game backwards, and random moves reach it cheaply.
-"""
-LONG_RUN_MINUTES = 90
-"""From this budget on, the network is deeper."""
-MAX_POLICY_ENTRIES = 100_000_000
-"""Limits the replay capacity of games with thousands of actions, to 400 MB of policy targets."""
+SHORT_RUN_MINUTES = 3
+"""Below this budget, the network has two residual blocks."""
 COUNTS_HIDDEN_SIZES = (128, 128)
-_OF_THE_SEARCH = {
-    *("search", "search.kind", "search.max_num_considered_actions", "search.num_sampled_actions"),
-    *("search.num_simulations", "search.max_depth", "selfplay.num_simulations"),
-    *("selfplay.max_depth", "selfplay.progressive_simulations", "selfplay.fast_simulations"),
-}
-_WIDTHS = ("num_channels", "num_blocks", "head_channels", "head_hidden_size", "global_pooling")
+_POOLING = ("global_pooling", "pooled_legality")
+_WIDTHS = ("num_channels", "num_blocks", "head_channels", "head_hidden_size", *_POOLING)
 
 
 def fit(command: Command) -> Command:
@@ -73,9 +61,13 @@ def fit(command: Command) -> Command:
             "the board network"
         )
     else:
-        has_chance = _has_chance(env)
-        command = _fit_training(_fit_network(command, derived, has_chance), spec, derived)
-        command = _give_way(_fit_search(command, spec, derived, has_chance))
+        source = source_config(command.composed)
+        has_chance = _has_chance(env) or _marks_afterstates(source)
+        command = _fit_history(_fit_network(command, derived, has_chance), spec)
+        command = _give_way(games.fit_training(command, spec, derived, has_chance))
+        # The weights of a source that marks none have no input for that.
+        if has_chance and (source is None or _marks_afterstates(source)):
+            derived = derived.with_chance()
     if command.composed.search.dynamics == "learned" and "search.dynamics" not in command.stated:
         condition = " (if its state can be copied)" if isinstance(env, GymConfig) else ""
         command = command.note(
@@ -121,19 +113,20 @@ def _fit_network(command: Command, derived: Derived, has_chance: bool) -> Comman
     """Adds a network that predicts what a move changes, or else one with a latent model."""
     config, given, source = command.composed, command.given, source_config(command.composed)
     if given.get("network") == "board" and transition_of(config.network) == "changes":
-        pooling = getattr(source and source.network, "global_pooling", True)
-        return command.choose({"network.global_pooling": pooling}, "the network reads a board")
+        pooling = {f"network.{x}": getattr(source and source.network, x, True) for x in _POOLING}
+        return command.choose(pooling, "the network reads a board")
     learns_model = config.search.dynamics == "learned"
-    # With the rules, a plain MLP is enough, and its inference is compiled.
-    has_counts = derived.counts is not None and (learns_model or source is not None)
+    # With the rules, a plain MLP is faster, and is enough unless numbers are one-hot.
+    is_one_hot = derived.counts is not None and derived.counts.is_one_hot
+    has_counts = derived.counts is not None and (learns_model or is_one_hot or source is not None)
     if "experiment" in given:
         return command.note(f"Keeping the network of experiment={given['experiment']}")
     if reason := legacy.why_latent_network(command, has_counts=has_counts):
         return _latent_network(command, reason, has_chance)
-    if has_chance and learns_model and "network.transition" not in given:
-        return _latent_network(command, "the game has chance events", has_chance)
-    if config.env.num_stacked_frames > 1:
+    if config.env.num_stacked_frames > 1 and source is None:
         return _latent_network(command, "env.num_stacked_frames is above 1", has_chance)
+    if has_chance and learns_model and (reason := legacy.why_chance_codes(command)):
+        return _latent_network(command, reason, has_chance)
     if has_counts:
         counts: Settings = {"network.transition": "changes"}
         if config.network.size is None:
@@ -146,12 +139,27 @@ def _fit_network(command: Command, derived: Derived, has_chance: bool) -> Comman
     if source is not None:
         widths = {f"network.{name}": getattr(source.network, name) for name in _WIDTHS}
         reason += ", and the weights of init_from have these widths"
-    elif (config.runtime.minutes or 0.0) >= LONG_RUN_MINUTES:
-        widths["network.num_blocks"] = 4
-        reason += f", for at least {LONG_RUN_MINUTES} minutes"
+    elif (config.runtime.minutes or SHORT_RUN_MINUTES) < SHORT_RUN_MINUTES:
+        widths["network.num_blocks"] = 2
+        reason += f", for less than {SHORT_RUN_MINUTES} minutes"
     if config.network.size is not None:
-        widths = {"network.global_pooling": widths["network.global_pooling"]}
+        widths = {f"network.{name}": widths[f"network.{name}"] for name in _POOLING}
     return command.choose({"network": "board"} | widths, reason)
+
+
+def _marks_afterstates(source: Config | None) -> bool:
+    parts = saved_interface(source.env).get(DERIVED, {}) if source else {}
+    return any(part.get("has_chance") for part in parts.values())
+
+
+def _fit_history(command: Command, spec: EnvSpec) -> Command:
+    """Shows the board network the last move, if a turn can have several parts."""
+    config = command.config
+    is_free = config.init_from is None and not config.data.paths
+    if not (is_free and games.has_board_network(config) and spec.turn_order == "repeated"):
+        return command
+    reason = "a player may move twice in a row, and the first move can restrict the second"
+    return command.choose({"env.num_stacked_frames": 2}, reason)
 
 
 def _latent_network(command: Command, reason: str, has_chance: bool) -> Command:
@@ -169,54 +177,6 @@ def _latent_network(command: Command, reason: str, has_chance: bool) -> Command:
     if learns_chance and isinstance(config.env, OpenSpielConfig) and not chooses_model:
         codes = {"network.num_chance_codes": NUM_CHANCE_CODES, "network.encoder": "flat"}
         command = command.choose(codes, "the model learns the chance outcomes")
-    return command
-
-
-def _fit_training(command: Command, spec: EnvSpec, derived: Derived) -> Command:
-    """Adds the settings that suit the network, the game's length and its number of actions."""
-    config = command.config
-    learns_latents = config.network.transition != "changes" and config.search.dynamics == "learned"
-    if config.network.transition == "changes" and config.network.kind == "resnet":
-        command = command.choose(block("board_training"), "they suit the board network")
-    elif not isinstance(config.network, MLPConfig):
-        command = command.choose(block("other_network"), "they suit a large network")
-    elif learns_latents:
-        command = command.choose(block("latent_mlp"), "they suit an MLP with a latent model")
-    if num_moves := min(round(OPENING_LENGTH * derived.game_length), MAX_OPENING_MOVES):
-        command = command.choose(
-            {
-                "selfplay.opening_fraction": OPENING_FRACTION,
-                "selfplay.max_opening_moves": num_moves,
-            },
-            f"random games last {derived.game_length:.0f} moves",
-        )
-    capacity = command.chosen.get("replay.capacity", config.replay.capacity)
-    if (most := max(MAX_POLICY_ENTRIES // spec.num_actions, 10_000)) < capacity:
-        reason = f"each policy target has {spec.num_actions:,} actions"
-        command, capacity = command.choose({"replay.capacity": most}, reason), most
-    if (least := 4 * config.replay.min_size) > capacity:
-        command = command.choose({"replay.capacity": least}, "it is four times replay.min_size")
-    return command
-
-
-def _fit_search(command: Command, spec: EnvSpec, derived: Derived, has_chance: bool) -> Command:
-    """Trades the search's depth for breadth in the games where depth is expensive."""
-    if "search.num_simulations" in command.stated:
-        reason = "the command's simulations also apply to evaluation"
-        return command.choose({"evaluation.num_simulations": None}, reason)
-    if command.stated & _OF_THE_SEARCH:
-        return command
-    if has_chance and command.composed.search.dynamics == "rules":
-        count = min(spec.num_actions, command.config.search.num_simulations)
-        settings = {
-            "selfplay.max_depth": 1,
-            "selfplay.num_simulations": count,
-            "search.max_num_considered_actions": count,
-        }
-        return command.choose(settings, "each action averages over its chance outcomes")
-    if derived.branching_factor > MOST_CANDIDATES:
-        reason = f"a few of {derived.branching_factor:.0f} legal moves would miss most wins"
-        return command.choose({"search.max_num_considered_actions": MOST_CANDIDATES}, reason)
     return command
 
 

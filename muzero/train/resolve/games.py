@@ -1,0 +1,141 @@
+"""The training, search and budget settings of a two-player game whose network has been chosen."""
+
+from muzero.config.environments import GymConfig
+from muzero.config.networks import MLPConfig
+from muzero.config.schema import Config
+from muzero.envs.base import EnvSpec
+from muzero.envs.boards.derive import Derived
+from muzero.train.resolve.budget import fit_muzero_budget, reanalyze_share
+from muzero.train.resolve.command import Command, Settings, block
+
+MOST_CANDIDATES = 64
+"""Actions that the root considers in a game with more legal moves than this."""
+OPENING_FRACTION, OPENING_LENGTH, MAX_OPENING_MOVES = 0.9, 0.7, 128
+"""Random openings last up to `OPENING_LENGTH` of a random game. Values are learned from the end
+of the game backwards, and random moves reach it cheaply.
+"""
+RETURNS_PER_GAME, MAX_LAMBDA = 7.0, 0.95
+"""The horizon `1 / (1 - lambda)` of a return is at least a game's length divided by the former."""
+LEGAL_WEIGHT_PER_ACTION = 1 / 8
+AFTERSTATE_EPSILON = 0.4
+"""An afterstate's value is corrected only if its action is played."""
+MAX_POLICY_ENTRIES = 100_000_000
+"""Limits the replay capacity of games with thousands of actions, to 400 MB of policy targets."""
+ROUNDS_PER_BUDGET, FEWEST_GAMES = 500, 16
+"""With a budget, few games run at once, so that most are played with trained weights."""
+_OF_THE_SEARCH = {
+    *("search", "search.kind", "search.max_num_considered_actions", "search.num_sampled_actions"),
+    *("search.num_simulations", "search.max_depth", "selfplay.num_simulations"),
+    *("selfplay.max_depth", "selfplay.progressive_simulations", "selfplay.fast_simulations"),
+}
+
+
+def has_board_network(config: Config) -> bool:
+    """Returns whether the config of a two-player game selects `BoardNetwork`."""
+    return config.network.transition == "changes" and config.network.kind == "resnet"
+
+
+def fit_training(command: Command, spec: EnvSpec, derived: Derived, has_chance: bool) -> Command:
+    """Adds the settings that suit the network, the game and the budget."""
+    config = command.config
+    learns_model = config.search.dynamics == "learned"
+    if has_board_network(config):
+        command = _fit_returns(_fit_board_training(command, spec, has_chance), derived)
+    elif has_chance and config.network.transition == "changes":
+        command = command.choose(block("counts_chance"), "they suit counts and chance")
+        command = _fit_returns(command, derived)
+    elif not isinstance(config.network, MLPConfig):
+        command = command.choose(block("other_network"), "they suit a large network")
+    elif learns_model and config.network.transition != "changes":
+        command = command.choose(block("latent_mlp"), "they suit an MLP with a latent model")
+    budget = config.replay.max_env_steps
+    if budget and learns_model and "debug" not in command.given and not config.data.paths:
+        command = _fit_budget(command, budget)
+    elif num_moves := min(round(OPENING_LENGTH * derived.game_length), MAX_OPENING_MOVES):
+        command = command.choose(
+            {
+                "selfplay.opening_fraction": OPENING_FRACTION,
+                "selfplay.max_opening_moves": num_moves,
+            },
+            f"random games last {derived.game_length:.0f} moves",
+        )
+    return _fit_search(_fit_capacity(command, spec), spec, derived, has_chance)
+
+
+def _fit_board_training(command: Command, spec: EnvSpec, has_chance: bool) -> Command:
+    config = command.config
+    command = command.choose(block("board_training"), "they suit the board network")
+    if "learner.optimizer" not in command.stated or config.learner.optimizer == "muon":
+        command = command.choose(block("board_muon"), "Muon learns more in each step")
+    if has_chance:
+        # Chance decides the legal moves, and the model's search stops before it needs them.
+        return command.choose({"learner.legal_loss_weight": 0.5}, "the game has chance")
+    weight = LEGAL_WEIGHT_PER_ACTION * spec.num_actions
+    if config.search.dynamics == "learned" and weight > config.learner.legal_loss_weight:
+        reason = f"the search must know which of {spec.num_actions:,} actions are legal"
+        command = command.choose({"learner.legal_loss_weight": weight}, reason)
+    return command
+
+
+def _fit_returns(command: Command, derived: Derived) -> Command:
+    td_lambda = min(round(1.0 - RETURNS_PER_GAME / derived.game_length, 2), MAX_LAMBDA)
+    if td_lambda > command.config.targets.td_lambda:
+        reason = "the outcome of a long game has to reach its early moves"
+        command = command.choose({"targets.td_lambda": td_lambda}, reason)
+    return command
+
+
+def _fit_budget(command: Command, budget: int) -> Command:
+    """Trains on few real moves for long, with reanalyze. Random openings would waste moves."""
+    reason, most = f"the budget is {budget:,} moves", command.config.selfplay.num_games
+    settings: Settings = {
+        "selfplay.num_games": min(max(budget // ROUNDS_PER_BUDGET, FEWEST_GAMES), most)
+    }
+    is_off = command.composed.reanalyze.fresh_fraction == 0.0
+    if is_off and "reanalyze.fresh_fraction" in command.stated:
+        settings["replay.capacity"] = block("board_budget")["replay.capacity"]
+    else:
+        settings |= block("board_budget")
+    command = fit_muzero_budget(command.choose(settings, reason))
+    if not command.config.reanalyze.takes_leases:
+        return command
+    return command.choose({"reanalyze.max_share": reanalyze_share(command.config, 1.0)}, reason)
+
+
+def _fit_capacity(command: Command, spec: EnvSpec) -> Command:
+    replay = command.config.replay
+    capacity = replay.capacity
+    if (most := max(MAX_POLICY_ENTRIES // spec.num_actions, 10_000)) < capacity:
+        reason = f"each policy target has {spec.num_actions:,} actions"
+        command, capacity = command.choose({"replay.capacity": most}, reason), most
+    if (least := 4 * replay.min_size) > capacity:
+        command = command.choose({"replay.capacity": least}, "it is four times replay.min_size")
+    return command
+
+
+def _fit_search(command: Command, spec: EnvSpec, derived: Derived, has_chance: bool) -> Command:
+    """Trades the search's depth for breadth in the games where depth is expensive."""
+    has_rules = command.composed.search.dynamics == "rules"
+    has_afterstates = (
+        has_chance and not has_rules and command.config.network.transition == "changes"
+    )
+    if has_afterstates:
+        one_move: Settings = {"search.max_depth": 1, "selfplay.epsilon": AFTERSTATE_EPSILON}
+        if isinstance(command.config.env, GymConfig):
+            one_move["env.stochastic"] = False  # it would ask for chance codes
+        command = command.choose(one_move, "the model predicts afterstates")
+    if "search.num_simulations" in command.stated:
+        reason = "the command's simulations also apply to evaluation"
+        return command.choose({"evaluation.num_simulations": None}, reason)
+    if command.stated & _OF_THE_SEARCH:
+        return command
+    if has_afterstates or (has_chance and has_rules):
+        count = min(spec.num_actions, command.config.search.num_simulations)
+        settings = {"selfplay.num_simulations": count, "search.max_num_considered_actions": count}
+        if has_rules:
+            settings = {"selfplay.max_depth": 1} | settings
+        return command.choose(settings, "each action averages over its chance outcomes")
+    if derived.branching_factor > MOST_CANDIDATES:
+        reason = f"a few of {derived.branching_factor:.0f} legal moves would miss most wins"
+        return command.choose({"search.max_num_considered_actions": MOST_CANDIDATES}, reason)
+    return command
