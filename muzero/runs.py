@@ -63,7 +63,7 @@ class Run:
         return write_report(self.folder)
 
     def agent(self, **options: Any) -> "Agent":
-        """Loads the newest agent. `options` are passed to `muzero.load_agent`."""
+        """Loads the run's agent. `options` are passed to `muzero.load_agent`."""
         from muzero.runtime.players import load_agent
 
         return load_agent(self.folder, **options)

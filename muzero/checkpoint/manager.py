@@ -188,8 +188,20 @@ class CheckpointManager:
             return None
         return step if isinstance(step, int) and self._path(step).is_dir() else None
 
-    def mark_best(self, step: int) -> None:
+    @property
+    def prefers_best(self) -> bool:
+        """Whether the best checkpoint has outplayed the one that is now the newest."""
+        if self.best_step is None:
+            return False
+        return bool(
+            json.loads((self.folder / _BEST).read_bytes()).get("outplays") == max(self.steps())
+        )
+
+    def mark_best(self, step: int, *, outplays: int | None = None) -> None:
         """Marks a checkpoint as the best, which keeps it until another is marked.
+
+        Args:
+            outplays: A later step that it has beaten in new games.
 
         Raises:
             CheckpointError: The disk is full or fails, now or in a pending background save.
@@ -201,14 +213,15 @@ class CheckpointManager:
                 f"{self.steps()}"
             )
         try:
-            self._mark(step)
+            self._mark(step, outplays)
         except OSError as error:
             raise CheckpointError(
                 f"checkpoint of step {step} cannot be marked as the best in {self.folder}: {error}"
             ) from error
 
-    def _mark(self, step: int) -> None:
-        replace_file(self.folder / _BEST, json.dumps({"step": step}).encode())
+    def _mark(self, step: int, outplays: int | None = None) -> None:
+        mark = {"step": step} | ({} if outplays is None else {"outplays": outplays})
+        replace_file(self.folder / _BEST, json.dumps(mark).encode())
 
     def discard_after(self, step: int) -> None:
         """Removes checkpoints newer than `step`, for a run that resumes from an older one."""

@@ -23,8 +23,10 @@ class ExportArguments:
     """
     licence: str = "apache-2.0"
     """Licence to state in the model card, as a Hugging Face Hub identifier."""
-    checkpoint: str = "newest"
-    """`newest`, or `best`: the checkpoint with the best evaluation during training."""
+    checkpoint: str = "auto"
+    """`newest`, `best` (by the evaluations during training), or `auto`: the newest, unless the
+    best outplayed it at the end of training.
+    """
     step: int | None = None
     """Learner step of the checkpoint; null uses `checkpoint`."""
 

@@ -45,8 +45,10 @@ class PlayArguments:
     """Playing strength of the agent: `easy`, `medium` or `strong`."""
     simulations: int | None = None
     """Simulations per move; null uses the run's setting."""
-    checkpoint: str = "newest"
-    """`newest`, or `best` for the checkpoint with the best evaluation result during training."""
+    checkpoint: str = "auto"
+    """`newest`, `best` (by the evaluations during training), or `auto`: the newest, unless the
+    best outplayed it at the end of training.
+    """
     step: int | None = None
     """Learner step of the checkpoint to load; null uses `checkpoint`."""
     time_limit: float = 30.0
@@ -81,7 +83,7 @@ def _play(arguments: PlayArguments, overrides: list[str], gtp_output: TextIO | N
     from muzero.runtime.assembly.components import Builder
     from muzero.runtime.assembly.devices import configure_torch
     from muzero.runtime.fit import check_fit
-    from muzero.runtime.players import load_config_for_inference, open_checkpoint
+    from muzero.runtime.players import load_config_for_inference, open_checkpoint, selects_best
 
     check_checkpoint(arguments.checkpoint, arguments.step)
     if arguments.chance_seed < 0:
@@ -91,7 +93,8 @@ def _play(arguments: PlayArguments, overrides: list[str], gtp_output: TextIO | N
     config = load_config_for_inference(run_dir, overrides)
     check_for_playing(config)
     builder = Builder.of(config)
-    checkpoint = open_checkpoint(run_dir, arguments.step, best=arguments.checkpoint == "best")
+    best = selects_best(run_dir, arguments.checkpoint, arguments.step)
+    checkpoint = open_checkpoint(run_dir, arguments.step, best=best)
     check_fit(checkpoint, builder)
     builder.algorithm.make("play", builder, checkpoint, run_dir, arguments, gtp_output)
 

@@ -12,7 +12,12 @@ from muzero.config.store import CONFIG_FILE
 from muzero.host.durable import replace_file
 from muzero.report.agent_card import CARD, make_card
 from muzero.runtime.assembly.components import Builder
-from muzero.runtime.players import acting_weights, load_config_for_inference, open_checkpoint
+from muzero.runtime.players import (
+    acting_weights,
+    load_config_for_inference,
+    open_checkpoint,
+    selects_best,
+)
 from muzero.storage.exported import record_step
 from muzero.storage.runs import check_checkpoint, results_folder, saved_run
 
@@ -34,7 +39,7 @@ def export_agent(
     to: str | Path | None = None,
     *,
     format: str = "agent",
-    checkpoint: str = "newest",
+    checkpoint: str = "auto",
     step: int | None = None,
     licence: str = "apache-2.0",
     overrides: Sequence[str] = (),
@@ -51,7 +56,8 @@ def export_agent(
         run_dir: A run directory, `latest`, or a built-in agent such as `builtin:connect_four`.
         to: Directory to create. ONNX models go to `onnx/` in the run directory by default.
         format: `agent` (config, acting weights and a model card) or `onnx` (extra `onnx`).
-        checkpoint: `newest`, or `best`: the one with the best evaluation during training.
+        checkpoint: `newest`, `best` (by the evaluations during training), or `auto`: the newest,
+            unless the best outplayed it at the end of training.
         step: Learner step of the checkpoint, instead of `checkpoint`.
         licence: Licence to state in the model card, as a Hugging Face Hub identifier.
         overrides: For `onnx`: settings of `env`, such as those of a table with more rows.
@@ -70,7 +76,7 @@ def export_agent(
             f"{other[0]} cannot be changed: an export takes only env.* with format=onnx"
         )
     source = saved_run(run_dir)
-    saved = open_checkpoint(source, step, best=checkpoint == "best")
+    saved = open_checkpoint(source, step, best=selects_best(source, checkpoint, step))
     folder = Path(to or results_folder(run_dir) / "onnx" / f"step_{saved.step:08d}")
     if folder.exists():
         raise ValueError(f"to={folder} already exists; choose a new directory")

@@ -14,6 +14,7 @@ from muzero.report.history import History
 from muzero.report.verdict import verdict
 from muzero.runtime.callbacks import Callbacks
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
+from muzero.runtime.periodic_evaluation.run_off import run_off
 from muzero.runtime.periodic_evaluation.worker import Evaluation
 from muzero.runtime.signals import GracefulStop
 from muzero.selfplay import Totals
@@ -99,6 +100,8 @@ class Runtime(ABC):
             self._end(stop)
         if not stop.requested:
             self._log(verdict(config, History.of(self.run_dir).table()))
+            if message := run_off(config, self.checkpoints, self.evaluations, self.learner_step):
+                self._log(message)
         return self.evaluations.newest
 
     def __enter__(self) -> Self:

@@ -20,7 +20,7 @@ from muzero.runtime.assembly.devices import choose_device
 from muzero.runtime.best_episode import best_episode
 from muzero.runtime.fit import check_fit
 from muzero.storage.exported import exported_step
-from muzero.storage.runs import run_folder
+from muzero.storage.runs import check_checkpoint, run_folder
 
 logger = logging.getLogger(__name__)
 
@@ -49,6 +49,14 @@ def load_config_for_inference(run_dir: str | Path, overrides: Sequence[str] = ()
             )
             config.runtime.device = "auto"
     return config
+
+
+def selects_best(run_dir: Path, checkpoint: str, step: int | None) -> bool:
+    """Returns whether the arguments `checkpoint` and `step` select the run's best checkpoint."""
+    check_checkpoint(checkpoint, step)
+    if checkpoint == "auto" and step is None:
+        return CheckpointManager(run_dir / "checkpoints", owner=False).prefers_best
+    return checkpoint == "best"
 
 
 def open_checkpoint(run_dir: Path, step: int | None = None, *, best: bool = False) -> Checkpoint:
@@ -115,6 +123,7 @@ def load_agent(
     batch_size: int = 64,
     device: str = "auto",
     overrides: Sequence[str] = (),
+    checkpoint: str = "auto",
 ) -> Agent:
     """Loads the agent of a run.
 
@@ -130,13 +139,15 @@ def load_agent(
 
     Args:
         run_dir: A run directory, `latest`, or a built-in agent such as `builtin:connect_four`.
-        step: Learner step of the checkpoint; None uses the newest.
+        step: Learner step of the checkpoint; None uses `checkpoint`.
         num_simulations: Simulations per move; None uses the run's evaluation setting, and 0 acts
             without search.
         batch_size: Number of positions searched at once; larger batches are split.
         device: `auto`, `cpu` or a CUDA device.
         overrides: Changes to the saved settings, such as `env.kwargs.size=50`. An agent that reads
             a table plays with any number of rows.
+        checkpoint: `newest`, `best` (by the evaluations during training), or `auto`: the newest,
+            unless the best outplayed it at the end of training.
     """
     folder = run_folder(run_dir)
     config = load_config(folder, overrides, resizes=True)
@@ -145,10 +156,11 @@ def load_agent(
         check_for_playing(config)
     config.runtime.device = device
     builder = Builder.of(config)
-    checkpoint = open_checkpoint(folder, step)
-    agent = make_agent(builder, *acting_weights(checkpoint, builder), batch_size, num_simulations)
+    is_best = selects_best(folder, checkpoint, step)
+    saved = open_checkpoint(folder, step, best=is_best)
+    agent = make_agent(builder, *acting_weights(saved, builder), batch_size, num_simulations)
     if builder.spec.entities is not None:
-        agent.best_episode = best_episode(checkpoint)
+        agent.best_episode = best_episode(open_checkpoint(folder) if is_best else saved)
     return agent
 
 

@@ -73,9 +73,9 @@ def run_exists(name: str) -> bool:
 
 def check_checkpoint(checkpoint: str, step: int | None) -> None:
     """Rejects an invalid `checkpoint`, or one that conflicts with `step`."""
-    if checkpoint not in ("newest", "best"):
+    if checkpoint not in ("auto", "newest", "best"):
         raise ValueError(
-            f"checkpoint={checkpoint!r} must be newest or best; step=... selects one by its "
+            f"checkpoint={checkpoint!r} must be auto, newest or best; step=... selects one by its "
             "learner step"
         )
     if step is not None and checkpoint == "best":

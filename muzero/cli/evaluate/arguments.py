@@ -12,9 +12,9 @@ class EvaluateArguments:
 
     run: str = REQUIRED
     """Run directory, `latest`, or `builtin:connect_four` (an agent included in the package)."""
-    checkpoint: str = "newest"
-    """`newest`, or `best`: the checkpoint with the best evaluation during training, which is then
-    evaluated on different games.
+    checkpoint: str = "auto"
+    """`newest`, `best` (by the evaluations during training), or `auto`: the newest, unless the
+    best outplayed it at the end of training. The best is evaluated on different games.
     """
     step: int | None = None
     """Learner step of the checkpoint; null uses `checkpoint`."""

@@ -19,7 +19,12 @@ from muzero.host.extras import install_extra
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.devices import configure_torch
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator
-from muzero.runtime.players import acting_weights, load_config_for_inference, open_checkpoint
+from muzero.runtime.players import (
+    acting_weights,
+    load_config_for_inference,
+    open_checkpoint,
+    selects_best,
+)
 from muzero.storage.runs import check_checkpoint, saved_run
 
 _SEED = 1  # not used by evaluations during training
@@ -180,7 +185,7 @@ def _scores(arguments: AtariArguments, overrides: list[str], file: Path) -> list
     found = []
     for run, config in configs.items():
         assert isinstance(config.env, AtariConfig)
-        best = arguments.checkpoint == "best"
+        best = selects_best(folders[run], arguments.checkpoint, None)
         weights, version = acting_weights(open_checkpoint(folders[run], best=best))
         simulations = config.evaluation.num_simulations
         asked: dict[str, Any] = {

@@ -50,7 +50,12 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
     from muzero.config.validate import check_for_playing
     from muzero.runtime.assembly.components import Builder
     from muzero.runtime.assembly.devices import configure_torch
-    from muzero.runtime.players import acting_weights, load_config_for_inference, open_checkpoint
+    from muzero.runtime.players import (
+        acting_weights,
+        load_config_for_inference,
+        open_checkpoint,
+        selects_best,
+    )
 
     configure_torch(arguments.threads)
     seeds = _seeds(arguments)
@@ -72,7 +77,9 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
     if arguments.positions is not None and (unfit := _unfit_for_positions(arguments)):
         raise ValueError(f"{', '.join(unfit)}: not supported with positions=...; omit them")
     _reject_unsupported(arguments, overrides, builder)
-    best = arguments.step is None and arguments.checkpoint == "best"
+    best = selects_best(run_dir, arguments.checkpoint, arguments.step)
+    if best and seeds is None:
+        seeds = [_FRESH_SEED]
     weights, version = acting_weights(open_checkpoint(run_dir, arguments.step, best=best), builder)
     simulations = evaluation.num_simulations
     if simulations is None:
@@ -166,7 +173,7 @@ def _seeds(arguments: EvaluateArguments) -> list[int] | None:
     check_checkpoint(arguments.checkpoint, arguments.step)
     seeds = arguments.seeds
     if seeds is None:
-        return [_FRESH_SEED] if arguments.checkpoint == "best" else None
+        return None
     if not seeds or len(set(seeds)) < len(seeds) or min(seeds) < 0:
         raise ValueError(f"seeds={seeds} must be different numbers of at least 0, such as [1,2,3]")
     return seeds

@@ -69,7 +69,8 @@ class Evaluations:
         """Learner step of the newest result."""
         self.newest: dict[str, float] = {}
         """Metrics of the newest result."""
-        self._best: float | None = None  # objective
+        self.best: float | None = None
+        """Objective of the best result."""
         self.is_best = False
         """Whether the learner's current weights are the best and have not been saved yet."""
         self.has_news = False
@@ -141,7 +142,7 @@ class Evaluations:
         return {
             "evaluated_step": self.newest_step,
             "evaluation": self.newest,
-            "best_objective": self._best,
+            "best_objective": self.best,
             "evaluations_due": self.due,
         }
 
@@ -149,7 +150,7 @@ class Evaluations:
         """Restores `state` and restarts the pending evaluations from their saved weights."""
         self.newest_step, self.newest = state["evaluated_step"], state["evaluation"]
         # Older fleet checkpoints call it `best`, and still older ones lack it.
-        self._best = state.get("best_objective", state.get("best"))
+        self.best = state.get("best_objective", state.get("best"))
         due = state.get("evaluations_due")
         if due is None:
             # Older fleet checkpoints lack the result of their own weights, which may be marked
@@ -177,9 +178,9 @@ class Evaluations:
             if problem is not None:
                 self._log(problem, logging.WARNING)
         reached = objective(self.newest)
-        if reached is None or (self._best is not None and reached <= self._best):
+        if reached is None or (self.best is not None and reached <= self.best):
             return False
-        self._best = reached
+        self.best = reached
         return True
 
     def _mark_best(self, step: int) -> None:

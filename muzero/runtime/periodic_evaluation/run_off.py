@@ -1,0 +1,76 @@
+"""Decides whether a finished run delivers its best checkpoint instead of its final one.
+
+The best of several noisy evaluations overstates its checkpoint, so both play new episodes.
+"""
+
+import math
+from collections.abc import Mapping
+from dataclasses import replace
+from statistics import fmean
+
+from muzero.checkpoint import CheckpointError, CheckpointManager
+from muzero.config.schema import Config
+from muzero.host.engine_command import EngineError
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, as_metrics, objective
+from muzero.runtime.periodic_evaluation.outcomes import Evaluations
+
+SEEDS = 2**31 + 2, 2**31 + 3
+"""Branches of the evaluation seed that nothing else uses."""
+
+
+def run_off(
+    config: Config, checkpoints: CheckpointManager, evaluations: Evaluations, final: int
+) -> str | None:
+    """Compares the two if the evaluations during training favor the best one, and saves the result.
+
+    Args:
+        final: The last learner step.
+
+    Returns:
+        A message for the log; None if there was nothing to compare.
+    """
+    best, peak, last = checkpoints.best_step, evaluations.best, objective(evaluations.newest)
+    if best is None or best == final or evaluations.newest_step != final or config.env.seats:
+        return None
+    games = config.evaluation.games
+    if (
+        peak is None
+        or last is None
+        or games == 0
+        or peak - last <= _error(evaluations.newest, games)
+    ):
+        return None
+    evaluator = RunEvaluator(
+        Builder.of(replace(config, evaluation=replace(config.evaluation, exhaustive=False)))
+    )
+    try:
+        (old, old_error), (new, new_error) = (
+            _measure(evaluator, checkpoints, step, games) for step in (best, final)
+        )
+        is_better = old - new > math.hypot(old_error, new_error)
+        checkpoints.mark_best(best, outplays=final if is_better else None)
+    except (CheckpointError, EngineError) as error:  # the run itself is complete
+        return f"The best checkpoint (step {best}) was not compared with the final one: {error}"
+    found = (
+        f"In {len(SEEDS) * games} new games each, the best checkpoint (step {best}) scored "
+        f"{old:.4g} and the final one {new:.4g}. "
+    )
+    if is_better:
+        return found + f"Step {best} is the run's agent; checkpoint=newest selects the final one."
+    return found + "The final one is the run's agent."
+
+
+def _measure(
+    evaluator: RunEvaluator, checkpoints: CheckpointManager, step: int, games: int
+) -> tuple[float, float]:
+    """Returns a checkpoint's objective in new games, and its standard error."""
+    weights = checkpoints.load(step).tensors("acting")
+    results = [as_metrics(evaluator.evaluate(weights, step, fresh_seed=seed)) for seed in SEEDS]
+    error = fmean(_error(each, games) for each in results) / math.sqrt(len(SEEDS))
+    return fmean(objective(each) or 0.0 for each in results), error
+
+
+def _error(metrics: Mapping[str, float], games: int) -> float:
+    """Returns the standard error of a mean score, or the largest that points can have."""
+    return metrics.get("evaluation/score_std", 0.5) / math.sqrt(games)
