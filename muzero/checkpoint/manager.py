@@ -193,9 +193,8 @@ class CheckpointManager:
         """Whether the best checkpoint has outplayed the one that is now the newest."""
         if self.best_step is None:
             return False
-        return bool(
-            json.loads((self.folder / _BEST).read_bytes()).get("outplays") == max(self.steps())
-        )
+        mark = json.loads((self.folder / _BEST).read_bytes())
+        return bool(mark.get("outplays") == max(self.steps()))
 
     def mark_best(self, step: int, *, outplays: int | None = None) -> None:
         """Marks a checkpoint as the best, which keeps it until another is marked.
