@@ -176,3 +176,11 @@ def test_untuned_run_learns_without_the_rules(tmp_path, command, steps, opponent
         ),
     )
     assert run.metrics[f"evaluation/{opponent.replace(':', '_')}/win_rate"][-1] >= least
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("command", [AMAZONS, PIG])
+def test_onnx_export_reproduces_the_agent(tmp_path, command):
+    pytest.importorskip("onnxruntime")
+    run = muzero.train(*f"{command} {SHORT} run_dir={tmp_path / 'run'}".split())
+    assert list(run.export(format="onnx").folder.glob("*.onnx"))  # it compares the outputs itself
