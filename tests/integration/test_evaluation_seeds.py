@@ -116,7 +116,7 @@ def test_baselines_are_evaluated_with_the_same_seeds(run_dir, capsys):
         (("seeds=[1,1]",), r"seeds=\[1, 1\] must be different"),
         (("seeds=[]",), r"seeds=\[\] must be"),
         (("seeds=[-1]",), r"seeds=\[-1\] must be .* at least 0"),
-        (("checkpoint=bset",), "checkpoint='bset' must be newest or best"),
+        (("checkpoint=bset",), "checkpoint='bset' must be auto, newest or best"),
         (("checkpoint=best", "step=4"), "name two checkpoints"),
     ],
 )

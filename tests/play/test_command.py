@@ -96,7 +96,7 @@ def test_the_page_is_served_until_ctrl_c(run_dir):
     [
         (("step=3",), "no checkpoint of learner step 3; it has [0, 5]"),
         (("checkpoint=best",), "no checkpoint marked as the best"),
-        (("checkpoint=old",), "must be newest or best"),
+        (("checkpoint=old",), "must be auto, newest or best"),
         (("checkpoint=best", "step=5"), "name two checkpoints"),
         (("side=third",), "must be one of first, second, both, watch"),
         (("simulations=0",), "simulations=0"),
