@@ -72,7 +72,7 @@ def test_setting_that_selects_the_latent_model_is_logged(caplog, task, setting, 
 
 def test_named_algorithm_replaces_the_network_of_a_preset():
     config = adapted("env=connect_four algorithm=muzero")
-    assert (algorithm_of(config).name, config.learner.batch_size) == ("muzero", 128)
+    assert (algorithm_of(config).name, config.learner.batch_size) == ("muzero", 64)
 
 
 @pytest.mark.parametrize("task", [CARTPOLE, "env=open_spiel env.game=catch"])
