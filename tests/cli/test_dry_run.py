@@ -24,7 +24,7 @@ def printed(command, folder, status=0):
     ("command", "algorithm", "network", "reason", "setting"),
     [
         (PENDULUM, "action_values", "ActionValueNetwork", "4,000 steps", "selfplay.num_games=2"),
-        ("env.game=tic_tac_toe", "muzero", "BoardNetwork", "on a board", "network.num_blocks=4"),
+        ("env.game=tic_tac_toe", "muzero", "BoardNetwork", "on a board", "network.num_channels=32"),
     ],
 )
 def test_dry_run_gives_a_reason_for_every_automatic_setting(
