@@ -89,8 +89,9 @@ class BoardNetwork(ChangesNetwork):
         self._board = board.height, board.width
         self._scalars = value_support.size, reward_support.size, 1
         self._parts = spec.num_actions, spec.num_actions, sum(self._scalars)
-        planes = replace(spec, observation_shape=(num_planes + 2, *self._board))
-        planes = replace(planes, num_stacked_frames=1)
+        planes = replace(
+            spec, observation_shape=(num_planes + 2, *self._board), num_stacked_frames=1
+        )
         self.view, self.slots = BoardView(board), ActionSlots(board)
         self.transition = ChangeTransition(board, num_planes, pools=self._remembers)
         self.tower = Tower(replace(towers, spec=planes), num_blocks, sum(self._parts))

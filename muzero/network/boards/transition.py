@@ -45,15 +45,15 @@ class ChangeTransition(nn.Module):
     """`[N + 1, N]` the inverse: where each square lies in the window around another."""
     is_binary: Tensor
 
-    def __init__(self, board: Board, num_planes: int | None = None, pools: bool = False) -> None:
+    def __init__(self, board: Board, num_planes: int, *, pools: bool) -> None:
         """Reads `num_planes` planes, of which it predicts the first ones: those of the board.
 
         Args:
-            pools: Whether the MLP also reads the largest features of all squares. They tell it what
-                the last move did, wherever that was.
+            pools: Whether the MLP also reads the largest features of all squares. These include
+                what the last move changed, wherever that was.
         """
         super().__init__()
-        size, num_planes = board.height * board.width, num_planes or board.num_planes
+        size = board.height * board.width
         num_options = int(board.options.max()) + 1
         window, places = _windows(board.height, board.width)
         tables = {"window": window, "places": places, "is_binary": board.is_binary}

@@ -60,6 +60,12 @@ class Command:
         return stated
 
     @property
+    def turns_reanalyze_off(self) -> bool:
+        """Whether the command itself states that reanalyze is off."""
+        is_off = self.composed.reanalyze.fresh_fraction == 0.0
+        return is_off and "reanalyze.fresh_fraction" in self.stated
+
+    @property
     def custom_file(self) -> str | None:
         """An override that selects a file of the user's, whose settings are not in `stated`."""
         for group, options in config_groups().items():

@@ -115,8 +115,7 @@ def _fit(command: Command, found: Grid | Table, played: RandomPlay | None) -> Co
         settings["targets.discount"] = source.targets.discount
     elif kind == "table" and played and played.num_ends == (played.onward == 0.0).sum() > 0:
         settings["targets.discount"] = 1.0  # every episode ends, and its total is the objective
-    is_off = command.composed.reanalyze.fresh_fraction == 0.0
-    if is_off and "reanalyze.fresh_fraction" in command.stated:
+    if command.turns_reanalyze_off:
         settings = {name: x for name, x in settings.items() if not name.startswith("reanalyze.")}
     command = command.choose(settings, f"the task has one player and a {kind}")
     if kind == "grid" and played and played.largest_reward == 0.0:

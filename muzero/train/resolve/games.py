@@ -14,8 +14,8 @@ OPENING_FRACTION, OPENING_LENGTH, MAX_OPENING_MOVES = 0.9, 0.7, 128
 """Random openings last up to `OPENING_LENGTH` of a random game. Values are learned from the end
 of the game backwards, and random moves reach it cheaply.
 """
-RETURNS_PER_GAME, MAX_LAMBDA = 7.0, 0.95
-"""The horizon `1 / (1 - lambda)` of a return is at least a game's length divided by the former."""
+MAX_LAMBDA, RETURNS_PER_GAME = 0.95, 7.0
+"""Lambda is raised until a game lasts `RETURNS_PER_GAME` times the horizon `1 / (1 - lambda)`."""
 LEGAL_WEIGHT_PER_ACTION = 1 / 8
 AFTERSTATE_EPSILON = 0.4
 """An afterstate's value is corrected only if its action is played."""
@@ -91,8 +91,7 @@ def _fit_budget(command: Command, budget: int) -> Command:
     settings: Settings = {
         "selfplay.num_games": min(max(budget // ROUNDS_PER_BUDGET, FEWEST_GAMES), most)
     }
-    is_off = command.composed.reanalyze.fresh_fraction == 0.0
-    if is_off and "reanalyze.fresh_fraction" in command.stated:
+    if command.turns_reanalyze_off:
         settings["replay.capacity"] = block("board_budget")["replay.capacity"]
     else:
         settings |= block("board_budget")
