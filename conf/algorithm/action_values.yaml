@@ -46,7 +46,8 @@ learner:
   num_unroll_steps: ${targets.td_steps}
   optimizer: adamw
   learning_rate: 2e-3
-  final_learning_rate_fraction: 0.1
+  # Under noisy rewards, the last updates decide between actions of almost equal value.
+  final_learning_rate_fraction: 0.01
   weight_decay: 0.1
   max_gradient_norm: 10.0
   value_loss_weight: 1.0

@@ -199,7 +199,7 @@ _ROWS = (
         unused=action_values.unused,
         own_settings=(
             *("learner.imagination_weight", "learner.novelty_bonus", "network.embedding_size"),
-            *("network.observes_mask", "network.relative_scales"),
+            *("network.observes_mask", "network.relative_scales", "learner.imagination_interval"),
         ),
         also_reads=("learner.target_network_interval", "network.size", "network.hidden_sizes"),
     ),

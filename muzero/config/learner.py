@@ -80,6 +80,11 @@ class LearnerConfig:
     0 trains no model, which leaves a model-free agent. On [grids](grids.md#trust), it multiplies
     the model's trust.
     """
+    imagination_interval: int = limited(1, AT_LEAST_1)
+    """With `network.action_values`: only one in this many learner steps trains the model, adds
+    imagined transitions and updates the running statistics. The others take half the time on a
+    CPU. Above 1, it rules out a CUDA graph.
+    """
     novelty_bonus: float = limited(1.0, AT_LEAST_0)
     """With `network.action_values`: initial [bonus for unusual
     states](action_values.md#exploration), in standard deviations of the returns. 0 disables it.

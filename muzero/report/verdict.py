@@ -37,6 +37,13 @@ class Estimate(NamedTuple):
         return f"{_number(self.mean)} ± {_number(self.error, 2)}"
 
 
+class Comparison(NamedTuple):
+    """The result of new games of the best checkpoint and the final one."""
+
+    text: str
+    is_best_better: bool
+
+
 class _Findings(NamedTuple):
     result: str
     has_learned: bool | None
@@ -56,12 +63,17 @@ def random_score(config: Config) -> Estimate | None:
     return Estimate(*saved) if saved and is_comparable else None
 
 
-def verdict(config: Config, table: MetricsTable) -> str:
-    """Returns the verdict on a run with these metrics."""
+def verdict(config: Config, table: MetricsTable, comparison: Comparison | None = None) -> str:
+    """Returns the verdict on a run with these metrics. A comparison overrules its evaluations."""
     found = _of_scores(config, table) or _of_matches(table)
     if found is None:
         return "The run has no scores, since it was not evaluated. Run muzero-evaluate."
-    return f"{found.result} {_advice(config, found)}"
+    if comparison is None:
+        return f"{found.result} {_advice(config, found)}"
+    if comparison.is_best_better:
+        final = found.result.replace("The agent", "The final agent", 1)
+        return f"{final} {comparison.text}"
+    return f"{found.result} {comparison.text} {_advice(config, found._replace(evaluations=[]))}"
 
 
 def _advice(config: Config, found: _Findings) -> str:

@@ -99,9 +99,8 @@ class Runtime(ABC):
                     stop.request(f"stopping after learner step {self.learner_step}")
             self._end(stop)
         if not stop.requested:
-            self._log(verdict(config, History.of(self.run_dir).table()))
-            if message := run_off(config, self.checkpoints, self.evaluations, self.learner_step):
-                self._log(message)
+            comparison = run_off(config, self.checkpoints, self.evaluations, self.learner_step)
+            self._log(verdict(config, History.of(self.run_dir).table(), comparison))
         return self.evaluations.newest
 
     def __enter__(self) -> Self:

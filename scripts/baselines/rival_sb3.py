@@ -23,13 +23,13 @@ import numpy as np
 import torch
 
 try:
-    from stable_baselines3 import PPO, SAC
+    from stable_baselines3 import DQN, PPO, SAC
     from stable_baselines3.common.base_class import BaseAlgorithm
     from stable_baselines3.common.callbacks import BaseCallback
     from stable_baselines3.common.env_util import make_atari_env, make_vec_env
     from stable_baselines3.common.evaluation import evaluate_policy
     from stable_baselines3.common.torch_layers import BaseFeaturesExtractor
-    from stable_baselines3.common.vec_env import VecEnv, VecFrameStack
+    from stable_baselines3.common.vec_env import VecEnv, VecFrameStack, VecNormalize
 except ModuleNotFoundError as error:
     raise SystemExit(
         f"{error}: install stable-baselines3 in a separate virtual environment, "
@@ -53,6 +53,15 @@ class Task(NamedTuple):
     settings: dict[str, Any]
     num_envs: int = 1
     policy: str = "MlpPolicy"
+    normalizes: bool = False
+    """Whether observations and rewards are normalized by running statistics."""
+
+    def make(self, name: str, seed: int) -> BaseAlgorithm:
+        """Returns the untrained model for an environment."""
+        envs = make_envs(name, self.num_envs, seed)
+        if self.normalizes:
+            envs = VecNormalize(envs, gamma=self.settings["gamma"])
+        return self.algorithm(self.policy, envs, seed=seed, device="cpu", **self.settings)
 
 
 class GridFeatures(BaseFeaturesExtractor):
@@ -105,6 +114,37 @@ TASKS = {
     f"MinAtar/{game}-v1": Task(PPO, 1e7, _MINATAR, 8)
     for game in ("Asterix", "Breakout", "Freeway", "Seaquest", "SpaceInvaders")
 }
+
+_CARTPOLE_DQN = {
+    "learning_rate": 2.3e-3, "batch_size": 64, "buffer_size": 100_000, "learning_starts": 1_000,
+    "target_update_interval": 10, "train_freq": 256, "gradient_steps": 128,
+    "exploration_fraction": 0.16, "exploration_final_eps": 0.04,
+    "policy_kwargs": {"net_arch": [256, 256]},
+}  # fmt: skip
+_LUNARLANDER_DQN = {
+    "learning_rate": 6.3e-4, "batch_size": 128, "buffer_size": 50_000, "learning_starts": 0,
+    "target_update_interval": 250, "train_freq": 4, "gradient_steps": -1,
+    "exploration_fraction": 0.12, "exploration_final_eps": 0.1,
+    "policy_kwargs": {"net_arch": [256, 256]},
+}  # fmt: skip
+_PENDULUM_PPO = {
+    "n_steps": 1024, "gamma": 0.9, "learning_rate": 1e-3, "use_sde": True, "sde_sample_freq": 4,
+}  # fmt: skip
+_HALF_CHEETAH_PPO = {
+    "n_steps": 512, "gamma": 0.98, "learning_rate": 2.0633e-5, "ent_coef": 0.000401762,
+    "clip_range": 0.1, "n_epochs": 20, "gae_lambda": 0.92, "max_grad_norm": 0.8, "vf_coef": 0.58096,
+    "policy_kwargs": {
+        "log_std_init": -2, "ortho_init": False, "activation_fn": torch.nn.ReLU,
+        "net_arch": [256, 256],
+    },
+}  # fmt: skip
+ALTERNATIVES = {
+    "CartPole-v1": Task(DQN, 5e4, _CARTPOLE_DQN),
+    "LunarLander-v3": Task(DQN, 1e5, _LUNARLANDER_DQN),
+    "Pendulum-v1": Task(PPO, 1e5, _PENDULUM_PPO, 4),
+    "HalfCheetah-v5": Task(PPO, 1e6, _HALF_CHEETAH_PPO, normalizes=True),
+}
+"""The Zoo's other algorithm, for the races of `bench_suite.py`."""
 
 
 def make_envs(name: str, num_envs: int, seed: int) -> VecEnv:
@@ -179,10 +219,7 @@ def main() -> None:
     arguments = parser.parse_args()
     torch.set_num_threads(arguments.threads)
     task = TASKS[arguments.environment]
-    model = task.algorithm(
-        task.policy, make_envs(arguments.environment, task.num_envs, arguments.seed),
-        seed=arguments.seed, device="cpu", **task.settings,
-    )  # fmt: skip
+    model = task.make(arguments.environment, arguments.seed)
     interval = arguments.interval or max(10.0, 3.0 * arguments.minutes)
     evaluation = PeriodicEvaluation(
         make_envs(arguments.environment, task.num_envs, arguments.seed + 1000),

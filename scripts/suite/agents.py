@@ -1,7 +1,6 @@
-"""The agents that are not plain variants of the trainer: random play, baselines and races."""
+"""The agents that are not plain variants of the trainer: random play and baselines."""
 
 import importlib
-import math
 import time
 from collections.abc import Mapping
 from typing import Any
@@ -9,7 +8,6 @@ from typing import Any
 import gymnasium
 import numpy as np
 
-import muzero
 from suite.task import Result
 from suite.trial import Trial
 
@@ -23,6 +21,11 @@ def random_play(trial: Trial) -> Result:
         return space.sample() if mask is None else space.sample(mask.astype("int8"))
 
     return trial.finish(policy)
+
+
+def base_stock(trial: Trial) -> Result:
+    """Fills an inventory up to 27 units, but orders at most its mean demand of 5."""
+    return trial.finish(lambda units, _: int(np.clip(27 - units.sum(), 0, 5)))
 
 
 def model_free(trial: Trial) -> Result:
@@ -94,51 +97,6 @@ def masked_ppo(trial: Trial) -> Result:
 
     model.learn(trial.steps or 10**9, lambda *_: trial.progress(model.num_timesteps, policy) < 1.0)
     return trial.finish(policy)
-
-
-class Race(muzero.Callback):
-    """Ends a run at the task's good score or its time limit, which includes evaluations."""
-
-    def __init__(self, trial: Trial) -> None:
-        assert trial.task.good is not None
-        self._goal, self._limit = trial.task.good.score, 60 * (trial.minutes or math.inf)
-        self._start = time.process_time()
-        self.result = {"best_score": -math.inf, "seconds_with_evaluations": 0.0}
-
-    def continues(self, score: float) -> bool:
-        """Notes an evaluation, and returns whether training should continue."""
-        best, seconds = max(self.result["best_score"], score), time.process_time() - self._start
-        self.result = {"best_score": best, "seconds_with_evaluations": seconds}
-        return best < self._goal and seconds < self._limit
-
-    def on_evaluation(self, step: int, metrics: Mapping[str, float]) -> bool:
-        """Passes the trainer's evaluations to `continues`."""
-        return self.continues(metrics["evaluation/score_mean"])
-
-
-def racing_trainer(trial: Trial, *, interval: int) -> Result:
-    """Races the trainer. It is not given the time limit, which would change its schedules."""
-    race = Race(trial)
-    settings = f"evaluation.interval={interval}", f"evaluation.games={trial.episodes}"
-    return trial.train(*settings, callbacks=[race]) | race.result
-
-
-def racing_ppo(trial: Trial, *, env_id: str, interval: int) -> Result:
-    """Races PPO with the tuned hyperparameters of `rival_sb3.py`."""
-    from baselines.rival_sb3 import TASKS, evaluate_policy, make_envs
-
-    race, tuned = Race(trial), TASKS[env_id]
-    envs = make_envs(env_id, tuned.num_envs, trial.seed)
-    held_out = make_envs(env_id, trial.episodes, trial.seed + 99)
-    model = tuned.algorithm(tuned.policy, envs, seed=trial.seed, device="cpu", **tuned.settings)
-
-    def continues(*_: Any) -> bool:
-        if model.num_timesteps % interval:
-            return True
-        return race.continues(float(np.mean(evaluate_policy(model, held_out, trial.episodes)[0])))
-
-    model.learn(int(tuned.steps), continues)
-    return {"env_steps": model.num_timesteps} | race.result
 
 
 def nfsp_leduc(trial: Trial) -> Result:

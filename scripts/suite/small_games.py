@@ -205,14 +205,66 @@ class Rain(gym.Env[Any, Any]):
         return image, float(caught), self.drops == self.DROPS, False, {}
 
 
-def blind_pole(render_mode: str | None = None) -> gym.Env[Any, Any]:
-    """Creates CartPole without its two velocities."""
-    env = gym.make("CartPole-v1", render_mode=render_mode).unwrapped
-    space = spaces.Box(-5, 5, (2,), np.float32)
+class Inventory(gym.Env[Any, Any]):
+    """Order 0 to 10 units a day, to sell from the fourth day on. Unmet demand is lost.
+
+    The observation is the stock, followed by the three orders that have not arrived.
+    """
+
+    MEAN_DEMAND, PRICE, COST, STORAGE = 5, 4.0, 2.0, 0.25
+
+    def __init__(self) -> None:
+        self.observation_space = spaces.Box(0, np.inf, (4,), np.float32)
+        self.action_space = spaces.Discrete(11)
+
+    def reset(
+        self, *, seed: int | None = None, options: dict[str, Any] | None = None
+    ) -> tuple[Any, dict[str, Any]]:
+        """Starts an episode."""
+        super().reset(seed=seed)
+        self.units = np.array([10, 5, 5, 5], np.float32)
+        return self.units.copy(), {}
+
+    def step(self, action: int) -> tuple[Any, float, bool, bool, dict[str, Any]]:
+        """Applies an action."""
+        stock, arriving, *later = self.units
+        sold = min(stock, self.np_random.poisson(self.MEAN_DEMAND))
+        self.units = np.array([stock - sold + arriving, *later, action], np.float32)
+        profit = self.PRICE * sold - self.COST * action - self.STORAGE * (stock - sold)
+        return self.units.copy(), float(profit), False, False, {}
+
+
+class Delayed(gym.ActionWrapper[Any, Any, Any]):
+    """Applies each continuous action three steps after it is chosen."""
+
+    def reset(self, **arguments: Any) -> Any:
+        """Starts an episode, whose first three actions are 0."""
+        self._waiting = [np.zeros_like(self.action_space.sample())] * 3
+        return self.env.reset(**arguments)
+
+    def action(self, action: Any) -> Any:
+        """Returns the action that is due."""
+        due, *self._waiting = *self._waiting, np.array(action)
+        return due
+
+
+def without_velocities(env_id: str, render_mode: str | None = None) -> gym.Env[Any, Any]:
+    """Creates an environment in which every other feature is a velocity, and hides those."""
+    env = gym.make(env_id, render_mode=render_mode).unwrapped
+    space: Any = env.observation_space
+    space = spaces.Box(space.low[::2], space.high[::2])
     return gym.wrappers.TransformObservation(env, lambda seen: seen[::2], space)
 
 
-register("BlindPole-v0", "suite.small_games:blind_pole")
+def delayed_pendulum(render_mode: str | None = None) -> gym.Env[Any, Any]:
+    """Creates Pendulum with delayed actions."""
+    return Delayed(gym.make("Pendulum-v1", render_mode=render_mode).unwrapped)
+
+
+register("BlindPole-v0", "suite.small_games:without_velocities", kwargs={"env_id": "CartPole-v1"})
+register("BlindCar-v0", "suite.small_games:without_velocities", kwargs={"env_id": "MountainCar-v0"})
+register("DelayedPendulum-v0", "suite.small_games:delayed_pendulum")
+register("Inventory-v0", "suite.small_games:Inventory")
 register("Lamp-v0", "suite.small_games:Lamp", max_episode_steps=1)
 register("Pennies-v0", "suite.small_games:Lamp", max_episode_steps=1, kwargs={"price": 0.001})
 register("Key-v0", "suite.small_games:Key", max_episode_steps=50)

@@ -70,6 +70,12 @@ def test_curl_trains_without_a_graph(tmp_path):
     assert "the learner step runs without a CUDA graph" in log
 
 
+def test_steps_that_differ_run_without_a_graph(tmp_path):
+    train(f"{CAPTURED['action_values']} learner.imagination_interval=3", tmp_path / "run")
+    log = "".join(path.read_text() for path in (tmp_path / "run").glob("*.log"))
+    assert "without a CUDA graph: with learner.imagination_interval=3" in log
+
+
 def test_a_run_resumes_on_the_gpu_and_on_the_cpu(tmp_path):
     run_dir = tmp_path / "run"
     train("experiment=cartpole learner.num_unroll_steps=1", run_dir)

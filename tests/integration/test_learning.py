@@ -74,7 +74,7 @@ def test_budget_alone_solves_pendulum(tmp_path):
         ("MountainCar-v0 replay.max_env_steps=6000", -140.0),
         ("MountainCarContinuous-v0 learner.num_steps=3000", 80.0),
         # 500 one-hot inputs, which get an embedding. An agent that delivers nobody scores -200.
-        ("Taxi-v4 learner.num_steps=6000", 0.0),
+        ("Taxi-v4 learner.num_steps=6000", 5.0),
         # With slow value propagation, it only learns to fall forward, for at most 500.
         ("Hopper-v5 learner.num_steps=7000", 800.0),
         ("MinAtar/Breakout-v1 learner.num_steps=4000 env.max_episode_steps=2500", 12.0),

@@ -75,14 +75,39 @@ def predict(network):
     return output.policy_logits.numpy(), network.value_support.decode(output.value_logits).numpy()
 
 
-@pytest.mark.parametrize(("scale", "imagination"), [(1.0, 1.0), (1e4, 0.0), (-0.1, 1.0)])
-def test_values_of_a_chain_are_learned_at_any_scale(scale, imagination):
-    learner = learner_of(3, imagination_weight=imagination)
+@pytest.mark.parametrize(
+    ("scale", "imagination", "interval"),
+    [(1.0, 1.0, 1), (1e4, 0.0, 1), (-0.1, 1.0, 1), (1e4, 1.0, 4)],
+)
+def test_values_of_a_chain_are_learned_at_any_scale(scale, imagination, interval):
+    learner = learner_of(3, imagination_weight=imagination, imagination_interval=interval)
     train(learner, lambda rng: chain(rng, scale))
     logits, value = predict(learner.network)
     expected = scale * GAMMA ** np.array([2, 1, 0]) if scale > 0 else np.zeros(3)
     np.testing.assert_allclose(value, expected, atol=0.05 * abs(scale))
     assert logits[2].argmax() == int(scale > 0) and (logits.argmin(1) == 2).all()
+
+
+def test_model_and_statistics_change_once_per_interval_and_critics_always():
+    learner, rng = learner_of(3, imagination_interval=3), np.random.default_rng(0)
+    network = learner.network
+    watched = network.dynamics.bias_1, network.returns.mean, network.critic.values.bias_1
+    for step in range(7):
+        before = [each.detach().clone() for each in watched]
+        learner.step(chain(rng))
+        changed = [not torch.equal(*pair) for pair in zip(before, watched, strict=True)]
+        assert changed == [step % 3 == 0, step % 3 == 0, True]
+
+
+def test_learner_resumes_exactly_between_two_steps_of_the_model():
+    whole, resumed = (learner_of(3, imagination_interval=4) for _ in range(2))
+    batches = [chain(np.random.default_rng(seed)) for seed in range(9)]
+    for batch in batches[:2]:
+        whole.step(batch)
+    resumed.restore(*whole.state())
+    for batch in batches[2:]:
+        whole.step(batch), resumed.step(batch)
+    assert_equal(resumed.state()[0], whole.state()[0])
 
 
 def test_multi_discrete_choices_are_learned_separately():

@@ -221,6 +221,27 @@ def test_budget_changes_only_the_schedule(budget, ratio, games):
     )
 
 
+@pytest.mark.parametrize(
+    ("settings", "interval"),
+    [
+        (CARTPOLE, 4),
+        (f"{CARTPOLE} runtime.minutes=1", 4),
+        (f"{CARTPOLE} learner.imagination_interval=2", 2),
+        (f"{CARTPOLE} replay.max_env_steps=5000", 1),
+        ("env=gym env.id=Taxi-v4", 1),  # the model's losses train the embedding
+    ],
+)
+def test_model_is_used_in_fewer_steps_where_data_are_cheap(settings, interval):
+    config = adapted(f"{settings} runtime.device=cpu")
+    assert config.learner.imagination_interval == interval
+
+
+def test_learning_ends_with_the_data():
+    config = adapted(f"{CARTPOLE} replay.max_env_steps=5000")
+    num_samples = (5_000 - config.replay.min_size) * config.replay.samples_per_insert
+    assert config.learner.num_steps == num_samples / config.learner.batch_size
+
+
 def test_explicit_simulations_also_apply_to_self_play():
     assert adapted(CARTPOLE).selfplay.num_simulations == 2
     selfplay = adapted(f"{CARTPOLE} search.num_simulations=32").selfplay

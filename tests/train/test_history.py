@@ -97,6 +97,15 @@ def test_history_is_logged_and_survives_export_and_warm_start(run, tmp_path):
     assert (env.num_stacked_frames, env.previous_action) == (4, True)
 
 
+def test_onnx_policy_takes_the_history_that_the_run_found(run):
+    pytest.importorskip("onnxruntime")
+    from tests.deploy.test_policy import check_policy
+
+    folder = run.export(run.folder.parent / "onnx", format="onnx").folder
+    files = {path.name: path.read_bytes() for path in folder.iterdir() if path.is_file()}
+    check_policy(files, run.agent(num_simulations=0))
+
+
 @pytest.mark.slow
 def test_cartpole_without_velocities_is_learned(tmp_path):
     run = muzero.train("env=gym", BLIND, "learner.num_steps=8000", "seed=1", f"run_dir={tmp_path}")

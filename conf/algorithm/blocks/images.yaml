@@ -9,4 +9,5 @@ replay:
 learner:
   # The maximum over the actions turns noise in the encoder's weights into inflated values.
   learning_rate: 1e-3
+  final_learning_rate_fraction: 0.1
   average_decay: 0.95

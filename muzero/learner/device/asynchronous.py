@@ -31,6 +31,8 @@ def can_capture(network: MuZeroNetwork, config: LearnerConfig, reads_batches: bo
     is_custom = not is_builtin(network) or network.auxiliary_losses
     if reads_batches:
         reason = "one of its losses prepares each batch on the host"
+    elif config.imagination_interval > 1:
+        reason = f"with learner.imagination_interval={config.imagination_interval}, steps differ"
     elif config.compile:
         reason = "learner.compile=true"
     elif is_custom and not config.cuda_graph:
@@ -82,7 +84,8 @@ class DeviceStep:
         average_rate = 0.0 if self._average is None else self._average.rate(step)
         rates = (torch.full((), x, device=self._device) for x in (learning_rate, average_rate))
         download = Download(self._run(inputs, *rates))
-        return lambda: read_results(self._metric_names, download.result())
+        names = self._metric_names  # the next step may have others
+        return lambda: read_results(names, download.result())
 
     def _step(self, inputs: Inputs, rate: Tensor, average_rate: Tensor) -> Tensor:
         saved_buffers = [buffer.clone() for buffer in self._buffers]

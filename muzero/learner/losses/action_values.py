@@ -4,6 +4,9 @@ Each batch trains the critics on `B` real n-step returns and on `M` imagined tra
 from rollouts of the model that branch off replayed states and advance by one step per batch. Their
 weight is the model's measured trust, so an inaccurate model leaves a model-free learner.
 
+Small networks spend their time on operator calls, about half of them for the model and the running
+statistics. `learner.imagination_interval` leaves both out of the steps in between.
+
 Shapes: `B` batch size, `K` steps of a return, `E` ensemble size, `L` latent size, `A` size of an
 encoded action, `M` real transitions from which the model learns, `P` those on which it is measured.
 """
@@ -100,6 +103,8 @@ class ActionValueObjective(Objective[Predictions]):
         steps = torch.arange(config.num_unroll_steps + 1, device=network.device)
         self._discounts = context.discount**steps
         self._targets: Targets
+        self._is_full_step = True
+        """Whether this step also updates the model and the running statistics."""
 
     def weights(self) -> dict[str, float]:
         """Returns the weight of each term."""
@@ -118,6 +123,9 @@ class ActionValueObjective(Objective[Predictions]):
     def draw(self, inputs: Inputs, rng: torch.Generator) -> dict[str, Tensor]:
         """Samples the noise of the actions, and the numbers that end rollouts."""
         size, count = len(inputs.weight), len(inputs.weight[self._modelled])
+        self._is_full_step = self.context.progress()[0] % self.config.imagination_interval == 0
+        if not self._is_full_step:
+            return {"noise": torch.randn(3, size, self._sizes[1], generator=rng)}
         return {
             "noise": torch.randn(3, size + count, self._sizes[1], generator=rng),
             "end": torch.rand(count, generator=rng) / (1.0 - 1.0 / ROLLOUT_LENGTH),
@@ -126,53 +134,66 @@ class ActionValueObjective(Objective[Predictions]):
     @torch.no_grad()
     def prepare(self, inputs: Inputs) -> Inputs:
         """Computes the targets with the target network, and updates the running statistics."""
-        network, target, size = self.network, self._target, len(inputs.weight)
+        network, size = self.network, len(inputs.weight)
         inputs = inputs._replace(reward=network.to_unit(inputs.reward))
+        reward, discount, index = self._n_step(inputs)
+        assert inputs.next_observation is not None
+        observation, legal = inputs.next_observation.index_select(0, index), None
+        if inputs.legal is not None and inputs.next_legal is not None:
+            legal = inputs.next_legal.flatten(0, 1).index_select(0, index)
+        if not self._is_full_step:
+            last = self._encoded(self._target.encoder(observation), legal)
+            self._targets = self._without_model(inputs, reward, discount, Ends(last, legal))
+            return inputs
+        interval, rows = self.config.imagination_interval, self._modelled
         has_outcomes = (inputs.reward[0] != inputs.reward[0, 0]) | (inputs.observation_mask[0] == 0)
         network.num_updates.add_(
             torch.stack([torch.ones_like(has_outcomes[0]), has_outcomes.any()])
         )
         first_rate = 1.0 / network.num_updates[0]
-        rate = first_rate.clamp(min=INPUT_RATE)
-        reward, discount, index = self._n_step(inputs)
-        assert inputs.next_observation is not None
-        rows = self._modelled
-        observations = [inputs.observation[rows], inputs.next_observation[:size][rows]]
+        rate = first_rate.clamp(min=min(interval * INPUT_RATE, 1.0))
+        observations = [inputs.observation[rows], inputs.next_observation[:size][rows], observation]
         count = len(observations[0])
-        observations.append(inputs.next_observation.index_select(0, index))
-        features = target.encoder(torch.cat(observations))
+        features = self._target.encoder(torch.cat(observations))
         if network.features is not None:
             network.features.update(features[:count], rate)
-        masks = following_legal = last_legal = None
-        if inputs.legal is not None and inputs.next_legal is not None:
+        masks = following_legal = None
+        if inputs.legal is not None and inputs.next_legal is not None and legal is not None:
             following_legal = inputs.next_legal[0, rows]
-            last_legal = inputs.next_legal.flatten(0, 1).index_select(0, index)
             if network.masks is not None:
                 network.masks.update(inputs.legal, rate)
-                masks = torch.cat([inputs.legal[rows] > 0.0, following_legal, last_legal])
-        latents = network.with_mask(target.embedded(network.standardized(features)), masks)
-        latent, following, last = latents.split([count, count, size])
-        action = network.critic.encode(inputs.action[0], latent)
+                masks = torch.cat([inputs.legal[rows] > 0.0, following_legal, legal])
+        latent, following, last = self._encoded(features, masks).split([count, count, size])
         if self._imagines:
             real = Outcome(following, inputs.reward[0, rows], inputs.observation_mask[0, rows])
             network.changes.update(change_to(latent, real), rate)
             self._targets = self._with_imagined(
                 inputs,
                 latent,
-                action,
+                network.critic.encode(inputs.action[0], latent),
                 Ends(following, following_legal),
-                (reward, discount, Ends(last, last_legal)),
+                (reward, discount, Ends(last, legal)),
                 real,
             )
         else:
-            value = self._iteration.evaluate(
-                last, last_legal, inputs.draws["noise"][:2, :size]
-            ).value
-            self._targets = Targets(
-                None, action, self._return(reward, discount, last, value), None, None
-            )
-        network.returns.update(self._targets.value[:size, None], first_rate.clamp(min=RETURN_RATE))
+            self._targets = self._without_model(inputs, reward, discount, Ends(last, legal))
+        rate = first_rate.clamp(min=min(interval * RETURN_RATE, 1.0))
+        network.returns.update(self._targets.value[:size, None], rate)
         return inputs
+
+    def _encoded(self, features: Tensor, legal: Tensor | None) -> Tensor:
+        """Returns the target network's latent states, with the newest running statistics."""
+        network = self.network
+        return network.with_mask(self._target.embedded(network.standardized(features)), legal)
+
+    def _without_model(
+        self, inputs: Inputs, reward: Tensor, discount: Tensor, last: Ends
+    ) -> Targets:
+        """Returns the targets of the real steps only."""
+        noise = inputs.draws["noise"][:2, : len(reward)]
+        value = self._iteration.evaluate(last.latent, last.legal, noise).value
+        action = self.network.critic.encode(inputs.action[0], last.latent)
+        return Targets(None, action, self._return(reward, discount, last.latent, value), None, None)
 
     def _n_step(self, inputs: Inputs) -> tuple[Tensor, Tensor, Tensor]:
         """Returns the rewards and discounts `[B]` of the returns, and where they end.
@@ -195,7 +216,8 @@ class ActionValueObjective(Objective[Predictions]):
         """
         network, value = self.network, self._target.unscaled(value)
         if self.config.novelty_bonus > 0.0 and network.embedding is None:
-            decay = (network.num_updates[1] / -NOVELTY_BATCHES).exp()
+            batches = NOVELTY_BATCHES / self.config.imagination_interval
+            decay = (network.num_updates[1] / -batches).exp()
             novelty = latent[:, : network.num_observed].square().mean(1).log1p() - TYPICAL_NOVELTY
             # In proportion to the steps taken, whose discount also includes any chance of ending.
             span = (1.0 - discount).clamp(
@@ -295,11 +317,13 @@ class ActionValueObjective(Objective[Predictions]):
         critics = network.unscaled(_probes(values.mean(0)[self._modelled]))
         errors = ((torch.stack([predicted, critics]) - real) / network.value_scale[1]).square()
         # Limited, so that one outlier does not decide the trust for thousands of batches.
-        network.errors.lerp_(errors.clamp(max=4.0).mean(1), ERROR_RATE)
+        rate = min(self.config.imagination_interval * ERROR_RATE, 1.0)
+        network.errors.lerp_(errors.clamp(max=4.0).mean(1), rate)
 
     def finish_step(self) -> None:
         """Standardizes the critics' outputs by the updated moments of the returns."""
-        self.network.rescale_values()
+        if self._is_full_step:
+            self.network.rescale_values()
 
     def priorities(self, loss: Loss, inputs: Inputs) -> Tensor:
         """Returns the absolute temporal-difference errors `[B]`."""
@@ -339,7 +363,8 @@ class ActionValueObjective(Objective[Predictions]):
     def unused_parameters(self, inputs: Inputs) -> set[str]:
         """Without imagination, the model is not trained."""
         names = (f"dynamics.{name}" for name, _ in self.network.dynamics.named_parameters())
-        return super().unused_parameters(inputs) | (set() if self._imagines else set(names))
+        is_trained = self._imagines and self._is_full_step
+        return super().unused_parameters(inputs) | (set() if is_trained else set(names))
 
 
 def _probes(modelled: Tensor) -> Tensor:

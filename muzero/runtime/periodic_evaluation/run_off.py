@@ -3,6 +3,7 @@
 The best of several noisy evaluations overstates its checkpoint, so both play new episodes.
 """
 
+import logging
 import math
 from collections.abc import Mapping
 from dataclasses import replace
@@ -11,9 +12,12 @@ from statistics import fmean
 from muzero.checkpoint import CheckpointError, CheckpointManager
 from muzero.config.schema import Config
 from muzero.host.engine_command import EngineError
+from muzero.report.verdict import Comparison
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, as_metrics, objective
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
+
+logger = logging.getLogger(__name__)
 
 SEEDS = 2**31 + 2, 2**31 + 3
 """Branches of the evaluation seed that nothing else uses."""
@@ -21,14 +25,14 @@ SEEDS = 2**31 + 2, 2**31 + 3
 
 def run_off(
     config: Config, checkpoints: CheckpointManager, evaluations: Evaluations, final: int
-) -> str | None:
+) -> Comparison | None:
     """Compares the two if the evaluations during training favor the best one, and saves the result.
 
     Args:
         final: The last learner step.
 
     Returns:
-        A message for the log; None if there was nothing to compare.
+        The result for the verdict; None if nothing was compared.
     """
     best, peak, last = checkpoints.best_step, evaluations.best, objective(evaluations.newest)
     if best is None or best == final or evaluations.newest_step != final or config.env.seats:
@@ -51,14 +55,19 @@ def run_off(
         is_better = old - new > math.hypot(old_error, new_error)
         checkpoints.mark_best(best, outplays=final if is_better else None)
     except (CheckpointError, EngineError) as error:  # the run itself is complete
-        return f"The best checkpoint (step {best}) was not compared with the final one: {error}"
+        logger.warning(
+            "The best checkpoint (step %d) was not compared with the final one: %s", best, error
+        )
+        return None
     found = (
         f"In {len(SEEDS) * games} new games each, the best checkpoint (step {best}) scored "
         f"{old:.4g} and the final one {new:.4g}. "
     )
     if is_better:
-        return found + f"Step {best} is the run's agent; checkpoint=newest selects the final one."
-    return found + "The final one is the run's agent."
+        found += f"Step {best} is the run's agent; checkpoint=newest selects the final one."
+    else:
+        found += "The final one is the run's agent."
+    return Comparison(found, is_better)
 
 
 def _measure(

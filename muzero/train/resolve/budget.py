@@ -11,8 +11,6 @@ OPT_OUTS = ("experiment", "debug", "reanalyze")
 """Groups that state how to train, so that the budget only ends data collection."""
 MAX_LEARNER_STEPS = 20_000
 """The replay ratio is lowered for large budgets, within its range, to stay below this."""
-FINAL_PHASE = 0.15
-"""Extra learner steps after the last data arrive, as a fraction of those before."""
 NUM_EVALUATIONS = 4
 MOST_VIEWED_PLANES = 16
 """The size of an egocentric view grows with the square of the number of planes."""
@@ -24,6 +22,8 @@ class Effort(NamedTuple):
     min_ratio: float
     max_ratio: float
     learner_steps: int = MAX_LEARNER_STEPS
+    final_phase: float = 0.15
+    """Extra learner steps after the last data arrive, as a fraction of those before."""
 
 
 MUZERO_EFFORT, MUZERO_BUDGET = Effort(0.5, 8.0, 2_200), 20_000
@@ -79,7 +79,8 @@ def schedule(
         ratio = round(min(max(affordable, effort.min_ratio), effort.max_ratio), 1)
     num_steps = config.learner.num_steps
     if "learner.num_steps" not in given:
-        num_steps = max(round((budget - min_size) * ratio / batch_size * (1 + FINAL_PHASE)), 1)
+        num_samples = (budget - min_size) * ratio
+        num_steps = max(round(num_samples / batch_size * (1 + effort.final_phase)), 1)
     return {
         "replay.min_size": min_size,
         "replay.samples_per_insert": ratio,

@@ -13,8 +13,10 @@ from muzero.train.resolve.command import Settings, block
 
 MOST_FEATURES = 256
 """Larger observations get a learned latent state, and larger images also get convolutions."""
-VECTOR_EFFORT, IMAGE_EFFORT = Effort(12.0, 128.0), Effort(4.0, 32.0)
-"""For a budget of steps. With images, a learner step costs several times as much."""
+VECTOR_EFFORT = Effort(12.0, 128.0, final_phase=0.0)
+"""For a budget of steps. Once the data end, nothing would correct an overestimated action."""
+IMAGE_EFFORT = Effort(4.0, 32.0)
+"""With images, a learner step costs several times as much."""
 CPU_PIXEL_EFFORT = Effort(3.0, 32.0, 12_000)
 """Keeps 500,000 steps of Atari within half an hour of one core."""
 IMAGE_HORIZON = 50.0

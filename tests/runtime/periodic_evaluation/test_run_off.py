@@ -46,6 +46,13 @@ def test_best_checkpoint_must_be_clearly_ahead_twice(train, during, fresh, deliv
     assert run.agent(checkpoint="best").model.version == 10
 
 
+def test_verdict_does_not_advise_a_checkpoint_that_lost_in_new_games(train, caplog):
+    with caplog.at_level(logging.INFO, "muzero"):
+        train(150.0, 90.0)
+    assert "The final one is the run's agent" in caplog.text
+    assert "checkpoint=best" not in caplog.text
+
+
 def test_commands_use_the_delivered_agent_until_training_continues(train, tmp_path, capsys, caplog):
     with caplog.at_level(logging.INFO, "muzero"):
         run = train(150.0, 150.0)

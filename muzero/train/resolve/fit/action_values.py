@@ -16,6 +16,8 @@ from muzero.train.resolve.probe import Probe
 
 STEPS_PER_GAME, MIN_GAMES = 3_000, 2
 """A small budget gets few environments, so that each finishes several episodes."""
+IMAGINATION_INTERVAL = 4
+"""Without a budget of steps, real transitions are cheaper than imagined ones."""
 _SEARCH_SIZE = (
     *("search", "search.num_simulations", "search.max_depth", "search.max_num_considered_actions"),
     *("selfplay.num_simulations", "selfplay.max_depth", "selfplay.progressive_simulations"),
@@ -68,6 +70,9 @@ def fit(command: Command) -> Command:
     if getattr(config.network, "embedding_size", 0) > 0:
         reason = "the bonus needs standardized features instead of a learned latent state"
         command = command.insist({"learner.novelty_bonus": 0.0}, reason)
+    elif budget is None and _saves_time_without_model(command):
+        reason = "on a CPU, real steps cost less time than imagined ones"
+        command = command.choose({"learner.imagination_interval": IMAGINATION_INTERVAL}, reason)
     if given.keys() & _SEARCH_SIZE:
         settings = {"selfplay.num_simulations": None, "selfplay.max_depth": None}
         command = command.insist(settings, "the command's search also applies to self-play")
@@ -75,6 +80,14 @@ def fit(command: Command) -> Command:
         reason = f"action values have two hidden layers of network.size={size}"
         command = command.insist(observations.hidden_layers(size), reason)
     return command
+
+
+def _saves_time_without_model(command: Command) -> bool:
+    """Returns whether the learner is on a CPU and gets new data, unless a user's file decides."""
+    from muzero.runtime.assembly.devices import has_gpu  # imports torch, which is slow
+
+    config = command.config
+    return not (command.custom_file or config.data.offline or has_gpu(config.runtime.device))
 
 
 def _fit_observations(command: Command) -> tuple[Command, Effort]:
