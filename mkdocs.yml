@@ -112,6 +112,7 @@ nav:
       - Glossary: glossary.md
   - Internals:
       - Algorithms: algorithms.md
+      - Frozen models: frozen_models.md
       - Architecture: architecture.md
       - The Ray runtime: fleet.md
       - Inference: inference.md

@@ -166,7 +166,7 @@ class MLPConfig(NetworkConfig):
     residual_dynamics: bool = False
     """Add the previous latent state to the output of the dynamics before it is scaled."""
     transition_size: int = limited(0, AT_LEAST_0)
-    """Width of the networks that [predict frames](algorithms.md#predicted-frames). With
+    """Width of the networks that [predict frames](frozen_models.md#predicted-frames). With
     `transition=frames`, 0 uses 64.
     """
     memory: str = one_of("none", "gru", "attention", default="none")
@@ -217,7 +217,7 @@ class ResNetConfig(NetworkConfig):
     capture elsewhere is compulsory.
     """
     transition_size: int = limited(0, AT_LEAST_0)
-    """Width of the convolutions that [predict frames](algorithms.md#predicted-frames). With
+    """Width of the convolutions that [predict frames](frozen_models.md#predicted-frames). With
     `transition=frames`, 0 uses 24. `num_dynamics_blocks` is then the number of additional
     convolutions in each of the two stages.
     """
