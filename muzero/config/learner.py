@@ -81,9 +81,9 @@ class LearnerConfig:
     the model's trust.
     """
     imagination_interval: int = limited(1, AT_LEAST_1)
-    """With `network.action_values`: only one in this many learner steps trains the model, adds
-    imagined transitions and updates the running statistics. The others take half the time on a
-    CPU. Above 1, it rules out a CUDA graph.
+    """With `network.action_values`: while the model's trust is at most 0.5, only one in this many
+    learner steps trains the model, adds imagined transitions and updates the running statistics.
+    The others take half the time on a CPU. Above 1, it rules out a CUDA graph.
     """
     novelty_bonus: float = limited(1.0, AT_LEAST_0)
     """With `network.action_values`: initial [bonus for unusual

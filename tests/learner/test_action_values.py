@@ -99,6 +99,16 @@ def test_model_and_statistics_change_once_per_interval_and_critics_always():
         assert changed == [step % 3 == 0, step % 3 == 0, True]
 
 
+@pytest.mark.parametrize(("model_error", "is_used"), [(0.1, True), (0.2, False)])
+def test_trusted_model_is_used_in_every_step(model_error, is_used):
+    learner, rng = learner_of(3, imagination_interval=4), np.random.default_rng(0)
+    learner.step(chain(rng))
+    learner.network.errors.copy_(torch.tensor([model_error, 1.0]))  # a trust of 0.66 or 0.41
+    before = learner.network.dynamics.bias_1.detach().clone()
+    learner.step(chain(rng))
+    assert torch.equal(before, learner.network.dynamics.bias_1) is not is_used
+
+
 def test_learner_resumes_exactly_between_two_steps_of_the_model():
     whole, resumed = (learner_of(3, imagination_interval=4) for _ in range(2))
     batches = [chain(np.random.default_rng(seed)) for seed in range(9)]

@@ -5,7 +5,7 @@ from rollouts of the model that branch off replayed states and advance by one st
 weight is the model's measured trust, so an inaccurate model leaves a model-free learner.
 
 Small networks spend their time on operator calls, about half of them for the model and the running
-statistics. `learner.imagination_interval` leaves both out of the steps in between.
+statistics. While the trust is low, `learner.imagination_interval` leaves both out of most steps.
 
 Shapes: `B` batch size, `K` steps of a return, `E` ensemble size, `L` latent size, `A` size of an
 encoded action, `M` real transitions from which the model learns, `P` those on which it is measured.
@@ -32,6 +32,8 @@ from muzero.network.transition import Outcome
 ROLLOUT_LENGTH = 5
 """Mean length of an imagined rollout, unless the model ends it."""
 NUM_PROBES = 16
+TRUSTED = 0.5
+"""Above this trust, imagined steps are worth their time, and every batch has them."""
 EMBEDDED_STRIDE = 4
 """`B / M` with a learned latent state, where each such transition costs two more encodings."""
 INPUT_RATE, RETURN_RATE, ERROR_RATE = 0.002, 0.006, 0.004
@@ -105,6 +107,8 @@ class ActionValueObjective(Objective[Predictions]):
         self._targets: Targets
         self._is_full_step = True
         """Whether this step also updates the model and the running statistics."""
+        self._interval = 1
+        """Steps from one such step to the next, which scale the rates of the statistics."""
 
     def weights(self) -> dict[str, float]:
         """Returns the weight of each term."""
@@ -123,7 +127,9 @@ class ActionValueObjective(Objective[Predictions]):
     def draw(self, inputs: Inputs, rng: torch.Generator) -> dict[str, Tensor]:
         """Samples the noise of the actions, and the numbers that end rollouts."""
         size, count = len(inputs.weight), len(inputs.weight[self._modelled])
-        self._is_full_step = self.context.progress()[0] % self.config.imagination_interval == 0
+        interval = self.config.imagination_interval
+        self._interval = 1 if interval == 1 or self.network.model_trust() > TRUSTED else interval
+        self._is_full_step = self.context.progress()[0] % self._interval == 0
         if not self._is_full_step:
             return {"noise": torch.randn(3, size, self._sizes[1], generator=rng)}
         return {
@@ -145,11 +151,10 @@ class ActionValueObjective(Objective[Predictions]):
             last = self._encoded(self._target.encoder(observation), legal)
             self._targets = self._without_model(inputs, reward, discount, Ends(last, legal))
             return inputs
-        interval, rows = self.config.imagination_interval, self._modelled
+        interval, rows = self._interval, self._modelled
         has_outcomes = (inputs.reward[0] != inputs.reward[0, 0]) | (inputs.observation_mask[0] == 0)
-        network.num_updates.add_(
-            torch.stack([torch.ones_like(has_outcomes[0]), has_outcomes.any()])
-        )
+        num_differing = interval * has_outcomes.any()
+        network.num_updates.add_(torch.stack([torch.ones_like(num_differing), num_differing]))
         first_rate = 1.0 / network.num_updates[0]
         rate = first_rate.clamp(min=min(interval * INPUT_RATE, 1.0))
         observations = [inputs.observation[rows], inputs.next_observation[:size][rows], observation]
@@ -216,8 +221,7 @@ class ActionValueObjective(Objective[Predictions]):
         """
         network, value = self.network, self._target.unscaled(value)
         if self.config.novelty_bonus > 0.0 and network.embedding is None:
-            batches = NOVELTY_BATCHES / self.config.imagination_interval
-            decay = (network.num_updates[1] / -batches).exp()
+            decay = (network.num_updates[1] / -NOVELTY_BATCHES).exp()
             novelty = latent[:, : network.num_observed].square().mean(1).log1p() - TYPICAL_NOVELTY
             # In proportion to the steps taken, whose discount also includes any chance of ending.
             span = (1.0 - discount).clamp(
@@ -317,7 +321,7 @@ class ActionValueObjective(Objective[Predictions]):
         critics = network.unscaled(_probes(values.mean(0)[self._modelled]))
         errors = ((torch.stack([predicted, critics]) - real) / network.value_scale[1]).square()
         # Limited, so that one outlier does not decide the trust for thousands of batches.
-        rate = min(self.config.imagination_interval * ERROR_RATE, 1.0)
+        rate = min(self._interval * ERROR_RATE, 1.0)
         network.errors.lerp_(errors.clamp(max=4.0).mean(1), rate)
 
     def finish_step(self) -> None:

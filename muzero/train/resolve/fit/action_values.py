@@ -17,7 +17,7 @@ from muzero.train.resolve.probe import Probe
 STEPS_PER_GAME, MIN_GAMES = 3_000, 2
 """A small budget gets few environments, so that each finishes several episodes."""
 IMAGINATION_INTERVAL = 4
-"""Without a budget of steps, real transitions are cheaper than imagined ones."""
+"""Without a budget of steps, a model that has little weight is not worth its time."""
 _SEARCH_SIZE = (
     *("search", "search.num_simulations", "search.max_depth", "search.max_num_considered_actions"),
     *("selfplay.num_simulations", "selfplay.max_depth", "selfplay.progressive_simulations"),
@@ -71,7 +71,7 @@ def fit(command: Command) -> Command:
         reason = "the bonus needs standardized features instead of a learned latent state"
         command = command.insist({"learner.novelty_bonus": 0.0}, reason)
     elif budget is None and _saves_time_without_model(command):
-        reason = "on a CPU, real steps cost less time than imagined ones"
+        reason = "on a CPU, that saves time while the model has little weight"
         command = command.choose({"learner.imagination_interval": IMAGINATION_INTERVAL}, reason)
     if given.keys() & _SEARCH_SIZE:
         settings = {"selfplay.num_simulations": None, "selfplay.max_depth": None}
