@@ -43,7 +43,7 @@ COLUMNS = {
 }
 KEY = ("budget", "task", "agent", "seed")
 MEASURED = ("score", "score_without_search", "solved", "env_steps", "seconds", "points", *MEASURES)
-MEASURED += ("score_of_solve",)
+MEASURED += ("score_of_solve", "best_score")
 MEASURED += tuple(name.replace("mean_return", "standard_error") for name in MEASURES)
 Run = dict[str, Any]
 

@@ -24,6 +24,10 @@ UNEXPLAINED, REMAINING = 0.25, 0.07
 fraction of itself. Smaller gains also occur without hidden state, wherever a regression is too
 simple for the dynamics.
 """
+UNEXPLAINED_BY_DELAY = 0.01
+"""Replaces `UNEXPLAINED` if an earlier action helps without its frame. Unlike a frame, an action
+does not let a regression extrapolate smooth dynamics.
+"""
 MIN_EVENTS = 30
 """Samples that must differ from a target's median. Rarer events are memorized, not predicted."""
 
@@ -55,12 +59,13 @@ class Evidence(NamedTuple):
 
 def find_hidden_state(trace: Trace) -> Evidence | None:
     """Returns the evidence that needs the longest history, or None if no history clearly helps."""
-    unexplained = (each for each in _best_lags(trace) if each.before > UNEXPLAINED)
-    return max((x for x in unexplained if x.after < REMAINING * x.before), default=None)
+    found = _best_lags(trace, UNEXPLAINED, with_frames=True)
+    found += _best_lags(trace, UNEXPLAINED_BY_DELAY, with_frames=False)
+    return max((x for x in found if x.after < REMAINING * x.before), default=None)
 
 
-def _best_lags(trace: Trace) -> list[Evidence]:
-    """Returns, for each target, the earlier step that lowers its leave-one-out error the most."""
+def _best_lags(trace: Trace, least_error: float, *, with_frames: bool) -> list[Evidence]:
+    """Returns the earlier step that helps the most, for each target with over `least_error`."""
     frames, actions = trace.frames, trace.actions
     age = np.zeros(trace.ends.shape, np.int64)
     for index, ends in enumerate(trace.ends[:-1]):
@@ -74,19 +79,21 @@ def _best_lags(trace: Trace) -> list[Evidence]:
     (columns,) = np.nonzero((targets != np.median(targets, 0)).sum(0) >= MIN_EVENTS)
     targets, present = _standardized(targets[:, columns]), _features(now, action)
     before = _errors(present, targets)
-    if not (before > UNEXPLAINED).any():
+    if not (before > least_error).any():
         return []
     after = []
     for lag in range(1, LONGEST_LAG + 1):
         earlier, has_acted = step - np.minimum(lag, age[step, row]), age[step, row] >= lag
         frame = frames[earlier, row]
-        past = [now - frame, actions[earlier, row] * has_acted[:, None], _products(frame, action)]
+        past = [actions[earlier, row] * has_acted[:, None]]
+        past += [now - frame, _products(frame, action)] if with_frames else []
         features = np.column_stack([present, *map(_standardized, past)])
         if len(features) < SAMPLES_PER_FEATURE * features.shape[1]:
             return []
         after.append(_errors(features, targets))
     results = zip(np.argmin(after, 0) + 1, columns, before, np.min(after, 0), strict=True)
-    return [Evidence(int(lag), int(at), float(x), float(y)) for lag, at, x, y in results]
+    found = (Evidence(int(lag), int(at), float(x), float(y)) for lag, at, x, y in results)
+    return [each for each in found if each.before > least_error]
 
 
 def _features(frame: Numbers, action: Numbers) -> Numbers:

@@ -52,6 +52,7 @@ def bench_score(words: Words) -> Words:
     known, others = parser.parse_known_args([word for word in words if word not in tasks])
     named = [tasks[word] for word in words if word in tasks] or ["CartPoleRace"]
     minutes = f"{known.seconds / 60:g}"
+    others = ["--agents", "muzero", "ppo", *others]
     return [*named, "--minutes", minutes, *others, *_option("--set", known.settings)]
 
 

@@ -237,10 +237,10 @@ class Inventory(gym.Env[Any, Any]):
 class Delayed(gym.ActionWrapper[Any, Any, Any]):
     """Applies each continuous action three steps after it is chosen."""
 
-    def reset(self, **arguments: Any) -> Any:
+    def reset(self, *, seed: int | None = None, options: dict[str, Any] | None = None) -> Any:
         """Starts an episode, whose first three actions are 0."""
         self._waiting = [np.zeros_like(self.action_space.sample())] * 3
-        return self.env.reset(**arguments)
+        return self.env.reset(seed=seed, options=options)
 
     def action(self, action: Any) -> Any:
         """Returns the action that is due."""

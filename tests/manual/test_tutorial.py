@@ -33,4 +33,6 @@ def test_tutorial_trains_an_agent_that_gains_from_planning(folder):
     with_search, without = (each["mean"] for each in results["muzero-evaluate"])
     assert with_search > max(9.0, without)
     for name in ("local", "ray"):
-        assert "data:image/png" in (folder / "runs" / name / "report.html").read_text(encoding="utf-8")
+        assert "data:image/png" in (folder / "runs" / name / "report.html").read_text(
+            encoding="utf-8"
+        )

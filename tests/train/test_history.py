@@ -35,6 +35,19 @@ class Delayed(gymnasium.Env):
         return self.x, 1.0, False, False, {}
 
 
+class LateTorque(gymnasium.ActionWrapper):
+    """Gravity moves this pendulum far more than its actions, which arrive two steps late."""
+
+    def __init__(self):
+        super().__init__(gymnasium.make("Pendulum-v1").unwrapped)
+        self.queue = [np.zeros(1, np.float32)] * 2
+
+    def action(self, action):
+        self.queue.append(np.array(action))
+        return self.queue.pop(0)
+
+
+gymnasium.register("LateTorque-v0", lambda: LateTorque(), max_episode_steps=200)
 gymnasium.register("NoVelocities-v0", blind_pole, max_episode_steps=500)
 gymnasium.register("Delayed-v0", Delayed, max_episode_steps=50)
 BLIND = f"env.id={__name__}:NoVelocities-v0"
@@ -48,6 +61,8 @@ BLIND = f"env.id={__name__}:NoVelocities-v0"
         ("env.id=Delayed-v0 env.kwargs.delay=2", 4, True),
         ("env.id=Delayed-v0 env.kwargs.delay=6", 8, True),
         ("env.id=Delayed-v0 env.kwargs.delay=0", 1, False),
+        ("env.id=LateTorque-v0", 4, True),
+        ("env.id=Pendulum-v1", 1, False),
         *((f"env.id={name}-v1", 1, False) for name in ("CartPole", "Acrobot", "FrozenLake")),
         ("env.id=Acrobot-v1 replay.max_env_steps=3000", 1, False),
         (f"{BLIND} env.num_stacked_frames=1", 1, False),
