@@ -59,13 +59,11 @@ class Evidence(NamedTuple):
 
 def find_hidden_state(trace: Trace) -> Evidence | None:
     """Returns the evidence that needs the longest history, or None if no history clearly helps."""
-    found = _best_lags(trace, UNEXPLAINED, with_frames=True)
-    found += _best_lags(trace, UNEXPLAINED_BY_DELAY, with_frames=False)
-    return max((x for x in found if x.after < REMAINING * x.before), default=None)
+    return max((x for x in _best_lags(trace) if x.after < REMAINING * x.before), default=None)
 
 
-def _best_lags(trace: Trace, least_error: float, *, with_frames: bool) -> list[Evidence]:
-    """Returns the earlier step that helps the most, for each target with over `least_error`."""
+def _best_lags(trace: Trace) -> list[Evidence]:
+    """Returns the most helpful earlier step and earlier action for each poorly predicted target."""
     frames, actions = trace.frames, trace.actions
     age = np.zeros(trace.ends.shape, np.int64)
     for index, ends in enumerate(trace.ends[:-1]):
@@ -79,21 +77,28 @@ def _best_lags(trace: Trace, least_error: float, *, with_frames: bool) -> list[E
     (columns,) = np.nonzero((targets != np.median(targets, 0)).sum(0) >= MIN_EVENTS)
     targets, present = _standardized(targets[:, columns]), _features(now, action)
     before = _errors(present, targets)
-    if not (before > least_error).any():
-        return []
-    after = []
-    for lag in range(1, LONGEST_LAG + 1):
+
+    def errors_with(lag: int, with_frames: bool) -> Numbers | None:
         earlier, has_acted = step - np.minimum(lag, age[step, row]), age[step, row] >= lag
         frame = frames[earlier, row]
         past = [actions[earlier, row] * has_acted[:, None]]
         past += [now - frame, _products(frame, action)] if with_frames else []
         features = np.column_stack([present, *map(_standardized, past)])
-        if len(features) < SAMPLES_PER_FEATURE * features.shape[1]:
-            return []
-        after.append(_errors(features, targets))
-    results = zip(np.argmin(after, 0) + 1, columns, before, np.min(after, 0), strict=True)
-    found = (Evidence(int(lag), int(at), float(x), float(y)) for lag, at, x, y in results)
-    return [each for each in found if each.before > least_error]
+        has_samples = len(features) >= SAMPLES_PER_FEATURE * features.shape[1]
+        return _errors(features, targets) if has_samples else None
+
+    found = []
+    for least_error, with_frames in ((UNEXPLAINED, True), (UNEXPLAINED_BY_DELAY, False)):
+        if not (before > least_error).any():
+            continue
+        errors = (errors_with(lag, with_frames) for lag in range(1, LONGEST_LAG + 1))
+        if after := [each for each in errors if each is not None]:
+            results = zip(np.argmin(after, 0) + 1, columns, before, np.min(after, 0), strict=True)
+            evidence = (
+                Evidence(int(lag), int(at), float(x), float(y)) for lag, at, x, y in results
+            )
+            found += [each for each in evidence if each.before > least_error]
+    return found
 
 
 def _features(frame: Numbers, action: Numbers) -> Numbers:
