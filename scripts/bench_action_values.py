@@ -2,8 +2,8 @@
 
     python scripts/bench_action_values.py
 
-The baseline uses the model in every step. Times include replay sampling, and are medians of
-interleaved measurements on synthetic games. The last output line is a JSON object.
+The baseline runs on PyTorch and uses the model in every step. Times include replay sampling, and
+are medians of interleaved measurements on synthetic games. The last output line is a JSON object.
 """
 
 import argparse
@@ -18,23 +18,19 @@ from muzero.runtime.assembly.devices import configure_torch
 from muzero.train.resolve.fit.action_values import IMAGINATION_INTERVAL
 
 VARIANTS = {
-    "baseline": (1, 128),
-    "default": (IMAGINATION_INTERVAL, 128),
-    "batch_256": (IMAGINATION_INTERVAL, 256),
-    "batch_512": (IMAGINATION_INTERVAL, 512),
+    "baseline": ("learner.backend=torch", "learner.imagination_interval=1"),
+    "torch": ("learner.backend=torch", f"learner.imagination_interval={IMAGINATION_INTERVAL}"),
+    "trusted": ("learner.imagination_interval=1",),
+    "default": (f"learner.imagination_interval={IMAGINATION_INTERVAL}",),
 }
-"""`learner.imagination_interval` and `learner.batch_size`."""
 
 
-def make_loop(env_id: str, interval: int, batch_size: int) -> Loop:
+def make_loop(env_id: str, *settings: str) -> Loop:
     """Returns a learner on a filled replay buffer."""
-    settings = (
-        *("env=gym", f"env.id={env_id}", "algorithm=action_values", "runtime.device=cpu"),
-        *(f"learner.imagination_interval={interval}", f"learner.batch_size={batch_size}"),
-    )
-    builder = Builder.of(compose(settings))
+    common = "env=gym", f"env.id={env_id}", "algorithm=action_values", "runtime.device=cpu"
+    builder = Builder.of(compose([*common, *settings]))
     loop = Loop(builder.learner(), filled_replay(builder), None)
-    loop.step()  # the first step checks the gradients
+    loop.step()  # the first step checks the gradients, or loads the kernels
     return loop
 
 
@@ -49,7 +45,8 @@ def main() -> None:
     rates: dict[str, list[float]] = {name: [] for name in loops}
     for _ in range(arguments.rounds):
         for name, loop in loops.items():
-            rates[name].append(VARIANTS[name][1] / seconds_of(loop.step, arguments.seconds))
+            size = loop.learner.config.batch_size
+            rates[name].append(size / seconds_of(loop.step, arguments.seconds))
     result = {}
     for name, own in rates.items():
         ratio = median(x / base for x, base in zip(own, rates["baseline"], strict=True))

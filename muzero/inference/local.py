@@ -13,6 +13,7 @@ import torch
 from torch import Tensor
 
 from mcts.base import ROOT_INDEX, FloatArray, ModelOutput, RootOutput, Selection
+from muzero.accel.action_values.network import has_fused_form
 from muzero.accel.cuda_graph import ChanceGraphEvaluator, GraphEvaluator
 from muzero.accel.inference.mlp import FusedMLP
 from muzero.accel.inference.resnet import FusedResNet, is_fusable
@@ -21,6 +22,7 @@ from muzero.accel.out_of_memory import SEARCH_ADVICE, explain_out_of_memory
 from muzero.accel.standard_layers import has_builtin_layers
 from muzero.frozen.compiled import FusedStochasticMLP
 from muzero.frozen.networks.chance_mlp import StochasticMLP
+from muzero.inference.action_value_evaluator import ActionValueEvaluator
 from muzero.inference.base import NetworkModel, NodeArray, check_sizes
 from muzero.inference.board_evaluator import BoardEvaluator
 from muzero.inference.evaluators import ModuleEvaluator, StochasticEvaluator
@@ -255,6 +257,8 @@ def _compiled(
     }
     if type(network) is GridNetwork and not bfloat16:
         return GridEvaluator(network)
+    if has_fused_form(network) and not bfloat16:
+        return ActionValueEvaluator(network)
     if not has_builtin_layers(network):
         return None
     if type(network) in _COMPILED_MLPS:

@@ -39,12 +39,18 @@ def with_mask(
     return joined
 
 
-def root_output(network: MuZeroNetwork, inputs: Tensor) -> NetworkOutput:
-    """Runs a network on observations `[B, *O]`, or on the result of `with_mask`."""
-    spec = network.spec
+def split_mask(spec: NetworkSpec, inputs: Tensor) -> tuple[Tensor, Tensor | None]:
+    """Returns the observations in a result of `with_mask`, and the masks if it has any."""
     if not spec.takes_mask or inputs.shape[1:] == spec.observation_shape:
-        return network.initial_inference(inputs)
+        return inputs, None
     # A copy, because packed parts are reinterpreted as floats, which must be aligned.
     observation = inputs[:, : -spec.num_actions].flatten().clone()
-    legal = inputs[:, -spec.num_actions :] != 0
-    return network.root(observation.view(-1, *spec.observation_shape), legal)
+    return observation.view(-1, *spec.observation_shape), inputs[:, -spec.num_actions :] != 0
+
+
+def root_output(network: MuZeroNetwork, inputs: Tensor) -> NetworkOutput:
+    """Runs a network on observations `[B, *O]`, or on the result of `with_mask`."""
+    observation, legal = split_mask(network.spec, inputs)
+    if legal is None:
+        return network.initial_inference(observation)
+    return network.root(observation, legal)

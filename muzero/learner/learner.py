@@ -26,8 +26,10 @@ from muzero.learner.context import (
 )
 from muzero.learner.device.asynchronous import DeviceStep, can_capture
 from muzero.learner.device.memory import keep_freed_memory
+from muzero.learner.device.replication import Alone
 from muzero.learner.device.transfer import FrameMirror, make_mirror, to_host
 from muzero.learner.diagnostics import LearnerReport, divergence_report
+from muzero.learner.fused.step import FusedStep, can_fuse
 from muzero.learner.importance import ImportanceSchedule
 from muzero.learner.inputs import Inputs, check_targets, to_inputs
 from muzero.learner.losses.registry import make_objective, requirements
@@ -119,6 +121,7 @@ class Learner(TrainingStep):
         self._mirror: FrameMirror | None = None
         self._device_step: DeviceStep | None = None
         self._pending: Callable[[], LearnerReport] | None = None
+        self._fused = self._make_fused_step()
 
     @property
     def is_asynchronous(self) -> bool:
@@ -159,7 +162,38 @@ class Learner(TrainingStep):
             TrainingDiverged: If `max_nonfinite_steps` consecutive steps had to be skipped.
         """
         self._finish_pending()
+        if inputs is None and (report := self._step_fused(batch)) is not None:
+            return report
         return self._step(batch, self._inputs(batch) if inputs is None else inputs)
+
+    def _make_fused_step(self) -> FusedStep | None:
+        return FusedStep(self._objective, self._optimizer) if can_fuse(self._objective) else None
+
+    def _step_fused(self, batch: Batch) -> LearnerReport | None:
+        """Trains with `FusedStep`. Returns None to leave the step to PyTorch.
+
+        That also gets the steps that fail, because it knows how to skip and explain them.
+        """
+        is_alone = type(self.synchronization) is Alone
+        if self._fused is None or not is_alone or not self._fused.accepts(batch):
+            return None
+        check_targets(batch)
+        step, last_step, weight, known = self.num_steps_done, self.last_step, batch.weight, {}
+        if self._importance is not None:
+            known["importance_exponent"] = exponent = self._importance.exponent(step, last_step)
+            weight = self._importance.reweigh(torch.tensor(weight), exponent).numpy()
+        rate = learning_rate(self.config, step, last_step)
+        wants_all = step % self._metrics_interval == 0
+        report = self._fused.step(batch, weight, step, rate, all_metrics=wants_all)
+        if report is None:
+            return None
+        report.metrics.update(known)
+        self.num_steps_done += 1
+        if self._average is not None:
+            self._average.update(self.num_steps_done)
+        if self.target is not None:
+            self.target.follow(self.num_steps_done)
+        return self._count(self.num_steps_done, rate, report, str)
 
     def _inputs(self, batch: Batch) -> Inputs:
         """Validates a batch, bootstraps its value targets if needed, and moves it to the device."""
@@ -325,6 +359,7 @@ class Learner(TrainingStep):
         self._device_step = self._pending = None
         self.network.load_state_dict(parts["network"])
         restore_optimizer(self._optimizer, self.network, parts.get("optimizer", {}))
+        self._fused = self._make_fused_step()
         for name, saved in parts.get("objective", {}).items():
             # Another batch size or other losses start this state again.
             if (own := self._objective.state.get(name)) is not None and own.shape == saved.shape:

@@ -38,7 +38,7 @@ class TargetNetwork:
     ) -> None:
         self.network = deepcopy(network).eval().requires_grad_(False)
         self._interval, self._source, self._average = interval, network, average
-        self._bfloat16 = bfloat16
+        self._bfloat16, self._tensors = bfloat16, list(self.network.state_dict().values())
         self._evaluate: Callable[[Tensor], Tensor] = self._values
         self.chunk_size: int | None = None
         """Number of observations that are evaluated at once; None for all."""
@@ -59,10 +59,10 @@ class TargetNetwork:
     def follow(self, num_steps_done: int) -> None:
         """Copies the weights if an update is due after `num_steps_done` steps."""
         if num_steps_done % self._interval == 0:
-            average = self._average
-            self.network.load_state_dict(
-                self._source.state_dict() if average is None else average.state
-            )
+            if self._average is None:
+                self.network.load_state_dict(self._source.state_dict())
+            else:  # a short average is copied so often that `load_state_dict` would show
+                torch._foreach_copy_(self._tensors, list(self._average.state.values()))
 
     @torch.no_grad()
     def add_bootstrap_values(self, tensors: Mapping[str, Tensor]) -> None:

@@ -21,18 +21,23 @@ _DEPTH = 128
 def multiply_with_tiles(a: Array, b: Array, out: Array) -> None:
     """Compute `out[M, N] = a[M, K] @ b[K, N]` in float32, for `K > 0` and contiguous `out`."""
     transpose_a, transpose_b = not a.flags.c_contiguous, not b.flags.c_contiguous
-    _multiply(
+    multiply_panels(
         np.ascontiguousarray(a.T) if transpose_a else a,
         np.ascontiguousarray(b.T) if transpose_b else b,
         out,
-        empty(_DEPTH + len(a), PANEL),
+        panel_scratch(len(a)),
         transpose_a,
         transpose_b,
     )
 
 
+def panel_scratch(num_rows: int) -> Array:
+    """Return the scratch memory of `multiply_panels`, for results of up to `num_rows` rows."""
+    return empty(_DEPTH + num_rows, PANEL)
+
+
 @compiled()
-def _multiply(
+def multiply_panels(
     a: Array, b: Array, out: Array, scratch: Array, transpose_a: bool, transpose_b: bool
 ) -> None:
     """Multiply, taking column-major operands as transposes so that one signature covers all."""

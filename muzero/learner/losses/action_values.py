@@ -6,18 +6,21 @@ weight is the model's measured trust, so an inaccurate model leaves a model-free
 
 Small networks spend their time on operator calls, about half of them for the model and the running
 statistics. While the trust is low, `learner.imagination_interval` leaves both out of most steps.
+`muzero.learner.fused` computes the same without PyTorch, and has to follow any change here.
 
 Shapes: `B` batch size, `K` steps of a return, `E` ensemble size, `L` latent size, `A` size of an
 encoded action, `M` real transitions from which the model learns, `P` those on which it is measured.
 """
 
 from collections.abc import Mapping
-from typing import NamedTuple
+from typing import Any, NamedTuple, TypeVar
 
+import numpy.typing as npt
 import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from muzero.config.learner import LearnerConfig
 from muzero.learner.auxiliary import AuxiliaryLoss
 from muzero.learner.context import AVERAGED_TARGET, NEXT_OBSERVATION, TARGET_NETWORK, Context
 from muzero.learner.inputs import Inputs
@@ -29,6 +32,8 @@ from muzero.network.action_values.transition import Difference, change_to
 from muzero.network.row_actions import entropy
 from muzero.network.transition import Outcome
 
+_Steps = TypeVar("_Steps", Tensor, npt.NDArray[Any])
+
 ROLLOUT_LENGTH = 5
 """Mean length of an imagined rollout, unless the model ends it."""
 NUM_PROBES = 16
@@ -38,6 +43,8 @@ EMBEDDED_STRIDE = 4
 """`B / M` with a learned latent state, where each such transition costs two more encodings."""
 INPUT_RATE, RETURN_RATE, ERROR_RATE = 0.002, 0.006, 0.004
 """Rates of the running statistics, per batch."""
+LARGEST_ERROR = 4.0
+"""Keeps one outlier from deciding the trust for thousands of batches."""
 NOVELTY_BATCHES = 1_000
 """The novelty bonus decays by a factor of e over this many batches with differing outcomes."""
 TYPICAL_NOVELTY = 0.6
@@ -126,16 +133,13 @@ class ActionValueObjective(Objective[Predictions]):
 
     def draw(self, inputs: Inputs, rng: torch.Generator) -> dict[str, Tensor]:
         """Samples the noise of the actions, and the numbers that end rollouts."""
-        size, count = len(inputs.weight), len(inputs.weight[self._modelled])
-        interval = self.config.imagination_interval
-        self._interval = 1 if interval == 1 or self.network.model_trust() > TRUSTED else interval
+        # Reading the trust would wait for a GPU, where the interval is 1.
+        is_needed = self.config.imagination_interval > 1
+        trust = float(self.network.model_trust()) if is_needed else 0.0
+        self._interval = model_interval(self.config, trust)
         self._is_full_step = self.context.progress()[0] % self._interval == 0
-        if not self._is_full_step:
-            return {"noise": torch.randn(3, size, self._sizes[1], generator=rng)}
-        return {
-            "noise": torch.randn(3, size + count, self._sizes[1], generator=rng),
-            "end": torch.rand(count, generator=rng) / (1.0 - 1.0 / ROLLOUT_LENGTH),
-        }
+        count = len(inputs.weight[self._modelled]) * self._is_full_step
+        return draw_numbers(rng, len(inputs.weight), count, self._sizes[1])
 
     @torch.no_grad()
     def prepare(self, inputs: Inputs) -> Inputs:
@@ -246,19 +250,19 @@ class ActionValueObjective(Objective[Predictions]):
         """
         (reward, discount, last), gamma = n_step, self.context.discount
         size, modelled = len(last.latent), len(latent)
-        rollouts, count = self.state["rollouts"][:modelled], len(_probes(latent))
+        rollouts, count = self.state["rollouts"][:modelled], len(probes(latent))
         played, paid, went_on = (
-            _probes(each[self._modelled])
+            probes(each[self._modelled])
             for each in (action, inputs.reward[0], inputs.observation_mask[0])
         )
         start, move = rollouts.clone().split(self._sizes, 1)
         reached, gained, continues = self._target.imagine(
-            torch.cat([start, _probes(latent)]), torch.cat([move, played])
+            torch.cat([start, probes(latent)]), torch.cat([move, played])
         )
-        ends, legal = torch.cat([last.latent, reached, _probes(following.latent)]), None
+        ends, legal = torch.cat([last.latent, reached, probes(following.latent)]), None
         if last.legal is not None and following.legal is not None:
             unknown = last.legal.new_zeros(len(reached), last.legal.shape[1])
-            legal = torch.cat([last.legal, unknown, _probes(following.legal)])
+            legal = torch.cat([last.legal, unknown, probes(following.legal)])
         noise = inputs.draws["noise"][:2]
         # A probe and its prediction share their noise, so that it is not taken for model error.
         noise = torch.cat([noise, *[noise[:, :count]] * 2], 1)
@@ -318,11 +322,10 @@ class ActionValueObjective(Objective[Predictions]):
         """Updates the errors with which the model and the critics predict one-step returns."""
         assert self._targets.one_step is not None
         network, (predicted, real) = self.network, self._targets.one_step
-        critics = network.unscaled(_probes(values.mean(0)[self._modelled]))
+        critics = network.unscaled(probes(values.mean(0)[self._modelled]))
         errors = ((torch.stack([predicted, critics]) - real) / network.value_scale[1]).square()
-        # Limited, so that one outlier does not decide the trust for thousands of batches.
         rate = min(self._interval * ERROR_RATE, 1.0)
-        network.errors.lerp_(errors.clamp(max=4.0).mean(1), rate)
+        network.errors.lerp_(errors.clamp(max=LARGEST_ERROR).mean(1), rate)
 
     def finish_step(self) -> None:
         """Standardizes the critics' outputs by the updated moments of the returns."""
@@ -371,7 +374,22 @@ class ActionValueObjective(Objective[Predictions]):
         return super().unused_parameters(inputs) | (set() if is_trained else set(names))
 
 
-def _probes(modelled: Tensor) -> Tensor:
+def model_interval(config: LearnerConfig, trust: float) -> int:
+    """Returns the steps from one that updates the model and the statistics to the next."""
+    return 1 if trust > TRUSTED else config.imagination_interval
+
+
+def draw_numbers(
+    rng: torch.Generator, size: int, count: int, action_size: int
+) -> dict[str, Tensor]:
+    """Samples the random numbers for `size` real and `count` imagined steps."""
+    numbers = {"noise": torch.randn(3, size + count, action_size, generator=rng)}
+    if count:
+        numbers["end"] = torch.rand(count, generator=rng) / (1.0 - 1.0 / ROLLOUT_LENGTH)
+    return numbers
+
+
+def probes(modelled: _Steps) -> _Steps:
     """Returns `P` evenly spaced entries of `[M, ...]`."""
     return modelled[:: max(len(modelled) // NUM_PROBES, 1)]
 

@@ -22,7 +22,7 @@ class RunningMoments(nn.Module):
 
     def __init__(self, size: int, min_std: float, *, relative: bool = False) -> None:
         super().__init__()
-        self._min_std = min_std
+        self.min_std = min_std
         self.register_buffer("mean", torch.zeros(size))
         self.register_buffer("variance", torch.ones(size))
         self.register_buffer("extent", torch.zeros(size) if relative else None)
@@ -30,9 +30,9 @@ class RunningMoments(nn.Module):
     def std(self) -> Tensor:
         """Returns the standard deviations `[size]`."""
         if self.extent is None:
-            return self.variance.sqrt() + self._min_std
+            return self.variance.sqrt() + self.min_std
         unit = torch.where(self.extent > 0.0, self.extent, 1.0)
-        return self.variance.sqrt().add(unit, alpha=self._min_std)
+        return self.variance.sqrt().add(unit, alpha=self.min_std)
 
     def update(self, x: Tensor, rate: Tensor) -> None:
         """Moves the moments toward those of a batch `[B, size]`, by the fraction `rate`."""

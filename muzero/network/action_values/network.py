@@ -75,7 +75,7 @@ class ActionValueNetwork(MuZeroNetwork):
         self.num_observed = size
         """Number of leading entries of a latent state that come from the observation."""
         self.masks = RunningMoments(spec.num_actions, MIN_MASK_STD) if observes_mask else None
-        self._mask_gain = min(max(size, MASK_WEIGHT) / spec.num_actions, 1.0) ** 0.5
+        self.mask_gain = min(max(size, MASK_WEIGHT) / spec.num_actions, 1.0) ** 0.5
         size += spec.num_actions * observes_mask
         self.spec, self.encoder, self.latent_shape = spec, encoder, (size,)
         self.value_support, self.reward_support = Scalar(), Scalar(size=3)
@@ -122,7 +122,7 @@ class ActionValueNetwork(MuZeroNetwork):
             return embedded
         if legal is None:
             return F.pad(embedded, (0, self.spec.num_actions))
-        mask = self._mask_gain * self.masks(legal.float()) * legal.any(1, keepdim=True)
+        mask = self.mask_gain * self.masks(legal.float()) * legal.any(1, keepdim=True)
         return torch.cat([embedded, mask], 1)
 
     def standardized(self, features: Tensor) -> Tensor:
