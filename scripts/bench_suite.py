@@ -4,6 +4,7 @@
     python scripts/bench_suite.py Hopper Taxi --agents muzero no_model --seeds 1
     python scripts/bench_suite.py games --minutes 2 --agents rules --opponents rollout:100
     python scripts/bench_suite.py held_out --report
+    python scripts/bench_suite.py atari_100k --agents muzero --ray auto
 
 Each run uses one core, and times are CPU seconds. A run's result is saved as JSON, and the same
 command skips the runs that have one. The output is every run's result, and a page that plots the
@@ -15,6 +16,8 @@ import argparse
 from collections.abc import Sequence
 from pathlib import Path
 
+from suite.atari import write_reports
+from suite.launch import on_ray
 from suite.report import Results, print_table, write_plots
 from suite.runner import run_all, saved_result
 from suite.task import Job
@@ -35,7 +38,13 @@ def parse(arguments: Sequence[str] | None = None) -> argparse.Namespace:
     parser.add_argument("--episodes", "--games", type=int, help="of the final evaluation")
     parser.add_argument("--opponents", nargs="+", default=[], help="in two-player games")
     parser.add_argument("--set", nargs="+", default=[], help="overrides for the trainer's runs")
-    parser.add_argument("--jobs", type=int, default=1, help="number of concurrent runs")
+    where = parser.add_mutually_exclusive_group()
+    where.add_argument("--jobs", type=int, default=1, help="number of concurrent runs")
+    where.add_argument(
+        "--ray",
+        metavar="ADDRESS",
+        help="one run per GPU, or else per core, of this Ray cluster; `local` starts one",
+    )
     parser.add_argument("--report", action="store_true", help="only report the saved results")
     parser.add_argument("--to", type=Path, default=Path("runs/suite"))
     options = parser.parse_args(arguments)
@@ -82,7 +91,10 @@ def jobs_of(options: argparse.Namespace) -> list[Job]:
 def main(arguments: Sequence[str] | None = None) -> None:
     options = parse(arguments)
     jobs = jobs_of(options)
-    if not options.report:
+    if options.ray and not options.report:
+        with on_ray(None if options.ray == "local" else options.ray) as (launch, num_workers):
+            run_all(jobs, options.to, num_workers, launch)
+    elif not options.report:
         run_all(jobs, options.to, options.jobs)
     finished = {job: found for job in jobs if (found := saved_result(job, options.to)) is not None}
     results: Results = {}
@@ -92,6 +104,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
         raise SystemExit(f"{options.to} has no results for these tasks and agents")
     print_table(results)
     write_plots(options.to / f"{jobs[-1].budget}.html", results)
+    write_reports(finished, options.to)
     for name in results:
         if (tournament := TASKS[name].tournament) and not options.report:
             runs = {(x.agent, x.seed): x.run_dir(options.to) for x in finished if x.task == name}

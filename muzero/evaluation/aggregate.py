@@ -90,6 +90,23 @@ def stratified_interval(
     return low, high
 
 
+def interval_over_games(
+    scores: Sequence[FloatArray],
+    statistic: Statistic,
+    rng: np.random.Generator,
+    *,
+    num_resamples: int,
+) -> tuple[float, float]:
+    """Return a 95% percentile bootstrap interval of the games' means, resampling the games.
+
+    It shows how much an aggregate depends on the choice of games, and needs only one run of each.
+    """
+    means = _per_game(scores)
+    drawn = means[rng.integers(len(means), size=(len(means), num_resamples, 1))]
+    low, high = np.quantile(statistic(list(drawn)), [0.5 - 0.95 / 2, 0.5 + 0.95 / 2])
+    return float(low), float(high)
+
+
 def _per_game(scores: Sequence[FloatArray]) -> FloatArray:
     """Return the mean score of each game, `[..., G]`."""
     return np.stack([game.mean(-1) for game in scores], -1)

@@ -23,6 +23,8 @@ class PublishedAgent:
     """Mean human-normalised score over all 26 games."""
     median: float | None = None
     """Median human-normalised score over all 26 games."""
+    iqm: float | None = None
+    """Interquartile mean of all runs of the 26 games, which their mean `scores` do not give."""
 
 
 def human_normalised(game: str, score: float) -> float:
@@ -48,6 +50,11 @@ def reference_scores(game: str) -> Mapping[str, float]:
 def reference_games() -> list[str]:
     """Return the `env.game` names of the 57 games with reference scores."""
     return sorted(_data()["reference"]["games"])
+
+
+def benchmark_games() -> list[str]:
+    """Return the `env.game` names of the 26 games of Atari 100k."""
+    return sorted(next(agent.scores for agent in published_agents() if agent.scores is not None))
 
 
 def published_agents() -> list[PublishedAgent]:

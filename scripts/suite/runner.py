@@ -2,12 +2,12 @@
 
 import json
 import os
-import subprocess
 import sys
 from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from suite.launch import Launch, launch_here
 from suite.task import Job, Result
 from suite.tasks import TASKS
 from suite.trial import Trial
@@ -38,31 +38,27 @@ def saved_result(job: Job, directory: Path) -> Result | None:
     return found
 
 
-def run_all(jobs: Sequence[Job], directory: Path, num_concurrent: int) -> None:
+def run_all(
+    jobs: Sequence[Job], directory: Path, num_concurrent: int, launch: Launch = launch_here
+) -> None:
     """Runs the jobs that have no result. An interrupted job starts again from the beginning."""
     missing = [job for job in jobs if saved_result(job, directory) is None]
     pool = ThreadPoolExecutor(num_concurrent)
     try:
-        list(pool.map(lambda job: _start(job, directory), missing))
+        list(pool.map(lambda job: _start(job, directory, launch), missing))
     finally:
         pool.shutdown(cancel_futures=True)
 
 
-def _start(job: Job, directory: Path) -> None:
+def _start(job: Job, directory: Path, launch: Launch) -> None:
     run_dir = job.run_dir(directory)
     run_dir.parent.mkdir(parents=True, exist_ok=True)
     print(f"running {run_dir}", flush=True)
     path = filter(None, [str(Path(__file__).parents[1]), os.environ.get("PYTHONPATH")])
-    with open(f"{run_dir}.log", "w") as log:
-        done = subprocess.run(
-            [sys.executable, "-m", "suite.runner", str(directory), json.dumps(job)],
-            env=os.environ | {"OMP_NUM_THREADS": "1", "PYTHONPATH": os.pathsep.join(path)},
-            stdout=log,
-            stderr=subprocess.STDOUT,
-            check=False,
-        )
-    if done.returncode:
-        print(f"failed: see {log.name}", file=sys.stderr, flush=True)
+    arguments = ["-m", "suite.runner", str(directory.absolute()), json.dumps(job)]
+    variables = {"OMP_NUM_THREADS": "1", "PYTHONPATH": os.pathsep.join(path)}
+    if not launch(arguments, variables, f"{run_dir.absolute()}.log"):
+        print(f"failed: see {run_dir}.log", file=sys.stderr, flush=True)
 
 
 def run(job: Job, directory: Path) -> None:

@@ -62,19 +62,21 @@ def solved(trial: Trial, run: Run) -> Result:
     return held_out(trial, run) | {"score_of_solve": found}
 
 
-def atari(trial: Trial, run: Run) -> Result:
-    """Returns the scores of `muzero-evaluate atari`, with and without search."""
+def atari(trial: Trial, run: Run, *, also_without_search: bool = True) -> Result:
+    """Returns the scores of `muzero-evaluate atari`."""
     from muzero.evaluate.atari import AtariArguments, evaluate_atari
 
-    def score(simulations: int | None) -> float:
+    def play(simulations: int | None) -> Result:
         to = run.folder / "atari"
         arguments = AtariArguments(
             runs=[str(run.folder)], games=trial.episodes, simulations=simulations, to=str(to)
         )
         evaluate_atari(arguments, [])
-        return float(json.loads((to / "scores.json").read_text())[-1]["score"])
+        return dict(json.loads((to / "scores.json").read_text())[-1])
 
-    return {"score": score(None), "score_without_search": score(0)}
+    found = play(None)
+    alone = {"score_without_search": play(0)["score"]} if also_without_search else {}
+    return {"score": found["score"], "simulations": found["simulations"]} | alone
 
 
 def logged(metric: str) -> Callable[[Trial, Run], Result]:

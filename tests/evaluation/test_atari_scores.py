@@ -1,10 +1,17 @@
 """Aggregate metrics checked against SciPy, and reference scores checked against the papers."""
 
+from functools import partial
+
 import numpy as np
 import pytest
 from scipy import stats
 
-from muzero.evaluation.aggregate import STATISTICS, profile, stratified_interval
+from muzero.evaluation.aggregate import (
+    STATISTICS,
+    interval_over_games,
+    profile,
+    stratified_interval,
+)
 from muzero.evaluation.atari_scores import human_normalised, published_agents, reference_games
 
 RNG = np.random.default_rng(0)
@@ -52,6 +59,18 @@ def test_interval_has_zero_width_with_one_run_per_game():
     alone = [game[:1] for game in SCORES]
     low, high = stratified_interval(alone, STATISTICS["iqm"], RNG, num_resamples=100)
     assert low == high == STATISTICS["iqm"](alone)
+
+
+@pytest.mark.parametrize("name", ["mean", "iqm"])
+def test_interval_over_games_equals_that_of_scipys_bootstrap(name):
+    games = [np.array([each - 1.0, each + 1.0]) for each in np.linspace(0.0, 3.0, 12) ** 2]
+    means = np.array([game.mean() for game in games])
+    trimmed = partial(stats.trim_mean, proportiontocut=0.25 * (name == "iqm"))
+    expected = stats.bootstrap(
+        [means], trimmed, method="percentile", n_resamples=5_000, rng=np.random.default_rng(1)
+    ).confidence_interval
+    found = interval_over_games(games, STATISTICS[name], RNG, num_resamples=5_000)
+    np.testing.assert_allclose(found, expected, atol=0.05 * (expected.high - expected.low))
 
 
 def test_profile_is_fraction_of_runs_above_threshold():

@@ -10,7 +10,13 @@ import numpy as np
 from muzero.cli.evaluate.arguments import AtariArguments
 from muzero.config.environments import AtariConfig
 from muzero.config.validate import check_for_playing
-from muzero.evaluation.aggregate import STATISTICS, FloatArray, stratified_interval
+from muzero.evaluation.aggregate import (
+    STATISTICS,
+    FloatArray,
+    interval_over_games,
+    iqm,
+    stratified_interval,
+)
 from muzero.evaluation.atari_scores import human_normalised, published_agents
 from muzero.evaluation.ladder import can_draw
 from muzero.evaluation.profiles import write_profiles
@@ -57,6 +63,16 @@ def evaluate_atari(arguments: AtariArguments, overrides: list[str]) -> None:
     folder = Path(arguments.to)
     folder.mkdir(parents=True, exist_ok=True)
     found = _scores(arguments, overrides, folder / "scores.json")
+    final = report_scores(found, folder / "profiles.png", arguments.resamples)
+    print(json.dumps(final | {"scores": str(folder / "scores.json")}))
+
+
+def report_scores(found: list[RunScore], png: Path, resamples: int) -> dict[str, Any]:
+    """Prints the scores and their aggregates next to published ones, and plots their profiles.
+
+    Returns:
+        The same results, for JSON.
+    """
     by_game: dict[str, list[RunScore]] = {}
     for score in sorted(found, key=lambda score: score.game):
         by_game.setdefault(score.game, []).append(score)
@@ -65,42 +81,40 @@ def evaluate_atari(arguments: AtariArguments, overrides: list[str]) -> None:
         for scores in by_game.values()
     ]
     print(as_table(by_game))
-    rng = np.random.default_rng(_SEED)
+    rng, games_rng = np.random.default_rng(_SEED), np.random.default_rng(_SEED)
     figures = {}
     print(
         f"human-normalised over {len(by_game)} of 57 games (runs: {len(found)}), in brackets 95 % "
         "intervals:"
     )
     for name, statistic in STATISTICS.items():
-        low, high = stratified_interval(
-            normalised, statistic, rng, num_resamples=arguments.resamples
-        )
+        low, high = stratified_interval(normalised, statistic, rng, num_resamples=resamples)
+        least, most = interval_over_games(normalised, statistic, games_rng, num_resamples=resamples)
         figures[name] = {
             "value": float(statistic(normalised)),
             "interval": [float(low), float(high)],
+            "interval_over_games": [least, most],
         }
         print(
             f"  {_STATISTIC_NAMES.get(name, name)} {figures[name]['value']:.3f} [{low:.3f}, "
-            f"{high:.3f}]"
+            f"{high:.3f}]; resampling the games instead of the runs [{least:.3f}, {most:.3f}]"
         )
     if max(map(len, normalised)) == 1:
-        print("  with one run of each game, intervals have no width: train more seeds")
+        print("  with one run of each game, intervals have no width over runs: train more seeds")
     published = published_figures(list(by_game))
     print("published agents, trained on 100,000 steps of each game:")
     for line in published.values():
         print(f"  {line['text']}")
-    picture = _draw(folder / "profiles.png", normalised, rng)
-    final = {
+    picture = _draw(png, normalised, rng)
+    return {
         "runs": [asdict(score) for score in found],
         "human_normalised": {
             game: scores.tolist() for game, scores in zip(by_game, normalised, strict=True)
         },
         "over_games": figures,
         "published": published,
-        "scores": str(folder / "scores.json"),
         "png": picture,
     }
-    print(json.dumps(final))
 
 
 def as_table(by_game: dict[str, list[RunScore]]) -> str:
@@ -125,29 +139,33 @@ def as_table(by_game: dict[str, list[RunScore]]) -> str:
 
 
 def published_figures(games: list[str]) -> dict[str, dict[str, object]]:
-    """Returns each published agent's mean and median over those `games` it has scores for.
+    """Returns each published agent's mean, median and IQM over those `games` it has scores for.
 
-    An agent without per-game scores gets its published results over all 26 games.
+    An agent without per-game scores gets its published results over all 26 games. The IQM is
+    that of the games' mean scores, unless that of all runs is known.
     """
     figures: dict[str, dict[str, object]] = {}
     for agent in published_agents():
         known = [game for game in games if agent.scores is not None and game in agent.scores]
-        mean, median, where = agent.mean, agent.median, "all 26 games"
+        mean, median, middle, where = agent.mean, agent.median, agent.iqm, "all 26 games"
         if agent.scores is not None:
             if not known:
                 continue
             scores = [human_normalised(game, agent.scores[game]) for game in known]
             mean, median = float(np.mean(scores)), float(np.median(scores))
+            if middle is None or len(known) < len(agent.scores):
+                middle = float(iqm(list(np.array(scores)[:, None])))
             where = f"{len(known)} of these games"
         parts = [
             f"{name} {value:.3f}"
-            for name, value in (("mean", mean), ("median", median))
+            for name, value in (("mean", mean), ("median", median), ("IQM", middle))
             if value is not None
         ]
         text = f"{agent.name}: {', '.join(parts)} over {where} ({agent.source})"
         figures[agent.name] = {
             "mean": mean,
             "median": median,
+            "iqm": middle,
             "over": where,
             "source": agent.source,
             "text": text,

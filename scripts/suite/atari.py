@@ -1,0 +1,79 @@
+"""The Atari games of the suite, and the report of the Atari 100k benchmark."""
+
+import contextlib
+import io
+from collections.abc import Mapping
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+from muzero.evaluation.atari_scores import benchmark_games, reference_scores
+from suite import scoring
+from suite.task import Agent, Good, Job, Result, Task
+
+TUNING_GAMES = ("assault", "boxing", "breakout", "ms_pacman", "pong", "qbert")
+"""The only games on which settings of the benchmark may be chosen."""
+STEPS, EPISODES, RESAMPLES = 100_000, 20, 10_000
+GAMES = {f"{game.title().replace('_', '')}100k": game for game in benchmark_games()}
+"""The benchmark's games by the names of their tasks."""
+
+
+def game_task(game: str, agents: Mapping[str, Agent]) -> Task:
+    """Returns a task that is scored on whole games, after 500,000 steps."""
+    scores = reference_scores(game)
+    return Task(
+        f"env=atari env.game={game} evaluation.games=0",  # whole games take minutes
+        scoring.atari,
+        agents,
+        steps=500_000,
+        minutes=40,
+        episodes=10,
+        good=Good(scores["human"], "The human score that the Atari evaluation normalizes by"),
+        random=lambda _: {"score": scores["random"]},
+    )
+
+
+def benchmark_task(game: str, agents: Mapping[str, Agent]) -> Task:
+    """Returns a game of Atari 100k. Only a tuning game is also scored without search."""
+    score = partial(scoring.atari, also_without_search=game in TUNING_GAMES)
+    task = game_task(game, agents)
+    return replace(task, score=score, steps=STEPS, minutes=None, episodes=EPISODES, seeds=(1,))
+
+
+def write_reports(finished: Mapping[Job, Result], directory: Path) -> None:
+    """Prints and saves each agent's comparison with published ones, if it has benchmark games."""
+    runs: dict[tuple[str, str], dict[Job, Result]] = {}
+    for job, result in finished.items():
+        if job.task in GAMES and job.agent != "random":
+            runs.setdefault((job.budget, job.agent), {})[job] = result
+    for (budget, agent), own in runs.items():
+        path = directory / budget / f"atari_100k_{agent}.txt"
+        with contextlib.redirect_stdout(io.StringIO()) as output:
+            _print_report(own, directory, path)
+        path.write_text(output.getvalue(), encoding="utf-8")
+        print(f"{output.getvalue()}report: {path}")
+
+
+def _print_report(runs: Mapping[Job, Result], directory: Path, path: Path) -> None:
+    from muzero.cli.evaluate.atari import RunScore, report_scores  # imports torch
+
+    scores = [
+        RunScore(
+            run=str(job.run_dir(directory)),
+            game=GAMES[job.task],
+            learner_step=result["learner_steps"],
+            games=job.episodes or EPISODES,
+            simulations=result["simulations"],
+            overrides=list(job.overrides),
+            score=result["score"],
+        )
+        for job, result in runs.items()
+    ]
+    steps, seconds = (max(each[x] for each in runs.values()) for x in ("env_steps", "seconds"))
+    print(f"Atari 100k: a run took at most {steps:,} steps and {seconds / 60:.1f} CPU minutes")
+    if missing := sorted(set(GAMES.values()) - {score.game for score in scores}):
+        print(f"INCOMPLETE: no result for {', '.join(missing)}")
+    report_scores(scores, path.with_suffix(".png"), RESAMPLES)
+    if unseen := [score for score in scores if score.game not in TUNING_GAMES]:
+        print(f"\nWithout the tuning games ({', '.join(TUNING_GAMES)}):")
+        report_scores(unseen, path.with_name(f"{path.stem}_unseen.png"), RESAMPLES)
