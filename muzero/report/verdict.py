@@ -68,6 +68,9 @@ def verdict(config: Config, table: MetricsTable, comparison: Comparison | None =
     found = _of_scores(config, table) or _of_matches(table)
     if found is None:
         return "The run has no scores, since it was not evaluated. Run muzero-evaluate."
+    is_final = comparison is None or not comparison.is_best_better
+    if is_final and table.measured("evaluation/losing_lines")[1][-1:].tolist() == [0.0]:
+        return f"{found.result} No sequence of moves beats it where perfect play would not lose."
     if comparison is None:
         return f"{found.result} {_advice(config, found)}"
     if comparison.is_best_better:
@@ -109,7 +112,9 @@ def _of_scores(config: Config, table: MetricsTable) -> _Findings | None:
     if not evaluations and len(scores) == 0:
         return None
     quarters = _means(steps, scores, [0.5, 0.75, 1.0])
-    late = quarters if len(quarters) == 2 else evaluations[-2:]
+    # At the highest score, self-play goes on rising only because it explores less.
+    is_level = len(evaluations) > 1 and evaluations[-2].mean == evaluations[-1].mean
+    late = quarters if len(quarters) == 2 and not is_level else evaluations[-2:]
     played = quarters[-1] if len(quarters) == 2 else _estimate(scores[-MIN_RECORDS:])
     final = evaluations[-1] if evaluations else played
     subject = "The agent scores" if evaluations else "With exploration, the last episodes scored"

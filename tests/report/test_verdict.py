@@ -49,6 +49,22 @@ def test_level_run_reports_its_last_evaluation():
     assert said.startswith("The agent scores 400 ± 3, and") and "no longer" in said
 
 
+def test_run_at_its_highest_score_is_not_told_to_train_for_longer():
+    assert "no longer" in judge(20.0 + 5.0 * STEPS, (250.0, 400.0, 500.0, 500.0))
+
+
+@pytest.mark.parametrize("lines", [(7, 0), (0, 7)])
+def test_unbeatable_agent_gets_no_advice(lines):
+    match = {"win_rate": 0.0, "draw_rate": 1.0, "distinct_games": 50}
+    rows = [
+        {"learner_step": step, "evaluation/losing_lines": count}
+        | {f"evaluation/perfect/{name}": x for name, x in match.items()}
+        for step, count in enumerate(lines)
+    ]
+    said = verdict(compose(["experiment=tictactoe"]), make_table(rows))
+    assert ("No sequence of moves beats it" in said) == ("weakest" not in said) == (lines[-1] == 0)
+
+
 @pytest.mark.parametrize("last", [200.0, 10.0])
 def test_collapsed_run_is_told_to_use_its_best_checkpoint(last):
     assert "checkpoint=best" in judge(np.full(40, 300.0), (250.0, 400.0, 390.0, last))
