@@ -33,6 +33,11 @@ from muzero.network.step_norm import shared_statistics
 from muzero.replay.batch import Batch
 
 
+def generator_of(step: int) -> torch.Generator:
+    """Returns the generator of a learner step. Seeding by the step keeps resumed runs identical."""
+    return torch.Generator().manual_seed(step)
+
+
 class TrainingStep:
     """The update of a `Learner`, which builds these parts and documents them."""
 
@@ -115,8 +120,7 @@ class TrainingStep:
             exponent = self._importance.exponent(step, self.last_step)
             inputs = inputs._replace(weight=self._importance.reweigh(inputs.weight, exponent))
             metrics["importance_exponent"] = exponent
-        # The step is the seed, which keeps resumed runs identical.
-        draws = self._objective.draw(inputs, torch.Generator().manual_seed(step))
+        draws = self._objective.draw(inputs, generator_of(step))
         if self._augment is not None:
             draws |= self._augment.draw(inputs, step)
         if self._objective.reads_batches:

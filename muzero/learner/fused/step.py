@@ -26,6 +26,7 @@ from muzero.learner.losses.action_values import (
     probes,
 )
 from muzero.learner.objective import Objective
+from muzero.learner.step import generator_of
 from muzero.network.action_values.network import ActionValueNetwork
 from muzero.network.action_values.transition import END_WEIGHT
 from muzero.network.encoders.observation import ObservationEncoder
@@ -81,7 +82,6 @@ class FusedStep:
             for parameters in (self._iteration.parameters, self._network.dynamics.parameters)
         ]
         self._state = [x.numpy() for x in (*module.buffers(), *objective.state.values())]
-        self._rng = torch.Generator()
 
     def accepts(self, batch: Batch) -> bool:
         """Returns whether a batch has the next observations, and any masks that they include."""
@@ -102,7 +102,7 @@ class FusedStep:
         interval = model_interval(self._config, self._network.model_trust())
         is_full, saved = step % interval == 0, [array.copy() for array in self._state]
         size, action_size = len(weight), self._network.critic.action_size
-        numbers = draw_numbers(self._rng.manual_seed(step), size, size * is_full, action_size)
+        numbers = draw_numbers(generator_of(step), size, size * is_full, action_size)
         draws = {name: each.numpy() for name, each in numbers.items()}
         with np.errstate(all="ignore"):
             targets = self._targets.make(batch, draws, interval if is_full else None)
