@@ -21,6 +21,9 @@ LARGEST_MEAN = 3.0
 """Bound on the Gaussian's mean. After tanh, it is 0.995 of the action bound."""
 LOWEST_LOG_STD, HIGHEST_LOG_STD = -3.0, 0.5
 """Bounds that keep a policy from collapsing to a point or onto the action bounds."""
+LOG_STD_SPAN = HIGHEST_LOG_STD - LOWEST_LOG_STD
+LOG_STD_START = math.log(-LOWEST_LOG_STD / HIGHEST_LOG_STD)
+"""Added to an output before its sigmoid, so that 0 gives a standard deviation of 1."""
 SATURATION = 1e-6
 """Minimum distance of sampled actions from the bounds, as in `mcts.sampled_box`."""
 _NODES, _WEIGHTS = np.polynomial.hermite_e.hermegauss(16)
@@ -80,12 +83,10 @@ def read_policy(actions: ActionSpec, outputs: Tensor) -> Tensor:
     if not actions.num_coordinates:
         return outputs
     mean, log_std = outputs.chunk(2, -1)
-    span = HIGHEST_LOG_STD - LOWEST_LOG_STD
-    start = math.log(-LOWEST_LOG_STD / HIGHEST_LOG_STD)  # an output of 0 gives a std of 1
     return torch.cat(
         (
             LARGEST_MEAN * torch.tanh(mean / LARGEST_MEAN),
-            LOWEST_LOG_STD + span * torch.sigmoid(log_std + start),
+            LOWEST_LOG_STD + LOG_STD_SPAN * torch.sigmoid(log_std + LOG_STD_START),
         ),
         -1,
     )

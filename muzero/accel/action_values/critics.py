@@ -3,7 +3,6 @@
 Shapes: `B` batch size, `E` ensemble size, `L` latent size, `A` size of an encoded action.
 """
 
-import math
 from itertools import pairwise
 from typing import Any
 
@@ -19,10 +18,7 @@ from muzero.network.action_values.critics import (
     ContinuousCritic,
     DiscreteCritic,
 )
-from muzero.network.row_actions import HIGHEST_LOG_STD, LARGEST_MEAN, LOWEST_LOG_STD
-
-LOG_STD_SPAN = HIGHEST_LOG_STD - LOWEST_LOG_STD
-_LOG_STD_START = math.log(-LOWEST_LOG_STD / HIGHEST_LOG_STD)
+from muzero.network.row_actions import LARGEST_MEAN, LOG_STD_SPAN, LOG_STD_START, LOWEST_LOG_STD
 
 
 def mean(x: Array, axis: int | None = None) -> Any:
@@ -112,7 +108,7 @@ class FusedContinuousCritic:
     def read_policy(self, outputs: Array) -> tuple[Array, Array]:
         """Returns the means and log standard deviations `[B, A]` for the outputs of `actor`."""
         center, log_std = outputs[0, :, : self.action_size], outputs[0, :, self.action_size :]
-        log_std = LOWEST_LOG_STD + LOG_STD_SPAN * sigmoid(log_std + _LOG_STD_START)
+        log_std = LOWEST_LOG_STD + LOG_STD_SPAN * sigmoid(log_std + LOG_STD_START)
         return LARGEST_MEAN * np.tanh(center / LARGEST_MEAN), log_std
 
     def predict(self, latent: Array, legal: BoolArray | None = None) -> tuple[Array, Array]:

@@ -11,7 +11,6 @@ import numpy as np
 
 from mcts.base import BoolArray
 from muzero.accel.action_values.critics import (
-    LOG_STD_SPAN,
     FusedContinuousCritic,
     FusedDiscreteCritic,
     barrier,
@@ -21,7 +20,7 @@ from muzero.accel.action_values.critics import (
 from muzero.accel.action_values.network import FusedActionValues
 from muzero.accel.training.kernels import Array
 from muzero.learner.losses.policy_iteration import ACTION_NOISE, ENTROPY_RATE, TARGET_ENTROPY
-from muzero.network.row_actions import LARGEST_MEAN, LOWEST_LOG_STD
+from muzero.network.row_actions import LARGEST_MEAN, LOG_STD_SPAN, LOWEST_LOG_STD
 
 
 class Improvement(NamedTuple):
