@@ -1,6 +1,7 @@
 """Metrics of the policy, value, reward and turn predictions of an unroll."""
 
 import logging
+import math
 from collections.abc import Mapping
 
 import torch
@@ -96,6 +97,11 @@ class ClampWarning:
             "value": network.value_support.largest,
             "reward": network.reward_support.largest,
         }
+        spec = network.spec
+        furthest = max(map(abs, spec.return_bounds or (math.inf,)))
+        if spec.num_players == 2 and furthest <= self._limits["value"]:
+            # A predicted reward plus a predicted value can exceed a win, and clamping corrects it.
+            del self._limits["value"]
 
     def check(self, metrics: Mapping[str, float]) -> None:
         """Checks the metrics of a step that computed all of them."""
