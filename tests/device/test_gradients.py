@@ -48,8 +48,18 @@ FAMILIES = {
     "resnet_regions": "experiment=go_7x7",
     "resnet_lean": f"{IMAGES} network=resnet network.stem=lean network.downsample=8",
 }
-DERIVED = {"BoardNetwork": "connect_four", "CountNetwork": "mancala", "SeatNetwork": "leduc_poker"}
-"""Games by the network that the start of a run derives for them."""
+GAME, TOUR = "env=open_spiel env.game", "muzero.envs.problems:muzero/Tour-v0"
+DERIVED = {
+    "board": ("BoardNetwork", f"{GAME}=connect_four"),
+    "board_with_last_move": ("BoardNetwork", f"{GAME}=dots_and_boxes"),
+    "board_with_chance": ("BoardNetwork", f"{GAME}=einstein_wurfelt_nicht"),
+    "counts": ("CountNetwork", f"{GAME}=mancala"),
+    "counts_with_chance": ("CountNetwork", f"{GAME}=pig"),
+    "seats": ("SeatNetwork", f"{GAME}=leduc_poker"),
+    "grid": ("GridNetwork", "env=minatar algorithm=muzero reanalyze=off"),
+    "table": ("TableNetwork", f"env=gym env.id={TOUR} algorithm=muzero reanalyze=off"),
+}
+"""Tasks with the network that the start of a run derives for them."""
 ATARI_FAMILIES = {
     "glimpse": "env=atari env.game=pong algorithm=action_values network.encoder=glimpse "
     "network.embedding_size=8",
@@ -133,10 +143,11 @@ def test_gpu_gradients_equal_those_of_the_cpu(settings):
 @pytest.mark.parametrize("name", DERIVED)
 def test_gpu_gradients_of_derived_networks_equal_those_of_the_cpu(name, tmp_path):
     short = "learner.num_steps=1 evaluation=none runtime.overlap=false"
-    settings = f"env=open_spiel env.game={DERIVED[name]} {COMMON} {short}".split()
+    network, task = DERIVED[name]
+    settings = f"{task} {COMMON} {short}".split()
     run = muzero.train(*settings, f"run_dir={tmp_path / 'run'}")
     builder, batch = with_batch(Builder.of(load_config(run.folder)))
-    assert type(builder.network()).__name__ == name
+    assert type(builder.network()).__name__ == network
     assert differing(gradients(builder, batch, GPU), gradients(builder, batch, "cpu")) == []
 
 

@@ -28,7 +28,12 @@ CAPTURED = {
     "actor_critic": f"env=gym env.id=Pendulum-v1 {ON_GPU}",
     "embedded": f"env=gym env.id=Taxi-v4 {ON_GPU}",
     "board": f"env=open_spiel env.game=tic_tac_toe {ON_GPU}",
+    "last_move": f"env=open_spiel env.game=dots_and_boxes {ON_GPU}",
+    "afterstates": f"env=open_spiel env.game=einstein_wurfelt_nicht {ON_GPU}",
     "counts": f"env=open_spiel env.game=nim {ON_GPU}",
+    "grid": f"env=minatar algorithm=muzero {ON_GPU}",
+    "table": f"env=gym env.id=muzero.envs.problems:muzero/Tour-v0 algorithm=muzero {ON_GPU}",
+    "atari": f"env=atari env.game=qbert learner.batch_size=4 {ON_GPU}",
     "seats": f"env=open_spiel env.game=kuhn_poker {ON_GPU}",
     "glimpse": f"env=atari env.game=pong network.encoder=glimpse algorithm=action_values {ATARI}",
     "pong": f"experiment=pong {ATARI} learner.frames_on_device=false",
@@ -53,7 +58,10 @@ def train(settings: str, run_dir: Path) -> None:
 
 @pytest.mark.parametrize(
     "name",
-    [pytest.param(name, marks=[needs_atari] * (ATARI in CAPTURED[name])) for name in CAPTURED],
+    [
+        pytest.param(name, marks=[needs_atari] * (ATARI in x or "env=atari" in x))
+        for name, x in CAPTURED.items()
+    ],
 )
 def test_recipe_trains_with_a_captured_step(name, tmp_path):
     train(CAPTURED[name], tmp_path / "run")
