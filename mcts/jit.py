@@ -61,7 +61,7 @@ def _plain(kind: Any) -> Any:
 
 
 def kernel(function: _F) -> _F:
-    """Apply `compile_kernel` to a function that depends only on files in its own directory."""
+    """Apply `compile_kernel` to a function whose dependencies `sources_beside` finds."""
     return compile_kernel(function, sources_beside(function))
 
 
@@ -132,8 +132,13 @@ def files_with(folder: Path, *marks: bytes) -> list[Path]:
 
 
 def sources_beside(function: Callable[..., Any]) -> str:
-    """Return a digest of the files with compiled code in the function's directory."""
-    return _sources_in(Path(function.__code__.co_filename).parent)
+    """Return a digest of the files with compiled code in the function's directory.
+
+    It also covers the directories of the compiled helpers that the function's module has imported.
+    """
+    helpers = (x.py_func for x in function.__globals__.values() if isinstance(x, CPUDispatcher))
+    folders = {Path(each.__code__.co_filename).parent for each in (function, *helpers)}
+    return "".join(map(_sources_in, sorted(folders)))
 
 
 @cache

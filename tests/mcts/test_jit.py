@@ -2,6 +2,7 @@
 
 import importlib.util
 import shutil
+import sys
 import tempfile
 import time
 from pathlib import Path
@@ -42,6 +43,22 @@ def test_kernel_is_recompiled_when_sources_change(tmp_path, monkeypatch):
     monkeypatch.setattr(jit, "sources_beside", lambda _: "another digest")
     assert hits_and_misses() == (0, 1)
     assert hits_and_misses() == (1, 0)
+
+
+def test_kernel_follows_a_helper_from_another_directory(tmp_path, monkeypatch):
+    (tmp_path / "helpers").mkdir()
+    helper, user = tmp_path / "helpers/some_helper.py", tmp_path / "some_user.py"
+    user.write_text(
+        "from mcts.jit import kernel\nfrom some_helper import factor\n\n\n"
+        "@kernel\ndef scaled(number):\n    return factor() * number\n"
+    )
+    for factor in (2, 30):
+        helper.write_text(
+            f"from mcts.jit import inlined\n\n\n@inlined\ndef factor():\n    return {factor}\n"
+        )
+        monkeypatch.setitem(sys.modules, "some_helper", load(helper))
+        jit._sources_in.cache_clear()
+        assert load(user).scaled(7) == 7 * factor
 
 
 @pytest.mark.parametrize(
