@@ -18,12 +18,11 @@ from muzero.envs.random_play import play_randomly
 from muzero.envs.registry import describe_env, make_rules, make_spec
 from muzero.train.resolve import entities, games, legacy
 from muzero.train.resolve.algorithm import algorithm_for, has_two_players
-from muzero.train.resolve.command import Command, Settings, block, group_settings, source_config
+from muzero.train.resolve.board_size import board_size
+from muzero.train.resolve.command import Command, Settings, group_settings, source_config
 
 logger = logging.getLogger(__name__)
 
-SHORT_RUN_MINUTES = 3
-"""Below this budget, the network has two residual blocks."""
 COUNTS_HIDDEN_SIZES = (128, 128)
 _POOLING = ("global_pooling", "pooled_legality")
 _WIDTHS = ("num_channels", "num_blocks", "head_channels", "head_hidden_size", *_POOLING)
@@ -135,13 +134,13 @@ def _fit_network(command: Command, derived: Derived, has_chance: bool) -> Comman
         return command.insist(counts, "the observation is a list of counts")
     if derived.board is None:
         return _latent_network(command, "the actions are not played on a board", has_chance)
-    widths, reason = block("board_network"), "the actions are played on a board"
+    reason = "the actions are played on a board"
     if source is not None:
         widths = {f"network.{name}": getattr(source.network, name) for name in _WIDTHS}
         reason += ", and the weights of init_from have these widths"
-    elif (config.runtime.minutes or SHORT_RUN_MINUTES) < SHORT_RUN_MINUTES:
-        widths["network.num_blocks"] = 2
-        reason += f", for less than {SHORT_RUN_MINUTES} minutes"
+    else:
+        widths, budget = board_size(command)
+        reason += f", and the budget is worth {budget}"
     if config.network.size is not None:
         widths = {f"network.{name}": widths[f"network.{name}"] for name in _POOLING}
     return command.choose({"network": "board"} | widths, reason)
