@@ -16,6 +16,7 @@ from muzero.envs.boards.games import play_games
 from muzero.envs.registry import make_env, make_spec
 from muzero.network.transition import Outcome
 from muzero.runtime.assembly.components import Builder
+from muzero.train.resolve import board_size
 from muzero.train.resolve.fit import muzero as boards
 from muzero.train.resolve.order import complete
 from tests.learner.small import assert_equal
@@ -57,6 +58,10 @@ def builder(command):
         ("experiment=gomoku", "resnet", "changes"),
         ("experiment=gomoku network.num_dynamics_blocks=1", "resnet", "latent"),
         ("experiment=mancala", "mlp", "changes"),
+        ("experiment=hex", "resnet", "changes"),
+        ("experiment=hex network=resnet_small", "resnet", "latent"),
+        ("experiment=go_5x5", "resnet", "changes"),
+        ("experiment=dots_and_boxes", "resnet", "changes"),
     ],
 )
 def test_network_follows_from_the_game_and_the_command(command, kind, transition):
@@ -70,6 +75,31 @@ def test_network_follows_from_the_game_and_the_command(command, kind, transition
 )
 def test_other_commands_keep_the_plain_defaults(command):
     assert adapted(command).search.normalization == "tree"
+
+
+@pytest.mark.parametrize(
+    ("given", "cores", "size"),
+    [
+        ("", 8, (32, 4)),
+        ("learner.num_steps=60", 8, (32, 4)),
+        ("learner.num_steps=100000", 8, (48, 6)),
+        ("learner.num_steps=100000 learner.batch_size=16", 8, (32, 4)),
+        ("runtime.minutes=2", 1, (32, 2)),
+        ("runtime.minutes=2", 2, (32, 4)),
+        ("runtime.minutes=2 runtime.overlap=false", 8, (32, 2)),
+        ("runtime.minutes=60", 8, (32, 4)),
+        ("runtime.minutes=60 runtime.learner_threads=4", 8, (48, 6)),
+        ("runtime.minutes=60 runtime=ray learner.replicas=2", 1, (48, 6)),
+        ("runtime.minutes=60 runtime.device=cuda", 1, (48, 6)),
+        ("runtime.device=cuda", 1, (48, 6)),
+        ("runtime.device=cuda network=board network.num_blocks=3", 1, (16, 3)),
+    ],
+)
+def test_network_grows_with_the_budget_and_the_hardware(monkeypatch, given, cores, size):
+    monkeypatch.setattr(board_size, "usable_cores", lambda: cores)
+    monkeypatch.setattr(torch.cuda, "is_available", lambda: False)
+    network = adapted(f"{TIC_TAC_TOE} {given}").network
+    assert (network.num_channels, network.num_blocks) == size
 
 
 def test_explicit_settings_and_groups_keep_their_effect():

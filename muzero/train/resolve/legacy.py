@@ -16,7 +16,7 @@ from muzero.train.resolve.command import Command, given_settings, source_config
 
 _ADAPTERS = ("gym", "envpool", "atari", "minatar", "open_spiel", "pettingzoo")
 """The other options of `env` are presets, with settings for the latent model."""
-_TASK_RECIPES = ("dm_control_100k", "gomoku", "mancala")
+_TASK_RECIPES = ("dm_control_100k", "dots_and_boxes", "go_5x5", "gomoku", "hex", "mancala")
 OPTIONS_OF_ACTION_VALUES = {"network": "mlp", "targets": "td", "reanalyze": "off"}
 """Action values select these anyway. The other options of these groups are the latent model's."""
 _NETWORK_OF_ACTION_VALUES = (
