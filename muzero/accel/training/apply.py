@@ -8,6 +8,7 @@ from torch import nn
 from muzero.accel.grids.modules import GRID_SUBSTITUTES
 from muzero.accel.standard_layers import is_unmodified, replaced_layers
 from muzero.accel.training.fusing import enable_kernels
+from muzero.accel.training.glimpses import KernelGlimpseEncoder, has_plain_glimpses
 from muzero.accel.training.modules import (
     KernelConvNorm,
     KernelHead,
@@ -15,6 +16,7 @@ from muzero.accel.training.modules import (
     KernelScaling,
     KernelTrunk,
 )
+from muzero.network.encoders.observation import ObservationEncoder
 from muzero.network.grids.network import GridPrediction
 from muzero.network.layers import ConvNorm, LatentScaling
 from muzero.network.mlp import MLPNetwork, Trunk
@@ -28,6 +30,7 @@ _SUBSTITUTES: dict[type[nn.Module], type[nn.Module]] = {
     Head: KernelHead,
     Trunk: KernelTrunk,
     MLPNetwork: KernelMLP,
+    ObservationEncoder: KernelGlimpseEncoder,
     **GRID_SUBSTITUTES,
 }
 _KNOWN_LAYERS = {
@@ -77,6 +80,8 @@ class TrainingKernels:
 
 
 def _can_substitute(module: nn.Module) -> bool:
+    if isinstance(module, ObservationEncoder):
+        return has_plain_glimpses(module)
     # The kernel of a `GridPrediction` replaces no layer.
     return type(module) is GridPrediction or all(map(_is_standard, replaced_layers(module)))
 

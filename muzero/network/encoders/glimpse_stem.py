@@ -48,12 +48,21 @@ class Foreground(nn.Module):
     def forward(self, images: Tensor) -> Tensor:
         """Standardizes images `[B, P, H, W]`. In training, it first updates the statistics."""
         if self.training:
-            sample = images.detach()[::BACKGROUND_STRIDE].to(self.mean.dtype)
-            rate = (1.0 / self.num_batches.add_(1)).clamp(min=BACKGROUND_RATE).to(sample.dtype)
-            self.mean.lerp_(sample.mean(0, keepdim=True), rate)
-            self.variance.lerp_((sample - self.mean).square().mean(), rate)
+            self.update(images.detach()[::BACKGROUND_STRIDE])
+        scale, offset = self.affine()
+        return torch.addcmul(offset, images, scale)
+
+    def update(self, sample: Tensor) -> None:
+        """Moves the running statistics towards those of the images `[n, P, H, W]`."""
+        sample = sample.to(self.mean.dtype)
+        rate = (1.0 / self.num_batches.add_(1)).clamp(min=BACKGROUND_RATE).to(sample.dtype)
+        self.mean.lerp_(sample.mean(0, keepdim=True), rate)
+        self.variance.lerp_((sample - self.mean).square().mean(), rate)
+
+    def affine(self) -> tuple[Tensor, Tensor]:
+        """Returns the scale, and the offset `[1, P, H, W]`, that standardize an image."""
         scale = (self.variance + MIN_VARIANCE).rsqrt()
-        return torch.addcmul(-scale * self.mean, images, scale)
+        return scale, -scale * self.mean
 
 
 class _Axis(nn.Module):
@@ -95,7 +104,8 @@ class Glimpses(nn.Module):
         super().__init__()
         planes, height, width = shape
         self.rows, self.columns, self.num_frames = _Axis(height), _Axis(width), num_frames
-        self.num_outputs = (2 + (num_frames > 1)) * (planes * NUM_CELLS**2 + 2)
+        self.count = 2 + (num_frames > 1)
+        self.num_outputs = self.count * (planes * NUM_CELLS**2 + 2)
 
     def centers(self, images: Tensor) -> tuple[Tensor, Tensor]:
         """Returns the indices `[B, G]` of the salient centers along the height and the width."""
@@ -123,9 +133,13 @@ class Glimpses(nn.Module):
         strips = self.rows.cells[row].flatten(1, 2) @ images.permute(0, 2, 3, 1).flatten(2)
         strips = strips.reshape(-1, NUM_CELLS, width, planes).permute(0, 3, 1, 2).flatten(1, 2)
         crops = strips @ self.columns.cells[column.flatten()].transpose(1, 2)
+        return self.features(crops, row, column)
+
+    def features(self, crops: Tensor, row: Tensor, column: Tensor) -> Tensor:
+        """Joins the differences of the frames of crops `[B G, ...]` with their centers `[B, G]`."""
         frames = crops.flatten(1).unflatten(1, (self.num_frames, -1))
         crops = torch.cat([frames[:, 1:] - frames[:, :-1], frames[:, -1:]], 1)
-        crops = GLIMPSE_GAIN * crops.reshape(images.shape[0], -1)
+        crops = GLIMPSE_GAIN * crops.reshape(row.shape[0], -1)
         return torch.cat([crops, self.rows.coordinates[row], self.columns.coordinates[column]], 1)
 
 
@@ -163,5 +177,9 @@ class GlimpseStem(nn.Module):
     def forward(self, images: Tensor) -> Tensor:
         """Maps images `[B, P, H, W]` to features `[B, num_outputs, 1, 1]`."""
         images = self.foreground(images)
-        features = self.convolutions(images).permute(0, 2, 3, 1).flatten(1)
-        return torch.cat([features, self.glimpses(images)], 1)[:, :, None, None]
+        return self.join(images, self.glimpses(images))[:, :, None, None]
+
+    def join(self, foreground: Tensor, glimpses: Tensor) -> Tensor:
+        """Returns the convolutions of the foreground, followed by its glimpses."""
+        features = self.convolutions(foreground).permute(0, 2, 3, 1).flatten(1)
+        return torch.cat([features, glimpses], 1)

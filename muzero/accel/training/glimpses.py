@@ -1,0 +1,80 @@
+"""An encoder of pixels that computes the parts without parameters in one kernel.
+
+Shapes as in `glimpse_stem.py`.
+"""
+
+from weakref import WeakKeyDictionary
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from muzero.accel.standard_layers import is_unmodified
+from muzero.accel.training.fusing import fuses
+from muzero.accel.training.glimpse_kernels import Filters, look
+from muzero.accel.training.vectors import PANEL
+from muzero.network.encoders.glimpse_stem import (
+    BACKGROUND_STRIDE,
+    NUM_CELLS,
+    Foreground,
+    Glimpses,
+    GlimpseStem,
+)
+from muzero.network.encoders.observation import ObservationEncoder
+
+MAX_THREADS = 4
+"""The kernel uses one thread. With more threads than this, PyTorch's layers are called."""
+_filters: WeakKeyDictionary[Glimpses, Filters] = WeakKeyDictionary()
+
+
+def has_plain_glimpses(encoder: ObservationEncoder) -> bool:
+    """Returns whether the layers that the kernel replaces are the built-in ones, without hooks."""
+    stem = encoder.layers
+    if type(stem) is not GlimpseStem:
+        return False
+    layers: list[nn.Module] = [stem, stem.foreground, stem.glimpses]
+    is_builtin = (type(stem.foreground), type(stem.glimpses)) == (Foreground, Glimpses)
+    return is_builtin and all(map(is_unmodified, layers))
+
+
+class KernelGlimpseEncoder(ObservationEncoder):
+    """`ObservationEncoder` with a `GlimpseStem`. It calls PyTorch unless the images are bytes."""
+
+    layers: GlimpseStem
+
+    def forward(self, observation: Tensor) -> Tensor:
+        """Maps observations `[B, P, H, W]` to features `[B, num_features]`."""
+        is_supported = observation.dtype == torch.uint8 and torch.get_num_threads() <= MAX_THREADS
+        if not (is_supported and fuses(self.like)):
+            return super().forward(observation)
+        stem, unit = self.layers, self.spec.observation_scale
+        if stem.foreground.training:
+            stem.foreground.update(observation[::BACKGROUND_STRIDE] * unit)
+        scale, offset = stem.foreground.affine()
+        (size, planes, height, width), glimpses = observation.shape, stem.glimpses
+        foreground = torch.empty(size, height, width, planes)
+        centers = torch.empty(size, glimpses.count, 2, dtype=torch.int64)
+        crops = torch.empty(size, glimpses.count, planes, NUM_CELLS, NUM_CELLS)
+        scratch = torch.zeros(planes + 3, max(height, NUM_CELLS), max(width, NUM_CELLS))
+        look(
+            observation.contiguous().numpy(),
+            unit * float(scale),
+            offset[0].contiguous().numpy(),
+            glimpses.num_frames,
+            _filters_of(glimpses),
+            *(each.numpy() for each in (_padded(scratch), foreground, centers, crops)),
+        )
+        features = glimpses.features(crops.flatten(0, 1), *centers.unbind(2))
+        return stem.join(foreground.permute(0, 3, 1, 2), features)
+
+
+def _filters_of(glimpses: Glimpses) -> Filters:
+    if glimpses not in _filters:
+        rows, columns = glimpses.rows, glimpses.columns
+        parts = rows.blur, _padded(columns.blur.T), rows.cells, _padded(columns.cells.mT)
+        _filters[glimpses] = Filters(*(each.contiguous().numpy() for each in parts))
+    return _filters[glimpses]
+
+
+def _padded(x: Tensor) -> Tensor:
+    return F.pad(x, (0, -x.shape[-1] % PANEL))
