@@ -46,7 +46,7 @@ from muzero.runtime.assembly.devices import configure_torch
 
 CASES = {
     "tictactoe": ("experiment=tictactoe",),
-    "connect_four": ("experiment=connect_four",),
+    "connect_four": ("experiment=connect_four_latent",),
     "chance": ("experiment=2048", "network=mlp_large", "learner.num_unroll_steps=5"),
     "pictures": ("env=atari", "env.game=pong", "env.screen_size=64", "learner.batch_size=32"),
 }

@@ -69,7 +69,7 @@ WORKLOADS = {
         ("experiment=tictactoe",), 300, "evaluation/losing_lines", 0.0, less_is_better=True
     ),
     "connect_four": Workload(
-        ("experiment=connect_four",), 90, "evaluation/rollout_1000/win_rate", 0.9
+        ("experiment=connect_four_latent",), 90, "evaluation/rollout_1000/win_rate", 0.9
     ),
     "cartpole": Workload(
         ("experiment=cartpole",), 300, "evaluation/score_mean", 475.0, environment="CartPole-v1"

@@ -11,7 +11,7 @@ metadata:
   name: muzero
 spec:
   entrypoint: >-
-    muzero-train experiment=connect_four runtime=ray runtime.address=auto runtime.max_workers=960 hydra.run.dir=/runs/connect_four
+    muzero-train experiment=connect_four_latent runtime=ray runtime.address=auto runtime.max_workers=960 hydra.run.dir=/runs/connect_four
   shutdownAfterJobFinishes: true
   ttlSecondsAfterFinished: 600
   # A failed driver is not restarted automatically. Resume it with

@@ -2,7 +2,7 @@
 #
 #   RAY_AUTH_MODE=token ray get-auth-token --generate >/dev/null   # once: writes ~/.ray/auth_token
 #   ray up scripts/cluster/ray_up.yaml
-#   ray exec scripts/cluster/ray_up.yaml 'cd ~/muzero && muzero-train experiment=connect_four runtime=ray runtime.address=auto'
+#   ray exec scripts/cluster/ray_up.yaml 'cd ~/muzero && muzero-train experiment=connect_four_latent runtime=ray runtime.address=auto'
 #   ray down scripts/cluster/ray_up.yaml
 #
 # For a cloud, replace `provider` and list the machine types under `available_node_types`.

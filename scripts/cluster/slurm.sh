@@ -1,7 +1,7 @@
 #!/bin/bash
 # Starts Ray on every node of a SLURM job, and the trainer on the first. See docs/scaling.md.
 #
-#   sbatch --nodes=4 scripts/cluster/slurm.sh experiment=connect_four
+#   sbatch --nodes=4 scripts/cluster/slurm.sh experiment=connect_four_latent
 #   sbatch --nodes=4 scripts/cluster/slurm.sh resume=runs/connect_four/RUN
 #
 # Submit it from a directory that all nodes share and that contains `.venv`. Runs are written there.

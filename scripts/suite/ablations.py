@@ -76,8 +76,9 @@ REUSE = {
 """The two experiments of OpenAI Five (arXiv:1912.06680, section 4.4)."""
 
 _CONNECT_FOUR = """
-    experiment=connect_four network=resnet_small network.num_channels=16 search.num_simulations=16
-    replay.min_size=5000 replay.capacity=100000 learner.batch_size=128 learner.num_unroll_steps=3
+    experiment=connect_four_latent network=resnet_small network.num_channels=16
+    search.num_simulations=16 replay.min_size=5000 replay.capacity=100000
+    learner.batch_size=128 learner.num_unroll_steps=3
     learner.learning_rate=8e-3 learner.average_decay=0.99 learner.num_steps=3000
     runtime.checkpoint_interval=600 runtime.checkpoints_kept=5
     evaluation.num_simulations=32 evaluation.interval=0 evaluation.games=0

@@ -36,7 +36,7 @@ def test_the_adapter_may_be_left_out() -> None:
         ("env=ALE/SpaceInvaders-v5", "env=atari env.game=space_invaders"),
         ("env=my_games:Key-v0", "env=gym env.id=my_games:Key-v0"),
         ("env=tic_tac_toe", r"did you mean env=tictactoe\?"),
-        ("experiment=conect_four", r"did you mean experiment=connect_four\?"),
+        ("experiment=conect_four", r"mean experiment=connect_four or \S+=connect_four_latent\?"),
         (
             "experiment=go",
             "the environment without a recipe is env=go, and there are recipes for 2048, ",

@@ -18,7 +18,7 @@ needs_atari = pytest.mark.skipif(not importlib.util.find_spec("ale_py"), reason=
 CAPTURED = {
     "tictactoe": "experiment=tictactoe reanalyze=sampled",
     "cartpole": f"experiment=cartpole {ON_GPU} learner.bfloat16=true search.bfloat16=true",
-    "connect_four": "experiment=connect_four network.num_channels=8 network.num_blocks=1",
+    "connect_four": "experiment=connect_four_latent network.num_channels=8 network.num_blocks=1",
     "2048": f"experiment=2048 network=mlp_large learner.num_unroll_steps=2 {ON_GPU}",
     "frames": f"experiment=2048 {ON_GPU} learner.value_loss=squared_error",
     "pendulum": f"experiment=pendulum {ON_GPU} learner.action_gradient_weight=1",

@@ -14,7 +14,9 @@ SMALL = ("network=mlp", "learner.num_steps=2", "replay.min_size=32", "evaluation
 
 @pytest.fixture(scope="module")
 def run_dir(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    return train(tmp_path_factory.mktemp("positions") / "run", "experiment=connect_four", *SMALL)
+    return train(
+        tmp_path_factory.mktemp("positions") / "run", "experiment=connect_four_latent", *SMALL
+    )
 
 
 @pytest.fixture

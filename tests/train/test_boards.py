@@ -58,6 +58,8 @@ def builder(command):
         ("experiment=gomoku", "resnet", "changes"),
         ("experiment=gomoku network.num_dynamics_blocks=1", "resnet", "latent"),
         ("experiment=mancala", "mlp", "changes"),
+        ("experiment=connect_four", "resnet", "changes"),
+        ("experiment=connect_four network.num_chance_codes=4", "resnet", "codes"),
         ("experiment=hex", "resnet", "changes"),
         ("experiment=hex network=resnet_small", "resnet", "latent"),
         ("experiment=go_5x5", "resnet", "changes"),
@@ -100,6 +102,15 @@ def test_network_grows_with_the_budget_and_the_hardware(monkeypatch, given, core
     monkeypatch.setattr(torch.cuda, "is_available", lambda: False)
     network = adapted(f"{TIC_TAC_TOE} {given}").network
     assert (network.num_channels, network.num_blocks) == size
+
+
+@pytest.mark.parametrize(
+    ("given", "lengths"), [("", (24_000, 6_000)), ("learner.num_steps=70", (70, 6_000))]
+)
+def test_derived_recipe_keeps_its_length(given, lengths):
+    config = adapted(f"experiment=connect_four {given}")
+    assert (config.learner.num_steps, config.evaluation.interval) == lengths
+    assert config.learner.optimizer == "muon"
 
 
 def test_explicit_settings_and_groups_keep_their_effect():

@@ -1,4 +1,4 @@
-# muzero-train experiment=connect_four learner.compile=true seed=1
+# muzero-train experiment=connect_four_latent learner.compile=true seed=1
 seed: 1
 env:
   kind: open_spiel

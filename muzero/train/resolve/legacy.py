@@ -6,17 +6,29 @@ setting, or None.
 
 from collections.abc import Collection, Sequence
 from dataclasses import fields
+from operator import attrgetter
 
 from muzero.config.checks.action_values import LATENT_ONLY
 from muzero.config.legacy import transition_of
 from muzero.config.networks import ResNetConfig
 from muzero.config.schema import Config
 from muzero.envs.interface import DERIVED, SUPPORT_SETTINGS, saved_interface
-from muzero.train.resolve.command import Command, given_settings, source_config
+from muzero.train.resolve.command import (
+    Command,
+    as_overrides,
+    given_settings,
+    group_settings,
+    source_config,
+)
 
 _ADAPTERS = ("gym", "envpool", "atari", "minatar", "open_spiel", "pettingzoo")
 """The other options of `env` are presets, with settings for the latent model."""
-_TASK_RECIPES = ("dm_control_100k", "dots_and_boxes", "go_5x5", "gomoku", "hex", "mancala")
+_TASK_RECIPES = (
+    *("connect_four", "dm_control_100k", "dots_and_boxes", "go_5x5", "gomoku", "hex"),
+    "mancala",
+)
+_LENGTHS = ("replay.max_env_steps", "learner.num_steps", "evaluation.interval")
+"""What such a recipe may state about its training."""
 OPTIONS_OF_ACTION_VALUES = {"network": "mlp", "targets": "td", "reanalyze": "off"}
 """Action values select these anyway. The other options of these groups are the latent model's."""
 _NETWORK_OF_ACTION_VALUES = (
@@ -56,12 +68,14 @@ def without_task_recipe(config: Config, overrides: Sequence[str]) -> Sequence[st
 
     Unlike other recipes, it leaves the algorithm to the task.
     """
-    if given_settings(overrides).get("experiment") not in _TASK_RECIPES:
+    if (recipe := given_settings(overrides).get("experiment", "")) not in _TASK_RECIPES:
         return overrides
     others = [each for each in overrides if "experiment" not in given_settings([each])]
-    if (budget := config.replay.max_env_steps) is None:
-        return [*others, f"env={config.env.kind}"]
-    return [f"env={config.env.kind}", f"replay.max_env_steps={budget}", *others]
+    stated = group_settings("experiment", recipe)
+    lengths = as_overrides({name: attrgetter(name)(config) for name in _LENGTHS if name in stated})
+    if "replay.max_env_steps" in stated:  # a preset in `others` then selects the latent model
+        return [f"env={config.env.kind}", *lengths, *others]
+    return [*lengths, *others, f"env={config.env.kind}"]
 
 
 def why_latent(command: Command) -> str | None:
