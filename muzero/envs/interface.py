@@ -21,6 +21,7 @@ from muzero.envs.boards.board import Board, from_plain
 from muzero.envs.boards.counts import Counts
 from muzero.envs.boards.grid import Grid
 from muzero.envs.boards.table import Table
+from muzero.envs.boards.tiles import TiledGrid
 from muzero.envs.symmetry import Symmetries
 
 AnyConfig = TypeVar("AnyConfig", bound=EnvConfig)
@@ -164,7 +165,8 @@ def with_derived(spec: EnvSpec, derived: dict[str, Any]) -> EnvSpec:
         if "counts" in derived:
             spec = replace(spec, counts=Counts(**from_plain(derived["counts"])))
         if "grid" in derived:
-            spec = replace(spec, grid=Grid(**from_plain(derived["grid"])))
+            kind = TiledGrid if "tiles" in derived["grid"] else Grid
+            spec = replace(spec, grid=kind(**from_plain(derived["grid"])))
         if "table" in derived:
             spec = replace(spec, table=Table(**from_plain(derived["table"])))
         if "symmetries" in derived:

@@ -12,9 +12,10 @@ import numpy as np
 import numpy.typing as npt
 
 from muzero.config.environments import EnvConfig, GymConfig
-from muzero.envs.base import BoolArray
+from muzero.envs.base import BoolArray, EnvSpec
 from muzero.envs.boards.grid import grid_channels
 from muzero.envs.boards.table import part_shapes, row_counts
+from muzero.envs.boards.tiles import tile_sides
 from muzero.envs.hidden_state import MOST_FEATURES, Trace
 from muzero.envs.layout import frame_values
 from muzero.envs.normalization import Moments
@@ -23,6 +24,8 @@ from muzero.envs.stacking import FrameStack
 
 NUM_ROWS = 16
 NUM_MOVES = 2_048
+IMAGE_BYTES = 10**8
+"""Limits the images that are kept."""
 RARE_CHANCE = 0.02
 """Randomness in a smaller fraction of moves is ignored: it may be an unobserved time limit."""
 
@@ -124,6 +127,15 @@ class _Loops:
         self._returns += score
 
 
+def _num_kept_steps(spec: EnvSpec) -> int:
+    """Returns how many steps to keep, in order to find a grid or a table in them."""
+    shape, layout = spec.frame_shape, spec.layout
+    if tile_sides(shape, layout):
+        return min(NUM_MOVES, IMAGE_BYTES // (2 * math.prod(shape) * spec.frame_dtype.itemsize))
+    has_grid = grid_channels(shape, layout) is not None
+    return NUM_MOVES if has_grid or row_counts(part_shapes(shape, layout), spec.num_actions) else 0
+
+
 def play_randomly(
     config: EnvConfig,
     discount: float,
@@ -157,9 +169,7 @@ def play_randomly(
     moments, has_illegal_actions = None, False
     layout = env.spec.layout
     steps: list[tuple[npt.NDArray[Any], ...]] = []
-    keeps_steps = grid_channels(env.spec.frame_shape, layout) is not None or bool(
-        row_counts(part_shapes(env.spec.frame_shape, layout), env.spec.num_actions)
-    )
+    num_kept = _num_kept_steps(env.spec)
     traced: list[tuple[npt.NDArray[Any], ...]] = []
     is_short = env.spec.observation_shape[0] + env.spec.num_actions <= MOST_FEATURES
     keeps_trace = len(env.spec.observation_shape) == 1 and is_short
@@ -185,7 +195,7 @@ def play_randomly(
             now = env.step(actions)
             ended = now.terminated | now.truncated
             finished |= ended
-            if keeps_steps and len(steps) * num_rows < NUM_MOVES:
+            if len(steps) * num_rows < num_kept:
                 before, after = (
                     frame_values(layout, each).reshape(num_rows, -1) for each in (frame, now.frame)
                 )

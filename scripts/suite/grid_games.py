@@ -258,6 +258,25 @@ def small_tetris(render_mode: str | None = None) -> gymnasium.Env[Any, Any]:
     return gymnasium.wrappers.TransformObservation(env, planes, space)
 
 
+def drawn(game: str, render_mode: str | None = None) -> gymnasium.Env[Any, Any]:
+    """Returns a `Grid` game as RGB images, with a random sprite of 8x8 pixels for each plane."""
+    env: Grid = {"Sokoban": Sokoban, "Snake": Snake}[game]()
+    rng, (count, side, _) = np.random.default_rng(0), env.shape
+    sprites = rng.integers(200, size=(count + 1, 1, 1, 3)) + rng.integers(56, size=(8, 8, 1))
+    floor, *layers = np.tile(sprites.astype(np.uint8), (1, side, side, 1))
+    opaque = rng.random((count, 8, 8)) < 0.6  # objects below a sprite show through it
+
+    def image(planes: Any) -> Any:
+        pixels = floor.copy()
+        for plane, layer, mask in zip(planes > 0, layers, opaque, strict=True):
+            np.copyto(pixels, layer, where=np.kron(plane, mask)[..., None])
+        return pixels
+
+    space = spaces.Box(0, 255, floor.shape, np.uint8)
+    return gymnasium.wrappers.TransformObservation(env, image, space)
+
+
+gymnasium.register("Drawn-v0", f"{__name__}:drawn")
 gymnasium.register("Merge-v0", f"{__name__}:Merge", max_episode_steps=2_000)
 gymnasium.register("SmallTetris-v0", f"{__name__}:small_tetris", max_episode_steps=1_000)
 gymnasium.register("Sokoban-v0", f"{__name__}:Sokoban", max_episode_steps=50)

@@ -49,8 +49,8 @@ class Env:
         if self.id.startswith("minigrid:"):
             wrappers = importlib.import_module("minigrid.wrappers")
             if self.whole_grid:
-                env = wrappers.FullyObsWrapper(env)
-            if self.pixels:
+                env = (wrappers.RGBImgObsWrapper if self.pixels else wrappers.FullyObsWrapper)(env)
+            elif self.pixels:
                 env = wrappers.RGBImgPartialObsWrapper(env)
             env = wrappers.ImgObsWrapper(env)  # drops the mission text
         return env if self.repeat == 1 else Repeat(env, self.repeat)

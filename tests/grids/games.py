@@ -10,10 +10,17 @@ FORMS = {
     "planes": spaces.Box(0, 1, (2, SIDE, SIDE), np.float32),
     "last": spaces.Box(0, 1, (SIDE, SIDE, 2), np.bool_),
     "codes": spaces.Box(0, 255, (SIDE, SIDE), np.uint8),
+    "image": spaces.Box(0, 255, (9 * SIDE, 9 * SIDE, 3), np.uint8),
     "parts": spaces.Dict(
         grid=spaces.Box(0, 1, (2, SIDE, SIDE), np.uint8), clock=spaces.Box(0, 1, (1,), np.float32)
     ),
 }
+SPRITES = np.random.default_rng(0).integers(256, size=(4, 9, 9, 3), dtype=np.uint8)
+
+
+def draw(codes, sprites):
+    """Returns the image `[H s, W s, C]` with one of the sprites `[K, s, s, C]` in each cell."""
+    return np.concatenate(np.concatenate(sprites[codes], 1), 1)
 
 
 class Walk(gymnasium.Env):
@@ -47,6 +54,7 @@ class Walk(gymnasium.Env):
             "planes": planes.astype(np.float32),
             "last": planes.transpose(1, 2, 0) > 0,
             "codes": planes[0] + 2 * planes[1],
+            "image": draw(planes[0] + 2 * planes[1], SPRITES),
             "parts": {"grid": planes, "clock": np.float32([self.clock % 2])},
         }[self.form]
         return observation, {"action_mask": self._legal()}
@@ -55,8 +63,8 @@ class Walk(gymnasium.Env):
 class Odd(Walk):
     """`Walk` with one property that the automatic choices have to notice."""
 
-    def __init__(self, kind):
-        super().__init__()
+    def __init__(self, kind, form="planes"):
+        super().__init__(form)
         self.kind = kind
 
     def step(self, action):
@@ -73,6 +81,8 @@ class Odd(Walk):
         (observation, info), has_won = self._observe(), self.player == self.goal
         if self.kind == "real":
             observation = 0.5 * observation + 0.5 * self.np_random.random(observation.shape, "f4")
+        if self.kind == "noisy":
+            observation ^= self.np_random.integers(2, size=observation.shape, dtype=np.uint8)
         return observation, income + has_won, has_won, False, info
 
 

@@ -6,9 +6,11 @@ import pytest
 
 from muzero.config.algorithms import algorithm_of
 from muzero.config.compose import compose_unchecked
+from muzero.train.resolve import observations
 from muzero.train.resolve.order import adapt, complete
 
 WALK = ("env=gym", "env.id=tests.grids.games:GridWalk-v0")
+IMAGE = "env.kwargs.form=image"
 GRIDS = "muzero on grids"
 
 
@@ -24,6 +26,8 @@ def adapted(*given):
     ("command", "algorithm"),
     [
         (WALK, GRIDS),
+        ((*WALK, IMAGE), GRIDS),
+        ((*odd("slippery"), IMAGE, "algorithm=muzero"), GRIDS),
         ((*WALK, "runtime.minutes=5", "network.size=small", "reanalyze=on"), GRIDS),
         ((*odd("slippery"), "replay.max_env_steps=50000"), GRIDS),
         ((*odd("slippery"), "search.dynamics=rules"), GRIDS),
@@ -39,6 +43,9 @@ def test_the_algorithm_of_a_command(command, algorithm):
     ("command", "reason"),
     [
         ((*odd("slippery"), "replay.max_env_steps=50001"), "hidden state or chance decides"),
+        ((*odd("slippery"), IMAGE, "replay.max_env_steps=20000"), "moves between its tiles"),
+        ((*odd("noisy"), IMAGE), "not made of at most 32 different square tiles"),
+        ((*WALK, IMAGE, "network.encoder=conv"), "the command sets network.encoder"),
         (odd("real"), "need over 64 binary planes"),
         ((*WALK, "network.hidden_sizes=[32]"), "the command sets network.hidden_sizes"),
         ((*WALK, "targets.td_steps=5"), "the command sets targets.td_steps"),
@@ -64,3 +71,8 @@ def test_the_log_says_why_a_grid_keeps_action_values(command, reason, caplog):
 )
 def test_loops_have_a_cost_unless_they_earn_rewards_or_chance_ends_them(command, cost):
     assert complete(adapted(*command, "replay.min_size=100")).search.revisit_cost == cost
+
+
+def test_images_limit_the_replay_buffer(monkeypatch):
+    monkeypatch.setattr(observations, "FRAME_BYTES", 50_000 * 36 * 36 * 3)
+    assert adapted(*WALK, IMAGE).replay.capacity == 50_000 < adapted(*WALK).replay.capacity

@@ -41,13 +41,16 @@ def test_each_form_of_observation_is_read_as_a_grid(form, tmp_path):
     assert agent.model.read_nodes(np.zeros(1, int), np.zeros(1, int))[0, : grid.size].sum() == 2
 
 
-@pytest.mark.parametrize("dynamics", ["learned", "rules"])
-def test_a_resumed_run_equals_an_uninterrupted_one(dynamics, tmp_path):
+@pytest.mark.parametrize(
+    ("dynamics", "form"), [("learned", "planes"), ("rules", "planes"), ("learned", "image")]
+)
+def test_a_resumed_run_equals_an_uninterrupted_one(dynamics, form, tmp_path):
     class Stop(muzero.Callback):
         def on_log(self, step, metrics):
             return False
 
     command = *SMALL, f"search.dynamics={dynamics}", "replay.samples_per_insert=1"
+    command += (f"env.kwargs.form={form}",)
     run = muzero.train(*command, f"run_dir={tmp_path / 'whole'}")
     stopped = muzero.train(*command, f"run_dir={tmp_path / 'run'}", callbacks=[Stop()])
     assert stopped.metrics["learner_step"][-1] < 8

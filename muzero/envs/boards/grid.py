@@ -115,21 +115,23 @@ def find_grid(
     planes = [
         (index, bounds)
         for index in channels
-        for bounds in _intervals(values[:, index], _codes(np.unique(values[:, index]), everywhere))
+        for bounds in code_intervals(
+            values[:, index], _codes(np.unique(values[:, index]), everywhere)
+        )
     ]
     if len(planes) > MAX_PLANES:
         raise ValueError(f"its cells take values that need over {MAX_PLANES} binary planes")
     features = [
         (index, bounds)
         for index in np.setdiff1d(np.arange(values.shape[1]), channels)
-        for bounds in _intervals(values[:, index], _levels(values[:, index]))
+        for bounds in code_intervals(values[:, index], _levels(values[:, index]))
     ]
     if len(features) > MAX_FEATURES:
         raise ValueError(f"the numbers next to its grid need over {MAX_FEATURES} binary features")
     entries = np.stack([index for index, _ in planes], 1).ravel()
     bounds = [each for _, each in planes] * (height * width) + [each for _, each in features]
     changed = (before != after)[:, channels].any(1).reshape(-1, height, width)
-    cells, options = _action_layout(changed, action, num_actions)
+    cells, options = action_layout(changed, action, num_actions)
     return Grid(
         height=height,
         width=width,
@@ -166,7 +168,7 @@ def _levels(numbers: FloatArray) -> FloatArray:
     return seen if len(seen) > 1 else seen[0] + np.array([0.0, 1e-3 * max(abs(seen[0]), 1e-3)])
 
 
-def _intervals(numbers: FloatArray, levels: FloatArray) -> list[tuple[float, float]]:
+def code_intervals(numbers: FloatArray, levels: FloatArray) -> list[tuple[float, float]]:
     """Returns the numbers that are nearest to each level, except to the most common one."""
     middles = (levels[1:] + levels[:-1]) / 2.0
     common = np.bincount(np.searchsorted(middles, numbers.ravel())).argmax()
@@ -174,7 +176,7 @@ def _intervals(numbers: FloatArray, levels: FloatArray) -> list[tuple[float, flo
     return [(bounds[i], bounds[i + 1]) for i in range(len(levels)) if i != common]
 
 
-def _action_layout(
+def action_layout(
     changed: npt.NDArray[np.bool_], action: IndexArray, num_actions: int
 ) -> tuple[IndexArray, IndexArray]:
     """Returns the cells and options `[A]` that best explain the `changed` cells `[T, H, W]`."""

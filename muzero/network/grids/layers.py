@@ -8,6 +8,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.envs.boards.grid import Grid
+from muzero.envs.boards.tiles import TiledGrid
 
 
 def split_state(grid: Grid, state: Tensor) -> tuple[Tensor, Tensor]:
@@ -60,3 +61,25 @@ class GridTower(nn.Module):
             x = layer(x).add_(x).relu_()
         cells: Tensor = x.permute(0, 2, 3, 1)
         return cells
+
+
+class TileCodes(nn.Module):
+    """Finds each cell's nearest tile, and whether it differs from that. It has no parameters."""
+
+    codebook: Tensor
+
+    def __init__(self, grid: TiledGrid) -> None:
+        super().__init__()
+        _, num_channels, side, _ = grid.tiles.shape
+        self._shape = num_channels, grid.height, side, grid.width, side
+        self._tolerance = grid.tolerance
+        self.register_buffer("codebook", torch.tensor(grid.codebook), persistent=False)
+
+    def forward(self, images: Tensor) -> Tensor:
+        """Maps images `[B, *O]` to the codes and then the flags of their cells `[B, 2 H W]`."""
+        patches = images.reshape(-1, *self._shape).permute(0, 2, 4, 1, 3, 5)
+        patches = patches.flatten(3).flatten(1, 2).float()
+        distances = self.codebook.square().sum(1) - 2.0 * (patches @ self.codebook.T)
+        least, codes = distances.min(2)
+        is_new = least + patches.square().sum(2) > self._tolerance
+        return torch.cat([codes.float(), is_new.float()], 1)

@@ -11,10 +11,11 @@ from torch.nn import functional as F
 
 from muzero.config.networks import ResNetConfig
 from muzero.envs.boards.grid import Grid
+from muzero.envs.boards.tiles import TiledGrid
 from muzero.network.base import NetworkSpec
 from muzero.network.boards.changes import unmet
 from muzero.network.entities import EntityNetwork, Prediction
-from muzero.network.grids.layers import GridTower, max_pool, split_state
+from muzero.network.grids.layers import GridTower, TileCodes, max_pool, split_state
 from muzero.network.grids.transition import GridTransition
 from muzero.network.layers import zero_init
 from muzero.network.support import Support
@@ -97,10 +98,11 @@ class GridNetwork(EntityNetwork):
         )
         super().__init__(spec, reward_support, prediction, transition)
         self.register_buffer("intervals", torch.tensor(grid.intervals), persistent=False)
+        self.tiles = TileCodes(grid) if isinstance(grid, TiledGrid) else None
 
     def observe(self, observation: Tensor) -> Tensor:
         """Converts observations `[B, *O]` to states `[B, S]`."""
-        numbers = self.numbers(observation)
+        numbers = self.numbers(observation if self.tiles is None else self.tiles(observation))
         return ((numbers > self.intervals[0]) & (numbers <= self.intervals[1])).float()
 
 

@@ -8,9 +8,8 @@ from muzero.config.validate import problems
 from muzero.envs.boards.board import to_plain
 from muzero.envs.boards.grid import Grid
 from muzero.envs.boards.surprises import surprise_rate
-from muzero.envs.boards.table import (
-    Table,
-)
+from muzero.envs.boards.table import Table
+from muzero.envs.boards.tiles import TiledGrid
 from muzero.envs.random_play import RandomPlay
 from muzero.envs.registry import make_spec
 from muzero.train.resolve import legacy
@@ -25,6 +24,7 @@ from muzero.train.resolve.layouts import (
     unreadable,
     why_no_layout,
 )
+from muzero.train.resolve.observations import capacity_limit
 
 SEARCHES_PER_SAMPLE = 2.0
 """Positions that reanalyze searches for each real one that the learner samples."""
@@ -90,16 +90,20 @@ def fit(command: Command) -> Command:
 def _why_action_values_win(
     found: Grid | Table, played: RandomPlay | None, budget: int | None
 ) -> str | None:
-    is_small = budget is not None and budget <= SMALL_BUDGET
+    is_image = isinstance(found, TiledGrid)
+    is_small = budget is not None and budget <= SMALL_BUDGET and not is_image
     if is_small or not isinstance(found, Grid) or played is None or played.steps is None:
         return None
     before, action, after = played.steps
     rate = surprise_rate(found, found.bits(before), action, found.bits(after))
     if rate <= MOST_SURPRISES:
         return None
+    reason = f"hidden state or chance decides {rate:.0%} of random moves"
+    if is_image:
+        return f"{reason} between its tiles"
     return (
-        f"hidden state or chance decides {rate:.0%} of random moves, and a model then pays only "
-        f"with replay.max_env_steps of at most {SMALL_BUDGET:,}"
+        f"{reason}, and a model then pays only with replay.max_env_steps of at most "
+        f"{SMALL_BUDGET:,}"
     )
 
 
@@ -121,6 +125,9 @@ def _fit(command: Command, found: Grid | Table, played: RandomPlay | None) -> Co
     if kind == "grid" and played and played.largest_reward == 0.0:
         reason = "random moves found no reward, and held ones get further"
         command = command.choose({"selfplay.held_action_rate": HELD_ACTION_RATE}, reason)
+    if isinstance(found, TiledGrid):
+        limit = capacity_limit(command.config, make_spec(command.config.env))
+        command = command.choose(limit, "images take much memory")
     config, command = command.config, fit_muzero_budget(command)
     num_actions = len(found.cells) if isinstance(found, Grid) else found.num_actions
     acting, count = (min(num_actions, most) for most in CANDIDATES[kind])

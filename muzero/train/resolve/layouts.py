@@ -17,6 +17,7 @@ from muzero.envs.boards.table import (
     part_shapes,
     row_counts,
 )
+from muzero.envs.boards.tiles import find_tiled_grid, tile_sides
 from muzero.envs.interface import DERIVED, saved_interface, with_derived, with_interface
 from muzero.envs.random_play import RandomPlay
 from muzero.envs.registry import describe_env, make_spec
@@ -64,7 +65,8 @@ def why_no_layout(config: Config, spec: EnvSpec) -> str | None:
         return "its actions are continuous or multi-discrete"
     if spec.num_stacked_frames > 1:
         return "env.num_stacked_frames is above 1"
-    if grid_channels(spec.frame_shape, spec.layout) is None and not _may_have_table(spec):
+    has_grid = grid_channels(spec.frame_shape, spec.layout) is not None
+    if not (has_grid or tile_sides(spec.frame_shape, spec.layout) or _may_have_table(spec)):
         return (
             f"its observation has no grid with 2 to {MAX_SIDE} cells along each side, and no row "
             "for each action"
@@ -102,6 +104,8 @@ def _find(
     if len(action) == 0:
         raise ValueError("every random move ended its episode")
     table, reasons, needs_table = None, [], kind == "table" or declared is not None
+    if tile_sides(spec.frame_shape, spec.layout) and not needs_table:
+        return find_tiled_grid(spec.frame_shape, before, action, after, spec.num_actions)
     if kind != "grid" and (needs_table or _may_have_table(spec)):
         shapes = part_shapes(spec.frame_shape, spec.layout)
         try:

@@ -117,12 +117,16 @@ def effort(spec: EnvSpec, size: str) -> Effort:
     return CPU_PIXEL_EFFORT if size == "small" and _has_pixels(spec) else IMAGE_EFFORT
 
 
+def capacity_limit(config: Config, spec: EnvSpec) -> Settings:
+    """Returns a lower capacity of the replay buffer, if its frames would take too much memory."""
+    affordable = FRAME_BYTES // (prod(spec.frame_shape) * spec.frame_dtype.itemsize)
+    capacity = max(affordable, 10 * config.replay.min_size)
+    return {"replay.capacity": capacity} if capacity < config.replay.capacity else {}
+
+
 def training_settings(config: Config, spec: EnvSpec) -> Settings:
     """Returns the replay buffer's capacity, and how to learn from images."""
-    affordable = FRAME_BYTES // (prod(spec.frame_shape) * spec.frame_dtype.itemsize)
-    capacity, settings = max(affordable, 10 * config.replay.min_size), Settings()
-    if capacity < config.replay.capacity:
-        settings["replay.capacity"] = capacity
+    settings = capacity_limit(config, spec)
     if image_shapes(spec):
         settings["targets.discount"] = discount_for(spec.max_episode_steps, IMAGE_HORIZON)
         settings |= block("images")
