@@ -1,6 +1,7 @@
 """Measures the samples per CPU second of the learner of action values, on one thread.
 
     python scripts/bench_action_values.py
+    python scripts/bench_action_values.py --pixels
 
 The baseline runs on PyTorch and uses the model in every step. Times include replay sampling, and
 are medians of interleaved measurements on synthetic games. The last output line is a JSON object.
@@ -10,10 +11,9 @@ import argparse
 import json
 from statistics import median
 
-from bench_learner import Loop, filled_replay, seconds_of
+from bench_learner import Loop, filled_replay, make_builder, seconds_of
 
 from muzero.config.compose import compose
-from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.devices import configure_torch
 from muzero.train.resolve.fit.action_values import IMAGINATION_INTERVAL
 
@@ -23,12 +23,17 @@ VARIANTS = {
     "trusted": ("learner.imagination_interval=1",),
     "default": (f"learner.imagination_interval={IMAGINATION_INTERVAL}",),
 }
+PIXELS = (
+    *("env=atari", "env.game=pong", "env.screen_size=64", "env.num_stacked_frames=2"),
+    *("network.encoder=glimpse", "network.num_channels=32", "network.downsample=16"),
+    *("network.embedding_size=64", "learner.novelty_bonus=0", "replay.capacity=10000"),
+)
+"""The network that Atari gets on a CPU. It uses the model in every step."""
 
 
-def make_loop(env_id: str, *settings: str) -> Loop:
+def make_loop(*settings: str) -> Loop:
     """Returns a learner on a filled replay buffer."""
-    common = "env=gym", f"env.id={env_id}", "algorithm=action_values", "runtime.device=cpu"
-    builder = Builder.of(compose([*common, *settings]))
+    builder = make_builder(compose(["algorithm=action_values", "runtime.device=cpu", *settings]))
     loop = Loop(builder.learner(), filled_replay(builder), None)
     loop.step()  # the first step checks the gradients, or loads the kernels
     return loop
@@ -37,11 +42,14 @@ def make_loop(env_id: str, *settings: str) -> Loop:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--env", default="CartPole-v1", help="an id with discrete actions")
+    parser.add_argument("--pixels", action="store_true", help="Atari's network instead")
     parser.add_argument("--seconds", type=float, default=1.0, help="duration of a measurement")
     parser.add_argument("--rounds", type=int, default=5, help="measurements per variant")
     arguments = parser.parse_args()
     configure_torch(1)
-    loops = {name: make_loop(arguments.env, *settings) for name, settings in VARIANTS.items()}
+    task = PIXELS if arguments.pixels else ("env=gym", f"env.id={arguments.env}")
+    names = ("baseline", "trusted") if arguments.pixels else VARIANTS
+    loops = {name: make_loop(*task, *VARIANTS[name]) for name in names}
     rates: dict[str, list[float]] = {name: [] for name in loops}
     for _ in range(arguments.rounds):
         for name, loop in loops.items():

@@ -5,13 +5,14 @@ Shapes as in `glimpse_stem.py`.
 
 from weakref import WeakKeyDictionary
 
+import numpy as np
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.accel.standard_layers import is_unmodified
 from muzero.accel.training.fusing import fuses
-from muzero.accel.training.glimpse_kernels import Filters, look
+from muzero.accel.training.glimpse_kernels import Filter, Filters, look
 from muzero.accel.training.vectors import PANEL
 from muzero.network.encoders.glimpse_stem import (
     BACKGROUND_STRIDE,
@@ -71,9 +72,20 @@ class KernelGlimpseEncoder(ObservationEncoder):
 def _filters_of(glimpses: Glimpses) -> Filters:
     if glimpses not in _filters:
         rows, columns = glimpses.rows, glimpses.columns
-        parts = rows.blur, _padded(columns.blur.T), rows.cells, _padded(columns.cells.mT)
-        _filters[glimpses] = Filters(*(each.contiguous().numpy() for each in parts))
+        _filters[glimpses] = Filters(
+            _filter(rows.blur, rows.blur),
+            _filter(_padded(columns.blur.T), columns.blur),
+            _filter(rows.cells, rows.cells.sum(1)),
+            _filter(_padded(columns.cells.mT), columns.cells.sum(1)),
+        )
     return _filters[glimpses]
+
+
+def _filter(weights: Tensor, coverage: Tensor) -> Filter:
+    """Takes the total weight `[centers, pixels]` that each center gives each pixel."""
+    is_covered = (coverage > 0.0).numpy()
+    spans = is_covered.argmax(1), is_covered.shape[1] - is_covered[:, ::-1].argmax(1)
+    return Filter(weights.contiguous().numpy(), np.stack(spans, 1))
 
 
 def _padded(x: Tensor) -> Tensor:
