@@ -1,4 +1,4 @@
-# Added to board_training.yaml, unless the command names another optimizer.
+# Added to board_training.yaml with muon.yaml, unless the command names another optimizer.
 selfplay:
   weights_interval: 4
 
@@ -8,9 +8,6 @@ replay:
 
 learner:
   batch_size: 64
-  optimizer: muon
   learning_rate: 1.5e-2
-  warmup_steps: 0
-  weight_decay: 0.06
   decay_transition: true
   average_decay: 0.9

@@ -1,4 +1,5 @@
-# Added to algorithm=muzero for one player. See docs/grids.md and docs/tables.md.
+# Added to algorithm=muzero for one player, with muon.yaml and reanalyze.yaml. See docs/grids.md and
+# docs/tables.md.
 env:
   action_repeat: 1
   # The transition samples chance itself, and reads intervals instead of magnitudes.
@@ -33,24 +34,18 @@ replay:
 learner:
   num_steps: 5_000
   batch_size: 32
-  optimizer: muon
   learning_rate: 5e-3
-  warmup_steps: 0
   # The search mostly compares values, so they get most of the shared features.
   value_loss_weight: 3.0
   policy_loss_weight: 0.1
   final_learning_rate_fraction: 0.1
-  weight_decay: 0.06
   average_decay: 0.85
   target_network_interval: 4
   bfloat16: false
 
 reanalyze:
-  fresh_fraction: 1.0
   positions: imagined
-  max_target_age: 0
   batch_size: 1_024
-  prior_weight: 0.5
 
 runtime:
   overlap: false

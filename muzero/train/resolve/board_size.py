@@ -31,7 +31,7 @@ def _core_minutes(command: Command) -> float:
     is_on_gpu = has_gpu(config.runtime.device)
     if config.runtime.minutes is not None:
         return config.runtime.minutes * (CORES_PER_GPU if is_on_gpu else _cores(config))
-    learner = command.choose(block("board_training") | block("board_muon"), "").config.learner
+    learner = command.choose(block("board_training", "board_muon"), "").config.learner
     # Few steps often only try a command out, and the run is then resumed with more.
     minutes = max(learner.num_steps * learner.batch_size / SAMPLES_PER_CORE_MINUTE, SHORT_RUN)
     return minutes * (CORES_PER_GPU if is_on_gpu else 1)

@@ -128,10 +128,13 @@ def group_settings(group: str, option: str) -> Settings:
     return settings | _flat(content if "@package _global_" in text else {group: content})
 
 
-def block(name: str) -> Settings:
-    """Returns the settings in `conf/algorithm/blocks/<name>.yaml`."""
-    path = Path(config_dir(), "algorithm", "blocks", f"{name}.yaml")
-    return _flat(yaml.safe_load(path.read_text(encoding="utf-8")))
+def block(*names: str) -> Settings:
+    """Returns the settings in each `conf/algorithm/blocks/<name>.yaml`. A later file wins."""
+    settings = Settings()
+    for name in names:
+        path = Path(config_dir(), "algorithm", "blocks", f"{name}.yaml")
+        settings |= _flat(yaml.safe_load(path.read_text(encoding="utf-8")))
+    return settings
 
 
 def _flat(sections: Mapping[str, Mapping[str, Any]]) -> Settings:

@@ -109,9 +109,9 @@ def _why_action_values_win(
 
 def _fit(command: Command, found: Grid | Table, played: RandomPlay | None) -> Command:
     command, kind = command.restate("muzero", "search", "targets", "evaluation"), kind_of(found)
-    settings: Settings = (
-        {"network": kind} | block("entities") | (block(kind) if kind == "table" else {})
-    )
+    settings: Settings = {"network": kind} | block("muon", "reanalyze", "entities")
+    if kind == "table":
+        settings |= block("table")
     if (source := entity_source(command.composed)) and command.composed.network.size is None:
         widths = (name for name in _WIDTHS if hasattr(source.network, name))
         settings |= {f"network.{name}": getattr(source.network, name) for name in widths}

@@ -66,7 +66,7 @@ def _fit_board_training(command: Command, spec: EnvSpec, has_chance: bool) -> Co
     config = command.config
     command = command.choose(block("board_training"), "they suit the board network")
     if "learner.optimizer" not in command.stated or config.learner.optimizer == "muon":
-        command = command.choose(block("board_muon"), "Muon learns more in each step")
+        command = command.choose(block("muon", "board_muon"), "Muon learns more in each step")
     if has_chance:
         # Chance decides the legal moves, and the model's search stops before it needs them.
         return command.choose({"learner.legal_loss_weight": 0.5}, "the game has chance")
@@ -94,7 +94,7 @@ def _fit_budget(command: Command, budget: int) -> Command:
     if command.turns_reanalyze_off:
         settings["replay.capacity"] = block("board_budget")["replay.capacity"]
     else:
-        settings |= block("board_budget")
+        settings |= block("reanalyze", "board_budget")
     command = fit_muzero_budget(command.choose(settings, reason))
     if not command.config.reanalyze.takes_leases:
         return command
