@@ -136,6 +136,7 @@ def _play(
 ) -> tuple[Preprocessing, Playthrough]:
     """Plays with the agent as `load_agent` builds it, in float32 and without a search."""
     search = replace(builder.config.search, backend="torch", bfloat16=False, device="cpu")
+    search = replace(search, revisit_cost=0.0)  # an exported policy does not remember its moves
     builder = replace(builder, config=replace(builder.config, search=search))
     agent = make_agent(builder, weights, step, batch_size=1, num_simulations=0)
     with closing(agent.make_env()) as env:

@@ -32,6 +32,7 @@ CAPTURED = {
     "afterstates": f"env=open_spiel env.game=einstein_wurfelt_nicht {ON_GPU}",
     "counts": f"env=open_spiel env.game=nim {ON_GPU}",
     "grid": f"env=minatar algorithm=muzero {ON_GPU}",
+    "tiles": f"env=gym env.id=tests.grids.games:GridWalk-v0 env.kwargs.form=image {ON_GPU}",
     "table": f"env=gym env.id=muzero.envs.problems:muzero/Tour-v0 algorithm=muzero {ON_GPU}",
     "atari": f"env=atari env.game=qbert learner.batch_size=4 {ON_GPU}",
     "seats": f"env=open_spiel env.game=kuhn_poker {ON_GPU}",

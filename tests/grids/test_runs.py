@@ -92,6 +92,15 @@ def test_the_play_page_shows_imagined_states(run):
         assert episode.view()["imagined"].startswith("data:image/png")
 
 
+@pytest.mark.parametrize(("algorithm", "form"), [("muzero", "image"), ("action_values", "planes")])
+def test_an_agent_that_avoids_loops_is_exported(algorithm, form, tmp_path):
+    pytest.importorskip("onnxruntime")
+    settings = f"algorithm={algorithm}", f"env.kwargs.form={form}", "search.revisit_cost=0.1"
+    short = "learner.num_steps=1", "evaluation.games=0"
+    run = muzero.train(*SMALL, *settings, *short, f"run_dir={tmp_path / 'run'}")
+    assert (run.export(tmp_path / "onnx", format="onnx").folder / "policy.onnx").is_file()
+
+
 def test_a_warm_start_keeps_the_grid_and_the_weights(run, tmp_path):
     settings = "learner.num_steps=1", "learner.learning_rate=1e-9", "evaluation.games=0"
     warm = muzero.train(*SMALL, *settings, f"init_from={run.folder}", f"run_dir={tmp_path / 'run'}")
