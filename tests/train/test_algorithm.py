@@ -254,7 +254,7 @@ def test_environment_keeps_its_own_action_repeat():
     assert adapted("env=2048 algorithm=action_values").network.action_values
 
 
-@pytest.mark.parametrize("other", ["network=resnet", "experiment=connect_four"])
+@pytest.mark.parametrize("other", ["network=resnet", "experiment=connect_four_latent"])
 def test_other_backbones_are_rejected_with_advice(other):
     with pytest.raises(ValueError, match="needs an MLP"):
         compose(["algorithm=action_values", other])
