@@ -87,7 +87,8 @@ def find_tiled_grid(
         raise ValueError(f"its images are not made of at most {MAX_TILES} different square tiles")
     height, width = (size // tiles.shape[2] for size in shape[1:])
     first, second = (_nearest(each, tiles, height)[0] for each in (before, after))
-    bounds = [*code_intervals(first, np.arange(len(tiles), dtype=np.float32)), (0.5, np.inf)]
+    levels = np.arange(len(tiles), dtype=np.float32)
+    bounds = [*code_intervals(levels[first], levels), (0.5, np.inf)]
     is_flag = np.arange(len(bounds)) == len(bounds) - 1
     changed = (first != second).reshape(-1, height, width)
     cells, options = action_layout(changed, action, num_actions)
