@@ -13,36 +13,24 @@ from torch.nn import functional as F
 
 from muzero.accel.grids import cells as cell_kernels
 from muzero.accel.grids import tower
-from muzero.accel.training.fusing import empty, fuses
+from muzero.accel.training.fusing import empty, fuses_serially, padded
 from muzero.accel.training.kernels import Array
 from muzero.accel.training.vectors import LANES, PANEL
 from muzero.network.grids.layers import GridTower
 from muzero.network.grids.network import NEIGHBORS, GridPrediction
 from muzero.network.grids.transition import GridTransition
 
-MAX_THREADS = 4
-"""The kernels use one thread. With more threads than this, PyTorch's layers are called."""
-
-
-def _applies(x: Tensor) -> bool:
-    return fuses(x) and torch.get_num_threads() <= MAX_THREADS
-
 
 def _array(x: Tensor) -> Array:
     return x.contiguous().numpy(force=True)
 
 
-def _padded(x: Tensor, multiple: int = LANES) -> Tensor:
-    """Pads the last axis with zeros."""
-    return F.pad(x, (0, missing)) if (missing := -x.shape[-1] % multiple) else x
-
-
 def _whole_blocks(cells: Tensor) -> Tensor:
-    """Like `_padded`, but without a copy if `cells` are a slice of a kernel's padded output."""
+    """Like `padded`, but without a copy if `cells` are a slice of a kernel's padded output."""
     shape = *cells.shape[:3], -(-cells.shape[3] // LANES) * LANES
     if cells.storage_offset() == 0 and cells.stride()[2:] == (shape[3], 1):
         return cells.as_strided(shape, cells.stride())
-    return _padded(cells)
+    return padded(cells)
 
 
 def _maps(planes: Tensor, depth: int, *counts: int) -> Tensor:
@@ -100,18 +88,18 @@ class KernelGridTower(GridTower):
             kernels.permute(0, 1, 3, 4, 5, 2),
             torch.stack([layer.get_parameter("bias") for layer in self.layers]),
         )
-        return [_padded(each).contiguous() for each in weights]
+        return [padded(each).contiguous() for each in weights]
 
     def forward(self, planes: Tensor, features: Tensor, bias: Tensor | None = None) -> Tensor:
         """Returns `[B, H, W, C]`."""
-        if not (_applies(planes) and self.layers):
+        if not (fuses_serially(planes) and self.layers):
             return super().forward(planes, features, bias)
         width = self.stem.out_channels
         bias = planes.new_zeros(1, 1, 1, width) if bias is None else bias
         if self.features is not None:
             bias = bias + self.features(features)[:, None, None]
         weights, keeps = self.packed or self.pack(), torch.is_grad_enabled()
-        cells: Tensor = _Tower.apply(planes, _padded(bias), width, keeps, *weights)
+        cells: Tensor = _Tower.apply(planes, padded(bias), width, keeps, *weights)
         return cells if cells.shape[3] == width else cells[..., :width]
 
 
@@ -138,9 +126,9 @@ class KernelGridPrediction(GridPrediction):
 
     def pool(self, cells: Tensor, planes: Tensor) -> Tensor:
         """Returns `[B, 2 + 5 P, C]`."""
-        if not _applies(cells):
+        if not fuses_serially(cells):
             return super().pool(cells, planes)
-        pooled: Tensor = _Pool.apply(_padded(cells), planes)
+        pooled: Tensor = _Pool.apply(padded(cells), planes)
         return pooled[..., : cells.shape[3]]
 
 
@@ -156,11 +144,11 @@ class KernelGridTransition(GridTransition):
             *(self.local.weight.T, self.broadcast.weight.T, self.broadcast.bias[None]),
             *(self.cell_output.weight.T, self.cell_output.bias[None], self.compare.weight.T),
         )
-        return [_padded(each, PANEL).contiguous() for each in weights]
+        return [padded(each, PANEL).contiguous() for each in weights]
 
     def read_cells(self, cells: Tensor, planes: Tensor) -> tuple[Tensor, Tensor]:
         """Returns `[B, C]` and `[B, H, W, P]`."""
-        if not (self.packed and _applies(cells)):
+        if not (self.packed and fuses_serially(cells)):
             return super().read_cells(cells, planes)
         heads, width = cell_kernels.Heads(*map(_array, self.packed)), cells.shape[3]
         cells, bits = _whole_blocks(cells).flatten(1, 2), _array(planes.flatten(1, 2))
@@ -171,7 +159,7 @@ class KernelGridTransition(GridTransition):
 
     def summarize(self, planes: Tensor, expected: Tensor) -> Tensor:
         """Returns `[B, C]`."""
-        if not (self.packed and _applies(planes)):
+        if not (self.packed and fuses_serially(planes)):
             return super().summarize(planes, expected)
         weight, bias = _array(self.packed[-1]), self.compare.bias
         before, after = (_array(each.flatten(1, 2)) for each in (planes, expected))
@@ -184,7 +172,7 @@ class KernelGridTransition(GridTransition):
 
     def sample(self, expected: Tensor, offset: Tensor) -> Tensor:
         """Returns bits `[B, N, P]`."""
-        if not _applies(expected):
+        if not fuses_serially(expected):
             return super().sample(expected, offset)
         out = expected.new_empty(expected.shape)
         cell_kernels.sample(_array(expected), _array(offset), out.numpy())

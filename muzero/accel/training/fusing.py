@@ -6,9 +6,12 @@ from contextvars import ContextVar
 
 import torch
 from torch import Tensor
+from torch.nn import functional as F
 
 from muzero.accel.training.kernels import Array
+from muzero.accel.training.vectors import LANES
 
+MAX_THREADS = 4
 _enabled = ContextVar("kernels_enabled", default=False)
 
 
@@ -41,6 +44,16 @@ def fuses_layer(x: Tensor) -> bool:
     can use several.
     """
     return fuses(x) and x.requires_grad and torch.is_grad_enabled() and torch.get_num_threads() == 1
+
+
+def fuses_serially(x: Tensor) -> bool:
+    """Return whether a single-threaded kernel applies. With many threads, PyTorch is used."""
+    return fuses(x) and torch.get_num_threads() <= MAX_THREADS
+
+
+def padded(x: Tensor, multiple: int = LANES) -> Tensor:
+    """Pad the last axis with zeros."""
+    return F.pad(x, (0, missing)) if (missing := -x.shape[-1] % multiple) else x
 
 
 def empty(*shape: int) -> Array:

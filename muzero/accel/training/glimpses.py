@@ -8,10 +8,9 @@ from weakref import WeakKeyDictionary
 import numpy as np
 import torch
 from torch import Tensor, nn
-from torch.nn import functional as F
 
 from muzero.accel.standard_layers import is_unmodified
-from muzero.accel.training.fusing import fuses
+from muzero.accel.training.fusing import fuses_serially, padded
 from muzero.accel.training.glimpse_kernels import Filter, Filters, look
 from muzero.accel.training.vectors import PANEL
 from muzero.network.encoders.glimpse_stem import (
@@ -23,8 +22,6 @@ from muzero.network.encoders.glimpse_stem import (
 )
 from muzero.network.encoders.observation import ObservationEncoder
 
-MAX_THREADS = 4
-"""The kernel uses one thread. With more threads than this, PyTorch's layers are called."""
 _filters: WeakKeyDictionary[Glimpses, Filters] = WeakKeyDictionary()
 
 
@@ -45,8 +42,7 @@ class KernelGlimpseEncoder(ObservationEncoder):
 
     def forward(self, observation: Tensor) -> Tensor:
         """Maps observations `[B, P, H, W]` to features `[B, num_features]`."""
-        is_supported = observation.dtype == torch.uint8 and torch.get_num_threads() <= MAX_THREADS
-        if not (is_supported and fuses(self.like)):
+        if observation.dtype != torch.uint8 or not fuses_serially(self.like):
             return super().forward(observation)
         stem, unit = self.layers, self.spec.observation_scale
         if stem.foreground.training:
@@ -63,7 +59,7 @@ class KernelGlimpseEncoder(ObservationEncoder):
             offset[0].contiguous().numpy(),
             glimpses.num_frames,
             _filters_of(glimpses),
-            *(each.numpy() for each in (_padded(scratch), foreground, centers, crops)),
+            *(each.numpy() for each in (padded(scratch, PANEL), foreground, centers, crops)),
         )
         features = glimpses.features(crops.flatten(0, 1), *centers.unbind(2))
         return stem.join(foreground.permute(0, 3, 1, 2), features)
@@ -74,9 +70,9 @@ def _filters_of(glimpses: Glimpses) -> Filters:
         rows, columns = glimpses.rows, glimpses.columns
         _filters[glimpses] = Filters(
             _filter(rows.blur, rows.blur),
-            _filter(_padded(columns.blur.T), columns.blur),
+            _filter(padded(columns.blur.T, PANEL), columns.blur),
             _filter(rows.cells, rows.cells.sum(1)),
-            _filter(_padded(columns.cells.mT), columns.cells.sum(1)),
+            _filter(padded(columns.cells.mT, PANEL), columns.cells.sum(1)),
         )
     return _filters[glimpses]
 
@@ -86,7 +82,3 @@ def _filter(weights: Tensor, coverage: Tensor) -> Filter:
     is_covered = (coverage > 0.0).numpy()
     spans = is_covered.argmax(1), is_covered.shape[1] - is_covered[:, ::-1].argmax(1)
     return Filter(weights.contiguous().numpy(), np.stack(spans, 1))
-
-
-def _padded(x: Tensor) -> Tensor:
-    return F.pad(x, (0, -x.shape[-1] % PANEL))
