@@ -15,7 +15,7 @@ from muzero.config.environments import EnvConfig, GymConfig
 from muzero.envs.base import BoolArray, EnvSpec
 from muzero.envs.boards.grid import grid_channels
 from muzero.envs.boards.table import part_shapes, row_counts
-from muzero.envs.boards.tiles import tile_sides
+from muzero.envs.boards.tiles import has_few_tiles, tile_sides
 from muzero.envs.hidden_state import MOST_FEATURES, Trace
 from muzero.envs.layout import frame_values
 from muzero.envs.normalization import Moments
@@ -170,6 +170,7 @@ def play_randomly(
     layout = env.spec.layout
     steps: list[tuple[npt.NDArray[Any], ...]] = []
     num_kept = _num_kept_steps(env.spec)
+    may_have_tiles = bool(tile_sides(env.spec.frame_shape, layout))
     traced: list[tuple[npt.NDArray[Any], ...]] = []
     is_short = env.spec.observation_shape[0] + env.spec.num_actions <= MOST_FEATURES
     keeps_trace = len(env.spec.observation_shape) == 1 and is_short
@@ -200,6 +201,8 @@ def play_randomly(
                     frame_values(layout, each).reshape(num_rows, -1) for each in (frame, now.frame)
                 )
                 steps.append((before[~ended], actions[~ended], after[~ended]))
+                if may_have_tiles and not has_few_tiles(env.spec.frame_shape, after[~ended]):
+                    num_kept = 0  # these images already rule out a grid
             if keeps_trace and len(traced) * num_rows < NUM_MOVES:
                 encoded = actions if actions.ndim > 1 else np.eye(env.spec.num_actions)[actions]
                 values = frame_values(layout, frame).astype(np.float64)

@@ -6,6 +6,7 @@ import pytest
 
 from muzero.config.algorithms import algorithm_of
 from muzero.config.compose import compose_unchecked
+from muzero.envs.random_play import NUM_ROWS, play_randomly
 from muzero.train.resolve import observations
 from muzero.train.resolve.order import adapt, complete
 
@@ -56,6 +57,13 @@ def test_the_log_says_why_a_grid_keeps_action_values(command, reason, caplog):
     with caplog.at_level(logging.INFO):
         assert algorithm_of(adapted(*command)).label == "action_values"
     assert reason in caplog.text
+
+
+@pytest.mark.parametrize(("command", "has_tiles"), [(WALK, True), (odd("noisy"), False)])
+def test_random_play_keeps_many_images_only_if_they_have_tiles(command, has_tiles):
+    env = compose_unchecked([*command, IMAGE]).env
+    before, _, _ = play_randomly(env, 1.0, num_moves=8 * NUM_ROWS).steps
+    assert (len(before) > NUM_ROWS) == has_tiles
 
 
 @pytest.mark.parametrize(

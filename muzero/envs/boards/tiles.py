@@ -39,7 +39,7 @@ class TiledGrid(Grid):
     @property
     def codebook(self) -> FloatArray:
         """The tiles `[K, D]`."""
-        return self.tiles.reshape(len(self.tiles), -1).astype(np.float32)
+        return _codebook(self.tiles)
 
     @property
     def summary(self) -> str:
@@ -66,6 +66,12 @@ def tile_sides(frame_shape: tuple[int, ...], layout: FrameLayout | None) -> list
     return [side for side in sides if gcd(shorter, longer) % side == 0]
 
 
+def has_few_tiles(shape: tuple[int, ...], values: Numbers) -> bool:
+    """Returns whether images `[T, V]` consist of at most `MAX_TILES` different square tiles."""
+    found = (_different_tiles(shape, x, [*values], MAX_TILES) for x in tile_sides(shape, None))
+    return len(values) == 0 or any(tiles is not None for tiles in found)
+
+
 def find_tiled_grid(
     shape: tuple[int, ...], before: Numbers, action: IndexArray, after: Numbers, num_actions: int
 ) -> TiledGrid:
@@ -77,14 +83,14 @@ def find_tiled_grid(
     Raises:
         ValueError: The images are not made of tiles. The message is a clause that says why.
     """
-    if np.array_equal(before, after):
-        raise ValueError("random moves do not change its image")
     tiles, most = None, MAX_TILES
     for side in tile_sides(shape, None):
         if (found := _different_tiles(shape, side, [*before, *after], most)) is not None:
             tiles, most = found, len(found) - 1
     if tiles is None:
         raise ValueError(f"its images are not made of at most {MAX_TILES} different square tiles")
+    if np.array_equal(before, after):
+        raise ValueError("random moves do not change its image")
     height, width = (size // tiles.shape[2] for size in shape[1:])
     first, second = (_nearest(each, tiles, height)[0] for each in (before, after))
     levels = np.arange(len(tiles), dtype=np.float32)
@@ -124,10 +130,14 @@ def _different_tiles(
     return tiles.reshape(len(seen), shape[0], side, side).copy()
 
 
+def _codebook(tiles: Numbers) -> FloatArray:
+    return tiles.reshape(len(tiles), -1).astype(np.float32)
+
+
 def _nearest(values: Numbers, tiles: Numbers, height: int) -> tuple[IndexArray, FloatArray]:
     """Returns each cell's nearest tile `[T, N]`, and the squared distance from it."""
-    count, num_channels, side, _ = tiles.shape
+    _, num_channels, side, _ = tiles.shape
     patches = _patches(values, num_channels, height, side).astype(np.float32)
-    codebook = tiles.reshape(count, -1).astype(np.float32)
+    codebook = _codebook(tiles)
     distances = np.square(codebook).sum(1) - 2.0 * (patches @ codebook.T)
     return distances.argmin(2), distances.min(2) + np.einsum("tnd,tnd->tn", patches, patches)
