@@ -16,6 +16,7 @@ from bench_learner import Loop, filled_replay, make_builder, seconds_of
 from muzero.config.compose import compose
 from muzero.runtime.assembly.devices import configure_torch
 from muzero.train.resolve.fit.action_values import IMAGINATION_INTERVAL
+from muzero.train.resolve.order import adapt
 
 VARIANTS = {
     "baseline": ("learner.backend=torch", "learner.imagination_interval=1"),
@@ -23,17 +24,13 @@ VARIANTS = {
     "trusted": ("learner.imagination_interval=1",),
     "default": (f"learner.imagination_interval={IMAGINATION_INTERVAL}",),
 }
-PIXELS = (
-    *("env=atari", "env.game=pong", "env.screen_size=64", "env.num_stacked_frames=2"),
-    *("network.encoder=glimpse", "network.num_channels=32", "network.downsample=16"),
-    *("network.embedding_size=64", "learner.novelty_bonus=0", "replay.capacity=10000"),
-)
-"""The network that Atari gets on a CPU. It uses the model in every step."""
+PIXELS = ("env=atari", "env.game=pong", "replay.capacity=10000")
 
 
 def make_loop(*settings: str) -> Loop:
     """Returns a learner on a filled replay buffer."""
-    builder = make_builder(compose(["algorithm=action_values", "runtime.device=cpu", *settings]))
+    command = ["algorithm=action_values", "runtime.device=cpu", *settings]
+    builder = make_builder(adapt(compose(command), command, lambda more: compose(more + command)))
     loop = Loop(builder.learner(), filled_replay(builder), None)
     loop.step()  # the first step checks the gradients, or loads the kernels
     return loop
