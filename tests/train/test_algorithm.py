@@ -152,6 +152,15 @@ def test_pixels_on_a_cpu_get_fewer_learner_steps(setting, ratio):
     assert config.replay.samples_per_insert == ratio
 
 
+@pytest.mark.parametrize("setting", ["targets.td_steps=10", "env.num_stacked_frames=16"])
+def test_replay_keeps_a_whole_budget_whatever_the_context_of_its_segments(tmp_path, setting):
+    task = ("env=gym", "env.id=MountainCar-v0", "replay.max_env_steps=4000", setting)
+    quick = ("replay.samples_per_insert=0.5", "selfplay.num_games=16", "evaluation.games=0")
+    run = muzero.train(*task, *quick, f"run_dir={tmp_path / 'run'}")
+    assert run.metrics["replay/inserted"][-1] > 3_400
+    assert run.metrics["replay/evicted"][-1] == 0
+
+
 @pytest.mark.parametrize(
     ("setting", "epsilon"),
     [

@@ -68,8 +68,14 @@ def schedule(
     budget: int,
     given: Collection[str],
     effort: Effort,
+    *,
+    history: int = 1,
 ) -> dict[str, object]:
-    """Returns the replay and learner settings that depend on the size of the budget."""
+    """Returns the replay and learner settings that depend on the size of the budget.
+
+    Args:
+        history: The most frames that a later choice may stack.
+    """
     batch_size, replay = config.learner.batch_size, config.replay
     min_size, ratio = replay.min_size, replay.samples_per_insert
     if "replay.min_size" not in given:
@@ -84,8 +90,15 @@ def schedule(
     return {
         "replay.min_size": min_size,
         "replay.samples_per_insert": ratio,
-        # Segments repeat a few steps of context, so all data need more room than the budget.
-        "replay.capacity": min(budget + budget // 2 + 1_000, replay.capacity),
+        "replay.capacity": min(_room_for(config, budget, history), replay.capacity),
         "learner.num_steps": num_steps,
         "evaluation.interval": -(-num_steps // NUM_EVALUATIONS),
     }
+
+
+def _room_for(config: Config, budget: int, history: int) -> int:
+    """Returns a capacity for all steps of the budget, and the context that each segment repeats."""
+    before = max(config.env.num_stacked_frames, history) - 1
+    after = config.learner.num_unroll_steps + config.targets.td_steps
+    context = budget * (before + after) // config.selfplay.segment_length
+    return budget + max(context, budget // 2) + 1_000  # truncated episodes add a state each

@@ -11,6 +11,7 @@ from muzero.train.resolve import observations, recorded
 from muzero.train.resolve.algorithm import algorithm_for, has_two_players
 from muzero.train.resolve.budget import Effort, schedule
 from muzero.train.resolve.command import Command, Settings, source_config
+from muzero.train.resolve.history import HISTORIES, leaves_history_open
 from muzero.train.resolve.legacy import OPTIONS_OF_ACTION_VALUES
 from muzero.train.resolve.probe import Probe
 
@@ -54,7 +55,9 @@ def fit(command: Command) -> Command:
     budget = config.replay.max_env_steps
     if budget is not None and budget > 0 and "debug" not in given:
         num_games = min(max(budget // STEPS_PER_GAME, MIN_GAMES), config.selfplay.num_games)
-        settings = schedule(config, budget, given, effort) | {"selfplay.num_games": num_games}
+        history = max(HISTORIES) if leaves_history_open(config) else 1
+        settings = schedule(config, budget, given, effort, history=history)
+        settings["selfplay.num_games"] = num_games
         command = command.insist(settings, f"the budget is {budget:,} steps")
     for name, value, reason in (
         ("action_repeat", 1, "held random actions replace an action repeat"),
