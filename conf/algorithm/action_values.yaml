@@ -19,7 +19,7 @@ search:
   value_scale: 1.0
   evaluates_mode: true
   wide_sample_share: 0.0
-  # Each simulation on a GPU would cost a round trip.
+  # Each simulation on a GPU would cost a round trip, which only a large image encoder is worth.
   device: cpu
 
 selfplay:

@@ -152,6 +152,19 @@ def test_pixels_on_a_cpu_get_fewer_learner_steps(setting, ratio):
     assert config.replay.samples_per_insert == ratio
 
 
+@pytest.mark.parametrize(
+    ("setting", "device"),
+    [
+        ("network.size=small", "cpu"),
+        ("network.size=large", "learner"),
+        ("network.size=large env.kwargs.side=12", "cpu"),
+        ("network.size=large search.device=cpu", "cpu"),
+    ],
+)
+def test_only_a_larger_encoder_of_pixels_searches_on_the_learners_device(setting, device):
+    assert adapted(f"{CAMERA} {setting}").search.device == device
+
+
 @pytest.mark.parametrize("setting", ["targets.td_steps=10", "env.num_stacked_frames=16"])
 def test_replay_keeps_a_whole_budget_whatever_the_context_of_its_segments(tmp_path, setting):
     task = ("env=gym", "env.id=MountainCar-v0", "replay.max_env_steps=4000", setting)

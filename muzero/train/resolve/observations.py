@@ -110,6 +110,11 @@ def image_encoder(config: Config, spec: EnvSpec, size: str, stated: set[str]) ->
     return settings
 
 
+def search_device(spec: EnvSpec, size: str) -> Settings:
+    """Moves the search to the learner's device if its encoder is too slow for a CPU."""
+    return {"search.device": "learner"} if size != "small" and _has_pixels(spec) else {}
+
+
 def effort(spec: EnvSpec, size: str) -> Effort:
     """Returns how much to train on a budget of environment steps."""
     if not image_shapes(spec):

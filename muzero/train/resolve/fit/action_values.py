@@ -108,6 +108,8 @@ def _fit_observations(command: Command) -> tuple[Command, Effort]:
         command = command.choose(_network(command, spec, size), reason)
     settings = observations.training_settings(config, spec)
     command = command.choose(settings, f"they suit learning from observations of shape {shape}")
+    if settings := observations.search_device(spec, size):
+        command = command.choose(settings, "encoding images takes longer than a call to a GPU")
     return command, observations.effort(spec, size)
 
 
