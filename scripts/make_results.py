@@ -128,7 +128,8 @@ def task_rows(runs: list[Run], budget: str, *groups: str) -> list[list[str]]:
         rows.append([task, *("; ".join(map(_number, cell)) for cell in cells)])
     if len(tasks) >= 4 and any(TASKS[task].good for task in tasks):
         rows.append(["Interquartile mean", "0", "1", *(aggregate(*x) for x in columns.values())])
-    return rows
+    has_good = any(TASKS[task].good for task in tasks)
+    return rows if has_good else [[*row[:2], *row[3:]] for row in rows]
 
 
 def _number(value: float) -> str:
