@@ -1,58 +1,13 @@
 # @package _global_
-# Othello with a learned model that predicts frames; see docs/board_games.md. About an hour on two
-# cores.
+# Othello with a learned model. About 100 CPU minutes.
+# It states only the game, the length and the opponents; the rest is derived as for env=open_spiel.
 defaults:
   - override /env: othello
-  - override /network: resnet_frames
-  - override /search: gumbel
-  - override /replay: uniform
-  - override /targets: outcome
-  - override /evaluation: board
-
-env:
-  encoding: features
-  # Other backbones have no board to predict it on.
-  ownership: ${model_is:resnet}
-
-search:
-  num_simulations: 6
-  # With fixed bounds, the small value differences of a few simulations hardly sharpen the policy.
-  normalization: siblings
-  value_scale: 0.1
-  root_value: policy
-  bfloat16: null
-
-selfplay:
-  num_games: 128
-  opening_fraction: 0.6
-  max_opening_moves: 16
-  weights_interval: 10
-
-targets:
-  td_steps: 64
-  td_lambda: 0.95
-  bootstrap: search
-
-replay:
-  capacity: 60_000
-  min_size: 4_000
-  samples_per_insert: 1.5
 
 learner:
-  num_steps: 30_000
-  batch_size: 128
-  num_unroll_steps: 1
-  learning_rate: 3e-3
-  warmup_steps: 50
-  average_decay: 0.99
-  value_loss_weight: 1.0
-  bfloat16: null
-
-runtime:
-  overlap: true
+  num_steps: 20_000
 
 evaluation:
-  interval: 10_000
+  interval: 5_000
   opponents: [random, "rollout:100"]
   games: 50
-  num_simulations: 64

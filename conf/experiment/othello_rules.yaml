@@ -1,7 +1,7 @@
 # @package _global_
 # Othello with its own rules in the search, as in AlphaZero. About an hour on two cores.
 defaults:
-  - othello
+  - othello_frames
   - override /network: resnet_spatial_rules
   - _self_
 

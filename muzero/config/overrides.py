@@ -30,6 +30,9 @@ _ID_EXAMPLES = {
     "pettingzoo": "pettingzoo.classic:connect_four_v3",
 }
 """The presets in which `env.id` selects the game."""
+_FRAMES_RECIPES = ("othello",)
+"""Released versions of these recipes predicted frames, as `NAME_frames` does."""
+_OF_FRAMES = {"network.transition_size", "network.scan_size", "network.region_planes"}
 _NUMBER = re.compile(r"(?<=[=,])\d+(?=,|$)")
 # A game with parameters, which Hydra would parse as a function call.
 _GAME = re.compile(r"env\.game=((?!choice\()[\w.:]+\(.*\))")
@@ -47,7 +50,7 @@ def check_overrides(
     Raises:
         ValueError: A setting or an option does not exist, or a value is invalid.
     """
-    arguments = with_adapter(list(map(quote_folder, arguments)))
+    arguments = with_frames_recipe(with_adapter(list(map(quote_folder, arguments))))
     groups = config_groups()
     if message := (
         explain_unknown(arguments, groups=[*groups, _SIZE_GROUP])
@@ -119,6 +122,14 @@ def with_adapter(arguments: Sequence[str]) -> list[str]:
         if any(argument.startswith(setting) for argument in arguments):
             return [adapter, *arguments]
     return list(arguments)
+
+
+def with_frames_recipe(arguments: list[str]) -> list[str]:
+    """Selects the recipe that predicts frames, if the arguments have a setting of that model."""
+    given = _given(arguments)
+    if (recipe := given.get("experiment")) not in _FRAMES_RECIPES or not _OF_FRAMES & set(given):
+        return arguments
+    return [f"experiment={recipe}_frames" if "experiment" in _given([x]) else x for x in arguments]
 
 
 def _given(arguments: Sequence[str]) -> dict[str, str]:

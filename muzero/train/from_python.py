@@ -12,7 +12,7 @@ from omegaconf import OmegaConf
 
 from muzero.config.checks.effect import warnings
 from muzero.config.compose import compose_unchecked
-from muzero.config.overrides import with_adapter, with_recipe
+from muzero.config.overrides import with_adapter, with_frames_recipe, with_recipe
 from muzero.config.schema import Config
 from muzero.config.store import folder_name, load_config, new_run_hint, parse_override, save_config
 from muzero.config.validate import check
@@ -53,7 +53,7 @@ def train(
         bind_to_resumed_run(config, env=env, network=network)
         return _resume(run_dir, config, settings, listeners)
     named = [*env_settings(env, settings), *network_settings(network, settings)]
-    settings = with_adapter(with_recipe([*named, *settings]))
+    settings = with_frames_recipe(with_adapter(with_recipe([*named, *settings])))
     config = compose_unchecked(settings)
     run_dir = Path(given["run_dir"] or _new_folder(config))
     start = FirstStart(run_dir, is_named=bool(given["run_dir"]))

@@ -159,14 +159,14 @@ def test_likely_mistakes_produce_a_warning(
 @pytest.mark.parametrize(
     ("overrides", "warns"),
     [
-        (["experiment=othello", "runtime=ray"], False),
+        (["experiment=othello_frames", "runtime=ray"], False),
         (["resume=run"], False),
-        (["experiment=othello", "runtime=ray", "++selfplay.weights_interval=10"], True),
+        (["experiment=othello_frames", "runtime=ray", "++selfplay.weights_interval=10"], True),
         (["experiment=my_own_recipe", "runtime=ray"], True),
     ],
 )
 def test_only_settings_that_the_user_gave_are_reported(overrides: list[str], warns: bool) -> None:
-    config = compose(["experiment=othello", "runtime=ray"])
+    config = compose(["experiment=othello_frames", "runtime=ray"])
     found = warnings(config, overrides=overrides)
     assert any("weights_interval=10 has no effect" in line for line in found) == warns
 

@@ -81,7 +81,7 @@ def test_example_picks_the_agents_moves_without_torch(tmp_path, monkeypatch, cap
         "env=open_spiel env.game=clobber network=board",
         "env=open_spiel env.game=mancala network.transition=changes",
         "env=minatar network=grid env.stochastic=false replay.min_size=64",
-        "experiment=othello",
+        "experiment=othello_frames",
         "experiment=go_7x7",
         "env=gym env.id=Pendulum-v1",
         "env=gym env.id=CartPole-v1 network.memory=gru env.num_stacked_frames=3",

@@ -16,7 +16,7 @@ from tests.selfplay.playing import fill
 def sampled():
     """Returns a builder, and augmented inputs from whole games of Othello."""
     settings = "selfplay.num_games=4 search.num_simulations=2 replay.min_size=8 runtime.device=cpu"
-    builder = Builder.of(compose(["experiment=othello", *settings.split()]))
+    builder = Builder.of(compose(["experiment=othello_frames", *settings.split()]))
     selfplay, replay = builder.selfplay(), builder.replay()
     fill(selfplay, replay, 200)
     batch = builder.augmenter()(replay.sample(512))
@@ -66,7 +66,7 @@ def test_transition_has_no_weight_decay(sampled):
 @pytest.mark.parametrize(
     "settings",
     [
-        "experiment=othello learner.bfloat16=true search.bfloat16=true learner.num_unroll_steps=2",
+        "experiment=othello_frames learner.bfloat16=true search.bfloat16=true learner.num_unroll_steps=2",
         "experiment=go_7x7 env.parameters.board_size=4",
         "experiment=tictactoe network=resnet_frames",
     ],

@@ -65,7 +65,7 @@ def test_region_counts_equal_a_flood_fill():
 
 @pytest.mark.slow
 def test_learns_the_discs_after_unseen_othello_moves():
-    env = make_env(compose(["experiment=othello"]).env, 64)
+    env = make_env(compose(["experiment=othello_frames"]).env, 64)
     now, rng, moves = env.reset(0), np.random.default_rng(0), []
     for _ in range(50):
         frame, action = now.frame.copy(), env.spec.actions.random_moves(now.legal, rng)

@@ -60,6 +60,8 @@ def builder(command):
         ("experiment=mancala", "mlp", "changes"),
         ("experiment=connect_four", "resnet", "changes"),
         ("experiment=connect_four network.num_chance_codes=4", "resnet", "codes"),
+        ("experiment=othello", "resnet", "changes"),
+        ("experiment=othello_frames", "resnet", "frames"),
         ("experiment=hex", "resnet", "changes"),
         ("experiment=hex network=resnet_small", "resnet", "latent"),
         ("experiment=go_5x5", "resnet", "changes"),

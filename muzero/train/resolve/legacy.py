@@ -25,7 +25,7 @@ _ADAPTERS = ("gym", "envpool", "atari", "minatar", "open_spiel", "pettingzoo")
 """The other options of `env` are presets, with settings for the latent model."""
 _TASK_RECIPES = (
     *("connect_four", "dm_control_100k", "dots_and_boxes", "go_5x5", "gomoku", "hex"),
-    "mancala",
+    *("mancala", "othello"),
 )
 _LENGTHS = ("replay.max_env_steps", "learner.num_steps", "evaluation.interval")
 """What such a recipe may state about its training."""
