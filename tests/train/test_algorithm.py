@@ -136,6 +136,21 @@ def test_atari_gets_action_values_and_keeps_explicit_settings():
     assert adapted("env=atari env.game=pong network.num_blocks=1").network.kind == "resnet"
 
 
+@pytest.mark.atari
+@pytest.mark.parametrize(
+    ("settings", "td_steps"),
+    [
+        ("replay.max_env_steps=100000", 10),
+        ("replay.max_env_steps=100000 targets.td_steps=5", 5),
+        ("replay.max_env_steps=500000", 3),
+        ("", 3),
+    ],
+)
+def test_short_atari_runs_get_long_returns(settings, td_steps):
+    config = adapted(f"env=atari env.game=pong runtime.device=cpu {settings}")
+    assert config.targets.td_steps == config.learner.num_unroll_steps == td_steps
+
+
 @pytest.mark.parametrize(
     ("command", "expected"),
     [(CARTPOLE, False), (CAMERA, True), (f"{CAMERA} replay=uniform", False)],

@@ -30,6 +30,9 @@ SMALLEST_MAP = 4
 ATARI_LIMITS: Settings = {"env.max_episode_steps": 5_000, "evaluation.max_episode_steps": 27_000}
 """Keeps a stuck game from filling the buffer. Evaluation plays whole games."""
 SMALL_ATARI: Settings = {"env.screen_size": 64, "env.num_stacked_frames": 2}
+SHORT_ATARI_BUDGET = 100_000
+LONG_RETURNS: Settings = {"targets.td_steps": 10, "selfplay.segment_length": 32}
+"""Atari rewards an action many steps later, and a short run has few updates to propagate that."""
 
 
 def image_shapes(spec: EnvSpec) -> list[tuple[int, ...]]:
@@ -139,4 +142,7 @@ def training_settings(config: Config, spec: EnvSpec) -> Settings:
         explores = config.selfplay.held_action_rate > 0.0 and not spec.actions.num_coordinates
         if explores and _has_pixels(spec):
             settings["selfplay.epsilon"] = PIXEL_EPSILON
+    budget = config.replay.max_env_steps
+    if isinstance(config.env, AtariConfig) and budget is not None and budget <= SHORT_ATARI_BUDGET:
+        settings |= LONG_RETURNS
     return settings
