@@ -30,8 +30,6 @@ _ID_EXAMPLES = {
     "pettingzoo": "pettingzoo.classic:connect_four_v3",
 }
 """The presets in which `env.id` selects the game."""
-_FRAMES_RECIPES = ("othello",)
-"""Released versions of these recipes predicted frames, as `NAME_frames` does."""
 _OF_FRAMES = {"network.transition_size", "network.scan_size", "network.region_planes"}
 _NUMBER = re.compile(r"(?<=[=,])\d+(?=,|$)")
 # A game with parameters, which Hydra would parse as a function call.
@@ -125,11 +123,11 @@ def with_adapter(arguments: Sequence[str]) -> list[str]:
 
 
 def with_frames_recipe(arguments: list[str]) -> list[str]:
-    """Selects the recipe that predicts frames, if the arguments have a setting of that model."""
+    """Replaces the recipe `othello` by its released form, if a setting needs predicted frames."""
     given = _given(arguments)
-    if (recipe := given.get("experiment")) not in _FRAMES_RECIPES or not _OF_FRAMES & set(given):
+    if given.get("experiment") != "othello" or not _OF_FRAMES & set(given):
         return arguments
-    return [f"experiment={recipe}_frames" if "experiment" in _given([x]) else x for x in arguments]
+    return ["experiment=othello_frames" if "experiment" in _given([x]) else x for x in arguments]
 
 
 def _given(arguments: Sequence[str]) -> dict[str, str]:
