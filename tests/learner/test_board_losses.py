@@ -66,7 +66,8 @@ def test_transition_has_no_weight_decay(sampled):
 @pytest.mark.parametrize(
     "settings",
     [
-        "experiment=othello_frames learner.bfloat16=true search.bfloat16=true learner.num_unroll_steps=2",
+        "experiment=othello_frames learner.bfloat16=true search.bfloat16=true "
+        "learner.num_unroll_steps=2",
         "experiment=go_7x7 env.parameters.board_size=4",
         "experiment=tictactoe network=resnet_frames",
     ],
