@@ -10,6 +10,8 @@ from muzero.config.networks import MLPConfig, NetworkConfig
 
 LISTED_NETWORKS = ("mlp", "resnet", "resnet_atari", "board", "grid", "table", "custom")
 """The presets that the help and the manual list. Recipes and older commands use the others."""
+FRAMES_SETTINGS = ("network.transition_size", "network.scan_size", "network.region_planes")
+"""The settings that only `network.transition=frames` uses."""
 
 
 def transition_of(network: NetworkConfig) -> str:

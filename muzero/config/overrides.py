@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
 from muzero.config.dependent import SCHEMA
-from muzero.config.legacy import listed
+from muzero.config.legacy import FRAMES_SETTINGS, listed
 from muzero.config.networks import SIZES
 from muzero.config.schema import ENVS, Config
 from muzero.config.sources import read_yaml
@@ -30,7 +30,6 @@ _ID_EXAMPLES = {
     "pettingzoo": "pettingzoo.classic:connect_four_v3",
 }
 """The presets in which `env.id` selects the game."""
-_OF_FRAMES = {"network.transition_size", "network.scan_size", "network.region_planes"}
 _NUMBER = re.compile(r"(?<=[=,])\d+(?=,|$)")
 # A game with parameters, which Hydra would parse as a function call.
 _GAME = re.compile(r"env\.game=((?!choice\()[\w.:]+\(.*\))")
@@ -125,7 +124,7 @@ def with_adapter(arguments: Sequence[str]) -> list[str]:
 def with_frames_recipe(arguments: list[str]) -> list[str]:
     """Replaces the recipe `othello` by its released form, if a setting needs predicted frames."""
     given = _given(arguments)
-    if given.get("experiment") != "othello" or not _OF_FRAMES & set(given):
+    if given.get("experiment") != "othello" or given.keys().isdisjoint(FRAMES_SETTINGS):
         return arguments
     return ["experiment=othello_frames" if "experiment" in _given([x]) else x for x in arguments]
 

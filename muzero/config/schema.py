@@ -329,6 +329,11 @@ class Config:
     not fit are reported and keep their random initialization.
     """
 
+    @property
+    def segment_tail(self) -> int:
+        """Positions after a segment's last sampled one, for its unroll and that unroll's return."""
+        return self.learner.num_unroll_steps + self.targets.td_steps
+
 
 ENVS: dict[str, type[EnvConfig]] = {
     "open_spiel": OpenSpielConfig,

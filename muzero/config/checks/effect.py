@@ -248,7 +248,7 @@ def _likely_mistakes(config: Config, facts: Facts) -> Iterator[str]:
             f"learner.batch_size={config.learner.batch_size} is above "
             f"replay.min_size={replay.min_size}: the first batches hold positions more than once"
         )
-    context = config.targets.td_steps + config.learner.num_unroll_steps
+    context = config.segment_tail
     unending = facts.max_episode_steps is None or facts.max_episode_steps > selfplay.segment_length
     if facts.num_players is not None and unending and context > selfplay.segment_length:
         yield (

@@ -135,13 +135,7 @@ def steps_to_fill(config: Config, facts: Facts) -> int:
 
 def _longest_segment(config: Config, facts: Facts) -> int:
     """Returns the maximum length of a segment, with its context and a truncated final state."""
-    context = (
-        config.env.num_stacked_frames
-        - 1
-        + config.targets.td_steps
-        + config.learner.num_unroll_steps
-        + 1
-    )
+    context = config.env.num_stacked_frames - 1 + config.segment_tail + 1
     longest = config.selfplay.segment_length + context
     if config.env.seats:  # its segments run across games
         return longest

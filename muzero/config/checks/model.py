@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from muzero.config.legacy import encoder_of, transition_of
+from muzero.config.legacy import FRAMES_SETTINGS, encoder_of, transition_of
 from muzero.config.networks import NUM_CHANCE_CODES, MLPConfig, ResNetConfig
 from muzero.config.schema import Config
 
@@ -11,7 +11,7 @@ Unused = Iterator[tuple[tuple[str, ...], str]]
 _READ_WITH = {
     ("network.latent_size", "network.residual_dynamics"): ("latent", "codes"),
     ("network.num_dynamics_blocks", "network.spatial_policy"): ("latent", "codes", "frames"),
-    ("network.transition_size", "network.scan_size", "network.region_planes"): ("frames",),
+    FRAMES_SETTINGS: ("frames",),
     ("learner.afterstate_value_loss_weight", "learner.commitment_loss_weight"): ("codes",),
     ("network.num_chance_codes",): ("codes",),
     ("learner.chance_loss_weight",): ("codes", "mlp frames"),

@@ -99,6 +99,5 @@ def schedule(
 def _room_for(config: Config, budget: int, history: int) -> int:
     """Returns a capacity for all steps of the budget, and the context that each segment repeats."""
     before = max(config.env.num_stacked_frames, history) - 1
-    after = config.learner.num_unroll_steps + config.targets.td_steps
-    context = budget * (before + after) // config.selfplay.segment_length
+    context = budget * (before + config.segment_tail) // config.selfplay.segment_length
     return budget + max(context, budget // 2) + 1_000  # truncated episodes add a state each

@@ -244,8 +244,8 @@ def _schedule(config: Config, summary: Summary, given: Collection[str]) -> dict[
         chosen["replay.capacity"] = replay.capacity + needed
     else:
         # The checks of a config also require room for one segment of self-play.
-        context = config.targets.td_steps + config.learner.num_unroll_steps
-        segment = config.selfplay.segment_length + context + config.env.num_stacked_frames
+        context = config.segment_tail + config.env.num_stacked_frames
+        segment = config.selfplay.segment_length + context
         least = replay.min_size if "replay.min_size" in given else 0
         chosen["replay.capacity"] = max(needed, num_shards * segment, least)
     waits = (data.offline or data.pretrain_steps) and replay.min_size > summary.num_steps
