@@ -151,6 +151,13 @@ def test_short_atari_runs_get_long_returns(settings, td_steps):
     assert config.targets.td_steps == config.learner.num_unroll_steps == td_steps
 
 
+@pytest.mark.atari
+@pytest.mark.parametrize(("budget", "ratio"), [(100_000, 12.2), (500_000, 3.1)])
+def test_atari_keeps_the_replay_ratios_of_the_recorded_results(budget, ratio):
+    config = adapted(f"env=atari env.game=pong runtime.device=cpu replay.max_env_steps={budget}")
+    assert config.replay.samples_per_insert == ratio
+
+
 @pytest.mark.parametrize(
     ("command", "expected"),
     [(CARTPOLE, False), (CAMERA, True), (f"{CAMERA} replay=uniform", False)],

@@ -17,8 +17,8 @@ VECTOR_EFFORT = Effort(12.0, 128.0, final_phase=0.0)
 """For a budget of steps. Once the data end, nothing would correct an overestimated action."""
 IMAGE_EFFORT = Effort(4.0, 32.0)
 """With images, a learner step costs several times as much."""
-CPU_PIXEL_EFFORT = Effort(3.0, 32.0, 12_000)
-"""Keeps 500,000 steps of Atari within half an hour of one core."""
+CPU_PIXEL_EFFORT = Effort(3.1, 32.0, 9_500)
+"""Keeps 100,000 steps of Atari within 20 minutes of one core, and 500,000 within half an hour."""
 IMAGE_HORIZON = 50.0
 """Longest effective horizon with images. Fewer learner steps propagate values less far."""
 PIXEL_EPSILON = 0.4
