@@ -6,9 +6,9 @@
 A table follows a comment `<!-- generated: BUDGET GROUP... -->`. It shows every recorded seed of
 every agent that ran these groups of tasks with this budget. `<!-- generated: games -->` and
 `<!-- generated: seats -->` show all runs of games with several players (or those of the groups that
-follow `games`), and
-`<!-- generated: good -->` the source of each good score. `--figure` also draws the README's
-docs/images/untuned.svg.
+follow `games`), and `<!-- generated: good -->` the source of each good score.
+`<!-- generated: atari_100k KIND -->` shows that benchmark's `games`, `aggregates` or `ablation`.
+`--figure` also draws the README's docs/images/untuned.svg.
 """
 
 import argparse
@@ -18,6 +18,7 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
+from manual.results_atari import atari_rows
 from manual.results_figure import draw
 from manual.results_games import MEASURES, games_rows, read_game, read_seats, seats_rows
 from suite.report import Results, normalized
@@ -71,17 +72,27 @@ def read_runs(directory: Path) -> list[Run]:
 
 def table(runs: list[Run], *words: str) -> str:
     """Returns the Markdown table that the words of a comment name."""
-    special = {"games": games_rows, "seats": seats_rows, "good": source_rows}.get(words[0])
-    if words[0] == "games" and words[1:]:
-        runs = [run for run in runs if any(run["task"] in GROUPS[name] for name in words[1:])]
-    head, *body = special(runs) if special else task_rows(runs, *words)
+    match words:
+        case ("games", *groups):
+            if groups:
+                runs = [run for run in runs if any(run["task"] in GROUPS[x] for x in groups)]
+            rows = games_rows(runs)
+        case ("seats",):
+            rows = seats_rows(runs)
+        case ("good",):
+            rows = source_rows(runs)
+        case ("atari_100k", kind):
+            rows = atari_rows(runs, kind)
+        case _:
+            rows = task_rows(runs, *words)
+    head, *body = rows
     return "".join(f"| {' | '.join(row)} |\n" for row in (head, ["---"] * len(head), *body))
 
 
 def source_rows(runs: list[Run]) -> list[list[str]]:
     """Returns the table of the sources of the recorded tasks' good scores."""
     tasks: dict[str, list[str]] = {}
-    recorded = {run["task"] for run in runs}
+    recorded = {run["task"] for run in runs} - GROUPS["atari_100k"].keys()  # its table has them
     for name, task in TASKS.items():
         if task.good is not None and name in recorded:
             tasks.setdefault(task.good.source, []).append(name)

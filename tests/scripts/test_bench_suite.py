@@ -64,6 +64,23 @@ def test_generated_table_shows_every_seed(tmp_path):
     assert page.read_text().endswith(f"{row}\n\nText.\n")
 
 
+def test_atari_tables_compare_with_published_agents_on_the_same_games(tmp_path):
+    page = tmp_path / "page.md"
+    kinds = ("games", "aggregates", "ablation")
+    page.write_text("".join(f"<!-- generated: atari_100k {kind} -->\n\n\n" for kind in kinds))
+    page.with_suffix(".jsonl").touch()
+    save(tmp_path, "Pong100k", "muzero", 1, 14.6)  # a human's score
+    save(tmp_path, "Pong100k", "no_model", 1, -3.0)
+    save(tmp_path, "Freeway100k", "muzero", 1, 14.8)  # half of it
+    assert make_results("--page", page, "--add", tmp_path) == ""
+    text = page.read_text()
+    assert "| `pong` (tuning) | 14.6 | -5.4 | 14.6 | 0.2 |" in text
+    assert "| 2 of 26 | Trainer | 0.75 (0.50 to 1.00) |" in text
+    only_freeway = text.partition("| 1 without tuning | Trainer | 0.50 (0.50 to 0.50) |")[2]
+    assert "| SPR | 0.65 | 0.65 | 0.65 |" in only_freeway  # 19.3 of 29.6
+    assert text.endswith("| --- |\n| `pong` | 14.6 | 13.6 | -3.0 |\n\n")
+
+
 def test_games_of_different_lengths_get_their_own_rows(tmp_path):
     page = tmp_path / "page.md"
     page.write_text("<!-- generated: games -->\n\n\n<!-- generated: seats -->\n\n")

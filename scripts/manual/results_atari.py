@@ -1,0 +1,81 @@
+"""The tables of `make_results.py` for the Atari 100k benchmark."""
+
+from collections.abc import Iterable
+from typing import Any
+
+import numpy as np
+from suite.atari import GAMES, RESAMPLES, TUNING_GAMES
+
+from muzero.cli.evaluate.atari import published_figures
+from muzero.evaluation.aggregate import STATISTICS, interval_over_games
+from muzero.evaluation.atari_scores import human_normalised, published_agents, reference_scores
+
+Run = dict[str, Any]
+AGGREGATES = {"mean": "Mean", "median": "Median", "iqm": "Interquartile mean"}
+COMPARED = ("SPR", "MuZero", "EfficientZero")
+
+
+def atari_rows(runs: list[Run], kind: str) -> list[list[str]]:
+    """Returns the table of the `games`, of their `aggregates`, or of the `ablation`."""
+    runs = [run for run in runs if run["task"] in GAMES and run["budget"] == "steps"]
+    return {"games": _games, "aggregates": _aggregates, "ablation": _ablation}[kind](runs)
+
+
+def _by_game(runs: list[Run], agent: str = "muzero", name: str = "score") -> dict[str, list[float]]:
+    """Returns a measurement of each seed, for the games that have it."""
+    found: dict[str, list[float]] = {}
+    for run in sorted(runs, key=lambda run: GAMES[run["task"]]):
+        if run["agent"] == agent and name in run:
+            found.setdefault(GAMES[run["task"]], []).append(run[name])
+    return found
+
+
+def _cell(scores: Iterable[float]) -> str:
+    return "; ".join(f"{x:,.0f}" if abs(x) >= 100 else f"{x:z.1f}" for x in scores)
+
+
+def _games(runs: list[Run]) -> list[list[str]]:
+    (spr,) = (agent.scores for agent in published_agents() if agent.name == "SPR")
+    assert spr is not None
+    seconds = _by_game(runs, name="seconds")
+    rows = [["Game", "Trainer", "SPR", "Human", "CPU minutes"]]
+    for game, scores in _by_game(runs).items():
+        name = f"`{game}`" + " (tuning)" * (game in TUNING_GAMES)
+        cells = scores, [spr[game]], [reference_scores(game)["human"]], [max(seconds[game]) / 60]
+        rows.append([name, *map(_cell, cells)])
+    return rows
+
+
+def _aggregates(runs: list[Run]) -> list[list[str]]:
+    scores = _by_game(runs)
+    unseen = [game for game in scores if game not in TUNING_GAMES]
+    rows = [["Games", "Agent", *AGGREGATES.values()]]
+    for games, title in (
+        (list(scores), f"{len(scores)} of {len(GAMES)}"),
+        (unseen, f"{len(unseen)} without tuning"),
+    ):
+        if not games:
+            continue
+        own = [np.array([human_normalised(game, x) for x in scores[game]]) for game in games]
+        rows.append([title, "Trainer"])
+        for name in AGGREGATES:
+            statistic, rng = STATISTICS[name], np.random.default_rng(0)
+            low, high = interval_over_games(own, statistic, rng, num_resamples=RESAMPLES)
+            rows[-1].append(f"{statistic(own):z.2f} ({low:z.2f} to {high:z.2f})")
+        published = published_figures(games)
+        rows += [["", x, *(f"{published[x][name]:z.2f}" for name in AGGREGATES)] for x in COMPARED]
+    return rows
+
+
+def _ablation(runs: list[Run]) -> list[list[str]]:
+    columns = {
+        "Trainer": _by_game(runs),
+        "Without search": _by_game(runs, name="score_without_search"),
+        "Without the model": _by_game(runs, "no_model"),
+    }
+    columns = {title: scores for title, scores in columns.items() if scores}
+    rows = [["Game", *columns]]
+    for game in TUNING_GAMES:
+        if any(game in scores for scores in columns.values()):
+            rows.append([f"`{game}`", *(_cell(x.get(game, ())) for x in columns.values())])
+    return rows
