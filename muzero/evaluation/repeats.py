@@ -28,13 +28,17 @@ def with_repeat_cost(
 ) -> FloatArray:
     """Lowers each of the `logits` `[B, A]` for every time that its move is in `memories` `[B, H]`.
 
-    The step grows with the spread of the legal logits, so that a sharp policy gives way too.
+    The step grows with the spread of the legal logits, so that a sharp policy gives way too. A
+    search's values could outweigh any step, so a move becomes absent after `1 / cost` repeats,
+    unless that would leave none.
     """
     repeats = (keys[:, :, None] == memories[:, None]).sum(2, dtype=np.float32)
     is_known = legal & np.isfinite(logits)
     highest = np.where(is_known, logits, -np.inf).max(1, keepdims=True)
     spread = highest - np.where(is_known, logits, highest).min(1, keepdims=True)
     lowered: FloatArray = logits - cost * np.maximum(LOGITS_PER_COST, spread) * repeats
+    is_spent = cost * repeats >= 1.0
+    lowered[is_spent & (is_known & ~is_spent).any(1, keepdims=True)] = -np.inf
     return lowered
 
 
