@@ -120,7 +120,7 @@ class SearchConfig:
     """
     revisit_cost: float | None = limited(None, AT_LEAST_0)
     """For one player with discrete actions: the [cost of returning to a state](grids.md#loops) of
-    the same episode, for each earlier visit. Null chooses 0.1 or 0 from random play.
+    the same episode, for each earlier visit. Null chooses 0.1 or 0 from the task.
     """
     num_threads: int = limited(1, AT_LEAST_1)
     """Number of threads that the batch of trees is split across. Results do not depend on it."""
