@@ -18,7 +18,7 @@ VECTOR_EFFORT = Effort(12.0, 128.0, final_phase=0.0)
 IMAGE_EFFORT = Effort(4.0, 32.0)
 """With images, a learner step costs several times as much."""
 CPU_PIXEL_EFFORT = Effort(3.1, 32.0, 9_500)
-"""Keeps 100,000 steps of Atari within 20 minutes of one core, and 500,000 within half an hour."""
+"""With it, one core takes about 20 minutes for 100,000 steps of Atari, and 30 for 500,000."""
 IMAGE_HORIZON = 50.0
 """Longest effective horizon with images. Fewer learner steps propagate values less far."""
 PIXEL_EPSILON = 0.4
