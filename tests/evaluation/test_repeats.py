@@ -10,7 +10,7 @@ WAITING = np.zeros((1, 3), np.uint8)
 
 
 class DislikesTheLastAction:
-    """A model of a game that stands still, in which the last of four actions seems worst."""
+    """A model of a game with a static screen, in which the last of four actions seems worst."""
 
     batch_size, num_actions = 1, 4
 
@@ -28,7 +28,7 @@ class DislikesTheLastAction:
 
 
 @pytest.mark.parametrize("kind", ["gumbel", "puct", None])
-def test_every_action_is_tried_on_a_screen_that_stands_still(kind):
+def test_every_action_is_tried_on_a_static_screen(kind):
     settings = kind and SearchSettings(kind=kind, num_simulations=4, value_scale=1.0)
     agent = Agent(DislikesTheLastAction(), settings, num_actions=4, batch_size=1, revisit_cost=0.1)
     played = [agent.act(WAITING, episodes=["a"])[0] for _ in range(64)]
