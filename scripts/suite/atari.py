@@ -13,6 +13,8 @@ from suite.task import Agent, Good, Job, Result, Task
 
 TUNING_GAMES = ("assault", "boxing", "breakout", "ms_pacman", "pong", "qbert")
 """The only games on which settings of the benchmark may be chosen."""
+SEED = 2
+"""The benchmark's seed. Settings were chosen with seeds 0 and 1."""
 STEPS, EPISODES, RESAMPLES = 100_000, 20, 10_000
 GAMES = {f"{game.title().replace('_', '')}100k": game for game in benchmark_games()}
 """The benchmark's games by the names of their tasks."""
@@ -37,7 +39,7 @@ def benchmark_task(game: str, agents: Mapping[str, Agent]) -> Task:
     """Returns a game of Atari 100k. Only a tuning game is also scored without search."""
     score = partial(scoring.atari, also_without_search=game in TUNING_GAMES)
     task = game_task(game, agents)
-    return replace(task, score=score, steps=STEPS, minutes=None, episodes=EPISODES, seeds=(1,))
+    return replace(task, score=score, steps=STEPS, minutes=None, episodes=EPISODES, seeds=(SEED,))
 
 
 def write_reports(finished: Mapping[Job, Result], directory: Path) -> None:

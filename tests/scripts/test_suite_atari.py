@@ -48,6 +48,11 @@ def test_report_of_sprs_scores_has_sprs_aggregates(command, tmp_path, capsys):
     assert len(list(tmp_path.glob("steps/atari_100k_muzero*.png"))) == 2
 
 
+def test_benchmark_does_not_run_a_tuning_seed(command):
+    jobs = command.jobs_of(command.parse(["atari_100k", "--agents", "muzero"]))
+    assert [job.seed for job in jobs if job.agent == "muzero"] == [2] * 26
+
+
 def test_report_names_the_missing_games(command, tmp_path, capsys):
     report = report_of(command, tmp_path, lambda x: None if x == "hero" else 1.0, capsys)
     assert "INCOMPLETE: no result for hero\n" in report
