@@ -37,7 +37,7 @@ def make_spec(config: AtariConfig) -> EnvSpec:
     try:
         return _spec(config, env)
     finally:
-        _release(env)
+        _release([env])
 
 
 class AtariEnv:
@@ -48,12 +48,22 @@ class AtariEnv:
     `episodic_life`, losing a life terminates the episode and the next one continues the same game.
     """
 
-    def __init__(self, config: AtariConfig, batch_size: int):
-        """Raises ValueError if there is no such game."""
-        self._env = _make(config, batch_size)
-        self._release = weakref.finalize(self, _release, self._env)  # also runs at exit
-        self.spec = _spec(config, self._env)
-        self.action_names = [action.name.lower() for action in self._env.ale.get_action_set()]
+    def __init__(self, config: AtariConfig, batch_size: int, *, pausable: bool = False):
+        """Raises ValueError if there is no such game.
+
+        Args:
+            pausable: Gives each game its own vector environment and thread, because ale-py cannot
+                step only some games of one. The games are the same, and `pause` then saves time.
+        """
+        size = 1 if pausable else batch_size
+        self._groups = [
+            (slice(x, x + size), _make(config, size)) for x in range(0, batch_size, size)
+        ]
+        envs = [env for _, env in self._groups]
+        self._release = weakref.finalize(self, _release, envs)  # also runs at exit
+        self.spec = _spec(config, envs[0])
+        self.action_names = [action.name.lower() for action in envs[0].ale.get_action_set()]
+        self._running = self._groups
         self.batch_size = batch_size
         self._config = config
         self._max_steps = config.max_episode_steps or _NO_LIMIT
@@ -73,7 +83,7 @@ class AtariEnv:
 
     def reset(self, seed: int) -> TimeStep:
         """Starts a new game in every emulator."""
-        self._seed = seed
+        self._seed, self._running = seed, self._groups
         self._seedings[:] = 0
         self._num_steps[:] = self._steps_at_start
         self._num_game_steps[:] = self._steps_at_start
@@ -113,6 +123,10 @@ class AtariEnv:
             final_to_play=None if final_frame is None else self._to_play.copy(),
         )
 
+    def pause(self, rows: BoolArray) -> None:
+        """Stops emulating the games where `rows[B]` is set, as far as their grouping allows."""
+        self._running = [(own, env) for own, env in self._running if not rows[own].all()]
+
     def state(self) -> dict[str, Any]:
         """Returns the seed, and each game's actions since seeding and frame digest."""
         return {
@@ -139,7 +153,7 @@ class AtariEnv:
                 f"{self.spec.name}: {longest:,} moves would have to be replayed, which takes "
                 "minutes"
             )
-        self._seed = state["seed"]
+        self._seed, self._running = state["seed"], self._groups
         self._seedings[:] = state["seedings"]
         self._num_steps[:] = state["num_steps"]
         self._num_game_steps[:] = state["num_game_steps"]
@@ -206,29 +220,31 @@ class AtariEnv:
                 >> 1
                 if seeded[row]
                 else -1
-                for row in np.flatnonzero(rows).tolist()
+                for row in range(self.batch_size)
             ],
             np.int64,
         )
-        self._store_observation(*self._env.reset(seed=seeds, options={"reset_mask": rows}))
+        for own, env in self._running:
+            if (mask := rows[own]).any():
+                self._store(own, *env.reset(seed=seeds[own][mask], options={"reset_mask": mask}))
 
     def _play(
         self, actions: npt.NDArray[np.integer]
     ) -> tuple[npt.NDArray[np.float32], BoolArray, BoolArray]:
         """Steps all games and returns the score, game over and life lost, each of shape `[B]`."""
-        lives = self._lives
-        observation, reward, over, _, info = self._env.step(actions.astype(np.int64))
-        self._store_observation(observation, info)
-        return (
-            np.asarray(reward, np.float32),
-            np.asarray(over, np.bool_),
-            (self._lives < lives) & (self._lives > 0),
-        )
+        lives = self._lives.copy()
+        score, over = np.zeros(self.batch_size, np.float32), np.zeros(self.batch_size, np.bool_)
+        for own, env in self._running:  # all start before any is awaited, to run in parallel
+            env.send(actions[own].astype(np.int64))
+        for own, env in self._running:
+            observation, score[own], over[own], _, info = env.recv()
+            self._store(own, observation, info)
+        return score, over, (self._lives < lives) & (self._lives > 0)
 
-    def _store_observation(self, observation: npt.NDArray[np.uint8], info: dict[str, Any]) -> None:
-        frame = observation[:, 0]
-        self._frame = frame[:, None] if self._config.grayscale else frame.transpose(0, 3, 1, 2)
-        self._lives = np.array(info["lives"], np.int64)
+    def _store(self, rows: slice, observation: npt.NDArray[np.uint8], info: dict[str, Any]) -> None:
+        frame, is_gray = observation[:, 0], self._config.grayscale
+        self._frame[rows] = frame[:, None] if is_gray else frame.transpose(0, 3, 1, 2)
+        self._lives[rows] = info["lives"]
 
 
 def _make(config: AtariConfig, batch_size: int) -> AtariVectorEnv:
@@ -261,13 +277,14 @@ def _make(config: AtariConfig, batch_size: int) -> AtariVectorEnv:
     )
 
 
-def _release(env: AtariVectorEnv) -> None:
+def _release(envs: list[AtariVectorEnv]) -> None:
     """Frees the native emulators, which ale-py's `close` leaves to the garbage collector.
 
     The trainer skips the final collection at exit, and nanobind reports live objects as leaked.
     """
-    env.close()
-    del env.ale
+    for env in envs:
+        env.close()
+        del env.ale
 
 
 def _max_game_steps(config: AtariConfig) -> int:

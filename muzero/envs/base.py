@@ -5,7 +5,7 @@ Shapes: `B` games, `A` actions, `*F` shape of one frame (`EnvSpec.frame_shape`).
 
 from dataclasses import dataclass, field
 from math import prod
-from typing import Any, Protocol
+from typing import Any, Protocol, runtime_checkable
 
 import numpy as np
 import numpy.typing as npt
@@ -243,4 +243,16 @@ class BatchedEnv(Protocol):
 
     def close(self) -> None:
         """Releases the environment's resources."""
+        ...
+
+
+@runtime_checkable
+class PausableEnv(Protocol):
+    """A `BatchedEnv` whose steps are expensive enough to skip the games that are not needed."""
+
+    def pause(self, rows: BoolArray) -> None:
+        """Allows `step` to skip the games where `rows[B]` is set, until `reset` or `restore`.
+
+        Their results and the environment's `state` are then meaningless.
+        """
         ...

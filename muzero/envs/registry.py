@@ -5,7 +5,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, overload
 
 from muzero.config.checks.single import field_problems
-from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
+from muzero.config.environments import AtariConfig, EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.base import BatchedEnv, EnvSpec
 from muzero.envs.interface import (
     INHERITED,
@@ -39,8 +39,11 @@ _SEAT_MODULES = {
 """The adapters for `env.seats`, whose `make_batch` takes the place of the class."""
 
 
-def make_env(config: EnvConfig, batch_size: int) -> BatchedEnv:
+def make_env(config: EnvConfig, batch_size: int, *, pausable: bool = False) -> BatchedEnv:
     """Creates a batch of `batch_size` environments. Call `reset` before stepping it.
+
+    Args:
+        pausable: Prepares Atari's emulators for `PausableEnv.pause`. Other adapters ignore it.
 
     Raises:
         ValueError: A setting is invalid, the environment is unsupported, or a package is missing.
@@ -48,7 +51,8 @@ def make_env(config: EnvConfig, batch_size: int) -> BatchedEnv:
     if batch_size < 1:
         raise ValueError(f"batch_size={batch_size} must be at least 1")
     module, class_name = _adapter(config)
-    env: BatchedEnv = getattr(module, class_name)(config, batch_size)
+    options = {"pausable": pausable} if isinstance(config, AtariConfig) else {}
+    env: BatchedEnv = getattr(module, class_name)(config, batch_size, **options)
     return env
 
 

@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 
-from muzero.envs.base import BatchedEnv
+from muzero.envs.base import BatchedEnv, PausableEnv
 from muzero.envs.stacking import FrameStack
 from muzero.envs.states import states_of
 from muzero.evaluation.agent import Agent, BatchedAgent
@@ -128,6 +128,7 @@ def _play(env: BatchedEnv, agent: BatchedAgent, count: int, seed: int) -> list[_
     episodes = [_Episode() for _ in range(count)]
     numbers = np.arange(env.batch_size)  # index of the episode that each environment is playing
     stack = FrameStack(env.spec, env.batch_size)
+    pause = env.pause if isinstance(env, PausableEnv) else None
     step = env.reset(seed)
     if isinstance(agent, Agent):
         agent.reset()
@@ -135,7 +136,9 @@ def _play(env: BatchedEnv, agent: BatchedAgent, count: int, seed: int) -> list[_
     while active := [
         (row, number) for row, number in enumerate(numbers.tolist()) if number < count
     ]:
-        # Finished environments cannot be paused, so they play any legal move.
+        if pause is not None and len(active) < env.batch_size:
+            pause(numbers >= count)
+        # Finished environments that are not paused play any legal move.
         actions = env.spec.actions.first_legal(step.legal)
         searched, playing = [], step.playing
         active = [(row, number) for row, number in active if playing[row]]

@@ -24,7 +24,7 @@ def played(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[int]:
 
         def evaluate(self, *_: Any, **__: Any) -> list[dict[str, float]]:
             seeds.append(self.seed)
-            return [{"mean": float(self.seed)}]
+            return [{"mean": float(self.seed), "truncated": 0}]
 
     monkeypatch.chdir(tmp_path)
     monkeypatch.setattr(atari, "RunEvaluator", Evaluator)

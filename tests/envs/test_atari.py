@@ -5,6 +5,7 @@ import pytest
 
 from muzero.config.environments import AtariConfig
 from muzero.envs.registry import make_env, make_spec
+from muzero.evaluation import evaluate_episodes
 
 pytestmark = pytest.mark.atari
 
@@ -20,16 +21,17 @@ def play(env, num_steps, seed):
     ]
 
 
-def spy(env):
-    """Records the emulators' frame counters, one array per call of ale-py's `step`."""
-    counters, step = [], env._env.step
+def spy(env, group=0):
+    """Records the emulators' frame counters, one array per step of one of ale-py's environments."""
+    _, emulators = env._groups[group]
+    counters, recv = [], emulators.recv
 
-    def noting(actions):
-        result = step(actions)
+    def noting():
+        result = recv()
         counters.append(result[4]["frame_number"].copy())
         return result
 
-    env._env.step = noting
+    emulators.recv = noting
     return counters
 
 
@@ -167,16 +169,41 @@ def test_unknown_game_gets_a_suggestion(game, near):
         make_env(config(game), 1)
 
 
+class FiresAndMoves:
+    """An agent of Breakout whose action depends only on the screen."""
+
+    def act(self, observation, legal, states=None):
+        return observation.reshape(len(legal), -1).sum(1, dtype=np.int64) % 3 + 1
+
+
+def test_evaluation_does_not_emulate_finished_games():
+    settings = config(episodic_life=True, repeat_action_probability=0.25, max_episode_steps=150)
+    together, separate = make_env(settings, 3), make_env(settings, 3, pausable=True)
+    steps = [spy(separate, group) for group in range(3)]
+    expected = evaluate_episodes(together, FiresAndMoves(), episodes=3, seed=0)
+    for repeat in (1, 2):  # a reset ends the pause
+        assert evaluate_episodes(separate, FiresAndMoves(), episodes=3, seed=0) == expected
+        assert sum(map(len, steps)) == round(repeat * 3 * expected["length_mean"])
+    assert len(set(map(len, steps))) > 1
+
+
+def test_pausable_games_equal_the_others():
+    settings = config(max_frames=80, repeat_action_probability=0.25, grayscale=False)
+    together, separate = make_env(settings, 2), make_env(settings, 2, pausable=True)
+    assert_same(*([env.reset(3), *play(env, 50, 0)] for env in (together, separate)))
+
+
 def test_noops_are_at_most_noop_max():
     env = make_env(config("pong", noop_max=3, max_episode_steps=1), 2)
-    counts, reset = [], env._env.reset
+    ((_, emulators),) = env._groups
+    counts, reset = [], emulators.reset
 
     def noting(**kwargs):
         result = reset(**kwargs)
         counts.extend(result[1]["episode_frame_number"].tolist())
         return result
 
-    env._env.reset = noting
+    emulators.reset = noting
     env.reset(0)
     play(env, 30, 0)
     assert set(counts) == {0, 1, 2, 3}

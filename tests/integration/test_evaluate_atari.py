@@ -56,6 +56,7 @@ def test_scores_are_printed_cached_and_plotted(runs, tmp_path: Path, monkeypatch
     assert final["human_normalised"]["boxing"] == [pytest.approx(boxing)]
     pong = sum(final["human_normalised"]["pong"]) / 2
     assert final["over_games"]["mean"]["value"] == pytest.approx((boxing + pong) / 2)
+    assert "boxing_2: 2 of 2 games ended at the time limit" in text
     assert "EfficientZero" in text and "414.1" not in text  # breakout was not played
     assert final["published"]["EfficientZero"]["over"] == "2 of these games"
     assert (tmp_path / "profiles.png").stat().st_size > 10_000

@@ -219,6 +219,8 @@ def _scores(arguments: AtariArguments, overrides: list[str], file: Path) -> list
             (report,) = RunEvaluator(Builder.of(config)).evaluate(
                 weights, version, fresh_seed=_SEED
             )
+            if truncated := report["truncated"]:
+                print(f"{run}: {truncated} of {arguments.games} games ended at the time limit")
             score = RunScore(**asked, score=report["mean"])
             known.append(score)
             entries = json.dumps([asdict(entry) for entry in known], indent=1)

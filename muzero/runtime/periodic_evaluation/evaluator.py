@@ -130,7 +130,7 @@ def _episodes(
 ) -> list[dict[str, Any]]:
     games = builder.config.evaluation.games
     first: list[int] = []
-    with closing(make_env(config, agent.batch_size)) as env:
+    with closing(make_env(config, agent.batch_size, pausable=True)) as env:
         if builder.spec.num_players == 2:
             report = evaluate_versus_random(env, agent, games=games, seed=seed)
         else:
