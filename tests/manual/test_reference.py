@@ -16,6 +16,7 @@ from muzero.config.compose import compose
 from muzero.config.environments import GymConfig
 from muzero.config.schema import VARIANTS, Config
 from muzero.config.validate import problems
+from muzero.host.version import __version__
 from tests.config.typed_commands import PAGES, ROOT, commands
 from tests.promises.offered import MODULES
 
@@ -140,3 +141,8 @@ def test_scripts_have_the_options_that_the_manual_uses(line: str) -> None:
         assert [
             each for each in re.findall(r" (--[\w-]+)", line) if f'"{each}"' not in source
         ] == []
+
+
+def test_the_changelog_begins_with_the_version_of_the_package() -> None:
+    changelog = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
+    assert re.findall(r"^## \[(\d[^]]*)\]", changelog, re.MULTILINE)[0] == __version__
