@@ -53,7 +53,7 @@ class AtariEnv:
 
         Args:
             pausable: Gives each game its own vector environment and thread, because ale-py cannot
-                step only some games of one. The games are the same, and `pause` then saves time.
+                step only some games of one. The games are the same, and `pause_games` saves time.
         """
         size = 1 if pausable else batch_size
         self._groups = [
@@ -123,7 +123,7 @@ class AtariEnv:
             final_to_play=None if final_frame is None else self._to_play.copy(),
         )
 
-    def pause(self, rows: BoolArray) -> None:
+    def pause_games(self, rows: BoolArray) -> None:
         """Stops emulating the games where `rows[B]` is set, as far as their grouping allows."""
         self._running = [(own, env) for own, env in self._running if not rows[own].all()]
 

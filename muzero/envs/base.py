@@ -250,7 +250,7 @@ class BatchedEnv(Protocol):
 class PausableEnv(Protocol):
     """A `BatchedEnv` whose steps are expensive enough to skip the games that are not needed."""
 
-    def pause(self, rows: BoolArray) -> None:
+    def pause_games(self, rows: BoolArray) -> None:
         """Allows `step` to skip the games where `rows[B]` is set, until `reset` or `restore`.
 
         Their results and the environment's `state` are then meaningless.

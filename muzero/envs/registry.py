@@ -43,7 +43,7 @@ def make_env(config: EnvConfig, batch_size: int, *, pausable: bool = False) -> B
     """Creates a batch of `batch_size` environments. Call `reset` before stepping it.
 
     Args:
-        pausable: Prepares Atari's emulators for `PausableEnv.pause`. Other adapters ignore it.
+        pausable: Prepares Atari's emulators for `PausableEnv`. Other adapters ignore it.
 
     Raises:
         ValueError: A setting is invalid, the environment is unsupported, or a package is missing.

@@ -128,7 +128,7 @@ def _play(env: BatchedEnv, agent: BatchedAgent, count: int, seed: int) -> list[_
     episodes = [_Episode() for _ in range(count)]
     numbers = np.arange(env.batch_size)  # index of the episode that each environment is playing
     stack = FrameStack(env.spec, env.batch_size)
-    pause = env.pause if isinstance(env, PausableEnv) else None
+    pause = env.pause_games if isinstance(env, PausableEnv) else None
     step = env.reset(seed)
     if isinstance(agent, Agent):
         agent.reset()
