@@ -124,7 +124,7 @@ class AtariEnv:
         )
 
     def pause_games(self, rows: BoolArray) -> None:
-        """Stops emulating the games where `rows[B]` is set, as far as their grouping allows."""
+        """Stops emulating the games where `rows[B]` is set; without `pausable`, only if all are."""
         self._running = [(own, env) for own, env in self._running if not rows[own].all()]
 
     def state(self) -> dict[str, Any]:
@@ -231,7 +231,7 @@ class AtariEnv:
     def _play(
         self, actions: npt.NDArray[np.integer]
     ) -> tuple[npt.NDArray[np.float32], BoolArray, BoolArray]:
-        """Steps all games and returns the score, game over and life lost, each of shape `[B]`."""
+        """Steps the unpaused games. Returns the score, game over and life lost, each `[B]`."""
         lives = self._lives.copy()
         score, over = np.zeros(self.batch_size, np.float32), np.zeros(self.batch_size, np.bool_)
         for own, env in self._running:  # all start before any is awaited, to run in parallel
