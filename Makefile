@@ -22,7 +22,7 @@ export NO_MKDOCS_2_WARNING := 1
 # Many tests mostly wait and some take a minute, so use one worker more than cores, with work stealing.
 TEST_WORKERS ?= 3
 
-.PHONY: help setup train test test-slow test-gpu test-bounds check format docs site docs-serve config-docs bench clean
+.PHONY: help setup train test test-medium test-slow test-gpu test-bounds check format docs site docs-serve config-docs bench clean
 
 help:  ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / {printf "  make %-12s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -41,7 +41,10 @@ train: setup  ## train tic-tac-toe
 	$(BIN)/muzero-train experiment=tictactoe
 
 test: setup  ## run the quick tests
-	$(TEST_ENV) $(BIN)/python -m pytest -q -n $(TEST_WORKERS) --dist worksteal -m "not slow"
+	$(TEST_ENV) $(BIN)/python -m pytest -q -n $(TEST_WORKERS) --dist worksteal -m "not medium and not slow"
+
+test-medium: setup  ## run the tests that take seconds each, mostly short training runs
+	$(TEST_ENV) $(BIN)/python -m pytest -q -n $(TEST_WORKERS) --dist worksteal -m "medium and not slow"
 
 test-slow: setup  ## run the slow tests (learning, packaging, the manual) and property tests with fresh examples
 	$(TEST_ENV) $(BIN)/python -m pytest -q -m slow

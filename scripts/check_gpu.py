@@ -104,7 +104,7 @@ def main() -> None:
     if not torch.cuda.is_available():
         sys.exit(
             f"torch {torch.__version__} finds no GPU. Install a build with CUDA (see docs/gpu.md); "
-            "without a GPU, `make test` runs the device tests on a simulated one."
+            "without a GPU, `make test-medium` runs the device tests on a simulated one."
         )
     for experiment in arguments.experiments.split(","):
         # A process for each recipe keeps their peak memory apart.

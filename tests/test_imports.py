@@ -63,6 +63,7 @@ def test_every_package_is_in_a_layer() -> None:
     assert found <= named
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("modules", "heavy"),
     [

@@ -159,6 +159,7 @@ with pytest.raises(RuntimeError, match="search.bfloat16=true: .*need AVX512_BF16
 """
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("name", ["NUMBA_CPU_NAME", "NUMBA_CPU_FEATURES"])
 def test_bfloat16_is_unavailable_when_numba_targets_another_cpu(name):
     given = {"NUMBA_CPU_NAME": "generic", "NUMBA_CPU_FEATURES": "+sse2"}[name]

@@ -162,6 +162,7 @@ for step in itertools.count(0 if newest is None else newest.step + 1):
 """
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("num_kills", [1, pytest.param(8, marks=pytest.mark.slow)])
 def test_sigkill_while_saving(tmp_path, num_kills):
     rng = random.Random(0)

@@ -61,6 +61,7 @@ def config_from(arguments: list[str], folder: Path) -> Config:
     return seen[0]
 
 
+@pytest.mark.medium
 def test_advice_after_a_failed_run_finishes_it(tmp_path, monkeypatch):
     spec = gymnasium.envs.registration.EnvSpec("Link-v0", Link, max_episode_steps=10)
     monkeypatch.setitem(gymnasium.registry, spec.id, spec)
@@ -98,6 +99,7 @@ def test_advice_after_a_mistyped_command_selects_the_game(tmp_path, mistake, pat
     assert compose(advice(pattern, message)).env.name == name
 
 
+@pytest.mark.medium
 def test_every_setting_that_is_not_fixed_can_be_given_with_resume(tmp_path):
     """Errors during a run advise these, whichever kind of environment and runtime the run has."""
     saved = compose(["experiment=cartpole", "runtime=ray"])

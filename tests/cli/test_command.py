@@ -74,6 +74,7 @@ def test_ctrl_c_while_a_command_runs(command: str, arguments: list[str]) -> None
     assert done.stdout.splitlines()[-1] == "interrupted at numpy"
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("command", ["muzero-train", "muzero-check-env"])
 def test_ctrl_c_wrapped_in_another_exception_is_unwrapped(command: str, tmp_path: Path) -> None:
     """pybind11 wraps any exception that is raised while one of its modules initializes."""

@@ -20,6 +20,7 @@ def printed(command, folder, status=0):
     return type_command("muzero-train", *command.split(), folder=folder, status=status)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("command", "algorithm", "network", "reason", "setting"),
     [
@@ -43,6 +44,7 @@ def test_dry_run_gives_a_reason_for_every_automatic_setting(
     assert set(as_overrides(changed)) <= listed <= set(as_overrides(after))
 
 
+@pytest.mark.medium
 def test_cfg_job_prints_what_a_run_saves_and_a_resumed_run_keeps_it(tmp_path):
     shown = yaml.safe_load(printed(f"{PENDULUM} --cfg job", tmp_path).out)
     assert not list(tmp_path.iterdir())

@@ -41,6 +41,7 @@ def train(seed: int) -> str:
     return str(folder)
 
 
+@pytest.mark.medium
 def test_cache_is_keyed_by_the_resolved_run(played: list[int]) -> None:
     first = train(3)
     for _ in range(2):

@@ -98,6 +98,7 @@ def test_failed_start_leaves_no_directory_and_can_be_retried(tmp_path: Path) -> 
     assert "seed: 3" in (killed / "config.yaml").read_text()
 
 
+@pytest.mark.medium
 def test_sweep_gives_each_job_a_directory(tmp_path: Path) -> None:
     out, _ = command("-m", "seed=1,2", "learner.num_steps=5", folder=tmp_path)
     jobs = [json.loads(line) for line in out.splitlines() if line.startswith('["')]
@@ -108,6 +109,7 @@ def test_sweep_gives_each_job_a_directory(tmp_path: Path) -> None:
     assert all((folder / "config.yaml").is_file() for folder in folders)
 
 
+@pytest.mark.medium
 def test_failed_sweep_leaves_no_files(tmp_path: Path) -> None:
     for place in ([], ["hydra.sweep.dir=mine"]):
         _, err = command("-m", "seed=13", "learner.batch_size=8,0", *place, folder=tmp_path, code=2)
@@ -115,6 +117,7 @@ def test_failed_sweep_leaves_no_files(tmp_path: Path) -> None:
         assert not list(tmp_path.iterdir())
 
 
+@pytest.mark.medium
 def test_sweep_continues_after_failed_runs_and_lists_them_at_the_end(tmp_path: Path) -> None:
     arguments = ["-m", "seed=13,16,14,1", f"hydra.sweep.dir={tmp_path}/sweep"]
     with pytest.raises(SystemExit) as raised, contextlib.redirect_stderr(io.StringIO()):
@@ -138,11 +141,13 @@ def run_unchecked(arguments: list[str]) -> None:
         hydra_main(task, arguments)
 
 
+@pytest.mark.medium
 def test_ctrl_c_ends_a_sweep_and_earlier_failures_are_listed(tmp_path: Path) -> None:
     out, err = command("-m", "seed=13,17,1", folder=tmp_path, code=130)
     assert "1 of 2 runs of the sweep failed" in err and '["tictactoe", 1' not in out
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("saved", "section", "name", "value"),
     [

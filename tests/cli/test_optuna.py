@@ -53,6 +53,7 @@ def test_stored_study_is_maximized_and_survives_a_failed_run(tmp_path):
     assert json.loads(python(tmp_path, read).stdout) == [-math.inf, 1.0, 3.0]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     "setting",
     ["evaluation.games=0", pytest.param("evaluation.opponents=[]", marks=pytest.mark.slow)],

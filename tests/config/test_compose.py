@@ -74,6 +74,7 @@ def test_every_option_composes(number: int) -> None:
     assert all(value != "???" for _, value, _ in settings(config))
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("experiment", GROUPS["experiment"])
 def test_recipe_composes_with_another_network_and_search(experiment: str) -> None:
     own = compose([f"experiment={experiment}"])

@@ -41,6 +41,7 @@ def test_custom_recipe_has_a_size_and_moves_to_another_adapter(tmp_path, capsys)
     assert "noop_max" not in other and "latent_size: 64\n" in other
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("recipe", config_groups()["experiment"])
 def test_recipe_keeps_its_method_with_another_adapter(recipe):
     own = compose_unchecked([f"experiment={recipe}"])

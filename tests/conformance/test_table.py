@@ -21,6 +21,7 @@ from tests.conformance.table import CELLS, IMPOSSIBLE, REJECTED, SUPPORTED, WARN
 CASES = {f"{cell}-{name}": (cell, quirk) for cell in SUPPORTED for name, quirk in QUIRKS.items()}
 
 
+@pytest.mark.medium
 @pytest.mark.usefixtures("small_tasks")
 @pytest.mark.parametrize(
     "name",

@@ -142,6 +142,7 @@ def test_moves_around_a_resignation_are_counted() -> None:
     assert episode.changes == {Change.RESULT_OVERRULED, Change.AFTER_RESIGNATION}
 
 
+@pytest.mark.medium
 def test_white_moves_first_in_the_runs_own_handicap() -> None:
     (episode,) = parse("(;HA[2]AB[dp][pd];W[aa];B[bb])", "go(board_size=19,handicap=2)")
     assert actions(episode) == [342, 324] and not episode.changes

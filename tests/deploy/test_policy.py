@@ -133,6 +133,7 @@ MEMORY = "env.num_stacked_frames=3 env.previous_action=true env.normalize_observ
 PLAYERS = "env.num_players=2 env.kwargs.two_players=true"
 
 
+@pytest.mark.medium
 def test_policy_of_an_image_with_numbers_and_previous_actions():
     export_and_check(*task("camera", *MEMORY.split(), *PLAYERS.split()))
 
@@ -184,6 +185,7 @@ def test_a_model_that_omits_a_step_is_rejected(monkeypatch):
         onnx_files(builder, random_weights(builder), 0)
 
 
+@pytest.mark.medium
 def test_packed_floats_are_decoded_exactly():
     builder = make_builder(*task("camera"))
     layout, unpack = builder.spec.layout, InitialInference(builder.network()).unpack

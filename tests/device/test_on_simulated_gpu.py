@@ -24,6 +24,7 @@ def run_python(*arguments: str) -> str:
     return done.stdout
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("path", "marker"),
     [

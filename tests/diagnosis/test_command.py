@@ -29,6 +29,7 @@ def test_command_prints_the_diagnosis_and_adds_it_to_the_report(released, capsys
     assert diagnosis.verdict[0] in (run_dir / "report.html").read_text()
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("overrides", "has_dynamics"),
     [
@@ -47,6 +48,7 @@ def test_every_kind_of_model_is_measured(tmp_path, overrides, has_dynamics):
     assert diagnosis.errors[0].value_drift == pytest.approx(0, abs=1e-5)
 
 
+@pytest.mark.medium
 def test_chance_statistics_of_an_untrained_frame_model(tmp_path):
     save_agent(tmp_path, "experiment=2048")
     diagnosis = diagnose(tmp_path, games=2, num_steps=12, simulations=(0, 2))

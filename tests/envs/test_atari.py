@@ -69,6 +69,7 @@ def test_colour_and_all_actions():
     assert step.frame[0].any(axis=(1, 2)).all()
 
 
+@pytest.mark.medium
 def test_seeds():
     env = make_env(config("pong", repeat_action_probability=0.25), 3)
     first = [env.reset(0), *play(env, 40, 1)]
@@ -110,6 +111,7 @@ def test_scores_are_unclipped_and_rewards_are_not():
     np.testing.assert_array_equal([step.score for step in others], scores)
 
 
+@pytest.mark.medium
 def test_a_lost_life_ends_the_episode_but_not_the_game():
     lives, games = make_env(config(episodic_life=True), 1), make_env(config(), 1)
     lives.reset(0)
@@ -121,6 +123,7 @@ def test_a_lost_life_ends_the_episode_but_not_the_game():
     assert (by_game >= 1).all() and (by_life >= 5 * by_game).all()
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("reseed_steps", [pytest.param(5_000, marks=pytest.mark.slow), 150])
 def test_restores_bit_for_bit(reseed_steps, monkeypatch):
     """Also across game starts, with and without reseeding."""
@@ -152,6 +155,7 @@ def test_long_games_are_not_replayed(monkeypatch):
         env.restore(env.state())
 
 
+@pytest.mark.medium
 def test_state_saved_with_other_settings_is_rejected():
     env = make_env(config("pong"), 2)
     env.reset(0)
@@ -176,6 +180,7 @@ class FiresAndMoves:
         return observation.reshape(len(legal), -1).sum(1, dtype=np.int64) % 3 + 1
 
 
+@pytest.mark.medium
 def test_evaluation_does_not_emulate_finished_games():
     settings = config(episodic_life=True, repeat_action_probability=0.25, max_episode_steps=150)
     together, separate = make_env(settings, 3), make_env(settings, 3, pausable=True)

@@ -56,6 +56,7 @@ def test_connect_four_agent_beats_rollouts(player: AgentPlayer) -> None:
     assert report["wins"] >= 11
 
 
+@pytest.mark.medium
 def test_othello_agent_beats_rollouts() -> None:
     game = pyspiel.load_game("othello")
     player = load_player(run_folder("builtin:othello"))
@@ -64,6 +65,7 @@ def test_othello_agent_beats_rollouts() -> None:
     assert report["wins"] >= 13  # it wins 95 %; see docs/board_games.md for the losses
 
 
+@pytest.mark.medium
 @pytest.mark.atari
 def test_pong_agent_wins_points() -> None:
     config = load_config(run_folder("builtin:pong"))

@@ -33,6 +33,7 @@ def test_the_scores_of_the_empty_board_are_the_known_ones(solver):
     assert solver.scores([]) == {0: -2, 1: -1, 2: 0, 3: 1, 4: 0, 5: -1, 6: -2}
 
 
+@pytest.mark.medium
 def test_late_position_scores_match_exhaustive_search(game, solver):
     rng = np.random.default_rng(0)
     signs = []

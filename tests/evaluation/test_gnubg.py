@@ -48,6 +48,7 @@ def test_notation_is_parsed() -> None:
     ]
 
 
+@pytest.mark.medium
 @needs_gnubg
 @pytest.mark.parametrize("games", [2, pytest.param(40, marks=pytest.mark.slow)])
 def test_turns_end_in_the_position_that_gnubg_itself_reaches(games) -> None:

@@ -21,6 +21,7 @@ def actions(kind, noise, *, seeds=(0,), count=40):
     return played
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("kind", ["gumbel", "puct"])
 def test_equally_good_moves_vary_only_with_noise(kind):
     (plain,) = actions(kind, 0)

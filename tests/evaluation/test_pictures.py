@@ -189,6 +189,7 @@ def test_grid_shows_network_and_search_policies():
     assert changed == [False, True, True]
 
 
+@pytest.mark.medium
 def test_training_writes_one_picture_per_evaluation(tmp_path):
     accumulator = pytest.importorskip("tensorboard.backend.event_processing.event_accumulator")
     runs = {}

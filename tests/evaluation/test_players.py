@@ -74,6 +74,7 @@ def test_rollout_player_rejects_zero_simulations():
         RolloutPlayer(0)
 
 
+@pytest.mark.medium
 def test_full_depth_alpha_beta_is_perfect(game, solution):
     report = exhaustive(AlphaBetaPlayer(game, 9), LateSolution(solution, 5))
     assert report.optimal_move_rate == 1.0
@@ -128,6 +129,7 @@ def test_alpha_beta_rejects_unsupported_arguments():
         AlphaBetaPlayer(pyspiel.load_game("tic_tac_toe"), 0)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("kind", ["puct", "gumbel"])
 def test_more_simulations_with_the_true_rules_play_better(solution, frames, kind):
     few, many = (

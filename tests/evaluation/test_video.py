@@ -45,6 +45,7 @@ def test_gymnasium_video_matches_episode(tmp_path: Path, suffix: str) -> None:
         assert picture.info["duration"] == 20  # 50 steps a second
 
 
+@pytest.mark.medium
 @pytest.mark.atari
 def test_atari_video_is_in_colour(tmp_path: Path) -> None:
     breakout = AtariConfig(game="breakout", name="breakout", max_episode_steps=40, screen_size=64)

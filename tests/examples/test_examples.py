@@ -55,11 +55,13 @@ def test_training_example_plots_its_curves(tmp_path: Path) -> None:
     assert "Losses" in (tmp_path / "curves.svg").read_text()
 
 
+@pytest.mark.medium
 def test_batched_simulator_is_trained_and_played(tmp_path: Path) -> None:
     printed = run("batched_simulator.py", *SMALL, "learner.num_steps=4", folder=tmp_path)
     assert re.fullmatch(r"docked \d+ of 20", printed.splitlines()[-1])
 
 
+@pytest.mark.medium
 def test_a_game_in_one_file_is_trained_and_played(tmp_path: Path) -> None:
     printed = run("own_game.py", *SMALL, "learner.num_steps=4", folder=tmp_path)
     assert re.fullmatch(r"caught \d+ of 10", printed.splitlines()[-1])
@@ -89,6 +91,7 @@ def run_tours(folder: Path, *settings: str) -> tuple[float, float]:
     return float(agent), float(greedy)
 
 
+@pytest.mark.medium
 def test_custom_transformer_is_trained_and_compared(tmp_path: Path) -> None:
     assert run_tours(tmp_path)[1] == pytest.approx(1.931, abs=1e-3)
 
@@ -113,6 +116,7 @@ def run_notebook(monkeypatch: pytest.MonkeyPatch, folder: Path, *, smoke: bool) 
     return names
 
 
+@pytest.mark.medium
 def test_the_notebook(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert run_notebook(monkeypatch, tmp_path, smoke=True)["move"].action in range(9)
 

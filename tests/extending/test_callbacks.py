@@ -44,6 +44,7 @@ def logged(run):
     return [(record["learner_step"], record["env_steps"]) for record in records]
 
 
+@pytest.mark.medium
 def test_callback_stops_a_run_that_then_resumes(tmp_path):
     first, second = Recorder(stop_at=4), Recorder()
     run = muzero.train(*SETTINGS, "learner.num_steps=7", f"run_dir={tmp_path}/a", callbacks=[first])

@@ -25,6 +25,7 @@ def weights(run):
     return open_checkpoint(run.folder).tensors("acting")
 
 
+@pytest.mark.medium
 def test_class_trains_resumes_exports_and_loads(tmp_path):
     settings = (*IN_PROCESS, "network.kwargs.width=5", "learner.schedule=constant")
     settings = (*settings, "reanalyze.fresh_fraction=0.5")

@@ -3,11 +3,14 @@
 import re
 from pathlib import Path
 
+import pytest
+
 from tests.extending.networks import IN_PROCESS
 
 PAGE = Path(__file__).resolve().parents[2] / "docs" / "extending.md"
 
 
+@pytest.mark.medium
 def test_snippets_run(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     code = "\n".join(re.findall(r"```python\n(.*?)```", PAGE.read_text("utf-8"), re.DOTALL))

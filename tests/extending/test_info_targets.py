@@ -100,6 +100,7 @@ def config(**options):
     return GymConfig(id="Counter", name="Counter", factory=FACTORY, **options)
 
 
+@pytest.mark.medium
 def test_targets_reach_the_loss_and_survive_a_resume(tmp_path):
     Verify.masks.clear()
     whole = train(tmp_path / "whole")

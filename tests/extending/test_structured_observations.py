@@ -137,6 +137,7 @@ def test_vector_parts_have_names_and_keep_the_plain_mlp():
     assert builder.network_spec.part_shapes == {"state.0": (2, 3), "state.1": (5,)}
 
 
+@pytest.mark.medium
 def test_run_resumes_exactly_exports_and_chooses(tmp_path):
     settings = (*LOCAL, "env.num_stacked_frames=2", "reanalyze.fresh_fraction=0.5")
     whole = muzero.train(*settings, f"run_dir={tmp_path / 'whole'}")

@@ -81,6 +81,7 @@ def run_server(connection: Any) -> None:
     server.serve()
 
 
+@pytest.mark.medium
 def test_self_play_resumes_on_a_new_server_after_a_kill():
     config = config_of("experiment=tictactoe")
     builder = Builder.of(config)

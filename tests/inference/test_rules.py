@@ -164,6 +164,7 @@ def vars_of(output):
     return output.reward, output.discount, output.prior_logits, output.value
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("num_stacked_frames", [1, 3])
 @pytest.mark.parametrize("game", ["connect_four", "mancala"])
 def test_leaf_observations_match_the_game(game, num_stacked_frames):

@@ -67,6 +67,7 @@ def test_every_preset_has_a_row():
     assert {row.name for row in ALGORITHMS.values()} == set(config_groups()["algorithm"])
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("name", "feature"),
     [
@@ -82,6 +83,7 @@ def test_supported_feature_works(name, feature, plain, tmp_path):
     assert has_worked(use(name, feature, tmp_path, source(plain, name, feature), *settings.split()))
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("name", "feature"), [cell for cell in CELLS if not is_offered(*cell)])
 def test_other_feature_is_rejected(name, feature, plain, tmp_path):
     with pytest.raises(ValueError, match="does not support"):

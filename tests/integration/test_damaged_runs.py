@@ -31,6 +31,7 @@ def run(intact: Path, tmp_path: Path) -> Path:
     return shutil.copytree(intact, tmp_path / "run")
 
 
+@pytest.mark.medium
 def test_commands_work_if_all_replay_buffers_are_damaged(run):
     for file in run.glob("checkpoints/*/replay/*"):
         file.write_bytes(b"")

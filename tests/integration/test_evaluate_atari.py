@@ -47,6 +47,7 @@ def run_command(monkeypatch, capsys, *arguments: str) -> tuple[str, dict]:
     return "\n".join(lines), json.loads(last)
 
 
+@pytest.mark.medium
 def test_scores_are_printed_cached_and_plotted(runs, tmp_path: Path, monkeypatch, capsys) -> None:
     asked = ("atari", f"runs=[{','.join(runs)}]", "games=2", f"to={tmp_path}", "resamples=50")
     text, final = run_command(monkeypatch, capsys, *asked)

@@ -49,6 +49,7 @@ def ladder(
     return json.loads(printed.splitlines()[-1]), printed
 
 
+@pytest.mark.medium
 def test_a_ladder_rates_checkpoints_and_fixed_players(run_dir, steps, capsys, monkeypatch):
     arguments = (f"run={run_dir}", "games=10", "players=[random,perfect]", "simulations=4")
     result, printed = ladder(capsys, monkeypatch, *arguments)

@@ -7,6 +7,7 @@ from tests.integration.runs import train
 from tests.metric_docs import undocumented
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     "overrides",
     [

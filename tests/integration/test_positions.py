@@ -28,6 +28,7 @@ def files(tmp_path: Path) -> list[Path]:
     return [tmp_path / "one.txt", tmp_path / "two.txt"]
 
 
+@pytest.mark.medium
 def test_the_report_of_several_files(run_dir, files, capsys):
     one, two = files
     result, printed = report(

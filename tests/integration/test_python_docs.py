@@ -24,6 +24,7 @@ def test_readme(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     assert Path("curves.svg").read_text().startswith("<svg")
 
 
+@pytest.mark.medium
 def test_python_guide(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
     code = snippets("docs/python.md")

@@ -15,6 +15,7 @@ from muzero.runtime.players import open_checkpoint
 from tests.recipes import RECIPES
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("experiment", RECIPES)
 def test_recipe_updates_its_weights_and_is_evaluated(experiment: str, tmp_path: Path) -> None:
     """Uses the recipe's environment, network, loss and reanalyze settings, at a small size."""

@@ -29,6 +29,7 @@ def report(run_dir: Path, capsys: pytest.CaptureFixture[str], *arguments: str) -
     return runs.report(run_dir, capsys, "opponent=random", *arguments)
 
 
+@pytest.mark.medium
 def test_report_states_the_number_of_simulations(run_dir, capsys, monkeypatch):
     """0 simulations means no search, and the report says which was evaluated."""
     import muzero.evaluation.agent as agent

@@ -112,6 +112,7 @@ def assert_all_found(settings, kind, *, every, least_moves=0, rollouts=0, wins, 
     )
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("rollouts", [0, 1])
 @pytest.mark.parametrize("kind", ["puct", "gumbel"])
 def test_wins_and_blocks_of_tictactoe(kind, rollouts):
@@ -124,6 +125,7 @@ def test_wins_and_blocks_of_a_small_connect_four(kind):
     assert_all_found(game, kind, every=9, wins=200, blocks=20)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("kind", ["puct", "gumbel"])
 def test_boxes_where_a_player_moves_twice_in_a_row(kind):
     # The last box decides the game, so the search has to see to the end.

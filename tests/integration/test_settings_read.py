@@ -131,6 +131,7 @@ def watch(section: Any, seen: set[str]) -> None:
     object.__setattr__(section, "__class__", type(schema.__name__, (schema,), members))
 
 
+@pytest.mark.medium
 def test_every_setting_is_read_in_a_run(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Tracked per section, since `num_simulations`, for example, exists in several."""
     seen: set[str] = set()

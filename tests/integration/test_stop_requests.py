@@ -58,6 +58,7 @@ def interrupt(
     return rest, errors.read_text()
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     "arguments",
     [
@@ -79,6 +80,7 @@ def test_interrupted_evaluation_prints_one_line(tmp_path: Path, arguments: tuple
     assert errors == "stopped\n"
 
 
+@pytest.mark.medium
 def test_env_subprocesses_survive_until_the_run_is_saved(
     tmp_path: Path,
 ) -> None:
@@ -123,6 +125,7 @@ def test_a_sweep_ends_with_the_run_that_is_stopped(tmp_path: Path) -> None:
     assert [path.name for path in (tmp_path / "sweep").glob("*/checkpoints")] == ["checkpoints"]
 
 
+@pytest.mark.medium
 def test_play_server_of_a_rendering_env_exits_on_sigterm(tmp_path: Path, released: Path) -> None:
     pytest.importorskip("pygame")
     interrupt(

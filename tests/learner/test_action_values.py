@@ -75,6 +75,7 @@ def predict(network):
     return output.policy_logits.numpy(), network.value_support.decode(output.value_logits).numpy()
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("scale", "imagination", "interval"),
     [(1.0, 1.0, 1), (1e4, 0.0, 1), (-0.1, 1.0, 1), (1e4, 1.0, 4)],
@@ -134,6 +135,7 @@ def test_multi_discrete_choices_are_learned_separately():
     np.testing.assert_allclose(value, 3.0, atol=0.15)
 
 
+@pytest.mark.medium
 def test_continuous_policy_finds_the_best_action():
     best = np.array([-0.5, 0.0, 0.6])
 
@@ -160,6 +162,7 @@ def test_returns_stop_before_random_actions_and_at_the_end():
     np.testing.assert_allclose(returns, [111 + 1_000, 11 + 2_000, 1 + 4_000, 11], rtol=1e-6)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("is_random", "low", "high"), [(False, 0.5, 1.0), (True, 0.0, 0.01)])
 def test_only_a_model_that_explains_errors_is_trusted(is_random, low, high):
     def walk(rng):
@@ -173,6 +176,7 @@ def test_only_a_model_that_explains_errors_is_trusted(is_random, low, high):
     assert low <= train(learner, walk)["model_trust"] <= high
 
 
+@pytest.mark.medium
 def test_trust_is_measured_on_old_and_new_samples_alike():
     def walk(rng):
         # A batch is ordered by age. Only its old half, in states 0 and 1, is predictable.

@@ -33,6 +33,7 @@ def test_augmented_afterstate_is_the_next_board_without_its_new_tile():
     np.testing.assert_array_equal(after[:, 1:-2], following[:, 1:-2] & ~is_new)
 
 
+@pytest.mark.medium
 def test_afterstate_target_is_the_return_of_the_player_who_moved():
     # With Monte Carlo returns, the state and its afterstate differ only by the reward.
     whole = ("targets.td_steps=1000", "targets.td_lambda=1", "selfplay.segment_length=1000")

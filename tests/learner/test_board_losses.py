@@ -27,6 +27,7 @@ def parts_of(network, inputs):
     return loss_of(network, inputs, {}).parts
 
 
+@pytest.mark.medium
 def test_legal_targets_match_the_augmented_frames(sampled):
     _, inputs = sampled
     moves = inputs.observation[:, PLANES.index("own_moves")].flatten(1)
@@ -63,6 +64,7 @@ def test_transition_has_no_weight_decay(sampled):
     assert decayed.isdisjoint(network.transition.parameters())
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     "settings",
     [

@@ -100,6 +100,7 @@ def network(request) -> StochasticNetwork:
     return network.eval()
 
 
+@pytest.mark.medium
 @torch.no_grad()
 def test_codes_distinguish_outcomes_and_sigma_matches_their_probabilities(network) -> None:
     codes = codes_of(network).argmax(1).tolist()

@@ -40,6 +40,7 @@ def batch_of_squares(seed: int):
     return dataclasses.replace(made, observation=images)
 
 
+@pytest.mark.medium
 def test_training_matches_the_views_of_an_image() -> None:
     learner = make_learner()
     accuracy = [

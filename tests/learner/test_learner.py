@@ -21,6 +21,7 @@ from tests.learner.small import (
 )
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("config", "spec"), CASES)
 @pytest.mark.parametrize("optimizer", ["adam", "adamw", "sgd"])
 def test_learner_overfits_one_batch(make_batch, config, spec, optimizer):

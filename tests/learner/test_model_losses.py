@@ -95,6 +95,7 @@ def test_action_gradient_is_logged_and_added_without_the_root_weight(make_batch)
 
 
 # torch.compile hides this warning of its own, unless warnings are errors.
+@pytest.mark.medium
 @pytest.mark.filterwarnings("ignore:The .grad attribute of a Tensor that is not a leaf")
 def test_compiled_step_trains_through_the_graph_break_of_the_action_gradient(
     make_batch, monkeypatch

@@ -4,6 +4,7 @@ import copy
 import dataclasses
 
 import numpy as np
+import pytest
 import torch
 
 from muzero.config.learner import LearnerConfig
@@ -15,6 +16,7 @@ from tests.learner.conftest import random_batch
 SPEC = NetworkSpec(observation_shape=(200,), num_actions=3)
 
 
+@pytest.mark.medium
 def test_acting_weights_predict_the_same_values_as_training():
     """With positive inputs and a high learning rate, each step moves a mean by over one std."""
     network = make_network(

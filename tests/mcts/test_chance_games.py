@@ -36,6 +36,7 @@ def test_pig_solver_matches_published_solution():
     assert q[0, 0, 2].argmax() == HOLD
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("kind", KINDS)
 @pytest.mark.parametrize("normalization", ["tree", "bounds"])
 def test_pig_is_played_well_in_every_position(kind, normalization):
@@ -54,6 +55,7 @@ def test_pig_is_played_well_in_every_position(kind, normalization):
     assert [(q.max(axis=1) - q[:, action]).max() > 0.3 for action in (ROLL, HOLD)] == [True, True]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("kind", KINDS)
 def test_expected_chance_value_beats_mean_with_few_simulations(kind):
     game = Pig(target=15, num_faces=6)

@@ -130,6 +130,7 @@ def test_every_kernel_is_in_a_file_covered_by_digest():
             assert "mcts.jit" in source or path.stem == "jit", path
 
 
+@pytest.mark.medium
 def test_function_pointers_are_recompiled_when_sources_change(tmp_path, monkeypatch):
     monkeypatch.setattr(jit.config, "CACHE_DIR", str(tmp_path))
 

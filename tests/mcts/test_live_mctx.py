@@ -112,6 +112,7 @@ def check_trees(record, dtype, rule, shape, limit, *, seeds=range(3), num_rows=1
     assert num_equal_roots >= LEAST_EQUAL_ROOTS * num_trees
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("rule", mctx_trees.RULES)
 def test_small_trees_are_the_same(record_property, dtype, rule):
     shape = (6, 24, 2, 0.997, False)

@@ -391,6 +391,7 @@ def test_metrics_import_neither_torch_nor_tensorboard(monkeypatch):
     assert metrics_file.finite_or_none(True) is True
 
 
+@pytest.mark.medium
 def test_records_of_a_long_run_are_streamed(tmp_path):
     """`resume=` and `muzero-inspect` never hold all records in memory."""
     path = tmp_path / "metrics.jsonl"

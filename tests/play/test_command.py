@@ -61,6 +61,7 @@ def sigint_enabled():
     signal.signal(signal.SIGINT, before)
 
 
+@pytest.mark.medium
 @pytest.mark.usefixtures("sigint_enabled")
 def test_the_page_is_served_until_ctrl_c(run_dir):
     arguments = ("web=true", "port=0", "step=0", "side=second", "simulations=4")

@@ -27,6 +27,7 @@ def promised(name: str) -> list[str]:
     return (HERE / name).read_text(encoding="utf-8").splitlines()
 
 
+@pytest.mark.medium
 def test_script_written_for_a_release_runs_unchanged(released: Path, tmp_path: Path) -> None:
     programs = os.pathsep.join([str(Path(sys.executable).parent), os.environ["PATH"]])
     done = subprocess.run(

@@ -134,6 +134,7 @@ def assert_same_weights(left, right) -> None:
         assert weight.equal(right.learner.acting_weights()[name]), name
 
 
+@pytest.mark.medium
 def test_resume_and_restarts_leave_the_result_unchanged(tmp_path: Path, in_process, monkeypatch):
     whole = run(tmp_path / "whole", *AHEAD)
     whole.train()
@@ -150,6 +151,7 @@ def test_resume_and_restarts_leave_the_result_unchanged(tmp_path: Path, in_proce
     assert_same_weights(whole, resumed)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("change", ["learner.batch_size=8", "reanalyze.prefetch=0"])
 def test_resume_with_changed_settings_drops_the_queue(tmp_path: Path, in_process, change: str):
     stopped = run(tmp_path / "run", *AHEAD)

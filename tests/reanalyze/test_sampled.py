@@ -127,6 +127,7 @@ def run(folder: Path, *overrides: str) -> LocalRuntime:
     return LocalRuntime(config, folder, open_checkpoint(folder) if folder.exists() else None)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("bootstrap", ["search", "target_network"])
 def test_run_trains_only_on_fresh_targets_also_after_resume(tmp_path: Path, bootstrap: str) -> None:
     options = (f"targets.bootstrap={bootstrap}", "targets.td_lambda=1", "runtime.overlap=false")
@@ -144,6 +145,7 @@ def test_run_trains_only_on_fresh_targets_also_after_resume(tmp_path: Path, boot
         assert weight.equal(resumed.learner.acting_weights()[name]), name
 
 
+@pytest.mark.medium
 def test_selfplay_runs_concurrently_with_sampled_reanalyze(tmp_path: Path) -> None:
     run(tmp_path / "run", "runtime.overlap=true").train()
     last = read_rows(tmp_path / "run" / "metrics.jsonl")[-1]

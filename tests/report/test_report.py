@@ -154,6 +154,7 @@ def test_seeds_merge_into_a_mean_and_band_over_their_common_range() -> None:
     assert (both.low.tolist(), both.high.tolist()) == ([1, 2, 3], [3, 4, 5])
 
 
+@pytest.mark.medium
 def test_comparison_groups_runs_by_settings(
     board: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:

@@ -49,6 +49,7 @@ def assert_same(left, right) -> None:
                 np.testing.assert_array_equal(getattr(a, field.name), getattr(b, field.name))
 
 
+@pytest.mark.medium
 def test_both_collectors_play_the_same_games_and_exchange_state(config):
     builder = Builder.of(config)
     weights = {
@@ -69,6 +70,7 @@ def test_both_collectors_play_the_same_games_and_exchange_state(config):
     assert not psutil.pid_exists(child)
 
 
+@pytest.mark.medium
 def test_killed_process_raises_immediately_and_is_cleaned_up(config):
     collector = ProcessCollector(config)
     child = collector.child.pid
@@ -96,6 +98,7 @@ def test_command_explains_how_to_resume_after_a_killed_process(
     assert lines[1].endswith("there is none yet, so start the run again")
 
 
+@pytest.mark.medium
 def test_invalid_environment_is_a_user_error(config):
     config.env.game = "no_such_game"
     with pytest.raises(ValueError, match="no_such_game") as caught:
@@ -104,6 +107,7 @@ def test_invalid_environment_is_a_user_error(config):
     assert "in load_game" in str(caught.value.__cause__)  # for the log
 
 
+@pytest.mark.medium
 def test_child_exits_when_its_parent_is_killed():
     script = (
         "from muzero.config.compose import compose\n"

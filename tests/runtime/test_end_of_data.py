@@ -25,6 +25,7 @@ BASE = (
 )
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("overlap", [False, True], ids=["in turn", "overlapped"])
 def test_learning_continues_after_the_step_budget(tmp_path: Path, overlap: bool) -> None:
     runtime = make_run(tmp_path / "run", *BASE, f"runtime.overlap={overlap}")
@@ -46,6 +47,7 @@ def test_learning_continues_after_the_step_budget(tmp_path: Path, overlap: bool)
     assert last["learner/target_age"] < 0.7 * last["learner/behaviour_age"]
 
 
+@pytest.mark.medium
 def test_resume_without_enough_budget_to_refill_is_rejected(tmp_path: Path) -> None:
     """Otherwise neither the learner nor self-play could continue."""
     settings = [

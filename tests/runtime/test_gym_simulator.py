@@ -57,6 +57,7 @@ def nim(tmp_path_factory):
     return run_dir
 
 
+@pytest.mark.medium
 def test_agent_solves_nim_from_every_kind_of_state(nim):
     agent = muzero.load_agent(nim, num_simulations=150)
     env = agent.make_env()
@@ -97,6 +98,7 @@ def test_continuous_actions_are_searched_with_true_rewards():
     np.testing.assert_allclose(2 * values, env.step(actions).reward, rtol=1e-5)
 
 
+@pytest.mark.medium
 def test_checker_reports_copies_only_if_the_search_needs_them(capsys):
     check_env(settings("Walk"))
     assert "search.dynamics=rules works" in capsys.readouterr().out
@@ -128,6 +130,7 @@ def _new_walk():
     return env
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("effect", ["truncates", pytest.param("pays", marks=pytest.mark.slow)])
 def test_missing_rewards_are_reported_once(effect, tmp_path, caplog, capsys):
     given = settings("Timed", f"env.kwargs.effect={effect}", "env.kwargs.limit=2")

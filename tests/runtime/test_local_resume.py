@@ -134,6 +134,7 @@ def test_different_seeds_give_different_runs(tmp_path):
     assert any(not torch.equal(ours[name], theirs[name]) for name in ours)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     "overrides",
     [
@@ -188,6 +189,7 @@ def test_stopped_and_resumed_equals_uninterrupted(tmp_path, overrides):
     assert_same_bytes(whole, resumed)
 
 
+@pytest.mark.medium
 def test_an_overlapped_run_resumes_exactly_from_its_checkpoints(tmp_path):
     """This also shows that two overlapped runs with one seed are identical."""
     overrides = (*ALL_TOGETHER, "runtime.overlap=true", "evaluation.games=0")
@@ -234,6 +236,7 @@ def test_resume_without_saved_replay_refills_the_buffer_before_learning(tmp_path
     assert runtime.learner_step == 12
 
 
+@pytest.mark.medium
 def test_rates_after_a_resume_exclude_earlier_work(tmp_path: Path) -> None:
     """Steps from before the resume do not count towards the rates after it."""
     overrides = (*BOARD, "runtime.log_interval=10", "evaluation.games=0")

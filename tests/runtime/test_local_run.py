@@ -31,6 +31,7 @@ def make(run_dir: Path, *settings: str) -> LocalRuntime:
     return make_run(run_dir, *QUIET, *settings)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("overlap", [False, True], ids=["in turn", "overlapped"])
 def test_replay_ratio_is_met_also_after_a_resume(tmp_path, overlap):
     """The ratio is within 5 % over any 100 learner steps after the buffer has filled."""
@@ -116,6 +117,7 @@ def test_learner_errors_become_sample_priorities(tmp_path, monkeypatch):
     assert runtime.replay.statistics()["replay/dropped_priorities"] == 0
 
 
+@pytest.mark.medium
 def test_reanalyze_refreshes_targets_and_reports_it(tmp_path):
     """Targets get a newer version than the acting weights, and the metrics report how many."""
     newest, refreshed = {}, {}
@@ -164,6 +166,7 @@ def test_a_resumed_agent_is_as_strong_and_its_first_loss_is_the_same(tmp_path, r
     assert losses[0] == losses[1]
 
 
+@pytest.mark.medium
 def test_schedules_continue_after_a_resume(tmp_path):
     """The learning rate, the temperature and the target network's phase do not restart."""
     settings = (
@@ -246,6 +249,7 @@ gymnasium.register("Breaking-v0", Breaking)
 """
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("overlap", [False, True], ids=["in turn", "overlapped"])
 def test_environment_error_ends_the_run_with_its_message(tmp_path, monkeypatch, overlap):
     """The error reaches the caller, and nothing hangs, wherever self-play runs."""
@@ -264,6 +268,7 @@ def test_environment_error_ends_the_run_with_its_message(tmp_path, monkeypatch, 
     assert runtime.learner_step < 1000
 
 
+@pytest.mark.medium
 def test_records_have_both_step_counts_and_time_fractions(tmp_path):
     """Records have rates and time fractions, and no score in a zero-sum game."""
     runtime = make(
@@ -326,6 +331,7 @@ def test_denormal_numbers_are_zero_in_a_run_and_its_threads() -> None:
         torch.set_flush_denormal(False)
 
 
+@pytest.mark.medium
 def test_time_limited_run_completes_its_schedule(tmp_path):
     settings = (
         *BOARD,

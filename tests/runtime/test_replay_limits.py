@@ -19,6 +19,7 @@ BASE = (
 BOTH = ("replay.max_behaviour_age=1", "replay.max_times_sampled=4")
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("limits", "counter"),
     [

@@ -151,6 +151,7 @@ def report_of(capsys, run_dir, *overrides):
     return json.loads(capsys.readouterr().out.strip().splitlines()[-1])
 
 
+@pytest.mark.medium
 def test_network_with_learned_dynamics_can_be_evaluated_with_rules(trained, capsys):
     learned = report_of(capsys, trained)
     rules = report_of(capsys, trained, RULES)

@@ -71,6 +71,7 @@ def stopped_and_resumed(
     return whole, train(overrides, tmp_path / "resumed", steps, checkpoint)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     "overrides",
     [

@@ -48,6 +48,7 @@ def make(run_dir, *overrides):
     return make_run(run_dir, "env=gym", "env.id=Unending-v0", *overrides)
 
 
+@pytest.mark.medium
 def test_endless_evaluation_is_truncated_with_a_warning(tmp_path, monkeypatch, caplog):
     monkeypatch.setattr(evaluator, "STEP_LIMIT", 70)
     metrics = make(tmp_path, "evaluation.max_episode_steps=null").train()
@@ -67,6 +68,7 @@ def test_self_truncating_environment_gives_no_warning(tmp_path, caplog):
     assert "were truncated" not in caplog.text
 
 
+@pytest.mark.medium
 def test_a_due_checkpoint_is_saved_before_an_evaluation_that_may_take_long(tmp_path, monkeypatch):
     saved, original = [], worker.EvaluationWorker.evaluate
 

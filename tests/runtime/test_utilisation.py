@@ -81,6 +81,7 @@ def test_mean_batch_size_matches_the_network_calls(overrides):
     assert selfplay.report()["selfplay/rows_per_network_call"] == pytest.approx(np.mean(rows))
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("overlap", [True, False], ids=["overlapped", "in turn"])
 def test_every_record_reports_utilization(tmp_path, overlap):
     """Each record has the time fractions of self-play, the learner and evaluation."""
@@ -119,6 +120,7 @@ def test_every_record_reports_utilization(tmp_path, overlap):
     assert after["time/evaluation_fraction"] < 0.5 * evaluated[0]["time/evaluation_fraction"]
 
 
+@pytest.mark.medium
 def test_busy_fraction_counts_only_work_in_either_process():
     config = compose([*BOARD])
     for make in (lambda: LocalCollector(Builder.of(config)), lambda: ProcessCollector(config)):

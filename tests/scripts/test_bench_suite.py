@@ -25,6 +25,7 @@ def suite(directory, *arguments):
     return subprocess.run([*command, *arguments], capture_output=True, text=True, check=False)
 
 
+@pytest.mark.medium
 def test_saved_results_are_reported_without_running_again(tmp_path):
     save(tmp_path, "Acrobot", "random", 0, -500.0)
     for seed, score in {1: -400.0, 2: -200.0, 3: -180.0}.items():

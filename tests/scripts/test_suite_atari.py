@@ -38,6 +38,7 @@ def report_of(command, directory, score_of, capsys):
     return report
 
 
+@pytest.mark.medium
 def test_report_of_sprs_scores_has_sprs_aggregates(command, tmp_path, capsys):
     (spr,) = (agent for agent in published_agents() if agent.name == "SPR")
     whole, unseen = report_of(command, tmp_path, spr.scores.get, capsys).split("Without the tuning")
@@ -58,6 +59,7 @@ def test_report_names_the_missing_games(command, tmp_path, capsys):
     assert "INCOMPLETE: no result for hero\n" in report
 
 
+@pytest.mark.medium
 @pytest.mark.atari
 def test_training_takes_no_step_beyond_its_budget(command, tmp_path, monkeypatch):
     from muzero.envs.atari import AtariEnv

@@ -70,6 +70,7 @@ def builder_of(env, *settings):
     return Builder.of(replace(config, env=describe_env(env)))
 
 
+@pytest.mark.medium
 def test_simultaneous_aec_games_get_seats_unless_that_is_turned_off(capsys):
     assert "simultaneously" in why_seats(GymConfig(id="pettingzoo.classic:rps_v2", name="rps"))
     duel = ["env=pettingzoo", "env.factory=tests.seats.quirks:converted", "+env.kwargs.name=Duel"]

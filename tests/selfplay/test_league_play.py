@@ -194,6 +194,7 @@ def test_setting_missing_from_an_older_player_uses_its_default(tmp_path):
 LEAGUE = (*SMALL, "league=past", "evaluation.games=0")
 
 
+@pytest.mark.medium
 def test_resumed_run_equals_an_uninterrupted_one(tmp_path):
     whole = train(LEAGUE, tmp_path / "whole", 24)
     part = train(LEAGUE, tmp_path / "part", 11)

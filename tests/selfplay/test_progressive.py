@@ -133,6 +133,7 @@ def test_kept_trees_grow_from_stage_to_stage():
     assert 8 < visits[4] <= 20 and visits[5] < 20
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("overlap", [False, True], ids=["in turn", "overlapped"])
 def test_logged_simulations_follow_the_stages(tmp_path, overlap):
     config = compose(

@@ -119,6 +119,7 @@ def test_reanalyze_replaces_weights_and_actions_together() -> None:
     np.testing.assert_array_equal(again.policy, result.policy)
 
 
+@pytest.mark.medium
 def test_self_play_resumes_bit_for_bit() -> None:
     _, selfplay, replay = make("selfplay.exploration=0.5")
     fill(selfplay, replay, 100)
@@ -155,6 +156,7 @@ def learn(builder, selfplay, replay, *, num_positions: int, num_games: int):
     return agent
 
 
+@pytest.mark.medium
 def test_the_learner_finds_one_of_32768_actions() -> None:
     builder, selfplay, replay = make(
         *LOCKS,

@@ -77,6 +77,7 @@ def test_rows_share_their_weights_but_know_their_position():
     assert difference() < 1e-4
 
 
+@pytest.mark.medium
 def test_the_transition_learns_flags_numbers_and_rewards():
     made = builder(
         "env=gym", "env.id=muzero.envs.problems:muzero/Knapsack-v0", "env.kwargs.num_items=8"

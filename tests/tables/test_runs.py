@@ -31,6 +31,7 @@ def tour_length(cities, order):
     return np.linalg.norm(np.diff(cities[[0, *order, 0]], axis=0), axis=1).sum()
 
 
+@pytest.mark.medium
 def test_a_resumed_run_equals_an_uninterrupted_one(run, tmp_path):
     class Stop(muzero.Callback):
         def on_log(self, step, metrics):
@@ -42,6 +43,7 @@ def test_a_resumed_run_equals_an_uninterrupted_one(run, tmp_path):
     torch.testing.assert_close(weights(resumed), weights(run), rtol=0, atol=0)
 
 
+@pytest.mark.medium
 def test_other_sizes_are_evaluated_and_warm_started_but_not_resumed(run, tmp_path):
     larger = "env.kwargs.num_cities=15"
     printed = type_command(
@@ -59,6 +61,7 @@ def test_other_sizes_are_evaluated_and_warm_started_but_not_resumed(run, tmp_pat
         muzero.train(f"resume={run.folder}", larger)
 
 
+@pytest.mark.medium
 def test_a_number_means_the_same_when_its_bounds_grow_with_the_size(tmp_path):
     run, firsts = muzero.train(*PICK, *SMALL, f"run_dir={tmp_path / 'run'}"), []
     for size in (5, 9):
@@ -92,6 +95,7 @@ def test_solve_finds_and_proves_the_optimum_of_a_small_instance(run, tmp_path):
     assert tour_length(cities, found["actions"]) == pytest.approx(best)
 
 
+@pytest.mark.medium
 def test_a_run_on_one_instance_keeps_its_best_episode(run, tmp_path):
     settings = "env.kwargs.fixed=true", "env.kwargs.size=8", f"run_dir={tmp_path / 'run'}"
     first = muzero.train(*PICK, *SMALL, *settings)
@@ -124,6 +128,7 @@ def test_solve_takes_no_snapshots_for_the_info_of_an_agent_with_the_rules(run, m
     assert len(calls) == 2 + len(found.actions) - 1 < found.num_steps
 
 
+@pytest.mark.medium
 def test_solve_finds_the_goal_of_a_grid_and_rejects_chance(tmp_path):
     agent = muzero.train(*WALK, *SMALL, f"run_dir={tmp_path / 'run'}").agent()
     found = muzero.solve(agent, seconds=60, seed=1)

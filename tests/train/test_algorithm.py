@@ -187,6 +187,7 @@ def test_only_a_larger_encoder_of_pixels_searches_on_the_learners_device(setting
     assert adapted(f"{CAMERA} {setting}").search.device == device
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("setting", ["targets.td_steps=10", "env.num_stacked_frames=16"])
 def test_replay_keeps_a_whole_budget_whatever_the_context_of_its_segments(tmp_path, setting):
     task = ("env=gym", "env.id=MountainCar-v0", "replay.max_env_steps=4000", setting)
@@ -209,6 +210,7 @@ def test_pixels_keep_exploring_unless_the_command_says_otherwise(setting, epsilo
     assert adapted(f"{CAMERA} {setting}").selfplay.epsilon == epsilon
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("with_speed", [False, pytest.param(True, marks=pytest.mark.slow)])
 def test_camera_task_is_learned(tmp_path, with_speed):
     given = [*CAMERA.split(), f"env.kwargs.with_speed={with_speed}", "evaluation.games=40"]
@@ -223,6 +225,7 @@ def test_settings_of_a_config_file_are_kept():
     assert (config.learner.learning_rate, config.network.embedding_size) == (0.05, 0)
 
 
+@pytest.mark.medium
 def test_custom_encoder_is_trained_and_loaded(tmp_path):
     muzero.train(*f"{CUSTOM}:Encoded".split(), *SMOKE, f"run_dir={tmp_path / 'run'}")
     tensors = learner_tensors(tmp_path / "run")
@@ -244,6 +247,7 @@ def test_custom_heads_are_rejected_instead_of_ignored(tmp_path):
         muzero.train(*f"{CUSTOM}:WithOwnHeads".split(), *SMOKE, f"run_dir={tmp_path / 'run'}")
 
 
+@pytest.mark.medium
 def test_warm_start_keeps_the_architecture_of_its_source(tmp_path):
     given = ["env=gym", "env.id=Taxi-v4", *SMOKE, "evaluation.games=0", "learner.num_steps=2"]
     muzero.train(*given, "network.embedding_size=0", f"run_dir={tmp_path / 'a'}")
@@ -292,6 +296,7 @@ def test_explicit_simulations_also_apply_to_self_play():
     assert (selfplay.num_simulations, selfplay.max_depth) == (None, None)
 
 
+@pytest.mark.medium
 def test_environment_keeps_its_own_action_repeat():
     assert adapted(CARTPOLE).env.action_repeat == 1
     assert adapted(f"{CARTPOLE} env.action_repeat=3").env.action_repeat == 3
@@ -342,6 +347,7 @@ def test_resumed_run_equals_an_uninterrupted_one(tmp_path, settings):
     assert_equal(learner_tensors(tmp_path / "parts"), whole)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("algorithm", ["action_values", "latent"])
 def test_warm_start_keeps_the_algorithm_of_its_source(tmp_path, algorithm):
     given = [*CARTPOLE.split(), *SMOKE, "evaluation.games=0", "learner.num_steps=2"]

@@ -38,6 +38,7 @@ def builder(command):
     return Builder.of(resolved(command))
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("command", "kind", "transition"),
     [
@@ -81,6 +82,7 @@ def test_other_commands_keep_the_plain_defaults(command):
     assert adapted(command).search.normalization == "tree"
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("given", "cores", "size"),
     [
@@ -124,6 +126,7 @@ def test_explicit_settings_and_groups_keep_their_effect():
     assert config.targets.td_lambda == 1.0
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("given", "depth", "considered"),
     [
@@ -138,6 +141,7 @@ def test_search_is_broad_where_depth_is_expensive(given, depth, considered):
     assert config.search.max_num_considered_actions == considered
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("given", ["", "network=board"])
 def test_warm_start_keeps_a_board_network_without_pooling(tmp_path, given):
     settings = [*PAWNS.split(), "network=board", "network.global_pooling=false", "debug=smoke"]
@@ -204,6 +208,7 @@ def test_counts_are_read_as_integers_also_in_bfloat16():
     assert position.flatten().tolist() == [4] * 12 + [0, 0] and player.tolist() == [0]
 
 
+@pytest.mark.medium
 def test_transition_learns_the_moves_of_unseen_games():
     made = builder("env=open_spiel env.game=nim")
     network, games = made.network(), play_games(make_env(made.config.env, 1))
@@ -222,6 +227,7 @@ def test_transition_learns_the_moves_of_unseen_games():
     assert (predicted == latent[unseen + 1]).all(1).float().mean() > 0.9
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("given", ["network.hidden_sizes=[24]", "network=mlp_residual"])
 def test_warm_start_keeps_the_model_of_a_game_of_counts(tmp_path, given):
     settings = [*MANCALA.split(), "debug=smoke", "evaluation.games=0", "learner.num_steps=2"]
@@ -234,6 +240,7 @@ def test_warm_start_keeps_the_model_of_a_game_of_counts(tmp_path, given):
     )
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("command", [PAWNS, MANCALA])
 def test_resumed_run_is_exact_and_derives_nothing_again(tmp_path, monkeypatch, command):
     settings = [*command.split(), "debug=smoke", "runtime.overlap=false", "evaluation.games=0"]

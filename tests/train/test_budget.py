@@ -110,6 +110,7 @@ def test_conflicting_command_keeps_its_settings_and_says_so(caplog):
     assert "Not using the data-efficient settings" in caplog.text
 
 
+@pytest.mark.medium
 def test_command_line_and_python_save_the_same_settings(tmp_path):
     overrides = [
         *CARTPOLE,

@@ -20,6 +20,7 @@ def values(command):
     return {name: value for name, value, _ in settings(config)}
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("task", "setting", "changed"),
     [

@@ -53,6 +53,7 @@ gymnasium.register("Delayed-v0", Delayed, max_episode_steps=50)
 BLIND = f"env.id={__name__}:NoVelocities-v0"
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("settings", "frames", "sees_actions"),
     [
@@ -82,6 +83,7 @@ def run(tmp_path_factory):
     return muzero.train(*SMOKE, "env=gym", BLIND, "replay.min_size=100", f"run_dir={folder}")
 
 
+@pytest.mark.medium
 def test_batch_of_named_episodes_has_the_inputs_of_single_ones(run, monkeypatch):
     def inputs(agent):
         seen, decide = [], agent._decide
@@ -112,6 +114,7 @@ def test_history_is_logged_and_survives_export_and_warm_start(run, tmp_path):
     assert (env.num_stacked_frames, env.previous_action) == (4, True)
 
 
+@pytest.mark.medium
 def test_onnx_policy_takes_the_history_that_the_run_found(run):
     pytest.importorskip("onnxruntime")
     from tests.deploy.test_policy import check_policy

@@ -77,6 +77,7 @@ def source(tmp_path_factory):
     return folder
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     "change",
     [
@@ -92,6 +93,7 @@ def test_a_warm_start_plays_as_its_source(source, tmp_path, caplog, change):
     assert DIFFERS not in caplog.text and "inherited" not in saved_interface(config.env)
 
 
+@pytest.mark.medium
 def test_action_values_are_warm_started_like_a_latent_model(tmp_path, caplog):
     source, changed = tmp_path / "a", ("env.kwargs.mean=5.0", "env.kwargs.pay=3.0")
     assert start(source, *OVEN, *PREPROCESSING).network.has_action_values

@@ -39,6 +39,7 @@ def random_moves(command, count, size=16):
     return [torch.tensor(np.concatenate(each)) for each in zip(*moves, strict=True)]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("command", [AMAZONS, CHECKERS])
 def test_last_move_in_the_tree_equals_the_one_that_two_frames_show(command):
     network = builder(command).network()
@@ -51,6 +52,7 @@ def test_last_move_in_the_tree_equals_the_one_that_two_frames_show(command):
     assert torch.equal(repeats > 0, stays) and stays.any()
 
 
+@pytest.mark.medium
 def test_transition_learns_the_three_parts_of_a_turn_in_amazons():
     torch.manual_seed(0)
     network = builder(AMAZONS).network()
@@ -70,6 +72,7 @@ def test_transition_learns_the_three_parts_of_a_turn_in_amazons():
     assert torch.equal(outcome.state, real[unseen]) and torch.equal(outcome.stays, stays[unseen])
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("command", "frames"), [(AMAZONS, 2), (f"{AMAZONS} env.num_stacked_frames=1", 1), (PAWNS, 1)]
 )
@@ -87,6 +90,7 @@ def test_pooled_legality_reaches_beyond_the_towers_view():
     assert torch.equal(legal[:, 0], legal[:, -1]) and not torch.equal(legal[0], legal[1])
 
 
+@pytest.mark.medium
 def test_long_games_get_long_openings_and_returns():
     long, short = adapted(CHECKERS), adapted(TIC_TAC_TOE)
     assert (long.selfplay.max_opening_moves, short.selfplay.max_opening_moves) == (43, 5)
@@ -94,12 +98,14 @@ def test_long_games_get_long_openings_and_returns():
     assert (long.learner.legal_loss_weight, short.learner.legal_loss_weight) == (64, 4)
 
 
+@pytest.mark.medium
 def test_another_optimizer_keeps_the_rate_and_decay_that_suit_it():
     learner = adapted(f"{TIC_TAC_TOE} learner.optimizer=adam").learner
     assert (learner.learning_rate, learner.weight_decay, learner.batch_size) == (8e-3, 1e-4, 128)
     assert adapted(TIC_TAC_TOE).learner.optimizer == "muon"
 
 
+@pytest.mark.medium
 def test_long_one_hot_groups_are_read_as_counts():
     frames = np.eye(20, dtype=np.float32)[[[1, 19, 0], [3, 2, 0]]].reshape(2, -1)[:, :41]
     counts = find_counts(frames)
@@ -135,6 +141,7 @@ def test_afterstate_does_not_learn_who_really_moved_next():
     torch.testing.assert_close(values[0], values[1] * torch.tensor([[1.0], [-1.0]]))
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("command", [SLIPPERY, f"{PAWNS} replay.max_env_steps=2000 reanalyze=on"])
 def test_resumed_run_is_exact_and_can_start_another(tmp_path, command):
     settings = f"{command} {SHORT} learner.schedule=constant".split()
@@ -149,6 +156,7 @@ def test_resumed_run_is_exact_and_can_start_another(tmp_path, command):
     assert child.network.transition == "changes"
 
 
+@pytest.mark.medium
 def test_budget_of_moves_turns_reanalyze_on_and_openings_off():
     config, plain = (
         resolved(f"{TIC_TAC_TOE} replay.max_env_steps=30000 {more}")

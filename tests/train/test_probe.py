@@ -93,6 +93,7 @@ def test_equal_observations_with_different_legal_actions_are_reported(shows, cap
     assert ("observations omit part of the state" in caplog.text) != shows
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(("game", "omits"), [("quoridor", True), ("tic_tac_toe", False)])
 def test_quoridor_is_reported_by_training_and_by_the_checker(game, omits, caplog, capsys):
     settings = ["env=open_spiel", f"env.game={game}"]

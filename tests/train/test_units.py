@@ -151,6 +151,7 @@ def test_latent_states_of_action_values_are_the_same_in_any_unit(name):
     np.testing.assert_allclose(latents(name), latents("plain"), atol=0.02)
 
 
+@pytest.mark.medium
 def test_board_is_derived_from_the_rescaled_frames():
     given = ["env=gym", "env.id=Stones", f"env.factory={__name__}:Stones", "env.num_players=2"]
     config = resolved([*given, "env.stochastic=false", "replay.min_size=64"])

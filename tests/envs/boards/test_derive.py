@@ -26,6 +26,7 @@ def of_pawns(**kwargs):
     )
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("name", "shape", "num_options", "num_symmetries"),
     [
@@ -77,6 +78,7 @@ def test_shuffled_actions_are_placed_by_what_they_change():
     assert len(set(board.options[0, is_placed])) == 6
 
 
+@pytest.mark.medium
 def test_symmetry_of_the_moves_is_rejected_if_the_rewards_differ():
     assert len(of_pawns(layout="true").symmetries) == 2
     assert of_pawns(layout="true", goal_columns=COLUMNS - 1).symmetries is None

@@ -67,6 +67,7 @@ def test_random_games_correct_the_detected_axis(board, expected):
     assert find_channels(describe_env(compose(stones(*board)).env)) == expected
 
 
+@pytest.mark.medium
 def test_new_run_finds_a_narrow_board():
     config = adapted(" ".join(stones(3, 5, 4, "last")))
     assert (config.env.channels, config.network.transition) == ("last", "changes")

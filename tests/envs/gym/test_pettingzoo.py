@@ -87,6 +87,7 @@ def test_game_in_progress_does_not_pay_earlier_rewards_again():
     assert muzero.make_env(game).step(0)[1] == aec_games.SCRIPT[2]
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("name", "is_random"),
     [("connect_four_v3", False), ("wrapped_four", False), ("wrapped_dice", True)],
@@ -99,6 +100,7 @@ def test_games_can_be_copied_for_the_search(name, is_random):
     assert check_copies(config, quick=True) is is_random
 
 
+@pytest.mark.medium
 def test_agent_searches_the_callers_own_game(tmp_path):
     settings = (
         "search.dynamics=rules",

@@ -18,6 +18,7 @@ def started(settings, **options):
     return env, rules, rules.copy(env.states([0])[0])
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("source", SOURCES)
 @pytest.mark.parametrize("name", ["Coin", "SavedCoin"])
 def test_copies_do_not_reveal_or_change_future_draws(name, source, monkeypatch):
@@ -139,6 +140,7 @@ def test_spot_check_accepts_a_generator_that_the_step_creates(monkeypatch):
         env.step(np.array([0]))
 
 
+@pytest.mark.medium
 def test_mujoco_is_copied_exactly():
     pytest.importorskip("mujoco")
     assert check_copies(GymConfig(id="InvertedPendulum-v5", name="m"), quick=True) is False

@@ -194,6 +194,7 @@ def test_batches_of_actions_convert_like_single_ones(space):
     assert all(action in space for action in expected)
 
 
+@pytest.mark.medium
 def test_run_trains_resumes_and_plays(tmp_path, caplog):
     run = muzero.train(*QUIET, f"run_dir={tmp_path}/run", env=simulators.Walks)
     assert load_config(run.folder).network.has_action_values

@@ -36,6 +36,7 @@ def play(game, actions):
     return state
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("name", GAMES)
 def test_planes_match_their_definitions(name):
     (game, frames), (_, names, expected_planes) = load(name), GAMES[name]

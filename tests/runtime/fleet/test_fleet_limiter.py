@@ -23,6 +23,7 @@ def random_sizes(rng: np.random.Generator) -> Sizes:
     )
 
 
+@pytest.mark.medium
 def test_long_random_schedules_never_deadlock() -> None:
     """Over 10^5 steps. Schedules have different biases, so that each side reaches its bound."""
     rng, steps = np.random.default_rng(3), 0

@@ -84,6 +84,7 @@ cluster.close()
 END"""
 
 
+@pytest.mark.medium
 def test_local_fleet_contacts_no_other_host(audited: Audited) -> None:
     output, processes = audited(LOCAL_FLEET)
     assert "address 127.0.0.1" in output
@@ -92,6 +93,7 @@ def test_local_fleet_contacts_no_other_host(audited: Audited) -> None:
     assert not any("dashboard/dashboard.py" in process for process in processes)
 
 
+@pytest.mark.medium
 def test_head_started_as_documented_contacts_no_other_host(audited: Audited) -> None:
     manual = (ROOT / "docs" / "scaling.md").read_text()
     commands = re.search(r"# On the head:\n(.*?ray start --head.*?)\n", manual, re.DOTALL)[1]

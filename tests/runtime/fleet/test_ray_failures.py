@@ -36,6 +36,7 @@ def have_normal_priority(runtime) -> bool:
     return len(actors) >= len(ROLES)
 
 
+@pytest.mark.medium
 def test_run_survives_the_kill_of_every_role(tmp_path):
     runtime = make(tmp_path / "run", *ENDLESS, "runtime.checkpoint_interval=100")
     steps = [step for role in ROLES for step in (kill(role, at_step=110), back(role))]
@@ -168,6 +169,7 @@ def is_agent(process: psutil.Process) -> bool:
     return process.cmdline()[0].strip().endswith("Agent")
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("waits_for_agents", [False, pytest.param(True, marks=pytest.mark.slow)])
 def test_killed_run_cleans_up_and_resumes_from_its_checkpoint(tmp_path, waits_for_agents):
     """Sends SIGKILL to the command, then resumes it and sends SIGTERM."""

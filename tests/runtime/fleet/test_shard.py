@@ -278,6 +278,7 @@ def test_priority_updates_affect_sampling() -> None:
     assert shard.statistics(0)["replay/dropped_priorities"] == 1
 
 
+@pytest.mark.medium
 def test_tickets_are_valid_once(monkeypatch) -> None:
     clock = SimpleNamespace(now=0.0)
     monkeypatch.setattr(shard_module, "time", SimpleNamespace(monotonic=lambda: clock.now))

@@ -101,6 +101,7 @@ def outcomes(run_dir: Path) -> list[tuple[int, float]]:
     ]
 
 
+@pytest.mark.medium
 def test_late_result_is_logged_with_its_step_and_can_be_the_best(tmp_path, late):
     """One checkpoint is kept, and newer ones come while the oldest is evaluated."""
     settings = ("learner.num_steps=40", "evaluation.interval=10")
@@ -185,6 +186,7 @@ def test_resumed_run_finishes_pending_evaluations(tmp_path, late):
     assert CheckpointManager(tmp_path / "checkpoints", owner=False).best_step == 10
 
 
+@pytest.mark.medium
 def test_background_and_blocking_evaluation_agree(tmp_path):
     settings = ("runtime.overlap=true", "learner.num_steps=40", "evaluation.interval=20")
     runtime = make_run(tmp_path, *SMALL, *settings, "runtime.checkpoint_keep_interval=10")
@@ -224,6 +226,7 @@ def test_opponent_runs_with_the_same_name_get_separate_metrics():
     }
 
 
+@pytest.mark.medium
 def test_a_killed_process_costs_one_evaluation(tmp_path):
     config = compose([*SMALL, *SMOKE, "evaluation.games=500"])
     builder = Builder.of(config)
@@ -253,6 +256,7 @@ def test_a_killed_process_costs_one_evaluation(tmp_path):
         background.close()
 
 
+@pytest.mark.medium
 def test_received_result_survives_the_death_of_the_process(tmp_path):
     """The process dies after its response and before the queued task."""
     config = compose([*SMALL, *SMOKE])
@@ -274,6 +278,7 @@ def test_received_result_survives_the_death_of_the_process(tmp_path):
         background.close()
 
 
+@pytest.mark.medium
 def test_unsupported_opponent_is_rejected_before_training(tmp_path, monkeypatch):
     def collect_here(config) -> LocalCollector:  # self-play's process would only be waited for
         return LocalCollector(Builder.of(config))

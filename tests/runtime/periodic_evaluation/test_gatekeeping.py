@@ -100,6 +100,7 @@ def test_a_better_candidate_passes_and_a_worse_one_does_not(builder):
     assert not lost.is_accepted and lost.score < 0.3
 
 
+@pytest.mark.medium
 def test_equals_score_a_half_and_openings_differ_from_match_to_match(builder):
     """Equal players win from one side what they lose from the other."""
     gatekeeper = Gatekeeper(builder)
@@ -129,6 +130,7 @@ def test_the_score_counts_draws_as_halves_from_both_seats(builder):
     assert verdict.score == points / len(seen)
 
 
+@pytest.mark.medium
 def test_a_worse_candidate_is_rejected_and_selfplay_stays_with_the_old_weights(tmp_path):
     run_dir = tmp_path / "run"
     runtime = make(run_dir, *GATE, *STILL, "learner.num_steps=12")
@@ -146,6 +148,7 @@ def test_a_worse_candidate_is_rejected_and_selfplay_stays_with_the_old_weights(t
     assert metric(run_dir, "selfplay/weights_age")[-1] == 12
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("overlap", [False, True], ids=["in turn", "overlapped"])
 def test_a_better_candidate_becomes_what_selfplay_plays_with(tmp_path, overlap):
     run_dir = tmp_path / "run"
@@ -202,6 +205,7 @@ def test_accepting_every_candidate_equals_no_gatekeeping(tmp_path):
     assert without_timings(plain.json("state"))["gatekeeper"] is None
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("interval", "overlap"),
     [(3, False), (13, False), pytest.param(13, True, marks=pytest.mark.slow)],

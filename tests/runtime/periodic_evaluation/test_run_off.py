@@ -34,6 +34,7 @@ def train(tmp_path, monkeypatch):
     return run
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize(
     ("during", "fresh", "delivered", "num_new"),
     [(150.0, 111.0, 10, 4), (150.0, 109.0, 20, 4), (109.0, 150.0, 20, 0)],
@@ -53,6 +54,7 @@ def test_verdict_does_not_advise_a_checkpoint_that_lost_in_new_games(train, capl
     assert "checkpoint=best" not in caplog.text
 
 
+@pytest.mark.medium
 def test_commands_use_the_delivered_agent_until_training_continues(train, tmp_path, capsys, caplog):
     with caplog.at_level(logging.INFO, "muzero"):
         run = train(150.0, 150.0)

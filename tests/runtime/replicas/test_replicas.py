@@ -74,6 +74,7 @@ def num_replicas(replicas: Replicas) -> float:
     return replicas.report()["learner/replicas"]
 
 
+@pytest.mark.medium
 def test_allreduce_has_the_loss_curve_of_one_learner(members):
     """The replicas split each batch of 15 samples into 8 and 7."""
     single, replicas = learner_of(), Lockstep(learner_of(), members)
@@ -182,6 +183,7 @@ def test_gradients_of_old_weights_are_dropped(members):
     assert replicas.report()["learner/dropped_gradients"] == 1.0
 
 
+@pytest.mark.medium
 def test_lost_replica_costs_its_part_of_one_step_and_is_replaced(members):
     replicas = Lockstep(learner_of(), members)
     first, *others = batches(replicas.learner, 5)
@@ -199,6 +201,7 @@ def test_lost_replica_costs_its_part_of_one_step_and_is_replaced(members):
     np.testing.assert_allclose(weights(replicas.learner), weights(single), atol=1e-4)
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("kind", [GossipReplicas, AsynchronousReplicas])
 def test_training_does_not_wait_for_a_lost_replica(members, kind: type[IndependentReplicas]):
     replicas = kind(learner_of(), members)

@@ -18,6 +18,7 @@ BASE = (
 )
 
 
+@pytest.mark.medium
 @pytest.mark.parametrize("sync", ["gossip", pytest.param("async", marks=pytest.mark.slow)])
 def test_run_with_two_replicas_stops_and_resumes(tmp_path, sync):
     runtime = make_run(tmp_path / "run", *BASE, f"learner.sync={sync}")
@@ -32,6 +33,7 @@ def test_run_with_two_replicas_stops_and_resumes(tmp_path, sync):
     assert all(np.isfinite(row["learner/loss"]) for row in rows)
 
 
+@pytest.mark.medium
 def test_allreduce_runs_are_reproducible(tmp_path):
     runs = [make_run(tmp_path / name, *BASE, "learner.num_steps=20") for name in ("a", "b")]
     states = []
@@ -42,6 +44,7 @@ def test_allreduce_runs_are_reproducible(tmp_path):
         np.testing.assert_array_equal(value, states[1][name], err_msg=name)
 
 
+@pytest.mark.medium
 def test_run_survives_a_killed_replica(tmp_path):
     runtime = make_run(tmp_path / "run", *BASE)
     step, killed = runtime.learner.step, []
