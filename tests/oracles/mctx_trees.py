@@ -102,7 +102,15 @@ def compiled(rule, settings):
         )
         return output.search_tree, output.action, output.action_weights
 
-    return jax.jit(search)
+    def search_each(key, table, states, legal):
+        # On a CPU, mctx copies the whole batch of trees at every level of its deepest path.
+        def search_one(root):
+            key, state, mask = root
+            return jax.tree.map(lambda x: x[0], search(key, table, state[None], mask[None]))
+
+        return jax.lax.map(search_one, (jax.random.split(key, len(states)), states, legal))
+
+    return jax.jit(search_each)
 
 
 def same_start(rule, tree, root):
