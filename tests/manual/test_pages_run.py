@@ -41,6 +41,7 @@ SMOKE = (
 SMOKE_BY_PROGRAM = {
     "muzero-evaluate": ("games=2", "simulations=2", "evaluation.max_episode_steps=50"),
     "muzero-play": ("simulations=2", "port=0"),
+    "muzero-solve": ("seconds=1",),
 }
 REDUCED = {
     "learner.compile": "false",  # takes minutes, and has its own tests
@@ -151,13 +152,18 @@ def workspace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]
         sys.modules.pop(name, None)
 
 
-def provide_run(name: str, runs: Runs) -> None:
-    """Creates the run that a page refers to. Its game is in its path, or else Connect Four."""
+def provide_run(name: str, runs: Runs, use: str) -> None:
+    """Creates the run that the command or code `use` refers to.
+
+    It is a routing problem if `use` needs one. Otherwise its game is in its path, or Connect Four.
+    """
     path = Path("runs/connect_four/newest" if name == "latest" else name)
     if name.startswith("builtin:") or path.exists():
         return
     game = path.parts[1] if len(path.parts) > 2 and path.parts[1] != "sweeps" else "connect_four"
-    if game in ("pong", "breakout"):
+    if re.search(r"muzero.solve|env\.kwargs\.", use):
+        source = runs("env=gym", "env.id=muzero.envs.problems:muzero/Tour-v0")
+    elif game in ("pong", "breakout"):
         source = runs("experiment=pong", f"env.game={game}")
     else:
         source = runs(f"env={game}")
@@ -193,12 +199,13 @@ def test_command_runs(line: str, workspace: Path, runs: Runs, one_request: list[
         name, _, value = argument.partition("=")
         if name in ("run", "runs", "resume", "init_from"):
             for run in value.strip("[]").split(","):
-                provide_run(run, runs)
+                provide_run(run, runs, line)
     printed = type_command(program, *arguments, folder=workspace)
     assert printed.all.strip()
     if "web=true" in arguments:
         assert one_request == [200]
-    if program == "muzero-train" and not {"--help", "--cfg", "--info"} & set(arguments):
+    only_prints = {"--help", "--cfg", "--info", "--dry-run"} & set(arguments)
+    if program == "muzero-train" and not only_prints:
         assert list(workspace.rglob("checkpoints/step_*/MANIFEST.json"))
 
 
@@ -217,7 +224,7 @@ def test_snippets_run(
     snippets = code_blocks(ROOT / page, "python", runnable=True)
     code = "\n".join(snippets)
     for name in re.findall(r'(?:Run|load_agent)\("(latest|RUN|runs/[^"]+)"', code):
-        provide_run(name, runs)
+        provide_run(name, runs, code)
     names: dict = {"__name__": "page"}
     if "TicTacToe" in code + CONTEXT.get(page, ""):  # used before search.md defines it
         blocks = code_blocks(DOCS / "search.md", "python")
