@@ -103,14 +103,14 @@ def compiled(rule, settings):
         return output.search_tree, output.action, output.action_weights
 
     def search_each(key, table, states, legal):
-        # On a CPU, mctx copies the whole batch of trees at every level of its deepest path.
         def search_one(root):
             key, state, mask = root
             return jax.tree.map(lambda x: x[0], search(key, table, state[None], mask[None]))
 
         return jax.lax.map(search_one, (jax.random.split(key, len(states)), states, legal))
 
-    return jax.jit(search_each)
+    # On a CPU, a batch of large trees takes mctx several times as long as one tree after another.
+    return jax.jit(search_each if settings.num_simulations >= 200 else search)
 
 
 def same_start(rule, tree, root):
