@@ -66,7 +66,7 @@ def test_shard_without_a_log_reports_the_data_lost_since_its_checkpoint(tmp_path
 def test_an_environment_that_always_fails_ends_the_run_with_its_own_error(tmp_path):
     module = tmp_path / "broken_game.py"
     module.write_text(
-        "import gymnasium\n"
+        "import gymnasium, ray\n"
         "class Broken(gymnasium.Env):\n"
         "    observation_space = gymnasium.spaces.Box(-1, 1, (2,))\n"
         "    action_space = gymnasium.spaces.Discrete(2)\n"
@@ -76,9 +76,9 @@ def test_an_environment_that_always_fails_ends_the_run_with_its_own_error(tmp_pa
         "        return self.observation_space.sample(), {}\n"
         "    def step(self, action):\n"
         "        self.steps += 1\n"
-        "        if self.steps == 5:\n"
+        "        if self.steps == 5 and ray.is_initialized():  # not in the probe before the run\n"
         "            raise ArithmeticError('the seventh seal')\n"
-        "        return self.observation_space.sample(), 0.0, False, False, {}\n"
+        "        return self.observation_space.sample(), 0.0, self.steps == 9, False, {}\n"
         "gymnasium.register('Broken-v0', Broken)\n"
     )
     environment = {**os.environ, "PYTHONPATH": str(tmp_path)}
@@ -91,11 +91,6 @@ def test_an_environment_that_always_fails_ends_the_run_with_its_own_error(tmp_pa
             "env=gym",
             "env.id=broken_game:Broken-v0",
             "env.return_bounds=[-1,1]",
-            # Without random moves before the run.
-            "env.action_repeat=1",
-            "env.reward_scale=1",
-            "env.stochastic=false",
-            "search.min_value_range=0.02",
             *settings,
             "runtime.max_failures=2",
             f"run_dir={tmp_path / 'run'}",
