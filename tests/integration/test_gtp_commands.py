@@ -42,7 +42,8 @@ def test_training_evaluates_against_gnugo(trained):
 
 def test_evaluate_and_ladder_play_against_gnugo(trained):
     run = f"run={trained['run_dir']}"
-    assert command("muzero.evaluate", run, f"opponent={GNUGO}")["losses"] == 2
+    # GNU Go may resign after a bad random opening.
+    assert command("muzero.evaluate", run, f"opponent={GNUGO} --never-resign")["losses"] == 2
     players = f"players=[random,{OPPONENT}]"
     ladder = command("muzero.evaluate", "ladder", run, players, "games=2", "checkpoints=1")
     assert max(ladder["players"], key=lambda player: player["elo"])["player"] == OPPONENT
