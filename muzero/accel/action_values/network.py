@@ -93,7 +93,7 @@ class FusedActionValues:
     @property
     def unit(self) -> float:
         """The unit of all rewards and values inside the network."""
-        return 1.0 if self._unit is None else float(self._unit) or 1.0
+        return float(self._unit) if self._unit is not None and self._unit > 0.0 else 1.0
 
     @property
     def awaits_unit(self) -> bool:
