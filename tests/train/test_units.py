@@ -166,7 +166,8 @@ def test_board_is_derived_from_the_rescaled_frames():
 @pytest.mark.slow
 def test_rescaled_run_serves_as_warm_start_and_as_data(tmp_path):
     first = tmp_path / "first"
-    muzero.train(*command("bytes", *SMOKE, "learner.num_steps=2", f"run_dir={first}"))
+    short = "algorithm=action_values", "learner.num_steps=2"  # a grid would not be rescaled
+    muzero.train(*command("bytes", *SMOKE, *short, f"run_dir={first}"))
     source = frames_of(load_config(first))
     assert source.dtype == np.float32
     offline = f"data.paths=[{first}] data.offline=true"
