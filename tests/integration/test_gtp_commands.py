@@ -42,8 +42,8 @@ def test_training_evaluates_against_gnugo(trained):
 
 def test_evaluate_and_ladder_play_against_gnugo(trained):
     run = f"run={trained['run_dir']}"
-    # GNU Go may resign after a bad random opening.
-    assert command("muzero.evaluate", run, f"opponent={GNUGO} --never-resign")["losses"] == 2
+    # At its default level, GNU Go gives up as White once Black holds the centre of this board.
+    assert command("muzero.evaluate", run, f"opponent={OPPONENT}")["losses"] == 2
     players = f"players=[random,{OPPONENT}]"
     ladder = command("muzero.evaluate", "ladder", run, players, "games=2", "checkpoints=1")
     assert max(ladder["players"], key=lambda player: player["elo"])["player"] == OPPONENT
