@@ -27,7 +27,7 @@ from muzero.train.preparation import prepare
 from muzero.train.resolve.order import adapt, complete
 from tests.data.records import QUIET, board_game, collect, configure, random_history, read
 
-pytestmark = pytest.mark.filterwarnings("ignore::ResourceWarning")
+pytestmark = [pytest.mark.medium, pytest.mark.filterwarnings("ignore::ResourceWarning")]
 SMOKE = ("debug=smoke", "evaluation.games=0", *QUIET)
 
 
@@ -60,7 +60,6 @@ def rows(run_dir: Path) -> list[dict]:
     return read_rows(run_dir / "metrics.jsonl")
 
 
-@pytest.mark.medium
 @pytest.mark.parametrize("use", ["data.offline=true", "data.pretrain_steps=12"])
 def test_resume_is_exact_and_needs_no_files(tmp_path: Path, games: Path, use: str) -> None:
     settings = (
@@ -172,7 +171,6 @@ def test_offline_run_takes_its_scales_from_the_data(tmp_path, monkeypatch) -> No
     assert config.reanalyze.searches_samples and rows(run.folder)[-1]["replay/size"] == 40
 
 
-@pytest.mark.medium
 def test_stored_segments_are_joined_into_episodes(tmp_path: Path) -> None:
     source = ("env=cartpole", *SMOKE, "selfplay.segment_length=4", "targets.td_steps=2")
     small = ("replay.capacity=250", "learner.num_unroll_steps=1", "learner.num_steps=30")

@@ -17,6 +17,8 @@ from muzero.play.episode import Episode
 from muzero.runtime.assembly.components import Builder
 from tests.grids.games import FORMS, TASK
 
+pytestmark = pytest.mark.medium
+
 SMALL = (*TASK, "debug=smoke", "learner.num_steps=8", "runtime.checkpoint_interval=4")
 
 
@@ -30,7 +32,6 @@ def run(tmp_path_factory):
     return muzero.train(*SMALL, f"run_dir={tmp_path_factory.mktemp('grid') / 'run'}")
 
 
-@pytest.mark.medium
 @pytest.mark.parametrize("form", FORMS)
 def test_each_form_of_observation_is_read_as_a_grid(form, tmp_path):
     settings = f"env.kwargs.form={form}", "learner.num_steps=2", "evaluation.games=0"
@@ -42,7 +43,6 @@ def test_each_form_of_observation_is_read_as_a_grid(form, tmp_path):
     assert agent.model.read_nodes(np.zeros(1, int), np.zeros(1, int))[0, : grid.size].sum() == 2
 
 
-@pytest.mark.medium
 @pytest.mark.parametrize(
     ("dynamics", "form"), [("learned", "planes"), ("rules", "planes"), ("learned", "image")]
 )
@@ -62,7 +62,6 @@ def test_a_resumed_run_equals_an_uninterrupted_one(dynamics, form, tmp_path):
     torch.testing.assert_close(weights(resumed), weights(run), rtol=0, atol=0)
 
 
-@pytest.mark.medium
 @pytest.mark.parametrize(
     ("algorithm", "num_simulations"), [("action_values", 0), ("action_values", 4), ("muzero", 0)]
 )
@@ -78,7 +77,6 @@ def test_an_untrained_agent_leaves_a_loop(algorithm, num_simulations, tmp_path):
     assert agent.choose(observation, info).action == first
 
 
-@pytest.mark.medium
 def test_the_report_shows_imagined_states(run):
     strip = json.loads((run.folder / "evaluation" / "episode.json").read_text())
     assert strip["positions"][0]["imagined"].startswith("data:image/png")
@@ -96,7 +94,6 @@ def test_the_play_page_shows_imagined_states(run):
         assert episode.view()["imagined"].startswith("data:image/png")
 
 
-@pytest.mark.medium
 @pytest.mark.parametrize(("algorithm", "form"), [("muzero", "image"), ("action_values", "planes")])
 def test_an_agent_that_avoids_loops_is_exported(algorithm, form, tmp_path):
     pytest.importorskip("onnxruntime")
@@ -106,7 +103,6 @@ def test_an_agent_that_avoids_loops_is_exported(algorithm, form, tmp_path):
     assert (run.export(tmp_path / "onnx", format="onnx").folder / "policy.onnx").is_file()
 
 
-@pytest.mark.medium
 def test_a_warm_start_keeps_the_grid_and_the_weights(run, tmp_path):
     settings = "learner.num_steps=1", "learner.learning_rate=1e-9", "evaluation.games=0"
     warm = muzero.train(*SMALL, *settings, f"init_from={run.folder}", f"run_dir={tmp_path / 'run'}")
@@ -114,7 +110,6 @@ def test_a_warm_start_keeps_the_grid_and_the_weights(run, tmp_path):
     torch.testing.assert_close(weights(warm)[f"network/{name}"], weights(run)[f"average/{name}"])
 
 
-@pytest.mark.medium
 @pytest.mark.parametrize(
     "settings",
     [

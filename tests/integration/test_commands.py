@@ -12,6 +12,8 @@ import pytest
 
 from tests.typed import Printed, type_command
 
+pytestmark = pytest.mark.medium
+
 # No second process, which would take seconds to start.
 SMOKE = ("debug=smoke", "logger.tensorboard=false", "runtime.overlap=false")
 
@@ -35,7 +37,6 @@ def inspect(run: Path, *arguments: str, status: int = 0) -> Printed:
     return type_command("muzero-inspect", f"run={run}", *arguments, folder=run, status=status)
 
 
-@pytest.mark.medium
 def test_run_directory_has_the_documented_files(trained):
     names = {path.name for path in trained.iterdir()}
     assert {"config.yaml", "train.log", "metrics.jsonl", "checkpoints", "evaluation"} <= names
@@ -164,7 +165,6 @@ def long_run(tmp_path):
             process.kill()
 
 
-@pytest.mark.medium
 def test_a_signal_saves_and_exits_cleanly(tmp_path, long_run):
     long_run.send_signal(signal.SIGTERM)
     output, _ = long_run.communicate(timeout=60)
@@ -175,7 +175,6 @@ def test_a_signal_saves_and_exits_cleanly(tmp_path, long_run):
     assert newest.name == f"step_{result['learner_step']:08d}"
 
 
-@pytest.mark.medium
 def test_killed_run_resumes_from_its_last_checkpoint(tmp_path, long_run):
     long_run.kill()
     long_run.communicate(timeout=60)
@@ -192,7 +191,6 @@ def test_killed_run_resumes_from_its_last_checkpoint(tmp_path, long_run):
     assert steps == sorted(set(steps))
 
 
-@pytest.mark.medium
 def test_a_damaged_newest_checkpoint_is_named_and_the_one_before_is_used(trained, tmp_path):
     run_dir = shutil.copytree(trained, tmp_path / "run")
     older, newest = sorted(run_dir.glob("checkpoints/step_????????"))[-2:]
@@ -227,7 +225,6 @@ def test_cuda_without_cuda_is_an_error(tmp_path):
 SMALL_PICTURES = ("env.screen_size=32", "network.num_channels=4", "network.num_blocks=1")
 
 
-@pytest.mark.medium
 @pytest.mark.parametrize(
     "overrides",
     [

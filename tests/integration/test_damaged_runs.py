@@ -10,6 +10,8 @@ import pytest
 from muzero.config.store import load_config
 from tests.typed import type_command
 
+pytestmark = pytest.mark.medium
+
 SMOKE = ("debug=smoke", "logger.tensorboard=false", "runtime.overlap=false")
 COMMANDS = (
     ("muzero-evaluate", "run=run", "games=2", "opponent=random"),
@@ -31,7 +33,6 @@ def run(intact: Path, tmp_path: Path) -> Path:
     return shutil.copytree(intact, tmp_path / "run")
 
 
-@pytest.mark.medium
 def test_commands_work_if_all_replay_buffers_are_damaged(run):
     for file in run.glob("checkpoints/*/replay/*"):
         file.write_bytes(b"")

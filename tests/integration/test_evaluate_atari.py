@@ -11,7 +11,7 @@ from muzero.checkpoint import CheckpointManager
 from muzero.evaluation.atari_scores import human_normalised
 from tests.integration.runs import train
 
-pytestmark = pytest.mark.atari
+pytestmark = [pytest.mark.medium, pytest.mark.atari]
 SMALL = (
     "env=atari",
     "env.screen_size=32",
@@ -47,7 +47,6 @@ def run_command(monkeypatch, capsys, *arguments: str) -> tuple[str, dict]:
     return "\n".join(lines), json.loads(last)
 
 
-@pytest.mark.medium
 def test_scores_are_printed_cached_and_plotted(runs, tmp_path: Path, monkeypatch, capsys) -> None:
     asked = ("atari", f"runs=[{','.join(runs)}]", "games=2", f"to={tmp_path}", "resamples=50")
     text, final = run_command(monkeypatch, capsys, *asked)

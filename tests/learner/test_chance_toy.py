@@ -15,6 +15,8 @@ from muzero.network.chance import StochasticNetwork
 from muzero.replay.batch import Batch
 from tests.learner.test_loss import inputs_of
 
+pytestmark = pytest.mark.medium
+
 PROBABILITY = np.array([0.7, 0.2])
 """Probability of heads by action. The actions have the same outcomes and differ only in this."""
 REWARD = np.array([1.0, 4.0])
@@ -100,7 +102,6 @@ def network(request) -> StochasticNetwork:
     return network.eval()
 
 
-@pytest.mark.medium
 @torch.no_grad()
 def test_codes_distinguish_outcomes_and_sigma_matches_their_probabilities(network) -> None:
     codes = codes_of(network).argmax(1).tolist()
