@@ -1,4 +1,4 @@
-"""The examples run: shortened in the quick tests, and unchanged in the slow ones."""
+"""The examples run: shortened in the medium tests, and unchanged in the slow ones."""
 
 import json
 import re

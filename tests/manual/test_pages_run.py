@@ -161,7 +161,7 @@ def provide_run(name: str, runs: Runs, use: str) -> None:
     if name.startswith("builtin:") or path.exists():
         return
     game = path.parts[1] if len(path.parts) > 2 and path.parts[1] != "sweeps" else "connect_four"
-    if re.search(r"muzero.solve|env\.kwargs\.", use):
+    if re.search(r"muzero[.-]solve|num_cities", use):
         source = runs("env=gym", "env.id=muzero.envs.problems:muzero/Tour-v0")
     elif game in ("pong", "breakout"):
         source = runs("experiment=pong", f"env.game={game}")
