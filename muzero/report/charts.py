@@ -4,6 +4,7 @@ Shapes: `n` points.
 """
 
 import math
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 from html import escape
@@ -16,11 +17,16 @@ Numbers = npt.NDArray[np.float64]
 
 COLOURS = ("#0072b2", "#d55e00", "#009e73", "#cc79a7", "#e69f00", "#56b4e9", "#7f7f7f")
 """The colour-blind-safe palette of Okabe and Ito."""
+DASHES = ("none", "6 3", "2 2")
+"""Dash patterns, which tell lines apart once the colours repeat."""
 WIDTH, HEIGHT = 460, 250
+"""Size of a chart whose legend has one row. Each further row makes it taller."""
 MOST_POINTS = 300
 """Lines with more points are downsampled by averaging neighbours."""
 _LEFT, _RIGHT, _TOP, _BOTTOM = 58, 14, 26, 50
 _GLYPH = 6.0  # approximate width of a character
+_LEGEND_ROW = 14
+_VIEW_HEIGHT = re.compile(r'viewBox="0 0 \d+ (\d+)"')
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -74,34 +80,39 @@ def chart(
             f"{column:.1f},{row:.1f}" for column, row in zip(columns, rows, strict=True)
         )
 
+    legend, height = _legend([(line.name, _stroke(line, number)) for number, line in drawn])
     parts = [
-        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {HEIGHT}" role="img" '
+        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {height}" role="img" '
         f'aria-label="{escape(title)}" font-family="system-ui, sans-serif" '
         'font-size="11" fill="currentColor">',
         f'<text x="{_LEFT}" y="15" font-size="13" font-weight="600">{escape(title)}</text>',
         *_grid(x_axis, y_axis, x_label),
     ]
     for number, line in drawn:
-        colour = line.colour or COLOURS[number % len(COLOURS)]
+        colour = _colour(line, number)
         if line.low is not None and line.high is not None:
             edge = place(
                 np.concatenate([line.x, line.x[::-1]]), np.concatenate([line.high, line.low[::-1]])
             )
             parts.append(f'<polygon points="{edge}" fill="{colour}" fill-opacity="0.18"/>')
         parts.append(
-            f'<polyline points="{place(line.x, line.y)}" fill="none" stroke="{colour}" '
+            f'<polyline points="{place(line.x, line.y)}" fill="none" {_stroke(line, number)} '
             'stroke-width="1.6" stroke-linejoin="round"/>'
         )
         if len(line.x) <= 30:
             dots = (point.split(",") for point in place(line.x, line.y).split())
             parts += [f'<circle cx="{x}" cy="{y}" r="2.2" fill="{colour}"/>' for x, y in dots]
-    parts += _legend(
-        [
-            (lines[number].name, line.colour or COLOURS[number % len(COLOURS)])
-            for number, line in drawn
-        ]
-    )
-    return "".join([*parts, "</svg>"])
+    return "".join([*parts, *legend, "</svg>"])
+
+
+def _colour(line: Line, number: int) -> str:
+    return line.colour or COLOURS[number % len(COLOURS)]
+
+
+def _stroke(line: Line, number: int) -> str:
+    """Return the SVG attributes of a chart's line with the index `number`."""
+    dashes = DASHES[0 if line.colour else number // len(COLOURS) % len(DASHES)]
+    return f'stroke="{_colour(line, number)}" stroke-dasharray="{dashes}"'
 
 
 @dataclass(frozen=True, slots=True)
@@ -151,20 +162,17 @@ def _grid(x_axis: _Axis, y_axis: _Axis, x_label: str) -> list[str]:
     return parts
 
 
-def _legend(names: Sequence[tuple[str, str]]) -> list[str]:
-    """Return a legend below the chart, with as many names as fit on one line."""
+def _legend(entries: Sequence[tuple[str, str]]) -> tuple[list[str], int]:
+    """Return a legend of names and strokes below the chart, and the chart's height with it."""
     parts, column, row = [], float(_LEFT), HEIGHT - 8
-    for name, colour in names:
-        width = 18 + _GLYPH * len(name) + 12
+    for name, stroke in entries:
+        width = 20 + _GLYPH * len(name) + 12
         if column + width > WIDTH and column > _LEFT:
-            parts.append(f'<text x="{column:.0f}" y="{row}">…</text>')
-            break
-        parts.append(
-            f'<rect x="{column:.0f}" y="{row - 7}" width="12" height="4" fill="{colour}"/>'
-        )
-        parts.append(f'<text x="{column + 16:.0f}" y="{row}">{escape(name)}</text>')
+            column, row = float(_LEFT), row + _LEGEND_ROW
+        parts.append(f'<path d="M{column:.0f} {row - 4}h15" {stroke} stroke-width="3"/>')
+        parts.append(f'<text x="{column + 19:.0f}" y="{row}">{escape(name)}</text>')
         column += width
-    return parts
+    return parts, row + 8
 
 
 def _downsample(line: Line) -> Line:
@@ -213,7 +221,9 @@ class Picture:
 
     def svg(self) -> str:
         """Return all charts as one SVG image, black on white."""
-        width, height = self._columns * WIDTH, -(-len(self.charts) // self._columns) * HEIGHT
+        heights = [int(_VIEW_HEIGHT.findall(drawn)[0]) for drawn in self.charts]
+        pitch = max(heights, default=HEIGHT)
+        width, height = self._columns * WIDTH, -(-len(self.charts) // self._columns) * pitch
         parts = [
             f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {width} {height}" '
             f'width="{width}" height="{height}" color="#222">',
@@ -221,9 +231,8 @@ class Picture:
         ]
         for number, drawn in enumerate(self.charts):
             row, column = divmod(number, self._columns)
-            place = (
-                f'<svg x="{column * WIDTH}" y="{row * HEIGHT}" width="{WIDTH}" height="{HEIGHT}" '
-            )
+            size = f'width="{WIDTH}" height="{heights[number]}"'
+            place = f'<svg x="{column * WIDTH}" y="{row * pitch}" {size} '
             parts.append(drawn.replace("<svg ", place, 1))
         return "".join([*parts, "</svg>"])
 

@@ -63,6 +63,37 @@ def test_chart_without_finite_points_is_none() -> None:
     assert chart("empty", [line([], []), line([1], [np.nan])], "steps") is None
 
 
+def many_lines() -> list[Line]:
+    x = np.array([0.0, 1.0])
+    return [Line(name=f"loss number {number}", x=x, y=x + number) for number in range(16)]
+
+
+def test_legend_names_every_line_and_no_two_lines_look_alike() -> None:
+    picture = drawn(*many_lines())
+
+    def strokes(path: str) -> list[tuple[str, str]]:
+        found = picture.findall(f"{SVG}{path}[@stroke-dasharray]")
+        return [(each.get("stroke"), each.get("stroke-dasharray")) for each in found]
+
+    assert len(set(strokes("polyline"))) == 16 and strokes("path") == strokes("polyline")
+    names = [text for text in picture.findall(f"{SVG}text") if text.text.startswith("loss")]
+    assert [text.text for text in names] == [line.name for line in many_lines()]
+    places = {(float(text.get("x")), float(text.get("y"))) for text in names}
+    height = float(picture.get("viewBox").split()[-1])
+    assert len(places) == 16 and all(x < WIDTH and y < height for x, y in places)
+
+
+def test_picture_leaves_room_for_a_long_legend() -> None:
+    tall, short = chart("tall", many_lines(), "steps"), chart("short", many_lines()[:1], "steps")
+    height = ET.fromstring(tall).get("viewBox").split()[-1]
+    placed = ET.fromstring(Picture([tall, short], columns=1).svg()).findall(f"{SVG}svg")
+    assert int(height) > HEIGHT
+    assert [(each.get("y"), each.get("height")) for each in placed] == [
+        ("0", height),
+        (height, str(HEIGHT)),
+    ]
+
+
 def test_picture_arranges_charts_in_a_grid() -> None:
     one = chart("one", [line([0, 1], [0, 1])], "steps")
     assert one is not None
