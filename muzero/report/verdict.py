@@ -65,7 +65,10 @@ def random_score(config: Config) -> Estimate | None:
 
 def verdict(config: Config, table: MetricsTable, comparison: Comparison | None = None) -> str:
     """Returns the verdict on a run with these metrics. A comparison overrules its evaluations."""
-    found = _of_scores(config, table) or _of_matches(table)
+    if config.env.seats:  # the mean self-play score of a zero-sum game is always 0
+        found = _of_exploitability(table) or _of_matches(table)
+    else:
+        found = _of_scores(config, table) or _of_matches(table)
     if found is None:
         return "The run has no scores, since it was not evaluated. Run muzero-evaluate."
     is_final = comparison is None or not comparison.is_best_better
@@ -97,9 +100,11 @@ def _advice(config: Config, found: _Findings) -> str:
         return "There are too few results to tell whether it was still improving."
     if found.late[1].exceeds(found.late[0], margin):
         return f"It was still improving. Train for longer: raise {_limit(config)}."
+    level = "It was no longer clearly improving."
+    if config.env.seats:  # there is no model to diagnose
+        return level
     return (
-        "It was no longer clearly improving. If that is not good enough, muzero-inspect show=model "
-        "looks for the weakest part."
+        f"{level} If that is not good enough, muzero-inspect show=model looks for the weakest part."
     )
 
 
@@ -130,6 +135,16 @@ def _of_scores(config: Config, table: MetricsTable) -> _Findings | None:
     else:
         return _Findings(f"{result}.", None, evaluations, late, 0.0)
     return _Findings(result, has_learned, evaluations, late, final.mean - baseline.mean)
+
+
+def _of_exploitability(table: MetricsTable) -> _Findings | None:
+    """Judges a small game with seats by its exact exploitability, as `checkpoint=best` does."""
+    values = table.measured("evaluation/exploitability")[1]
+    if len(values) == 0:
+        return None
+    result = f"The agent's exploitability is {_number(values[-1])}; an equilibrium has 0."
+    curve = [Estimate(-value, 0.0) for value in values]
+    return _Findings(result, None, curve, curve[-2:], curve[-1].mean - curve[0].mean)
 
 
 def _of_matches(table: MetricsTable) -> _Findings | None:

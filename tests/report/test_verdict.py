@@ -92,6 +92,38 @@ def test_board_game_is_compared_with_half_of_the_points(won, expected):
     assert expected in verdict(compose(["experiment=tictactoe"]), make_table(rows))
 
 
+def judge_seats(evaluations):
+    """Returns the verdict on a zero-sum game, whose self-play scores are all 0."""
+    rows = [{"learner_step": step, "env_steps": step, "selfplay/score": 0.0} for step in STEPS]
+    for row, metrics in zip(rows[9::10], evaluations, strict=False):
+        row |= {f"evaluation/{name}": x for name, x in metrics.items()}
+    config = compose(["env=open_spiel", "env.game=leduc_poker", "env.seats=true"])
+    return verdict(config, make_table(rows))
+
+
+@pytest.mark.parametrize(
+    ("values", "ending"),
+    [
+        ((0.2,), "whether it was still improving."),
+        ((1.0, 0.5, 0.2), "Train for longer: raise learner.num_steps."),
+        ((1.0, 0.21, 0.2), "It was no longer clearly improving."),
+        ((1.0, 0.1, 0.2), "checkpoint=best, and confirm it with muzero-evaluate."),
+    ],
+)
+def test_small_card_game_is_judged_by_its_exploitability(values, ending):
+    said = judge_seats([{"exploitability": value} for value in values])
+    assert said.startswith("The agent's exploitability is 0.2;") and said.endswith(ending)
+
+
+def test_large_card_game_is_judged_by_its_matches():
+    said = judge_seats([{"random/mean_return": x, "random/standard_error": 0.1} for x in (1, 2)])
+    assert said.startswith("The agent scores 2 ± 0.1 against random") and "still improving" in said
+
+
+def test_card_game_without_evaluations_has_no_scores():
+    assert "has no scores" in judge_seats([])
+
+
 def test_random_play_is_a_level_line_across_the_scores():
     table = make_table([{"learner_step": step, "selfplay/score": 1.0} for step in (10, 30)])
     (line,) = [each.line for each in curves(table, random=7.0) if each.line.name == "random"]
