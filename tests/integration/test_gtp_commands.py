@@ -40,10 +40,17 @@ def test_training_evaluates_against_gnugo(trained):
     assert trained["evaluation/gtp_gnugo-mode-gtp-level-1/loss_rate"] == 1.0
 
 
-def test_evaluate_and_ladder_play_against_gnugo(trained):
+@pytest.mark.parametrize("seed", [0, 1])
+def test_untrained_agent_loses_to_gnugo_with_both_colours(tmp_path, seed):
+    """The board is 9x9, because on 5x5 GNU Go gives up as White once Black holds the centre."""
+    settings = ("experiment=go_9x9", "debug=smoke", "evaluation.games=0", f"seed={seed}")
+    whole_games = "evaluation.max_episode_steps=null"
+    run = command("muzero.train", *settings, whole_games, f"run_dir={tmp_path / 'run'}")["run_dir"]
+    assert command("muzero.evaluate", f"run={run}", f"opponent={GNUGO}", "games=2")["losses"] == 2
+
+
+def test_ladder_ranks_gnugo_first(trained):
     run = f"run={trained['run_dir']}"
-    # At its default level, GNU Go gives up as White once Black holds the centre of this board.
-    assert command("muzero.evaluate", run, f"opponent={OPPONENT}")["losses"] == 2
     players = f"players=[random,{OPPONENT}]"
     ladder = command("muzero.evaluate", "ladder", run, players, "games=2", "checkpoints=1")
     assert max(ladder["players"], key=lambda player: player["elo"])["player"] == OPPONENT
