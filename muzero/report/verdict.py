@@ -65,10 +65,9 @@ def random_score(config: Config) -> Estimate | None:
 
 def verdict(config: Config, table: MetricsTable, comparison: Comparison | None = None) -> str:
     """Returns the verdict on a run with these metrics. A comparison overrules its evaluations."""
-    if config.env.seats:  # the mean self-play score of a zero-sum game is always 0
-        found = _of_exploitability(table) or _of_matches(table)
-    else:
-        found = _of_scores(config, table) or _of_matches(table)
+    # With seats, self-play scores can mislead: their mean in a zero-sum game is always 0.
+    found = _of_exploitability(table) if config.env.seats else _of_scores(config, table)
+    found = found or _of_matches(table)
     if found is None:
         return "The run has no scores, since it was not evaluated. Run muzero-evaluate."
     is_final = comparison is None or not comparison.is_best_better
