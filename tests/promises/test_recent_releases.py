@@ -1,4 +1,4 @@
-"""Runs saved by release 79ae70f open and resume: action values, boards, counts and seats.
+"""Runs saved by the releases from 79ae70f on open and resume, for each family of models.
 
 Each stopped at learner step 10. The first line of its `config.yaml` is the command that made it.
 """
@@ -15,6 +15,7 @@ import muzero
 from muzero.metrics import read_rows
 from tests.promises.outputs import decisions
 
+OF_3E454A0 = ["grid", "tiles", "table", "history", "dice_counts", "last_move"]
 NAMES = [
     "q_discrete",
     "q_continuous",
@@ -27,12 +28,16 @@ NAMES = [
     "board_changes",
     "board_counts",
     "seats",
+    *OF_3E454A0,
 ]
 
 
 @pytest.fixture
-def runs(tmp_path: Path) -> Path:
-    with tarfile.open(Path(__file__).with_name("format_1_79ae70f.tar.xz")) as archive:
+def runs(tmp_path: Path, name: str) -> Path:
+    if name == "history":
+        pytest.importorskip("popgym")
+    release = "3e454a0" if name in OF_3E454A0 else "79ae70f"
+    with tarfile.open(Path(__file__).with_name(f"format_1_{release}.tar.xz")) as archive:
         archive.extraction_filter = getattr(tarfile, "data_filter", None)  # Python 3.11.4 and newer
         archive.extractall(tmp_path)
     return tmp_path
@@ -48,9 +53,12 @@ def test_agent_decides_as_it_did(runs: Path, name: str) -> None:
 @pytest.mark.parametrize("name", NAMES)
 def test_run_resumes_with_its_data_and_loss_terms(runs: Path, name: str) -> None:
     before = read_rows(runs / name / "metrics.jsonl")
-    muzero.train(f"resume={runs / name}", "learner.num_steps=15")
+    # With learner.imagination_interval=4, the model's losses are next measured in step 20.
+    steps = 25 if name == "history" else 15
+    settings = f"learner.num_steps={steps}", f"runtime.log_interval={steps}"
+    muzero.train(f"resume={runs / name}", *settings)
     *kept, added = read_rows(runs / name / "metrics.jsonl")
-    assert kept == before and added["learner_step"] == 15
+    assert kept == before and added["learner_step"] == steps
     assert added["learner/skipped_steps"] == 0
     assert added["replay/size"] >= before[-1]["replay/size"]
     terms = {key for row in before for key in row if "loss" in key}
