@@ -69,6 +69,8 @@ class Objective(ABC, Generic[Outputs]):
         """Whether each step has to call `read_batch`, which rules out a CUDA graph."""
         self.state: dict[str, Tensor] = {}
         """Tensors that last from step to step, updated in place. Only checkpoints save them."""
+        self.batch_statistics: list[Tensor] = []
+        """What `finish_step` needs from a batch, written in place so that replicas can share it."""
 
     @abstractmethod
     def weights(self) -> dict[str, float]:

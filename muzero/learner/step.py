@@ -67,7 +67,8 @@ class TrainingStep:
         floats = [buffer for buffer in self._buffers if buffer.is_floating_point()]
         tied = objective.weight_buffers()
         self.statistics = [buffer for buffer in floats if all(buffer is not each for each in tied)]
-        """The network's running statistics, such as the means and variances of BatchNorm."""
+        """What a batch changes apart from the gradients, such as the moments of BatchNorm."""
+        self.statistics += objective.batch_statistics
         self.shared = [p.detach() for p in self._parameters] + floats
         """The tensors that data-parallel replicas may average. They are not copies."""
         self._loss = torch.compile(objective.loss) if config.compile else objective.loss

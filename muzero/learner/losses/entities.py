@@ -94,6 +94,9 @@ class EntityObjective(Objective[Predictions]):
         self._searched: Searched
         self._real: Outcome
         self._verdict, self._num_reports = "", 0
+        # The mean square of the last batch's value targets. Its first value keeps the unit.
+        self._mean_square = (UNITS_PER_VALUE * self.network.unit).square()
+        self.batch_statistics.append(self._mean_square)
 
     def weights(self) -> dict[str, float]:
         """Returns the weight of each term."""
@@ -124,6 +127,8 @@ class EntityObjective(Objective[Predictions]):
             self._searched = Searched(
                 state, inputs.legal, inputs.policy[0], inputs.value[0], weight
             )
+        searched = self._searched
+        self._mean_square.copy_(searched.value.square() @ _normalized(searched.weight))
         return inputs
 
     def unroll(self, inputs: Inputs) -> Predictions:
@@ -189,8 +194,8 @@ class EntityObjective(Objective[Predictions]):
 
     def finish_step(self) -> None:
         """Moves the network's unit toward the size of the value targets."""
-        searched, unit = self._searched, self.network.unit
-        size = (searched.value.square() @ _normalized(searched.weight)).sqrt().nan_to_num(0.0)
+        unit = self.network.unit
+        size = self._mean_square.sqrt().nan_to_num(0.0)
         self.network.set_unit(
             unit.lerp((size / UNITS_PER_VALUE).clamp(min=SMALLEST_UNIT), UNIT_RATE)
         )
