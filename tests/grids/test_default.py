@@ -85,3 +85,11 @@ def test_loops_have_a_cost_unless_they_earn_rewards_or_chance_ends_them(command,
 def test_images_limit_the_replay_buffer(monkeypatch):
     monkeypatch.setattr(observations, "FRAME_BYTES", 50_000 * 36 * 36 * 3)
     assert adapted(*WALK, IMAGE).replay.capacity == 50_000 < adapted(*WALK).replay.capacity
+
+
+@pytest.mark.parametrize("budget", ["runtime.minutes=3", "replay.max_env_steps=150000"])
+def test_grids_and_tables_limit_the_replay_buffer(budget, monkeypatch):
+    monkeypatch.setattr(observations, "FRAME_BYTES", 3_840_000)
+    matrix = "env=gym", "env.id=tests.tables.tasks:Pick-v0", "env.kwargs.form=matrix"
+    assert adapted(*WALK, budget).replay.capacity == 30_000  # of 32 floats
+    assert adapted(*matrix, budget).replay.capacity == 32_000  # of 30 floats

@@ -21,7 +21,9 @@ from muzero.envs.symmetry import IndexArray
 Shape = tuple[int, ...]
 ROWS, TRANSPOSED, MATRIX, FEATURES = "rows", "transposed", "matrix", "features"
 """The roles of an observation's parts: `[N]` or `[N, k]`, `[k, N]`, `[N, N]`, and any other."""
-MIN_ROWS, MAX_ROWS, MAX_NUMBERS = 3, 256, 16_384
+MIN_ROWS, MAX_ROWS = 3, 256
+MAX_NUMBERS = 24_576
+"""Enough for 100 rows with two matrices. The least replay capacity then takes about 1 GB."""
 MAX_OTHER_ACTIONS = 8
 """Most actions that belong to no row."""
 

@@ -125,9 +125,8 @@ def _fit(command: Command, found: Grid | Table, played: RandomPlay | None) -> Co
     if kind == "grid" and played and played.largest_reward == 0.0:
         reason = "random moves found no reward, and held ones get further"
         command = command.choose({"selfplay.held_action_rate": HELD_ACTION_RATE}, reason)
-    if isinstance(found, TiledGrid):
-        limit = capacity_limit(command.config, make_spec(command.config.env))
-        command = command.choose(limit, "images take much memory")
+    if limit := capacity_limit(command.config, make_spec(command.config.env)):
+        command = command.choose(limit, "the observations take much memory")
     config, command = command.config, fit_muzero_budget(command)
     num_actions = len(found.cells) if isinstance(found, Grid) else found.num_actions
     acting, count = (min(num_actions, most) for most in CANDIDATES[kind])
