@@ -122,6 +122,11 @@ class SearchConfig:
     """For one player with discrete actions: the [cost of returning to a state](grids.md#loops) of
     the same episode, for each earlier visit. Null chooses 0.1 or 0 from the task.
     """
+    idle_reward: float | None = limited(None, FINITE)
+    """The reward per move, after `env.reward_scale`, that every loop is assumed to earn. With it,
+    `revisit_cost` never selects a clearly worse action, and is turned off if self-play shows that
+    waiting can pay. A new run sets it if it chooses that cost from random play.
+    """
     num_threads: int = limited(1, AT_LEAST_1)
     """Number of threads that the batch of trees is split across. Results do not depend on it."""
     pipelined: bool = False

@@ -12,12 +12,13 @@ import numpy as np
 import numpy.typing as npt
 
 from muzero.config.environments import EnvConfig, GymConfig
-from muzero.envs.base import BoolArray, EnvSpec
+from muzero.envs.base import EnvSpec
 from muzero.envs.boards.grid import grid_channels
 from muzero.envs.boards.table import part_shapes, row_counts
 from muzero.envs.boards.tiles import has_few_tiles, tile_sides
 from muzero.envs.hidden_state import MOST_FEATURES, Trace
 from muzero.envs.layout import frame_values
+from muzero.envs.loops import LoopFinder, Loops, joined
 from muzero.envs.normalization import Moments
 from muzero.envs.registry import make_env
 from muzero.envs.stacking import FrameStack
@@ -55,10 +56,8 @@ class RandomPlay:
     """On a grid or table, for the first moves that ended no episode: the numbers before them,
     the actions, and the numbers after them.
     """
-    best_loop: float | None = None
-    """The largest return between two equal observations of an episode; None if there were none,
-    and with stacking or continuous actions.
-    """
+    loops: Loops | None = field(default=None, repr=False)
+    """None with stacking or continuous actions."""
     trace: Trace | None = field(default=None, repr=False)
     """The first steps, if an observation is one short vector."""
 
@@ -104,29 +103,6 @@ class RandomPlay:
         return self.num_ends == 0 and bool((self.rewards == min(0.0, self.rewards.flat[0])).all())
 
 
-class _Loops:
-    """Finds the largest return between two equal observations of an episode."""
-
-    def __init__(self, num_rows: int) -> None:
-        self.best: float | None = None
-        self._returns = np.zeros(num_rows)
-        self._visits: list[dict[int, float]] = [{} for _ in range(num_rows)]
-
-    def add(
-        self, seen: list[int], score: npt.NDArray[Any], ended: BoolArray, playing: BoolArray
-    ) -> None:
-        """Adds one move `[B]` from the observations with the hashes `seen`."""
-        for row in np.flatnonzero(playing):
-            visits, so_far = self._visits[row], float(self._returns[row])
-            if seen[row] in visits:
-                earned = round(so_far - visits[seen[row]], 6)  # rewards may cancel
-                self.best = earned if self.best is None else max(self.best, earned)
-            visits[seen[row]] = so_far
-            if ended[row]:
-                visits.clear()
-        self._returns += score
-
-
 def _num_kept_steps(spec: EnvSpec) -> int:
     """Returns how many steps to keep, in order to find a grid or a table in them."""
     shape, layout = spec.frame_shape, spec.layout
@@ -159,7 +135,8 @@ def play_randomly(
     outcomes: dict[int, int] = {}
     masks: dict[int, int] = {}
     compares = config.num_stacked_frames == 1 and not env.spec.actions.is_row
-    loops = _Loops(num_rows)
+    loop_finder = LoopFinder(num_rows)
+    loops: list[Loops] = []
     num_again = num_different = num_aliased = 0
     stack = FrameStack(env.spec, num_rows)
     if isinstance(config, GymConfig):
@@ -193,6 +170,7 @@ def play_randomly(
             if moments is not None and playing.any():
                 moments.add(frame_values(env.spec.layout, frame[playing]))
             actions = env.spec.actions.random_moves(now.legal, rng)
+            previous = now
             now = env.step(actions)
             ended = now.terminated | now.truncated
             finished |= ended
@@ -213,7 +191,7 @@ def play_randomly(
             lasted[ended] = 0
             rewards.append(now.score)
             if compares:
-                loops.add(seen, now.score, ended, playing)
+                loops.append(loop_finder.add(previous, actions, now.score, now))
             onward.append(np.where(ended, 0.0, np.where(now.to_play == mover, 1.0, -1.0)))
             for row in np.flatnonzero(~now.truncated) if compares else ():
                 move = hash((seen[row], int(actions[row])))
@@ -235,7 +213,7 @@ def play_randomly(
         has_illegal_actions=has_illegal_actions,
         moments=moments,
         steps=tuple(map(np.concatenate, zip(*steps, strict=True))) if steps else None,
-        best_loop=loops.best,
+        loops=joined(loops) if loops else None,
         trace=Trace(*map(np.stack, zip(*traced, strict=True))) if traced else None,
     )
 

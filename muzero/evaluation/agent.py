@@ -15,6 +15,7 @@ from mcts import Model, Search, SearchSettings, run
 from mcts.base import BoolArray, FloatArray, IntArray, RootOutput, SearchOutput
 from muzero.config.environments import EnvConfig
 from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
+from muzero.envs.loops import Keys
 from muzero.envs.numbering import UNCHANGED, Numbering
 from muzero.envs.seats import masked_softmax
 from muzero.envs.states import STATE, State
@@ -23,7 +24,7 @@ from muzero.evaluation.histories import MOST_EPISODES, Histories
 from muzero.evaluation.noise import ChoiceNoise
 from muzero.evaluation.repeats import move_keys, with_moves, with_repeat_cost
 from muzero.evaluation.saved_tree import SavedTree
-from muzero.inference.revisits import Keys, make_revisit_cost, no_memories
+from muzero.inference.revisits import make_revisit_cost, no_memories
 from muzero.inference.rules import RulesModel, SearchModel, plant_roots
 from muzero.inference.slots import EveryAction, Slots
 
@@ -126,6 +127,7 @@ class Agent:
         make_slots: Given the model, builds the mapping from search candidates to actions.
         noise: Scale of `ChoiceNoise`.
         revisit_cost: See `SearchConfig.revisit_cost`.
+        idle_reward: See `SearchConfig.idle_reward`.
     """
 
     def __init__(
@@ -140,6 +142,7 @@ class Agent:
         make_slots: Callable[[Model], Slots] = EveryAction,
         noise: float = 0.0,
         revisit_cost: float = 0.0,
+        idle_reward: float | None = None,
     ) -> None:
         self._noise = ChoiceNoise(noise)
         if settings is not None:
@@ -174,7 +177,8 @@ class Agent:
                 num_threads=num_threads,
             )
         )
-        self._revisits = make_revisit_cost(model, revisit_cost, settings)
+        self._revisits = make_revisit_cost(model, revisit_cost, settings, idle_reward)
+        self._limits_cost = idle_reward is not None
         self._repeat_cost = revisit_cost if self._revisits is None else 0.0
         self._memories: dict[Hashable, Keys] = {}
         self._actions, self._slots = actions, make_slots(self._revisits or model)
@@ -433,7 +437,14 @@ class Agent:
                 move_keys(observation, self.num_actions),
                 self._recall(episodes, len(legal)),
             )
-            logits = with_repeat_cost(root.prior_logits, legal, keys, memories, self._repeat_cost)
+            logits = with_repeat_cost(
+                root.prior_logits,
+                legal,
+                keys,
+                memories,
+                self._repeat_cost,
+                is_limited=self._limits_cost,
+            )
             root = RootOutput(logits, root.value)
         if self._search is None:
             best, output = self._without_search(root.prior_logits, legal), None

@@ -11,18 +11,17 @@ import numpy.typing as npt
 
 from mcts import SearchSettings
 from mcts.base import ROOT_INDEX, FloatArray, ModelOutput, Selection
+from muzero.envs.loops import MEMORY, NO_STATE, Keys
 from muzero.inference.base import NodeArray
 from muzero.inference.entity_rules import EntityRulesModel
 from muzero.inference.local import LocalModel
 
-Keys = npt.NDArray[np.int64]
 EntityModel = LocalModel | EntityRulesModel
 
-MEMORY = 64
-"""`H`: an episode remembers this many of its latest states."""
-NO_STATE = -1
 SMALLEST_VALUE = 0.1
 """Keeps the cost above 0 where the values are 0, in the units of training."""
+HIGHEST_COST = 0.5
+"""Of a whole path, as a fraction of the value. Waiting then stays better than losing that value."""
 
 
 class StateKeys:
@@ -56,10 +55,18 @@ class RevisitCost:
 
     Args:
         cost: Of one visit, as a fraction of the root's absolute value.
+        idle_reward: If given, values count from that of earning this forever, and the cost of a
+            path is limited to `HIGHEST_COST`.
     """
 
-    def __init__(self, model: EntityModel, cost: float, num_nodes: int) -> None:
+    def __init__(
+        self, model: EntityModel, cost: float, num_nodes: int, idle_reward: float | None = None
+    ) -> None:
         self._model, self._cost, self._keys = model, cost, StateKeys(model)
+        horizon = 1.0 / (1.0 - model.discount) if model.discount < 1.0 else MEMORY
+        self._idle_value = horizon * (idle_reward or 0.0)
+        self._most_visits = np.inf if idle_reward is None else HIGHEST_COST / cost
+        self._path_visits = np.zeros((model.batch_size, num_nodes), np.float32)
         self._node_keys = np.zeros((model.batch_size, num_nodes), np.int64)
         self._parents = np.zeros((model.batch_size, num_nodes), np.int32)
         self._memories, self._costs = no_memories(0), np.zeros(0, np.float32)
@@ -73,8 +80,13 @@ class RevisitCost:
         rows = np.arange(len(value))
         roots = self._keys.at(rows, np.full_like(rows, ROOT_INDEX))
         self._memories = np.column_stack([memories[:, 1:], roots])
-        self._costs = (self._cost * (np.abs(value) + SMALLEST_VALUE)).astype(np.float32)
+        at_stake = np.abs(value - self._idle_value) + SMALLEST_VALUE
+        self._costs = (self._cost * at_stake).astype(np.float32)
         return self._memories
+
+    def turn_off(self) -> None:
+        """Charges nothing from the next search on."""
+        self._cost = 0.0
 
     def remember(self, frames: Sequence[npt.NDArray[Any]]) -> Keys:
         """Returns the memory `[1, H]` of an episode whose earlier frames are `frames`."""
@@ -94,13 +106,17 @@ class RevisitCost:
         while (is_below := parent != ROOT_INDEX).any():
             visits += is_below & (self._node_keys[row, parent] == keys)
             parent = self._parents[row, parent]
+
+        charged = self._path_visits[row, selection.parent]
+        visits = np.minimum(visits, self._most_visits - charged)
+        self._path_visits[row, node] = charged + visits
         # The state after the end of an episode is arbitrary.
         reward = output.reward - self._costs[row] * visits * output.discount
         return ModelOutput(reward, output.discount, output.prior_logits, output.value)
 
 
 def make_revisit_cost(
-    model: object, cost: float | None, settings: SearchSettings | None
+    model: object, cost: float | None, settings: SearchSettings | None, idle_reward: float | None
 ) -> RevisitCost | None:
     """Returns the model to search with instead of `model`.
 
@@ -108,4 +124,6 @@ def make_revisit_cost(
     """
     if not cost or settings is None or not isinstance(model, EntityModel):
         return None
-    return RevisitCost(model, cost, settings.num_simulations + 1) if model.spec.grid else None
+    if model.spec.grid is None:
+        return None
+    return RevisitCost(model, cost, settings.num_simulations + 1, idle_reward)

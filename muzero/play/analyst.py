@@ -20,6 +20,7 @@ from mcts import RootOutput, Search
 from mcts.base import ROOT_INDEX, BoolArray, Selection
 from muzero.checkpoint import CheckpointError, CheckpointManager
 from muzero.config.environments import OpenSpielConfig
+from muzero.envs.loops import Keys
 from muzero.envs.numbering import UNCHANGED
 from muzero.envs.rendering import Image
 from muzero.envs.states import State
@@ -28,7 +29,7 @@ from muzero.evaluation.noise import ChoiceNoise
 from muzero.evaluation.players import AgentPlayer
 from muzero.evaluation.repeats import move_keys, with_repeat_cost
 from muzero.evaluation.saved_tree import SavedTree
-from muzero.inference.revisits import Keys, RevisitCost, make_revisit_cost
+from muzero.inference.revisits import RevisitCost, make_revisit_cost
 from muzero.inference.rules import SearchModel, plant_roots
 from muzero.inference.slots import Slots
 from muzero.play.analysis import Analysis
@@ -205,7 +206,10 @@ class Analyst:
             cost = self.builder.config.search.revisit_cost
             if cost and seen.moves is not None:
                 keys = move_keys(seen.observation, seen.legal.shape[1])
-                logits = with_repeat_cost(root.prior_logits, seen.legal, keys, seen.moves, cost)
+                is_limited = self.builder.config.search.idle_reward is not None
+                logits = with_repeat_cost(
+                    root.prior_logits, seen.legal, keys, seen.moves, cost, is_limited=is_limited
+                )
                 root = RootOutput(logits, root.value)
             root, legal = slots.roots(root, seen.legal, None)
             if self._revisits is not None:
@@ -328,7 +332,9 @@ class Analyst:
             self._search = self.builder.search(1, self._noise.scaled(settings))
             self._model = self.builder.model(1, num_simulations)
             self._model.load(self._weights, step)
-            self._revisits = make_revisit_cost(self._model, config.search.revisit_cost, settings)
+            self._revisits = make_revisit_cost(
+                self._model, config.search.revisit_cost, settings, config.search.idle_reward
+            )
             self._slots = self.builder.slots(1, settings)(self._revisits or self._model)
             self._num_simulations = num_simulations
         return self._search, self._model, self._slots

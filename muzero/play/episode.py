@@ -6,10 +6,11 @@ from typing import Any
 import numpy as np
 
 from mcts.base import ROOT_INDEX
+from muzero.envs.loops import MEMORY, Keys
 from muzero.envs.rendering import Scene, Stage, make_stage
 from muzero.envs.stacking import FrameStack
 from muzero.evaluation.repeats import move_keys, with_moves
-from muzero.inference.revisits import MEMORY, Keys, no_memories
+from muzero.inference.revisits import no_memories
 from muzero.metrics.png import png_url
 from muzero.play.analysis import Analysis
 from muzero.play.analyst import MAX_SIMULATIONS, AgentInput, Analyst

@@ -7,6 +7,7 @@ from typing import Self
 
 from muzero.checkpoint import CheckpointManager
 from muzero.config.schema import Config
+from muzero.config.store import CONFIG_FILE, save_changes
 from muzero.host.interrupt import raise_if_interrupted
 from muzero.metrics import MetricsLogger, Row
 from muzero.metrics.progress import Progress
@@ -89,6 +90,7 @@ class Runtime(ABC):
             while self._is_learning and not stop.requested:
                 before = self.learner_step
                 self._advance()
+                self._allow_useful_loops()
                 if self.learner_step > before:
                     self._run_periodic_tasks(before)
                 progress.tick(self.learner_step, self.totals.env_steps)
@@ -98,6 +100,7 @@ class Runtime(ABC):
                 if self._stop_step is not None and self.learner_step >= self._stop_step:
                     stop.request(f"stopping after learner step {self.learner_step}")
             self._end(stop)
+            self._allow_useful_loops()
         if not stop.requested:
             comparison = run_off(config, self.checkpoints, self.evaluations, self.learner_step)
             self._log(verdict(config, History.of(self.run_dir).table(), comparison))
@@ -133,6 +136,18 @@ class Runtime(ABC):
     @abstractmethod
     def _end(self, stop: GracefulStop) -> None:
         """Evaluates the final weights unless a stop was requested, and saves the run."""
+
+    def _allow_useful_loops(self) -> None:
+        """Saves `search.revisit_cost=0` once self-play has refuted `search.idle_reward`."""
+        search = self.config.search
+        if search.idle_reward is None or not self.totals.useful_loops:
+            return
+        search.revisit_cost = 0.0
+        search.idle_reward = None
+        self.evaluations.allows_loops = True
+        if (self.run_dir / CONFIG_FILE).is_file():  # a runtime that Python code built may have none
+            save_changes(self.config, self.run_dir, self.learner_step)
+        self._log("self-play shows that waiting can pay, so from now on search.revisit_cost=0")
 
     def _crossed(self, interval: int, before: int) -> bool:
         """Whether a multiple of `interval` was passed since step `before`; False if it is 0."""

@@ -26,10 +26,11 @@ from mcts import (
 from mcts.pipeline import SearchPair, run_pipelined, split_rows
 from muzero.config.schema import SelfPlayConfig
 from muzero.envs.actions import ActionArray
+from muzero.envs.loops import NO_STATE
 from muzero.envs.states import State
 from muzero.inference import root_values
 from muzero.inference.pair import ModelPair
-from muzero.inference.revisits import NO_STATE, make_revisit_cost, no_memories
+from muzero.inference.revisits import make_revisit_cost, no_memories
 from muzero.inference.rules import RulesModel, SearchModel, plant_roots
 from muzero.inference.slots import EveryAction, Slots
 
@@ -103,7 +104,7 @@ class MoveSearcher:
         root_value: `mean`, `policy` or `best`; see `SearchConfig.root_value`.
         make_slots: Given the model, builds the mapping from search candidates to actions. A
             `SearchPair` always searches all actions.
-        revisit_cost: See `SearchConfig.revisit_cost`.
+        revisit_cost, idle_reward: See `SearchConfig`.
     """
 
     def __init__(
@@ -116,6 +117,7 @@ class MoveSearcher:
         root_value: str,
         make_slots: Callable[[Model], Slots] = EveryAction,
         revisit_cost: float = 0.0,
+        idle_reward: float | None = None,
     ) -> None:
         self.model, self.search = model, search
         self._settings, self._root_value = settings, root_value
@@ -132,7 +134,7 @@ class MoveSearcher:
         self.num_simulations_made = 0
         """Simulations run by the last `decide`, including those whose result was ignored."""
         halves = model.halves if isinstance(model, ModelPair) else (model,)
-        self._revisits = make_revisit_cost(model, revisit_cost, settings)
+        self._revisits = make_revisit_cost(model, revisit_cost, settings, idle_reward)
         self._memories = no_memories(model.batch_size)
         self._counted = [CountedModel(self._revisits or half) for half in halves]
         self._slots = make_slots(self._counted[0])
@@ -217,6 +219,11 @@ class MoveSearcher:
         kept = self.search.keep_subtrees(np.where(goes_on, action, NO_TREE).astype(np.int32))
         self.model.move_nodes(kept.source, kept.num_nodes)
         self._keeps_trees = True
+
+    def allow_loops(self) -> None:
+        """Stops charging `revisit_cost`."""
+        if self._revisits is not None:
+            self._revisits.turn_off()
 
     def forget(self) -> None:
         """Discards all kept trees, for when the games have jumped to other positions."""

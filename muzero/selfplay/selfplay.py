@@ -16,6 +16,7 @@ from mcts.pipeline import SearchPair
 from muzero.config.schema import SelfPlayConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.base import OWNERSHIP, BatchedEnv, TimeStep
+from muzero.envs.loops import LoopFinder
 from muzero.envs.stacking import FrameStack
 from muzero.envs.states import SpotCheckedEnv, State, states_of
 from muzero.inference.pair import ModelPair
@@ -53,6 +54,7 @@ class SelfPlay:
         head, tail: Context positions before and after a segment; see `Recorder`.
         opponents: League opponents. By default the model plays both sides of every game.
         revisit_cost: See `SearchConfig.revisit_cost`.
+        idle_reward: See `SearchConfig.idle_reward`.
         keeps_best_episode: See `BestEpisode`. It needs one player and discrete actions.
     """
 
@@ -71,6 +73,7 @@ class SelfPlay:
         make_slots: Callable[[Model], Slots] = EveryAction,
         opponents: NoOpponents | None = None,
         revisit_cost: float = 0.0,
+        idle_reward: float | None = None,
         keeps_best_episode: bool = False,
     ) -> None:
         self.env, self.search = env, search
@@ -85,7 +88,9 @@ class SelfPlay:
             root_value=root_value,
             make_slots=make_slots,
             revisit_cost=revisit_cost,
+            idle_reward=idle_reward,
         )
+        self._idle_reward = idle_reward if revisit_cost else None
         if isinstance(model, RulesModel) and isinstance(env, SpotCheckedEnv):
             env.spot_check(model.rules)
         env_seed, own_seed = seed.spawn(2)
@@ -115,6 +120,7 @@ class SelfPlay:
             **self._context,
         )
         self._stack = FrameStack(spec, env.batch_size)
+        self._loops = LoopFinder(env.batch_size)
         self._time_step = env.reset(seed)
         self._best.begin(self._time_step.frame)
         everyone = np.ones(env.batch_size, np.bool_)
@@ -189,7 +195,18 @@ class SelfPlay:
         if len(rows) > 0:
             ended = after.terminated | after.truncated
             self._searcher.follow(action, goes_on=is_searched & ~ended)
+        self._check_loops(step, action, after)
         return self._advance(step, action, after, observation)
+
+    def _check_loops(self, before: TimeStep, action: ActionArray, after: TimeStep) -> None:
+        """Turns the cost of loops off if these moves show that waiting can pay."""
+        if self._idle_reward is None:
+            return
+        loops = self._loops.add(before, action, after.reward, after)
+        if loops.why_waiting_pays(self._idle_reward):
+            self._idle_reward = None
+            self._searcher.allow_loops()
+            self.totals.useful_loops += 1
 
     def _decide(
         self, rows: npt.NDArray[np.intp], observation: npt.NDArray[Any], learner_step: int
@@ -257,6 +274,8 @@ class SelfPlay:
         }
         seats, league = self._opponents.state()
         arrays |= self.openings.state() | self._exploration.state() | self._held.state() | seats
+        if self._idle_reward is not None:
+            arrays |= self._loops.state()
         meta = {
             "env": self.env.state(),
             "rng": self._rng.bit_generator.state,
@@ -305,6 +324,7 @@ class SelfPlay:
         self.openings.restore(arrays)
         self._exploration.restore(arrays)
         self._held.restore(arrays)
+        self._loops.restore(arrays)
         self.moves[:] = arrays["moves"]
         self._scores[:] = arrays["scores"]
         self._opponents.restore_games(arrays, meta)

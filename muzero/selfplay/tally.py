@@ -19,6 +19,8 @@ class Totals:
     simulations: int = 0
     rewarded_steps: int = 0
     """Moves whose reward was not 0."""
+    useful_loops: int = 0
+    """Times that an actor found that waiting can pay, contrary to `search.idle_reward`."""
 
 
 class Tally:

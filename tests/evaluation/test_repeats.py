@@ -33,3 +33,17 @@ def test_every_action_is_tried_on_a_static_screen(kind):
     agent = Agent(DislikesTheLastAction(), settings, num_actions=4, batch_size=1, revisit_cost=0.1)
     played = [agent.act(WAITING, episodes=["a"])[0] for _ in range(64)]
     assert played.index(3) == 30  # after ten repeats of each other action
+
+
+@pytest.mark.parametrize("kind", ["gumbel", "puct", None])
+def test_automatic_cost_never_selects_a_clearly_worse_action(kind):
+    settings = kind and SearchSettings(kind=kind, num_simulations=4, value_scale=1.0)
+    agent = Agent(
+        DislikesTheLastAction(),
+        settings,
+        num_actions=4,
+        batch_size=1,
+        revisit_cost=0.1,
+        idle_reward=0.0,
+    )
+    assert {agent.act(WAITING, episodes=["a"])[0] for _ in range(200)} == {0, 1, 2}

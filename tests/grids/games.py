@@ -86,6 +86,41 @@ class Odd(Walk):
         return observation, income + has_won, has_won, False, info
 
 
+class Rest(gymnasium.Env):
+    """A step earns `shift`, and `bonus` more in the last cell. Action 4 waits; no episode ends.
+
+    With a `delay`, the agent can leave its first cell only after that many steps.
+    """
+
+    observation_space = spaces.Box(0, 1, (1, SIDE, SIDE), np.float32)
+    action_space = spaces.Discrete(len(MOVES) + 1)
+
+    def __init__(self, shift=-1.0, bonus=1.0, delay=0):
+        self.shift = shift
+        self.bonus = bonus
+        self.delay = delay
+
+    def reset(self, *, seed=None, options=None):
+        super().reset(seed=seed)
+        self.player = (2, 2)
+        self.closed = self.delay
+        return self._observe(), {}
+
+    def step(self, action):
+        if action < len(MOVES) and not self.closed:
+            self.player = tuple(np.add(self.player, MOVES[action]).clip(0, SIDE - 1).tolist())
+        self.closed = max(self.closed - 1, 0)
+        reward = self.shift + self.bonus * (self.player == (SIDE - 1, SIDE - 1))
+        return self._observe(), reward, False, False, {}
+
+    def _observe(self):
+        planes = np.zeros((1, SIDE, SIDE), np.float32)
+        planes[0][self.player] = 1
+        return planes
+
+
+gymnasium.register("GridRest-v0", Rest, max_episode_steps=20)
 gymnasium.register("GridOdd-v0", Odd, max_episode_steps=12)
 gymnasium.register("GridWalk-v0", Walk, max_episode_steps=12)
 TASK = ("env=gym", "env.id=tests.grids.games:GridWalk-v0", "algorithm=muzero")
+REST = ("env=gym", "env.id=tests.grids.games:GridRest-v0")

@@ -107,6 +107,19 @@ def test_the_revisit_cost_ends_a_loop(cost, action):
     assert agent.act(FRAMES[:1], episodes=["a"])[0] == 0
 
 
+@pytest.mark.parametrize(
+    ("value", "idle_reward", "leaves"),
+    [(10.0, None, True), (10.0, 0.0, False), (1.5, 0.0, True), (1.5, 0.15, False)],
+)
+def test_automatic_cost_gives_up_at_most_half_of_the_value_above_idling(value, idle_reward, leaves):
+    """Moving on ends the episode with a reward of 1."""
+    model = exact_model(1, value=value)
+    agent = Agent(
+        model, SETTINGS, num_actions=2, batch_size=1, revisit_cost=0.1, idle_reward=idle_reward
+    )
+    assert any(agent.act(FRAMES[-2:-1], episodes=["a"])[0] for _ in range(64)) == leaves
+
+
 def test_the_picture_marks_only_cells_that_the_model_got_wrong():
     def num_marked(frames):
         return (draw_line(exact_model(1), frames, [1, 1]) == MISMATCH).all(2).sum()

@@ -206,6 +206,7 @@ class Builder:
                 config, num_games, partial(self._plain_searcher, num_games, settings), seed
             ),
             revisit_cost=config.search.revisit_cost or 0.0,
+            idle_reward=config.search.idle_reward,
             keeps_best_episode=config.network.has_entities,
         )
 
@@ -317,6 +318,7 @@ class Builder:
             make_slots=EveryAction if settings is None else self.slots(batch_size, settings),
             noise=self.config.evaluation.noise_for(self.spec.num_players),
             revisit_cost=self.config.search.revisit_cost or 0.0,
+            idle_reward=self.config.search.idle_reward,
         )
 
     def model(

@@ -75,6 +75,8 @@ class Evaluations:
         """Whether the learner's current weights are the best and have not been saved yet."""
         self.has_news = False
         """Whether there is a result that no checkpoint holds yet. The saver resets it."""
+        self.allows_loops = False
+        """Whether the run has turned `search.revisit_cost` off since it started."""
 
     @property
     def due(self) -> list[int]:
@@ -92,8 +94,9 @@ class Evaluations:
             return
         self._log(f"evaluating learner step {step}", logging.INFO)
         folder = self._run_dir / "evaluation" / f"step_{step:08d}"
+        task = Task(step, weights, folder, self._metrics.shows_images, self.allows_loops)
         try:
-            lost = self._evaluation.begin(Task(step, weights, folder, self._metrics.shows_images))
+            lost = self._evaluation.begin(task)
             if lost is not None:
                 self._log(
                     f"learner step {lost} is not evaluated: evaluations take longer than "

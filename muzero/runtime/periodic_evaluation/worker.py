@@ -47,6 +47,8 @@ class Task(NamedTuple):
     """Directory to write the games to."""
     draws: bool
     """Whether to render the policy image."""
+    allows_loops: bool = False
+    """Whether the run has turned `search.revisit_cost` off since it started."""
 
 
 class EvaluationWorker:
@@ -59,9 +61,14 @@ class EvaluationWorker:
     def __init__(self, builder: Builder) -> None:
         self._builder = builder
         self._evaluator, self._progress = RunEvaluator(builder), ProgressCheck(builder)
+        self._allows_loops = False
 
     def evaluate(self, task: Task) -> Evaluated:
         """Runs the evaluation, renders the policy image if requested, and checks for progress."""
+        if task.allows_loops and not self._allows_loops:
+            self._allows_loops = True
+            self._builder.config.search.revisit_cost = 0.0
+            self._evaluator = RunEvaluator(self._builder)
         weights = to_tensors(task.weights)
         try:
             reports = self._evaluator.evaluate(weights, task.step, task.folder)
