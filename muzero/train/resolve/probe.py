@@ -9,6 +9,7 @@ from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.config.schema import Config
 from muzero.envs.check import copy_problem, state_across_resets
 from muzero.envs.interface import RANDOM_SCORE, with_interface
+from muzero.envs.path_rewards import EPISODES_PER_TRIAL, NUM_TRIALS, path_reward_warning
 from muzero.envs.random_play import NUM_MOVES, NUM_ROWS, RandomPlay, omitted_state, play_randomly
 from muzero.envs.registry import make_spec
 from muzero.envs.whole_batches import simulator_size, whole_batch
@@ -111,6 +112,7 @@ class Probe:
         if warning := omitted_state(env, played):
             logger.warning("%s", warning)
         if isinstance(env, GymConfig):
+            self._check_path_rewards(env, played)
             # Some state changes only when an episode ends.
             num_moves = min(played.longest, LONGEST_RESET_CHECK) + RESET_CHECK_MOVES
             cost = 3 * _repeat(env) * self._size
@@ -126,6 +128,21 @@ class Probe:
             f"{self.num_steps:,}",
             "" if self._budget is None else ", in addition to replay.max_env_steps",
         )
+
+    def _check_path_rewards(self, env: GymConfig, played: RandomPlay) -> None:
+        """Warns of a total that is paid at the end, if the last rewards vary more than others."""
+        is_last = played.onward == 0.0
+        varies = len(set(played.rewards[is_last])) > len(set(played.rewards[~is_last]))
+        if not (varies and played.num_ends) or env.num_players > 1 or env.num_stacked_frames > 1:
+            return
+        spec = make_spec(env)
+        cost = EPISODES_PER_TRIAL * played.longest * _repeat(env)
+        num_trials = NUM_TRIALS if self._budget is None else min(NUM_TRIALS, self._left // cost)
+        if spec.is_batched or spec.actions.is_row or num_trials < 1:
+            return
+        self.num_steps += num_trials * cost
+        if warning := path_reward_warning(env, played.longest, num_trials):
+            logger.warning("%s", warning)
 
     def count_ends(self, env: GymConfig, repeats: Sequence[int]) -> dict[int, int]:
         """Counts terminated episodes for each action repeat, all with the same simulator steps.
