@@ -13,6 +13,24 @@ from gymnasium import spaces
 Step = tuple[Any, float, bool, bool, dict[str, Any]]
 
 
+def _instance(options: Any, size_argument: str, **random: Any) -> list[Any]:
+    """Returns the arrays of `options` in the order of the `random` ones, or else those."""
+    if not options:
+        return list(random.values())
+    if not random.keys() <= options.keys():
+        raise ValueError(f"an instance needs the options {list(random)}, but has {list(options)}")
+    arrays = []
+    for name, default in random.items():
+        array = np.array(options[name], float)
+        if array.shape != default.shape:
+            raise ValueError(
+                f"options[{name!r}] has the shape {array.shape}, but {size_argument}="
+                f"{len(default)} needs {default.shape}"
+            )
+        arrays.append(array)
+    return arrays
+
+
 class Tour(gymnasium.Env[Any, Any]):
     """Visit all cities and return (TSP). Columns: x, y, and whether visited, current and first.
 
@@ -28,7 +46,7 @@ class Tour(gymnasium.Env[Any, Any]):
         """Starts in the first city."""
         super().reset(seed=seed)
         cities = self.np_random.random((self.num_cities, 2))
-        self.cities = np.asarray((options or {}).get("cities", cities), float)
+        (self.cities,) = _instance(options, "num_cities", cities=cities)
         self.at, self.visited = 0, np.arange(self.num_cities) == 0
         return self._observe()
 
@@ -49,7 +67,10 @@ class Tour(gymnasium.Env[Any, Any]):
 
 
 class Knapsack(gymnasium.Env[Any, Any]):
-    """Pack the most valuable items. Columns: weight, value, whether taken, and the room left."""
+    """Pack the most valuable items. Columns: weight, value, whether taken, and the room left.
+
+    `options={"weights": [...], "values": [...]}` sets the instance, with numbers from 0 to 1.
+    """
 
     def __init__(self, num_items: int = 20, capacity: float = 3.0) -> None:
         self.observation_space = spaces.Box(0, max(capacity, 1.0), (num_items, 4), np.float32)
@@ -59,7 +80,10 @@ class Knapsack(gymnasium.Env[Any, Any]):
     def reset(self, *, seed: int | None = None, options: Any = None) -> tuple[Any, dict[str, Any]]:
         """Starts with an empty knapsack."""
         super().reset(seed=seed)
-        self.weights, self.values = self.np_random.uniform(0.1, 1.0, (2, self.num_items))
+        weights, values = self.np_random.uniform(0.1, 1.0, (2, self.num_items))
+        self.weights, self.values = _instance(options, "num_items", weights=weights, values=values)
+        if options and self.weights.min() > self.capacity:
+            raise ValueError(f"no item fits capacity={self.capacity}; scale the weights to it")
         self.taken, self.room = np.zeros(self.num_items, np.bool_), self.capacity
         return self._observe()
 
@@ -82,6 +106,7 @@ class Jobs(gymnasium.Env[Any, Any]):
     """Order jobs on one machine, for the least weighted tardiness.
 
     Each column is an entry of a `Dict`. Deadlines count from the current time.
+    `options={"duration": [...], "weight": [...], "deadline": [...]}` sets the instance.
     """
 
     def __init__(self, num_jobs: int = 15) -> None:
@@ -96,8 +121,11 @@ class Jobs(gymnasium.Env[Any, Any]):
     def reset(self, *, seed: int | None = None, options: Any = None) -> tuple[Any, dict[str, Any]]:
         """Starts at time 0, with deadlines that not all jobs can meet."""
         super().reset(seed=seed)
-        self.duration, self.weight = self.np_random.uniform(0.1, 1.0, (2, self.num_jobs))
-        self.deadline = self.duration.sum() * self.np_random.uniform(0.1, 0.7, self.num_jobs)
+        duration, weight = self.np_random.uniform(0.1, 1.0, (2, self.num_jobs))
+        deadline = duration.sum() * self.np_random.uniform(0.1, 0.7, self.num_jobs)
+        self.duration, self.weight, self.deadline = _instance(
+            options, "num_jobs", duration=duration, weight=weight, deadline=deadline
+        )
         self.done = np.zeros(self.num_jobs, np.bool_)
         return self._observe()
 

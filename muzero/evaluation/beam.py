@@ -22,6 +22,10 @@ CHILDREN_PER_STATE = 3
 """A beam that is ranked by values steps this many times its width."""
 CHUNK = 64
 """States that are stepped or evaluated between two looks at the clock."""
+LONGEST_EPISODE = 10_000
+"""Moves of an episode, if the environment has no time limit."""
+LONGEST_WAIT = 1_000
+"""Moves after which a beam that may loop gives up on the end of such a long episode."""
 
 
 class Line(NamedTuple):
@@ -50,7 +54,7 @@ class BeamSearch:
     """Runs beams from one start, and keeps the best complete episode of all of them.
 
     Of the lines that reach the same observation, a beam continues only those that have earned more
-    than all earlier ones.
+    than all earlier ones. That is a heuristic, since an observation may omit part of the state.
 
     Args:
         max_moves: A line of this length counts as complete.
@@ -64,16 +68,26 @@ class BeamSearch:
         self.best: Line | None = None
         self.num_steps = 0
         """Steps of copies so far."""
+        self.has_loops = False
+        """Whether lines of different lengths have reached the same observation."""
 
-    def run(self, width: int, *, by_value: bool, is_due: Callable[[], bool]) -> bool:
+    def run(
+        self, width: int, *, by_value: bool, is_due: Callable[[], bool], waits: bool = False
+    ) -> bool:
         """Runs one beam, ranked by values or else by the policy, until `is_due` returns True.
 
+        Args:
+            waits: Compares only lines of equal length, so that a line can stay in a loop.
+
         Returns:
-            Whether it has tried every line.
+            Whether its width has excluded no line.
         """
         beam, is_exhaustive = [self._start], True
         earned: dict[bytes, float] = {}
-        for depth in range(self._max_moves):
+        may_never_end = waits and self._max_moves >= LONGEST_EPISODE
+        for depth in range(LONGEST_WAIT if may_never_end else self._max_moves):
+            if waits:
+                earned.clear()
             if (scored := self._evaluate(beam, is_due)) is None:
                 return False
             log_policy, value = scored
@@ -94,6 +108,7 @@ class BeamSearch:
                 chosen, order = np.split(order, [min(CHUNK, count - len(children))])
                 for line in self._play(beam, chosen, log_policy, depth):
                     key = self._rules.frames([line.state]).tobytes()
+                    self.has_loops |= key in earned and key not in children
                     if line.total > earned.get(key, -np.inf):
                         children[key], earned[key] = line, line.total
             is_exhaustive &= len(order) == 0

@@ -18,6 +18,7 @@ from muzero.config.environments import GymConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.base import BoolArray, EnvSpec
 from muzero.envs.gym.adapter import make_row
+from muzero.envs.gym.bounds import BoundsCheck
 from muzero.envs.gym.frames import MASK
 from muzero.envs.gym.parts import encode_action
 from muzero.envs.gym.pettingzoo import adapted
@@ -40,6 +41,8 @@ class GymTranslator:
             self._space: Any = row.env.observation_space
         finally:
             row.close()
+        leaves = [leaf for each in self._frames.converters for leaf in each.leaves]
+        self._bounds = BoundsCheck(config.id, leaves)
         self.unit = 1.0 / (config.reward_scale or 1.0)
         self._name, self._two_players = config.id, config.num_players == 2
         self._action_repeat, self._num_states = config.action_repeat, 0
@@ -179,6 +182,7 @@ class GymTranslator:
             encoded = encode_action(self._actions.space, action)
         frame = self._frames.frame(observation, player, encoded)
         self._check_finite(frame)
+        self._bounds.check(observation)
         return frame
 
     def _check_finite(self, frame: npt.NDArray[Any]) -> None:

@@ -5,7 +5,7 @@ import time
 from collections.abc import Callable, Mapping
 from contextlib import closing
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, cast
 
 import numpy as np
 
@@ -13,17 +13,21 @@ from muzero.config.environments import GymConfig
 from muzero.envs.registry import make_rules
 from muzero.envs.states import RunningEnv, start_key
 from muzero.evaluation.agent import Agent
-from muzero.evaluation.beam import BeamSearch
+from muzero.evaluation.beam import LONGEST_EPISODE, BeamSearch
+from muzero.evaluation.exhaustive import ExhaustiveSearch
+from muzero.evaluation.instance import Instance
 from muzero.inference.local import LocalModel
 from muzero.inference.rules import NetworkRulesModel, model_input
 
 if TYPE_CHECKING:
     import gymnasium
 
+    from muzero.envs.gym.rules import GymRules
+
 MAX_WIDTH = 16_384
 """Limits the memory, since each state of a beam is a copy of the environment."""
-LONGEST_EPISODE = 10_000
-"""Moves of an episode, if the environment has no time limit."""
+WAITING_DIVISOR = 4
+"""A beam that may loop is this many times narrower, since it often runs to the time limit."""
 POLICY_WIDTH = 3
 """A beam that is ranked by the policy is this many times as wide, and takes about as long."""
 
@@ -39,7 +43,7 @@ class Solution:
     terminated: bool
     """Whether the episode ended by itself, and not by a time limit."""
     is_optimal: bool
-    """Whether the search tried all lines. That proves it if observations show the whole state."""
+    """Whether a search of all the environment's states has proved that no episode scores more."""
     num_steps: int
     """Steps that the search took in copies of the environment."""
 
@@ -57,6 +61,7 @@ def solve(
 
     It runs beam searches of doubling width over copies of the environment, ranked in turn by the
     agent's policy and by its values. Their order is fixed, so more time never gives a lower score.
+    Once a beam holds every observation, an exhaustive search tries to prove the optimum.
     If the agent was trained on this instance only, it starts from the best episode of training.
     The search continues past `seconds` only until it has one complete episode.
 
@@ -70,8 +75,8 @@ def solve(
         clock: Measures `seconds`; `time.process_time` counts CPU time instead.
 
     Raises:
-        ValueError: The agent or the environment is not supported, or the replayed episode differs
-            from the searched one, as it does with chance.
+        ValueError: The agent or the environment is not supported, `reset` ignores the options, or
+            the replayed episode differs from the searched one, as it does with chance.
     """
     if not 0.0 < seconds < math.inf:
         raise ValueError(f"seconds={seconds} must be a number above 0")
@@ -90,20 +95,32 @@ def solve(
             return solve(agent, own, seconds=seconds, seed=seed, options=options, clock=clock)
     deadline, translator, rules = clock() + seconds, agent.translator, make_rules(config)
     assert translator is not None
-    instance: dict[str, Any] = {"seed": seed, "options": options}
-    seen = translator.position(*env.reset(**instance))
+    instance = Instance(seed, options)
+    seen = translator.position(*instance.checked_reset(env))
     start = rules.copy(RunningEnv(env, (seed, 0), 0, None if seen.legal is None else seen.legal[0]))
     frame = seen.observation[0].astype(rules.spec.frame_dtype)
+    time_limit = _time_limit(env, config) or rules.spec.max_episode_steps
+    max_moves = time_limit or LONGEST_EPISODE
     search = BeamSearch(
         rules,
         lambda observation, legal: network.predict(model_input(network, observation, legal)),
         start._replace(frame=frame),
         network.discount,
-        rules.spec.max_episode_steps or LONGEST_EPISODE,
+        max_moves,
     )
     if (known := agent.best_episode) and known.start == start_key(frame):
         search.follow(known.actions)
-    is_optimal = _widen(search, lambda: search.best is not None and clock() >= deadline)
+
+    exhaustive = ExhaustiveSearch(
+        cast("GymRules", rules), max_moves, MAX_WIDTH, lambda: clock() >= deadline
+    )
+    is_small = _widen(search, lambda: search.best is not None and clock() >= deadline)
+    optimum = exhaustive.run(start) if is_small else None
+    is_optimal = False
+    if optimum is not None and (time_limit or len(optimum) < max_moves):  # or it would never end
+        search.follow(optimum)
+        is_optimal = True
+
     if search.best is None:
         raise ValueError(
             f"{config.name}: every line returns to an earlier observation before its episode ends. "
@@ -111,27 +128,47 @@ def solve(
         )
     actions = translator.named(np.array(search.best.actions)).tolist()
     score, terminated = _replay(env, instance, actions, search.best.total * translator.unit)
-    return Solution(actions, score, terminated, is_optimal, search.num_steps)
+    return Solution(actions, score, terminated, is_optimal, search.num_steps + exhaustive.num_steps)
+
+
+def _time_limit(env: "gymnasium.Env[Any, Any]", config: GymConfig) -> int | None:
+    """Returns the moves that the wrappers of `env` allow, which may differ from training."""
+    from gymnasium.wrappers import TimeLimit
+
+    from muzero.envs.gym.wrappers import RepeatedActions, layers
+
+    limits = []
+    steps_per_move = 1
+    for layer in layers(env):
+        if isinstance(layer, RepeatedActions):
+            steps_per_move = config.action_repeat or 1
+        elif isinstance(layer, TimeLimit):
+            limits.append(math.ceil(layer._max_episode_steps / steps_per_move))
+    return min(limits, default=None)
 
 
 def _widen(search: BeamSearch, is_due: Callable[[], bool]) -> bool:
-    """Runs wider and wider beams. Returns whether one of them tried every line."""
-    if search.run(1, by_value=False, is_due=is_due):
-        return True
+    """Runs wider and wider beams. Returns whether one of them held every observation."""
+    search.run(1, by_value=False, is_due=is_due)
+    if search.has_loops:  # this beam meets no dead end, so it completes an episode early
+        search.run(1, by_value=False, is_due=is_due, waits=True)
     for width in (2**power for power in range(MAX_WIDTH.bit_length())):
-        for by_value, factor in ((True, 1), (False, POLICY_WIDTH)):
-            if is_due():
-                return False
-            if search.run(min(factor * width, MAX_WIDTH), by_value=by_value, is_due=is_due):
-                return True
+        is_complete = search.run(width, by_value=True, is_due=is_due)
+        if not is_complete:
+            wider = min(POLICY_WIDTH * width, MAX_WIDTH)
+            is_complete = search.run(wider, by_value=False, is_due=is_due)
+        if search.has_loops and width >= WAITING_DIVISOR:
+            search.run(width // WAITING_DIVISOR, by_value=True, is_due=is_due, waits=True)
+        if is_complete or is_due():
+            return is_complete
     return False
 
 
 def _replay(
-    env: "gymnasium.Env[Any, Any]", instance: dict[str, Any], actions: list[Any], expected: float
+    env: "gymnasium.Env[Any, Any]", instance: Instance, actions: list[Any], expected: float
 ) -> tuple[float, bool]:
     """Returns the score of the actions, and whether they terminate the episode."""
-    env.reset(**instance)
+    instance.reset(env)
     rewards, terminated, truncated = [], False, False
     for action in actions:
         if terminated or truncated:

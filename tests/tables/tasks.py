@@ -4,7 +4,7 @@ import gymnasium
 import numpy as np
 from gymnasium import spaces
 
-from muzero.envs.problems import Knapsack
+from muzero.envs.problems import Knapsack, Tour
 
 TOUR = ("env=gym", "env.id=muzero.envs.problems:muzero/Tour-v0")
 PICK = ("env=gym", "env.id=tests.tables.tasks:Pick-v0")
@@ -79,5 +79,19 @@ class PaddedKnapsack(Knapsack):
         return np.column_stack([rows, self.is_real]) * self.is_real[:, None], info
 
 
+class LateTour(Tour):
+    """Charges the whole length in the last step."""
+
+    def reset(self, *, seed=None, options=None):
+        self.total = 0.0
+        return super().reset(seed=seed, options=options)
+
+    def step(self, action):
+        observation, reward, is_over, _, info = super().step(action)
+        self.total += reward
+        return observation, self.total * is_over, is_over, False, info
+
+
+gymnasium.register("LateTour-v0", LateTour)
 gymnasium.register("PaddedKnapsack-v0", PaddedKnapsack)
 gymnasium.register("Pick-v0", Pick)

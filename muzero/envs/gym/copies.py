@@ -5,10 +5,12 @@ random events that the real episode is about to have.
 """
 
 import hashlib
+import io
 import pickle
 import random
 from copy import deepcopy
 from operator import attrgetter
+from types import FunctionType
 from typing import Any, NamedTuple, Protocol
 
 import gymnasium
@@ -92,6 +94,13 @@ class Copier(Protocol):
         """Returns the random generators of `env`, in the order in which `restore` seeds them."""
         ...
 
+    def digest(self, snapshot: Any) -> bytes | None:
+        """Returns a hash of the whole state; None if that cannot be pickled.
+
+        Equal hashes mean equal states. Equal states may have different hashes.
+        """
+        ...
+
 
 def make_copier(spare: AnyEnv) -> Copier:
     """Returns the copier for environments like `spare`, which it may take over."""
@@ -136,6 +145,32 @@ class StateMethods:
     def generators(self, env: AnyEnv) -> list[Any]:
         """Returns the generators among the attributes of the environment and its wrappers."""
         return [attrgetter(path)(env) for path in generator_paths(env)]
+
+    def digest(self, snapshot: Any) -> bytes | None:
+        """Hashes the result of `get_state`."""
+        return _digest(snapshot, {})
+
+
+class _StatePickler(pickle.Pickler):
+    """Writes code, generators and the objects with `names` as references instead of by value."""
+
+    def __init__(self, file: io.BytesIO, names: dict[int, int]) -> None:
+        super().__init__(file)
+        self._names = names
+
+    def persistent_id(self, value: Any) -> int | None:
+        if isinstance(value, type | FunctionType):  # copies share them
+            return id(value)
+        return -1 if is_generator(value) else self._names.get(id(value))
+
+
+def _digest(state: Any, names: dict[int, int]) -> bytes | None:
+    file = io.BytesIO()
+    try:
+        _StatePickler(file, names).dump(state)
+    except (pickle.PicklingError, AttributeError, TypeError):
+        return None
+    return hashlib.blake2b(file.getvalue(), digest_size=16).digest()
 
 
 def _copied(state: Any) -> Any:
@@ -193,6 +228,12 @@ class DeepCopies:
     def generators(self, env: AnyEnv) -> list[Any]:
         """Returns all generators that a deep copy would contain."""
         return [own for own, _ in _deep_copy(env, _constants(env))[1] if is_generator(own)]
+
+    def digest(self, snapshot: _Copy) -> bytes | None:
+        """Hashes the attributes of all layers, which `EzPickle` would leave out."""
+        own = [layer for _, layer in all_layers(snapshot.env)]
+        names = {key: index for index, key in enumerate([*snapshot.shared, *map(id, own)])}
+        return _digest([vars(layer) for layer in own], names)
 
 
 def _deep_copy(env: AnyEnv, shared: dict[int, Any]) -> tuple[AnyEnv, list[tuple[Any, Any]]]:
