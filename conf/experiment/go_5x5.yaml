@@ -5,7 +5,7 @@ defaults:
   - override /env: go
 
 env:
-  num_stacked_frames: 1  # stacked frames would select the latent model
+  num_stacked_frames: 1  # more would select the latent model; the run adds the last move itself
   parameters:
     board_size: 5
 

@@ -119,11 +119,13 @@ def play_randomly(
     num_moves: int = NUM_MOVES,
     num_rows: int = NUM_ROWS,
     max_moves: int = 0,
+    compares_stacks: bool = False,
 ) -> RandomPlay:
     """Plays about `num_moves` random moves in `num_rows` games at once, with a fixed seed.
 
     Args:
         max_moves: Play continues up to this many moves until every game has finished an episode.
+        compares_stacks: Whether to look for chance and loops even if frames are stacked.
     """
     env = make_env(replace(config, staggered=False), num_rows)
     rng = np.random.default_rng(0)
@@ -134,7 +136,7 @@ def play_randomly(
     # Hashes, because images take much memory.
     outcomes: dict[int, int] = {}
     masks: dict[int, int] = {}
-    compares = config.num_stacked_frames == 1 and not env.spec.actions.is_row
+    compares = (compares_stacks or config.num_stacked_frames == 1) and not env.spec.actions.is_row
     loop_finder = LoopFinder(num_rows)
     loops: list[Loops] = []
     num_again = num_different = num_aliased = 0

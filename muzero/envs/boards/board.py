@@ -46,6 +46,8 @@ class Board:
     """
     has_chance: bool = False
     """Whether chance follows a move, so that a predicted position is an afterstate."""
+    counts_passes: bool = False
+    """Whether a position with stacked frames has a plane for the number of consecutive passes."""
 
     @property
     def num_planes(self) -> int:

@@ -18,6 +18,7 @@ from muzero.envs.boards.board import Board
 from muzero.envs.boards.counts import Counts, find_counts
 from muzero.envs.boards.games import Games, play_games
 from muzero.envs.boards.layouts import Layout, Moves
+from muzero.envs.boards.passes import keeps_numbers, passes_to_end
 from muzero.envs.boards.planes import (
     MAX_FLAT_SIDE,
     MIN_SIDE,
@@ -54,6 +55,8 @@ class Derived(NamedTuple):
     """None if the game has a board, or observations other than a short vector of counts."""
     branching_factor: float = 0.0
     """Mean number of legal moves; 0 without a board."""
+    num_frames: int = 1
+    """Frames that show the passes before a position; 1 if the game has none."""
 
     def with_chance(self) -> "Derived":
         """Returns the description of a game in which chance follows a move."""
@@ -102,6 +105,7 @@ def derive(config: EnvConfig) -> Derived:
             if (reading := _read(config.name, channels, games, declared, known, spec.frame_shape))
         ]
         if not readings:
+            num_frames = max(passes_to_end(env, games, keeps_numbers(games)), 1)
             is_vector = len(spec.frame_shape) == 1 and not spec.layout
             if (
                 is_vector
@@ -109,10 +113,12 @@ def derive(config: EnvConfig) -> Derived:
                 and (counts := find_counts(games.frames))
             ):
                 summary = f"a position is {len(counts.lowest)} counts, without a board"
-                return Derived(length, summary=summary, counts=counts)
-            return Derived(length)
+                return Derived(length, summary=summary, counts=counts, num_frames=num_frames)
+            return Derived(length, num_frames=num_frames)
         planes, handover, layout, rate, _ = max(readings, key=lambda reading: reading.hit_rate)
         symmetries = None if spec.symmetries else find_symmetries(env, games, planes, layout)
+        is_pass = _moves(planes.read(games.frames), handover, games).changed.sum(1) == 0
+        num_frames = max(passes_to_end(env, games, is_pass), 2) if is_pass.any() else 1
     view = Mirror(*(np.arange(len(each)) for each in handover))
     if handover.is_identity:
         view = handover = find_opposite(planes, planes.read(games.frames), games)
@@ -124,7 +130,15 @@ def derive(config: EnvConfig) -> Derived:
     if not view.is_identity:
         parts.append("player 1 sees it with the sides swapped")
     board, branching = _board(planes, view, handover, layout), float(games.legal.sum(1).mean())
-    return Derived(length, board, symmetries, "; ".join(parts), branching_factor=branching)
+    board = replace(board, counts_passes=num_frames > 1)
+    return Derived(
+        length,
+        board,
+        symmetries,
+        "; ".join(parts),
+        branching_factor=branching,
+        num_frames=num_frames,
+    )
 
 
 def find_channels(config: EnvConfig) -> str | None:

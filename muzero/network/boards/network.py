@@ -65,8 +65,9 @@ class BoardNetwork(ChangesNetwork):
     Policy and legal moves add a term from each action's square, whose weights all squares share, to
     a dense head.
 
-    With two stacked frames, a position has two more planes: the squares that the last move changed,
-    and whether the same player made it. With chance, one more marks an afterstate.
+    With stacked frames, a position has two more planes: the squares that the last move changed, and
+    whether the same player made it. In a game with passes, a third counts the consecutive ones.
+    With chance, one more marks an afterstate.
     """
 
     def __init__(
@@ -82,8 +83,9 @@ class BoardNetwork(ChangesNetwork):
     ) -> None:
         assert spec.board is not None
         board, channels = spec.board, towers.num_channels
-        self._remembers = spec.num_stacked_frames == 2
-        num_planes = board.num_planes + 2 * self._remembers + board.has_chance
+        self._remembers = spec.num_stacked_frames > 1
+        self._counts_passes = self._remembers and board.counts_passes
+        num_planes = board.num_planes + 2 * self._remembers + self._counts_passes + board.has_chance
         shape = board.height * board.width, num_planes
         super().__init__(spec, shape, value_support, reward_support, has_chance=board.has_chance)
         self._board = board.height, board.width
@@ -110,10 +112,13 @@ class BoardNetwork(ChangesNetwork):
     def observe(self, observation: Tensor) -> tuple[Tensor, Tensor]:
         """Returns the positions and players of observations `[B, *O]`."""
         frames = self.scaled(observation, torch.float32).chunk(self.spec.num_stacked_frames, 1)
-        position, player = self.view(frames[-1])
-        if self._remembers:
-            before, mover = self.view(frames[0])
-            position = self.view.with_last_move(position, before, (mover != player).long())
+        position, player = self.view(frames[0])
+        if self._counts_passes:
+            position = F.pad(position, (0, 3))  # nothing is known of earlier moves
+        for frame in frames[1:]:
+            mover = player
+            state, player = self.view(frame)
+            position = self._with_history(state, position, (mover != player).long())
         if self.has_chance:
             position = F.pad(position, (0, 1))
         return position.to(self.anywhere.weight.dtype), player
@@ -146,8 +151,18 @@ class BoardNetwork(ChangesNetwork):
         """Hands `state` over, and adds the planes that the network keeps itself."""
         state = self.view.hand_over(state, passes)
         if self._remembers:
-            state = self.view.with_last_move(state, position, passes)
+            state = self._with_history(state, position, passes)
         return F.pad(state, (0, 1), value=1.0) if self.has_chance else state
+
+    def _with_history(self, state: Tensor, before: Tensor, turns: Tensor) -> Tensor:
+        """Adds the planes of the move from `before`. `turns` `[B]` is 1 if the player changed."""
+        state = self.view.with_last_move(state, before, turns)
+        if not self._counts_passes:
+            return state
+        is_pass = state[..., -2:].amax((1, 2), keepdim=True) == 0.0
+        earlier = before[..., state.shape[2], None]
+        count = (earlier + 1.0).clamp(max=self.spec.num_stacked_frames) * is_pass
+        return torch.cat((state, count.to(state.dtype)), 2)
 
 
 def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> BoardNetwork:
@@ -166,9 +181,10 @@ def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> Board
 def problems(config: ResNetConfig, spec: NetworkSpec) -> Iterator[str]:
     """Yields a message if a requirement of predicted changes is not met."""
     game = "a two-player game whose actions are played on a board (see docs/board_games.md)"
+    counts_passes = spec.board is not None and spec.board.counts_passes
     own = {
         game: spec.board is not None,
         "network.downsample=1": config.downsample == 1,
-        "env.num_stacked_frames=1 or 2": spec.num_stacked_frames <= 2,
+        "env.num_stacked_frames=1 or 2": spec.num_stacked_frames <= 2 or counts_passes,
     }
     return unmet(config, spec, own)

@@ -61,19 +61,28 @@ def fit(command: Command) -> Command:
         )
     else:
         source = source_config(command.composed)
-        has_chance = _has_chance(env) or _marks_afterstates(source)
-        command = _fit_history(_fit_network(command, derived, has_chance), spec)
+        has_chance = _has_chance(env, derived) or _source_has(source, "has_chance")
+        command = _fit_history(
+            _fit_network(command, derived, has_chance), spec, derived, has_chance
+        )
         command = _give_way(games.fit_training(command, spec, derived, has_chance))
         # The weights of a source that marks none have no input for that.
-        if has_chance and (source is None or _marks_afterstates(source)):
+        if has_chance and (source is None or _source_has(source, "has_chance")):
             derived = derived.with_chance()
+    if command.config.env.num_stacked_frames < derived.num_frames:
+        logger.warning(
+            "%s: a move can leave the position unchanged, and the network does not see such "
+            "passes. If they can end the game, it needs %d stacked frames (env.num_stacked_frames)",
+            env.name,
+            derived.num_frames,
+        )
     if command.composed.search.dynamics == "learned" and "search.dynamics" not in command.stated:
         condition = " (if its state can be copied)" if isinstance(env, GymConfig) else ""
         command = command.note(
             f"The search learns the rules. search.dynamics=rules lets it use those of {env.name} "
             f"instead{condition}, which usually plays better after the same time"
         )
-    return command.with_derived(_plain(derived))
+    return command.with_derived(_plain(derived, command.composed))
 
 
 def fit_board(config: Config, derived: Mapping[str, Any] | None) -> Config:
@@ -87,13 +96,17 @@ def fit_board(config: Config, derived: Mapping[str, Any] | None) -> Config:
         if spec.num_players == 2 and not spec.actions.is_row:
             found = derive(config.env)
             logger.info("%s: random games show that %s", spec.name, found.summary)
-            derived = _plain(found)
+            derived = _plain(found, config)
     if derived is None:
         return config
     return replace(config, env=with_interface(config.env, **{DERIVED: derived}))
 
 
-def _plain(derived: Derived) -> dict[str, Any]:
+def _plain(derived: Derived, config: Config) -> dict[str, Any]:
+    source = source_config(config)
+    if derived.board and source is not None and source is not config:  # its weights fix the planes
+        board = replace(derived.board, counts_passes=_source_has(source, "counts_passes"))
+        derived = derived._replace(board=board)
     parts = {"board": derived.board, "counts": derived.counts, "symmetries": derived.symmetries}
     return {name: to_plain(part) for name, part in parts.items() if part is not None}
 
@@ -102,10 +115,14 @@ def _is_backgammon(env: EnvConfig) -> bool:
     return isinstance(env, OpenSpielConfig) and env.game.partition("(")[0] == "backgammon"
 
 
-def _has_chance(env: EnvConfig) -> bool:
-    if isinstance(env, GymConfig):
-        return play_randomly(env, 1.0).stochastic if env.stochastic is None else env.stochastic
-    return make_rules(env).num_outcomes > 0
+def _has_chance(env: EnvConfig, derived: Derived) -> bool:
+    if not isinstance(env, GymConfig):
+        return make_rules(env).num_outcomes > 0
+    if env.stochastic is not None:
+        return env.stochastic
+    if has_passes := derived.num_frames > 1:  # in one frame, the end after a pass looks random
+        env = describe_env(replace(env, num_stacked_frames=derived.num_frames))
+    return play_randomly(env, 1.0, compares_stacks=has_passes).stochastic
 
 
 def _fit_network(command: Command, derived: Derived, has_chance: bool) -> Command:
@@ -126,6 +143,8 @@ def _fit_network(command: Command, derived: Derived, has_chance: bool) -> Comman
         return _latent_network(command, "env.num_stacked_frames is above 1", has_chance)
     if has_chance and learns_model and (reason := legacy.why_chance_codes(command)):
         return _latent_network(command, reason, has_chance)
+    if has_counts and derived.num_frames > 1 and _may_stack_frames(command):
+        return _latent_network(command, "counts do not show the passes that end a game", has_chance)
     if has_counts:
         counts: Settings = {"network.transition": "changes"}
         if config.network.size is None:
@@ -146,19 +165,35 @@ def _fit_network(command: Command, derived: Derived, has_chance: bool) -> Comman
     return command.choose({"network": "board"} | widths, reason)
 
 
-def _marks_afterstates(source: Config | None) -> bool:
+def _source_has(source: Config | None, flag: str) -> bool:
+    """Returns whether the board or the counts of `init_from` have this flag set."""
     parts = saved_interface(source.env).get(DERIVED, {}) if source else {}
-    return any(part.get("has_chance") for part in parts.values())
+    return any(part.get(flag) for part in parts.values())
 
 
-def _fit_history(command: Command, spec: EnvSpec) -> Command:
-    """Shows the board network the last move, if a turn can have several parts."""
+def _may_stack_frames(command: Command) -> bool:
+    config = command.composed
+    is_new = config.init_from is None and not config.data.paths
+    return is_new and "env.num_stacked_frames" not in command.stated
+
+
+def _fit_history(command: Command, spec: EnvSpec, derived: Derived, has_chance: bool) -> Command:
+    """Shows the network the last moves, if the game has passes or turns of several parts."""
     config = command.config
-    is_free = config.init_from is None and not config.data.paths
-    if not (is_free and games.has_board_network(config) and spec.turn_order == "repeated"):
+    has_board = games.has_board_network(config)
+    takes_history = has_board or transition_of(config.network) in ("latent", "codes")
+    if not (_may_stack_frames(command) and takes_history):
         return command
-    reason = "a player may move twice in a row, and the first move can restrict the second"
-    return command.choose({"env.num_stacked_frames": 2}, reason)
+    if derived.num_frames > config.env.num_stacked_frames:
+        reason = "a move can leave the position unchanged, so one frame does not show a pass"
+        settings: Settings = {"env.num_stacked_frames": derived.num_frames}
+        if has_chance and isinstance(config.env, GymConfig) and not has_board:
+            settings["env.stochastic"] = True  # the later probe finds no chance in stacked frames
+        return command.choose(settings, reason)
+    if has_board and spec.turn_order == "repeated":
+        reason = "a player may move twice in a row, and the first move can restrict the second"
+        return command.choose({"env.num_stacked_frames": 2}, reason)
+    return command
 
 
 def _latent_network(command: Command, reason: str, has_chance: bool) -> Command:
