@@ -128,6 +128,7 @@ class Agent:
         noise: Scale of `ChoiceNoise`.
         revisit_cost: See `SearchConfig.revisit_cost`.
         idle_reward: See `SearchConfig.idle_reward`.
+        check_observation: Receives each batch of observations; see `ConversionCheck`.
     """
 
     def __init__(
@@ -143,11 +144,13 @@ class Agent:
         noise: float = 0.0,
         revisit_cost: float = 0.0,
         idle_reward: float | None = None,
+        check_observation: Callable[[npt.NDArray[Any]], None] | None = None,
     ) -> None:
         self._noise = ChoiceNoise(noise)
         if settings is not None:
             settings = self._noise.scaled(settings)
         self.model = model
+        self.check_observation = check_observation
         self.settings = settings
         self.batch_size = batch_size
         self.num_actions = num_actions
@@ -431,6 +434,8 @@ class Agent:
         episodes: Sequence[Hashable] | None,
     ) -> tuple[ActionArray, SearchOutput | None]:
         """Returns the best actions from `root`, and the output of the search if there is one."""
+        if self.check_observation is not None:
+            self.check_observation(observation)
         keys = memories = None
         if self._repeat_cost and episodes is not None:
             keys, memories = (

@@ -99,6 +99,8 @@ def solve(
     seen = translator.position(*instance.checked_reset(env))
     start = rules.copy(RunningEnv(env, (seed, 0), 0, None if seen.legal is None else seen.legal[0]))
     frame = seen.observation[0].astype(rules.spec.frame_dtype)
+    if agent.check_observation is not None:
+        agent.check_observation(frame[None])
     time_limit = _time_limit(env, config) or rules.spec.max_episode_steps
     max_moves = time_limit or LONGEST_EPISODE
     search = BeamSearch(

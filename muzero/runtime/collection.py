@@ -4,6 +4,7 @@ Both collectors do the same work with the same seeds, so the choice affects only
 """
 
 import time
+from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
@@ -11,6 +12,7 @@ import torch
 
 from mcts.compile_time import add_wait, compile_seconds
 from muzero.config.schema import Config
+from muzero.envs.boards.conversion import deferred_warnings
 from muzero.metrics import Stopwatch
 from muzero.replay.episode import Segment
 from muzero.replay.storage import RootPositions
@@ -62,6 +64,8 @@ class Collected:
     """Self-play counters since the start of the run."""
     compile_seconds: float = 0.0
     """Time that the chunk spent on compiling kernels."""
+    warnings: Sequence[str] = ()
+    """Those of `ConversionCheck`, for the log of the run."""
 
 
 class LocalCollector:
@@ -86,7 +90,7 @@ class LocalCollector:
     def collect(self, work: Work) -> Collected:
         """Does a chunk of work."""
         compiled_before = compile_seconds()
-        with self._timer.measure("busy"):
+        with self._timer.measure("busy"), deferred_warnings() as warnings:
             self._load(work)
             segments: list[Segment] = []
             for _ in range(work.num_moves):
@@ -95,7 +99,7 @@ class LocalCollector:
             if work.positions is not None and self.refresher is not None:
                 refreshed = self.refresher.refresh(work.positions)
         totals = replace(self.selfplay.totals)
-        return Collected(segments, refreshed, totals, compile_seconds() - compiled_before)
+        return Collected(segments, refreshed, totals, compile_seconds() - compiled_before, warnings)
 
     def report(self) -> dict[str, float]:
         """Returns self-play's metrics, and the fraction of time worked since the last call."""

@@ -297,6 +297,8 @@ class LocalRuntime(Runtime):
         with self.timer.measure("selfplay"):  # the learner is blocked here
             collected = self.collector.finish()
         self._totals = collected.totals
+        for warning in collected.warnings:
+            self._log(warning, logging.WARNING)
         with self.timer.measure("replay"):
             for segment in collected.segments:
                 self.replay.add(segment)

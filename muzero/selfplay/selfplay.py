@@ -55,6 +55,7 @@ class SelfPlay:
         opponents: League opponents. By default the model plays both sides of every game.
         revisit_cost: See `SearchConfig.revisit_cost`.
         idle_reward: See `SearchConfig.idle_reward`.
+        check_observation: Receives each batch of observations; see `ConversionCheck`.
         keeps_best_episode: See `BestEpisode`. It needs one player and discrete actions.
     """
 
@@ -74,9 +75,11 @@ class SelfPlay:
         opponents: NoOpponents | None = None,
         revisit_cost: float = 0.0,
         idle_reward: float | None = None,
+        check_observation: Callable[[npt.NDArray[Any]], None] | None = None,
         keeps_best_episode: bool = False,
     ) -> None:
         self.env, self.search = env, search
+        self._check_observation = check_observation
         self._opponents = opponents or NoOpponents()
         self.model = self._opponents.watch(model)
         self._settings, self._config = settings, config
@@ -166,6 +169,8 @@ class SelfPlay:
                 step.legal[is_opening], self.moves, self._rng
             )
         if len(rows) > 0:
+            if self._check_observation is not None:
+                self._check_observation(observation[rows])
             decision = self._decide(rows, observation, learner_step)
             action[rows], behaviour[rows] = self._explore(rows, decision)
             policy[rows] = decision.policy

@@ -18,6 +18,8 @@ MAX_FLAT_PLANES = 16
 """A flat frame that would have more planes than this is probably not a board of that size."""
 MAX_LEVELS = 16
 """A channel with at most this many values, such as -1, 0 and 1, gets one plane for each."""
+LEVEL_STEPS = 2.0**16
+"""The network compares values with levels in units of the inverse of this."""
 CLEARLY_LESS = 0.7
 """A permutation is used only if it reduces a distance to this fraction."""
 
@@ -96,7 +98,8 @@ def split_levels(channels: IndexArray, frames: FloatArray) -> Planes:
         seen = frames[:, entries]
         values = np.unique(seen).tolist()
         is_binary = set(values) <= {0.0, 1.0}
-        if is_binary or len(values) > MAX_LEVELS or (seen == seen[:, :1]).all():
+        would_merge = len({round(value * LEVEL_STEPS) for value in values}) < len(values)
+        if is_binary or would_merge or len(values) > MAX_LEVELS or (seen == seen[:, :1]).all():
             planes.append((entries, [], is_binary))
         else:
             planes += [(entries, [value], True) for value in values]

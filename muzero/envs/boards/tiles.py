@@ -54,6 +54,12 @@ class TiledGrid(Grid):
         codes, distances = _nearest(values, self.tiles, self.height)
         return Grid.bits(self, np.concatenate([codes, distances > self.tolerance], 1))
 
+    def cell_bytes(self, values: Numbers) -> list[list[bytes]]:
+        """Returns the pixels of each cell of the frames `[T, V]`."""
+        _, num_channels, side, _ = self.tiles.shape
+        values = values.astype(self.tiles.dtype, copy=False)
+        return _as_bytes(_patches(values, num_channels, self.height, side))
+
 
 def tile_sides(frame_shape: tuple[int, ...], layout: FrameLayout | None) -> list[int]:
     """Returns the sides that the square tiles of a frame could have, from the largest."""
@@ -116,14 +122,18 @@ def _patches(values: Numbers, num_channels: int, height: int, side: int) -> Numb
     return images.transpose(0, 2, 4, 1, 3, 5).reshape(len(values), -1, num_channels * side * side)
 
 
+def _as_bytes(patches: Numbers) -> list[list[bytes]]:
+    """Converts patches `[T, N, D]` to values that can be hashed."""
+    return list(np.ascontiguousarray(patches).view(f"V{patches[0, 0].nbytes}")[..., 0].tolist())
+
+
 def _different_tiles(
     shape: tuple[int, ...], side: int, frames: list[Numbers], most: int
 ) -> Numbers | None:
     """Returns the tiles `[K, C, s, s]` of frames `[V]`; None if there are more than `most`."""
     seen: set[bytes] = set()
     for frame in frames:
-        patches = np.ascontiguousarray(_patches(frame[None], shape[0], shape[1] // side, side)[0])
-        seen.update(patches.view(f"V{patches[0].nbytes}")[:, 0].tolist())
+        seen.update(*_as_bytes(_patches(frame[None], shape[0], shape[1] // side, side)))
         if len(seen) > most:
             return None
     tiles = np.frombuffer(b"".join(sorted(seen)), frames[0].dtype)

@@ -10,9 +10,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.envs.boards.board import Board
-
-LEVEL_STEPS = 2.0**16
-"""Values are compared with levels in units of the inverse of this."""
+from muzero.envs.boards.planes import LEVEL_STEPS
 
 
 class BoardView(nn.Module):

@@ -12,8 +12,10 @@ from mcts import Model, Search, SearchSettings
 from mcts.pipeline import SearchPair, split_rows
 from muzero.config.algorithms import Algorithm, algorithm_of
 from muzero.config.discount import fit_discount
+from muzero.config.legacy import transition_of
 from muzero.config.schema import Config
 from muzero.envs.base import OWNERSHIP, EnvSpec
+from muzero.envs.boards.conversion import ConversionCheck
 from muzero.envs.registry import make_env, make_rules, make_spec
 from muzero.evaluation.agent import Agent
 from muzero.inference.chance_rules import ChanceRulesModel
@@ -207,7 +209,16 @@ class Builder:
             ),
             revisit_cost=config.search.revisit_cost or 0.0,
             idle_reward=config.search.idle_reward,
+            check_observation=self._conversion_check(),
             keeps_best_episode=config.network.has_entities,
+        )
+
+    def _conversion_check(self) -> ConversionCheck | None:
+        """Returns the check of the description that the network reads observations through."""
+        if transition_of(self.config.network) != "changes":
+            return None
+        return ConversionCheck(
+            self.spec, has_learned_model=self.config.search.dynamics == "learned"
         )
 
     def _plain_searcher(self, num_games: int, settings: SearchSettings) -> MoveSearcher:
@@ -319,6 +330,7 @@ class Builder:
             noise=self.config.evaluation.noise_for(self.spec.num_players),
             revisit_cost=self.config.search.revisit_cost or 0.0,
             idle_reward=self.config.search.idle_reward,
+            check_observation=self._conversion_check(),
         )
 
     def model(

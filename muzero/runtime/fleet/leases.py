@@ -57,3 +57,5 @@ class LeaseReport:
     """Resident memory of the worker."""
     used_local_inference: bool = False
     """Whether the worker ran the network itself because its inference server was lost."""
+    warnings: Sequence[str] = ()
+    """Those of `ConversionCheck`, for the log of the run."""

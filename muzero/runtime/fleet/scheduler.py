@@ -7,6 +7,7 @@ from dataclasses import asdict, dataclass, fields
 from typing import Any
 
 from muzero.config.schema import Config
+from muzero.envs.boards.conversion import MAX_WARNINGS
 from muzero.runtime.fleet.leases import Lease, LeaseReport
 from muzero.runtime.fleet.limiter import FleetLimiter
 from muzero.runtime.fleet.messages import REANALYZE, SELFPLAY, ServerAddress, ShardAddress
@@ -87,6 +88,7 @@ class Scheduler:
         self._directed: dict[int, int] = {}  # positions reserved for each shard so far
         self._turn = 0
         self.totals = Totals()
+        self._warnings: set[str] = set()
         self.account = Account()
         self.confirmed: dict[int, int] = {}
         """Positions that each shard has confirmed, in all its incarnations."""
@@ -184,6 +186,10 @@ class Scheduler:
         account.lost += report.lost
         account.searched += report.searched
         account.leases += 1
+        for warning in report.warnings:  # all workers may find the same fault
+            if warning not in self._warnings and len(self._warnings) < MAX_WARNINGS:
+                self._warnings.add(warning)
+                logger.warning("%s", warning)
         for field in fields(Totals):
             total = getattr(self.totals, field.name) + getattr(report.totals, field.name)
             setattr(self.totals, field.name, total)

@@ -16,6 +16,7 @@ import psutil
 
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
+from muzero.envs.boards.conversion import deferred_warnings
 from muzero.inference import ServerLost
 from muzero.replay.episode import Segment
 from muzero.replay.segment_block import SegmentBlock
@@ -137,7 +138,8 @@ class SearchWorker:
         try:
             if lease.kind == SELFPLAY:
                 self._pull(lease)
-                self._play(lease, report)
+                with deferred_warnings() as report.warnings:
+                    self._play(lease, report)
             elif self._config.reanalyze.searches_samples:
                 self._fill_queue(lease, report)
             else:

@@ -177,6 +177,7 @@ class Evaluations:
             *(cut_short(report) for report in evaluated.reports),
             too_few_distinct(evaluated.reports, self._config),
             evaluated.warning,
+            *evaluated.conversion_warnings,
         ):
             if problem is not None:
                 self._log(problem, logging.WARNING)

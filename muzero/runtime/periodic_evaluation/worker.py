@@ -3,12 +3,14 @@
 A fleet runs it in a Ray actor.
 """
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cached_property
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from muzero.config.schema import Config
+from muzero.envs.boards.conversion import deferred_warnings
 from muzero.evaluation.drawing import Image
 from muzero.evaluation.pictures import PolicyPictures
 from muzero.host.engine_command import EngineError
@@ -35,6 +37,8 @@ class Evaluated:
     """`[H, W, 3]` image of the policies; None if not requested or the game has no grid."""
     warning: str | None = None
     """The no-progress warning, or the engine failure that left `reports` empty."""
+    conversion_warnings: Sequence[str] = ()
+    """Those of `ConversionCheck`, for the log of the run."""
 
 
 class Task(NamedTuple):
@@ -71,12 +75,13 @@ class EvaluationWorker:
             self._evaluator = RunEvaluator(self._builder)
         weights = to_tensors(task.weights)
         try:
-            reports = self._evaluator.evaluate(weights, task.step, task.folder)
+            with deferred_warnings() as warnings:
+                reports = self._evaluator.evaluate(weights, task.step, task.folder)
         except EngineError as error:  # another program's fault must not end a long run
             return Evaluated([], None, f"learner step {task.step} is not evaluated: {error}")
         pictures = self._pictures if task.draws else None
         picture = None if pictures is None else pictures.draw(weights, task.step)
-        return Evaluated(reports, picture, self._progress.warning(task.step, reports))
+        return Evaluated(reports, picture, self._progress.warning(task.step, reports), warnings)
 
     @cached_property
     def _pictures(self) -> PolicyPictures | None:
