@@ -275,6 +275,10 @@ class EvaluationConfig:
     """For small games, also compute `optimal_move_rate` and `losing_lines` over all positions."""
     max_episode_steps: int | None = limited(None, AT_LEAST_1)
     """Truncate evaluation episodes after this many steps; null uses the environment's limit."""
+    env_kwargs: dict[str, Any] = field(default_factory=dict)
+    """Arguments that replace those of `env.kwargs` in evaluation, such as
+    [a set of test levels](evaluation.md#other-levels).
+    """
 
     def noise_for(self, num_players: int) -> float:
         """Returns the effective `noise` for a game with this many players."""

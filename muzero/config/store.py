@@ -9,7 +9,7 @@ from dataclasses import asdict
 from functools import cache, lru_cache
 from itertools import takewhile
 from pathlib import Path
-from typing import Any
+from typing import Any, cast
 
 from hydra.core.config_store import ConfigStore
 from hydra.core.override_parser.overrides_parser import OverridesParser
@@ -33,6 +33,11 @@ FIXED_SECTIONS = ("env", "network")
 """Sections that cannot change during a run."""
 NEVER_FIXED = ("env.max_restarts", "env.vectorization")
 """Exceptions to `FIXED_SECTIONS`, which do not affect the episodes."""
+ENV_ARGUMENTS = (
+    *("env.kwargs", "env.parameters", "env.max_episode_steps"),
+    *("env.repeat_action_probability", "env.noop_max", "env.max_frames"),
+)
+"""Settings that may differ from training when an agent plays, if the saved interface still fits."""
 CONFIG_FILE = "config.yaml"
 _ADVICE = re.compile(
     rf"\b(?:[Ss]et|needs) (?P<override>(?P<key>(?:{'|'.join(FIXED_SECTIONS)})\.\w+)"
@@ -209,14 +214,14 @@ def _write(config: Config, target: Path, header: list[str]) -> None:
 
 
 def load_config(
-    run_dir: str | Path, overrides: Sequence[str] = (), *, resizes: bool = False
+    run_dir: str | Path, overrides: Sequence[str] = (), *, plays: bool = False
 ) -> Config:
     """Loads a run's config and applies `overrides`, such as `learner.num_steps=20000`.
 
     The settings of a downloaded agent are restricted first (`muzero.config.downloaded`).
 
     Args:
-        resizes: Whether `env.kwargs` may change if the network reads a table, for playing.
+        plays: Whether the agent will only play, so that `ENV_ARGUMENTS` may change.
 
     Raises:
         ValueError: There is no run, or an override is unknown, has the wrong type or is not
@@ -241,7 +246,7 @@ def load_config(
         raise ValueError(f"{path} cannot be read: {error}{_repair(run)}") from error
     if absent := [str(name) for name in merged if name not in saved and name not in _NOT_SAVED]:
         _warn_if_truncated(run, *absent)
-    free = ("env.kwargs.",) if resizes and merged.network.kind == "table" else ()
+    free = ("evaluation.env_kwargs", *(ENV_ARGUMENTS if plays else ()))
     for override in overrides:
         _apply(merged, override, run, overrides, free)
     config = to_config(merged)
@@ -360,7 +365,7 @@ def _typed_settings(*chosen: str) -> DictConfig:
 def _apply(
     config: DictConfig, text: str, run: Path, overrides: Sequence[str], free: tuple[str, ...]
 ) -> None:
-    """Applies `text`, one of `overrides`. Settings with a `free` prefix may always change."""
+    """Applies `text`, one of `overrides`. `free` settings and their keys may always change."""
     if text.startswith("init_from="):
         raise ValueError(
             f"init_from= starts a new run, but {run} has weights of its own; omit init_from= or "
@@ -370,7 +375,10 @@ def _apply(
     key = override.key_or_group
     if key == "resume":
         return
-    if override.is_sweep_override() or override.type != OverrideType.CHANGE:
+    setting = ".".join(key.split(".")[:2])
+    is_free = setting in free
+    is_plain = override.type == OverrideType.CHANGE or (is_free and not override.is_delete())
+    if override.is_sweep_override() or not is_plain:
         raise ValueError(
             f"{text!r}: only plain section.setting=value can change the settings of {run}"
         )
@@ -382,12 +390,13 @@ def _apply(
             f"{key} cannot change for the run in {run}, whose replay buffer is already filled. To "
             f"continue its agent with other data, start a new run with init_from={run}"
         )
-    if "." in key and key not in _settings(config) and (section == "runtime" or key in NEVER_FIXED):
+    may_change = is_free or section == "runtime" or key in NEVER_FIXED
+    if "." in key and may_change and setting not in _settings(config):
         raise ValueError(
             f"{key} does not apply to the run in {run}, which has "
             f"{section}.kind={config[section].kind}; leave it out"
         )
-    if not key.startswith(free) and (
+    if not is_free and (
         (section in FIXED_SECTIONS and key not in NEVER_FIXED)
         or OmegaConf.is_dict(OmegaConf.select(config, key))
         or key not in _settings(config)
@@ -403,6 +412,9 @@ def _apply(
         OmegaConf.update(config, key, override.value())
     except OmegaConfBaseException as error:
         raise ValueError(f"{text}: {str(error).splitlines()[0]}") from error
+    if setting == "env.kwargs":  # the command's arguments also replace those of the evaluation
+        for name in key.split(".")[2:3] or cast("dict[str, Any]", override.value()):
+            config.evaluation.env_kwargs.pop(name, None)
 
 
 def _missing(node: Any, prefix: str = "") -> Iterator[str]:

@@ -58,8 +58,9 @@ class _Findings(NamedTuple):
 def random_score(config: Config) -> Estimate | None:
     """Returns the score of random play, if the start of the run measured it."""
     saved = saved_interface(config.env).get(RANDOM_SCORE)
-    # Evaluation episodes of another length have other scores.
-    is_comparable = config.evaluation.games == 0 or config.evaluation.max_episode_steps is None
+    # Evaluation episodes of another length, or in other levels, have other scores.
+    is_same = config.evaluation.max_episode_steps is None and not config.evaluation.env_kwargs
+    is_comparable = config.evaluation.games == 0 or is_same
     return Estimate(*saved) if saved and is_comparable else None
 
 
@@ -126,7 +127,7 @@ def _of_scores(config: Config, table: MetricsTable) -> _Findings | None:
     has_learned: bool | None
     if (baseline := random_score(config)) is not None:
         result, has_learned = f"{result}, and random play {baseline}.", final.exceeds(baseline)
-    elif len(scores) >= 2 * MIN_RECORDS:
+    elif len(scores) >= 2 * MIN_RECORDS and not (evaluations and config.evaluation.env_kwargs):
         baseline = _estimate(scores[:MIN_RECORDS])
         result = f"{result}, and the first episodes of training {baseline}."
         # An agent that was trained before may have nothing left to learn.

@@ -34,7 +34,7 @@ def load_config_for_inference(run_dir: str | Path, overrides: Sequence[str] = ()
     Raises:
         ValueError: `load_config` rejects the saved config or the overrides.
     """
-    config = load_config(run_dir, overrides, resizes=True)
+    config = load_config(run_dir, overrides, plays=True)
     config.env = with_current_size(config.env)
     device = config.runtime.device
     if device.startswith("cuda") and not any(o.startswith("runtime.device=") for o in overrides):
@@ -144,13 +144,13 @@ def load_agent(
             without search.
         batch_size: Number of positions searched at once; larger batches are split.
         device: `auto`, `cpu` or a CUDA device.
-        overrides: Changes to the saved settings, such as `env.kwargs.size=50`. An agent that reads
-            a table plays with any number of rows.
+        overrides: Changes to the saved settings, such as `env.kwargs.levels=test.txt`. The spaces
+            must stay the same, except that an agent of a table plays with any number of rows.
         checkpoint: `newest`, `best` (by the evaluations during training), or `auto`: the newest,
             unless the best outplayed it at the end of training.
     """
     folder = run_folder(run_dir)
-    config = load_config(folder, overrides, resizes=True)
+    config = load_config(folder, overrides, plays=True)
     config.env = with_current_size(config.env)
     if overrides:
         check_for_playing(config)

@@ -40,7 +40,11 @@ def prepare(config: Config) -> "Runtime":
     from muzero.runtime.device_check import check_device
     from muzero.runtime.launch import make_runtime
     from muzero.runtime.memory import GIGABYTE, check_memory
-    from muzero.runtime.periodic_evaluation.evaluator import step_limit, unfit_settings
+    from muzero.runtime.periodic_evaluation.evaluator import (
+        for_evaluation,
+        step_limit,
+        unfit_settings,
+    )
     from muzero.train.whole_simulators import with_whole_simulators
 
     run_dir = Path(config.run_dir)
@@ -53,7 +57,7 @@ def prepare(config: Config) -> "Runtime":
     spec, wanted = builder.spec, config
     if (config := with_whole_simulators(wanted, spec)) is not wanted:
         builder = Builder.of(config)
-    if unfit := unfit_settings(builder):
+    if unfit := unfit_settings(for_evaluation(builder)):
         if not config.resume:
             raise ValueError(unfit)
         logger.warning(unfit)

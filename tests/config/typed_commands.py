@@ -78,9 +78,9 @@ def check_command(line: str, folder: Path) -> None:
     own = [argument for argument in arguments if not argument.startswith("-")]
     run = folder / "run"
     if any(argument.startswith(("resume=", "run=")) for argument in own):
-        resizes = "muzero-train" not in program and "env.kwargs." in line  # only tables can
+        is_gym = "muzero-train" not in program and "env.kwargs." in line
         save_config(
-            compose(["env=gym", "env.id=Tour-v0", "network=table"]) if resizes else _recipe(), run
+            compose(["env=gym", "env.id=Tour-v0", "network=table"]) if is_gym else _recipe(), run
         )
     if program == "muzero-train":
         overrides = [argument for argument in own if not argument.startswith("resume=")]
@@ -99,4 +99,4 @@ def check_command(line: str, folder: Path) -> None:
         )
         if not getattr(settings, "runs", None):
             assert settings.run
-            load_config(run, overrides, resizes=True)
+            load_config(run, overrides, plays=True)

@@ -50,6 +50,7 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
     from muzero.config.validate import check_for_playing
     from muzero.runtime.assembly.components import Builder
     from muzero.runtime.assembly.devices import configure_torch
+    from muzero.runtime.periodic_evaluation.evaluator import for_evaluation
     from muzero.runtime.players import (
         acting_weights,
         load_config_for_inference,
@@ -73,7 +74,7 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
     if arguments.exhaustive is not None:
         evaluation.exhaustive = arguments.exhaustive
     check_for_playing(config)
-    builder = Builder.of(config)
+    builder = for_evaluation(Builder.of(config))
     if arguments.positions is not None and (unfit := _unfit_for_positions(arguments)):
         raise ValueError(f"{', '.join(unfit)}: not supported with positions=...; omit them")
     _reject_unsupported(arguments, overrides, builder)
@@ -89,7 +90,7 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
         f"{builder.spec.name}, learner step {version}, {most}{simulations} simulations per move; "
         f"run {run_dir}"
     )
-    print(conditions(config.env))
+    print(conditions(builder.config.env))
     if arguments.positions is not None:
         from muzero.cli.evaluate.positions import evaluate_at_positions, position_files
 

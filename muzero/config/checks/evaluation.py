@@ -20,6 +20,11 @@ def evaluation_problems(config: Config) -> Iterator[str]:
             f"evaluation.min_distinct_games is {minimum}; it must be at most evaluation.games, "
             f"{games}"
         )
+    if config.evaluation.env_kwargs and config.env.kind != "gym":
+        yield (
+            f"evaluation.env_kwargs is set, but env.kind={config.env.kind} has no env.kwargs; "
+            "remove it, and give muzero-evaluate the other settings of the game"
+        )
     builtin = [PREFIX + name for name in builtin_agents()]
     for opponent in config.evaluation.opponents:
         kind, colon, number = opponent.partition(":")

@@ -10,10 +10,11 @@ from typing import Any
 import numpy as np
 from torch import Tensor
 
-from muzero.config.environments import EnvConfig, OpenSpielConfig
+from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.config.schema import Config, EvaluationConfig
 from muzero.envs.interface import saved_interface
 from muzero.envs.registry import make_env
+from muzero.envs.resizing import with_current_size
 from muzero.envs.seats import STEPS_PER_ROUND
 from muzero.envs.whole_batches import simulator_size, whole_batch
 from muzero.envs.whole_games import whole_games
@@ -55,6 +56,7 @@ class RunEvaluator:
     """
 
     def __init__(self, builder: Builder) -> None:
+        builder = for_evaluation(builder)
         config, self._builder = builder.config, builder
         rows = _MAX_ROWS if _is_board(builder) else min(max(config.evaluation.games, 1), _MAX_ROWS)
         self._agent = builder.agent(whole_batch(rows, simulator_size(config.env, builder.spec)))
@@ -93,6 +95,26 @@ class RunEvaluator:
         own_limit = step_limit(self._builder)
         fallback = {} if own_limit is None else {"step_limit": own_limit}
         return [report | fallback | {"simulations_per_move": mean} for report in reports]
+
+
+def for_evaluation(builder: Builder) -> Builder:
+    """Returns the builder whose environment has `evaluation.env_kwargs`.
+
+    Raises:
+        ValueError: The environment rejects them, or then no longer fits the network.
+    """
+    config = builder.config
+    own = config.evaluation.env_kwargs
+    if not own:
+        return builder
+    assert isinstance(config.env, GymConfig)
+    evaluation = replace(config.evaluation, env_kwargs={})
+    try:
+        env = with_current_size(replace(config.env, kwargs=config.env.kwargs | own))
+        changed = Builder.of(replace(config, env=env, evaluation=evaluation))
+    except ValueError as error:
+        raise ValueError(f"evaluation.env_kwargs={own} cannot be used: {error}") from error
+    return replace(changed, device=builder.device)
 
 
 def make_reports(builder: Builder, agent: Agent, env: EnvConfig) -> Reports:

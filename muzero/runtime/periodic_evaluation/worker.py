@@ -16,7 +16,7 @@ from muzero.evaluation.pictures import PolicyPictures
 from muzero.host.engine_command import EngineError
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.child import Child, ChildDied
-from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, make_pictures
+from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, for_evaluation, make_pictures
 from muzero.runtime.periodic_evaluation.no_progress import ProgressCheck
 from muzero.runtime.signals import interruptible
 from muzero.weights import Arrays, to_tensors
@@ -63,7 +63,7 @@ class EvaluationWorker:
     """
 
     def __init__(self, builder: Builder) -> None:
-        self._builder = builder
+        self._builder = builder = for_evaluation(builder)
         self._evaluator, self._progress = RunEvaluator(builder), ProgressCheck(builder)
         self._allows_loops = False
 
