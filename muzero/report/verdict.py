@@ -74,12 +74,22 @@ def verdict(config: Config, table: MetricsTable, comparison: Comparison | None =
     is_final = comparison is None or not comparison.is_best_better
     if is_final and table.measured("evaluation/losing_lines")[1][-1:].tolist() == [0.0]:
         return f"{found.result} No sequence of moves beats it where perfect play would not lose."
+    if found.has_learned is False and not found.evaluations:
+        return f"{found.result} {_advice_without_evaluation(found)}"
     if comparison is None:
         return f"{found.result} {_advice(config, found)}"
     if comparison.is_best_better:
         final = found.result.replace("The agent", "The final agent", 1)
         return f"{final} {comparison.text}"
     return f"{found.result} {comparison.text} {_advice(config, found._replace(evaluations=[]))}"
+
+
+def _advice_without_evaluation(found: _Findings) -> str:
+    """Explains low scores of self-play, which include random actions and earlier weights."""
+    finding = "Judged by those episodes, it has not clearly learned anything."
+    if len(found.late) < 2 or found.late[1].exceeds(found.late[0]):
+        finding = "The run was too short for those episodes to show what it has learned."
+    return f"{finding} The final agent may play far better; measure it with muzero-evaluate."
 
 
 def _advice(config: Config, found: _Findings) -> str:

@@ -44,6 +44,11 @@ def test_rising_run_is_told_to_raise_its_own_budget(setting, limit):
     assert "It was still improving" in said and said.endswith(f"{limit}.")
 
 
+def test_short_run_without_evaluations_is_not_judged_by_its_first_episodes():
+    said = judge(np.array([20.0, 20.0, 300.0]))
+    assert "not clearly learned" not in said and said.endswith("with muzero-evaluate.")
+
+
 def test_level_run_reports_its_last_evaluation():
     said = judge(np.minimum(20.0 * STEPS, 300.0), (250.0, 402.0, 398.0, 400.0))
     assert said.startswith("The agent scores 400 ± 3, and") and "no longer" in said
