@@ -24,17 +24,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: actions/setup-python@v6
-        with:
-          python-version: "3.12" # the newest that the extra dmcontrol supports
-      # .ci/run installs these only as root, and their tests are skipped without them.
-      - name: Install the game engines
-        run: sudo apt-get update && sudo apt-get install -y --no-install-recommends gnugo grhino gnubg
-      # Without this, the tests that audit Ray's connections in a network namespace are skipped.
-      - name: Allow unprivileged user namespaces
-        run: |
-          sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-          unshare --net --map-root-user ip link set lo up
+      - uses: ./.github/actions/prepare
       - run: .ci/run
 
   slow:
@@ -45,14 +35,5 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: actions/setup-python@v6
-        with:
-          python-version: "3.12"
-      - name: Install the game engines
-        run: sudo apt-get update && sudo apt-get install -y --no-install-recommends gnugo grhino gnubg
-      # Without this, the tests that audit Ray's connections in a network namespace are skipped.
-      - name: Allow unprivileged user namespaces
-        run: |
-          sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-          unshare --net --map-root-user ip link set lo up
+      - uses: ./.github/actions/prepare
       - run: make test-slow

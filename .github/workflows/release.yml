@@ -17,15 +17,14 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - uses: actions/setup-python@v6
-        with:
-          python-version: "3.12"
+      - uses: ./.github/actions/prepare
       - name: Check that the tag is the version, and that the changelog dates it
         run: |
           version=$(python -c 'import runpy; print(runpy.run_path("muzero/host/version.py")["__version__"])')
           test "$GITHUB_REF_NAME" = "v$version"
           grep -E "^## \[$version\] - [0-9]{4}-[0-9]{2}-[0-9]{2}$" CHANGELOG.md
       - run: .ci/run
+      - run: python scripts/prepare_release.py "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" "$GITHUB_REF_NAME"
       - run: pipx run build
       - uses: actions/upload-artifact@v4
         with:
