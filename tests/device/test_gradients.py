@@ -14,6 +14,7 @@ from muzero.config.compose import compose
 from muzero.config.store import load_config
 from muzero.replay import Batch
 from muzero.runtime.assembly.components import Builder
+from reanalyze.leases import Roots
 from tests.device.gpu import GPU
 
 pytestmark = [pytest.mark.gpu, pytest.mark.slow]
@@ -49,6 +50,7 @@ FAMILIES = {
     "resnet_lean": f"{IMAGES} network=resnet network.stem=lean network.downsample=8",
 }
 GAME, TOUR = "env=open_spiel env.game", "muzero.envs.problems:muzero/Tour-v0"
+MATRIX = "env=gym env.id=tests.tables.tasks:Pick-v0 env.kwargs.form=matrix algorithm=muzero"
 DERIVED = {
     "board": ("BoardNetwork", f"{GAME}=connect_four"),
     "board_with_last_move": ("BoardNetwork", f"{GAME}=dots_and_boxes"),
@@ -58,6 +60,11 @@ DERIVED = {
     "seats": ("SeatNetwork", f"{GAME}=leduc_poker"),
     "grid": ("GridNetwork", "env=minatar algorithm=muzero reanalyze=off"),
     "table": ("TableNetwork", f"env=gym env.id={TOUR} algorithm=muzero reanalyze=off"),
+    "board_with_passes": ("BoardNetwork", f"{GAME}=go env.parameters.board_size=5"),
+    "grid_imagined": ("GridNetwork", "env=minatar algorithm=muzero"),
+    # Attention with a learned bias, whose CUDA kernels pad 5 rows but not 16.
+    "matrix_imagined": ("TableNetwork", MATRIX),
+    "aligned_matrix": ("TableNetwork", f"{MATRIX} env.kwargs.size=16"),
 }
 """Tasks with the network that the start of a run derives for them."""
 ATARI_FAMILIES = {
@@ -100,6 +107,9 @@ def with_batch(builder: Builder) -> tuple[Builder, Batch]:
     while replay.size < BATCH_SIZE:
         for segment in selfplay.play(0):
             replay.add(segment)
+    if replay.imagined is not None:
+        roots = Roots(selfplay.observation, selfplay.legal)
+        replay.imagined.add(builder.refresher().refresh(roots).imagined)
     return builder, replay.sample(BATCH_SIZE)
 
 
