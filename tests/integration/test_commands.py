@@ -50,7 +50,7 @@ def test_evaluate_against_the_perfect_player(trained):
     assert report["as_first"]["games"] == report["as_second"]["games"] == 10
     assert 0.0 < report["optimal_move_rate"] < 1.0
     assert report["losing_lines"] > 0  # untrained
-    assert report["duplicate_games"] >= 0
+    assert report["duplicate_games"] == report["games_played"] - 20
 
 
 def test_evaluating_twice_prints_the_same(trained):

@@ -10,6 +10,7 @@ import numpy as np
 import pytest
 
 from muzero.envs.base import EnvSpec
+from muzero.replay import sum_tree
 from muzero.replay.sum_tree import SumTree
 from tests.oracles.games import Game, make_buffer, segment_of
 
@@ -86,12 +87,23 @@ def test_statistics_take_no_longer_in_a_full_buffer() -> None:
     assert best_seconds(large.statistics) < 5 * best_seconds(small.statistics) + 1e-4
 
 
-def test_sampling_from_a_million_takes_below_a_millisecond() -> None:
+def test_sampling_from_a_million_reads_one_path_per_sample(monkeypatch) -> None:
     """Sampling descends the tree instead of scanning all priorities."""
+    reads = []
+
+    class Counted(np.ndarray):
+        def __getitem__(self, index):
+            found = super().__getitem__(index)
+            reads.append(found.size)
+            return found
+
     rng = np.random.default_rng(0)
     tree = SumTree(1 << 20)
     tree.load(rng.random(1 << 20))
-    assert best_seconds(lambda: tree.sample(256, rng)) < 1e-3
+    find = sum_tree._find.py_func
+    monkeypatch.setattr(sum_tree, "_find", lambda nodes, mass: find(nodes.view(Counted), mass))
+    tree.sample(256, rng)
+    assert 256 * 20 <= sum(reads) <= 256 * 20 * 3
 
 
 @pytest.mark.parametrize("num_actions", [1, 2, 18, 1_000])

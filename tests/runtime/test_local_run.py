@@ -299,7 +299,8 @@ def test_records_have_both_step_counts_and_time_fractions(tmp_path):
             4 * row["selfplay/env_steps_per_second"]
         )
         assert "selfplay/score" not in row and "evaluation/score_mean" not in row
-    assert rows[-1]["evaluation/random/win_rate"] >= 0.0
+    rates = [rows[-1][f"evaluation/random/{result}_rate"] for result in ("win", "draw", "loss")]
+    assert sum(rates) == pytest.approx(1.0)
 
 
 def test_records_are_written_without_any_evaluation(tmp_path):

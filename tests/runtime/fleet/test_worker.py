@@ -2,6 +2,7 @@
 
 import dataclasses
 import socket
+from contextlib import closing
 
 import numpy as np
 import pytest
@@ -227,10 +228,15 @@ def test_episodes_continue_after_a_restore(config, calls, store, worker) -> None
         np.testing.assert_array_equal(array, theirs.arrays[name])
 
 
-def test_episodes_restart_if_the_grouping_changed(store, worker) -> None:
+def test_episodes_restart_if_the_grouping_changed(config, calls, store, worker) -> None:
+    worker.work(lease(SELFPLAY, store, amount=1))
     arrays, meta = worker.state()
-    assert "environment groups" in worker.restore(arrays, {"groups": meta["groups"] * 2})
-    assert worker.work(lease(SELFPLAY, store)).totals.opening_steps >= 0
+    assert arrays["0/moves"].all()
+    with closing(SearchWorker(config, 5, 3, calls, OwnModels())) as other:
+        assert "environment groups" in other.restore(arrays, {"groups": meta["groups"] * 2})
+        assert not other.state()[0]["0/moves"].any()
+        other.work(lease(SELFPLAY, store, amount=1))
+        assert other.state()[0]["0/moves"].all()
 
 
 def test_incarnations_and_workers_play_different_games(config, store) -> None:
