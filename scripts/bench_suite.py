@@ -9,7 +9,8 @@
 Each run uses one core, and times are CPU seconds. A run's result is saved as JSON, and the same
 command skips the runs that have one. The output is every run's result, and a page that plots the
 scores against environment steps and time. `suite/tasks.py` defines the tasks and their agents. The
-baselines and MiniGrid need the extra `suite`.
+baselines and MiniGrid need the extra `suite`. The agent `random` scores both random play and the
+best constant action.
 """
 
 import argparse
@@ -53,6 +54,8 @@ def parse(arguments: Sequence[str] | None = None) -> argparse.Namespace:
     names = (task for name in options.tasks or SINGLE_PLAYER for task in GROUPS.get(name, [name]))
     options.tasks = list(dict.fromkeys(names))
     agents = dict.fromkeys(agent for task in options.tasks for agent in TASKS[task].agents)
+    if any(TASKS[task].random for task in options.tasks):
+        agents["random"] = None
     if unknown := set(options.agents or ()) - agents.keys():
         parser.error(f"unknown agent {', '.join(unknown)}; these tasks have {', '.join(agents)}")
     for name in ("minutes", "steps", "episodes", "jobs"):
@@ -84,7 +87,8 @@ def jobs_of(options: argparse.Namespace) -> list[Job]:
             overrides = () if agent in BASELINES else tuple(options.set)
             for seed in options.seeds or task.seeds:
                 jobs.append(Job(name, agent, budget, seed, overrides, episodes, opponents))
-    random = [Job(x.task, "random", "steps", 0, (), episodes) for x in jobs if TASKS[x.task].random]
+    played = options.tasks if "random" in (options.agents or ()) else [job.task for job in jobs]
+    random = [Job(x, "random", "steps", 0, (), episodes) for x in played if TASKS[x].random]
     return list(dict.fromkeys(random + sorted(jobs, key=lambda job: job.seed)))
 
 
@@ -100,7 +104,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
     results: Results = {}
     for job, found in finished.items():
         results.setdefault(job.task, {}).setdefault(job.agent, {})[job.seed] = found
-    if all(job.agent == "random" for job in finished):
+    if options.agents != ["random"] and all(job.agent == "random" for job in finished):
         raise SystemExit(f"{options.to} has no results for these tasks and agents")
     print_table(results)
     write_plots(options.to / f"{jobs[-1].budget}.html", results)

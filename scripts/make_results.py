@@ -14,6 +14,7 @@ follow `games`), and `<!-- generated: good -->` the source of each good score.
 import argparse
 import json
 import re
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -21,6 +22,7 @@ import numpy as np
 from manual.results_atari import atari_rows
 from manual.results_figure import draw
 from manual.results_games import MEASURES, games_rows, read_game, read_seats, seats_rows
+from suite import provenance
 from suite.report import Results, normalized
 from suite.tasks import GROUPS, TASKS
 
@@ -44,7 +46,7 @@ COLUMNS = {
 }
 KEY = ("budget", "task", "agent", "seed")
 MEASURED = ("score", "score_without_search", "solved", "env_steps", "seconds", "points", *MEASURES)
-MEASURED += ("score_of_solve", "best_score")
+MEASURED += ("score_of_solve", "score_of_constant", "best_score")
 MEASURED += tuple(name.replace("mean_return", "standard_error") for name in MEASURES)
 Run = dict[str, Any]
 
@@ -64,6 +66,9 @@ def read_runs(directory: Path) -> list[Run]:
             run |= {name: found[name] for name in (*MEASURED, "overrides") if name in found}
         if overrides := [x for x in run.pop("overrides") if not x.startswith("evaluation.games=")]:
             raise SystemExit(f"{path} sets {overrides[0]}; the page shows only the defaults")
+        run |= {name: found.get(name) for name in provenance.FIELDS}
+        if run["commit"] is None or run["commit"].endswith("-dirty"):
+            print(f"{path} has no exact commit; repeat it in a clean checkout", file=sys.stderr)
         runs.append({k: round(x, 6) if isinstance(x, float) else x for k, x in run.items()})
     if not runs:
         raise SystemExit(f"{directory} has no results; name the --to directory of bench_suite.py")
@@ -139,8 +144,16 @@ def task_rows(runs: list[Run], budget: str, *groups: str) -> list[list[str]]:
         rows.append([task, *("; ".join(map(_number, cell)) for cell in cells)])
     if len(tasks) >= 4 and any(TASKS[task].good for task in tasks):
         rows.append(["Interquartile mean", "0", "1", *(aggregate(*x) for x in columns.values())])
-    has_good = any(TASKS[task].good for task in tasks)
-    return rows if has_good else [[*row[:2], *row[3:]] for row in rows]
+    if not any(TASKS[task].good for task in tasks):
+        rows = [[*row[:2], *row[3:]] for row in rows]
+    constants = [by_seed(task, "random", "score_of_constant") for task in tasks]
+    if any(constants):
+        column = ["Constant", *("".join(map(_number, each)) for each in constants)]
+        for row, cell in zip(
+            rows, [*column, aggregate("random", "score_of_constant")], strict=False
+        ):
+            row.insert(2, cell)
+    return rows
 
 
 def _number(value: float) -> str:

@@ -38,11 +38,12 @@ def _games(runs: list[Run]) -> list[list[str]]:
     (spr,) = (agent.scores for agent in published_agents() if agent.name == "SPR")
     assert spr is not None
     seconds = _by_game(runs, name="seconds")
-    rows = [["Game", "Trainer", "SPR", "Human", "CPU minutes"]]
+    constant = _by_game(runs, "random", "score_of_constant")
+    rows = [["Game", "Trainer", "SPR", "Human", "CPU minutes", "Constant"]]
     for game, scores in _by_game(runs).items():
         name = f"`{game}`" + " (tuning)" * (game in TUNING_GAMES)
         cells = scores, [spr[game]], [reference_scores(game)["human"]], [max(seconds[game]) / 60]
-        rows.append([name, *map(_cell, cells)])
+        rows.append([name, *map(_cell, cells), _cell(constant.get(game, []))])
     return rows
 
 

@@ -3,16 +3,18 @@
 import importlib
 import time
 from collections.abc import Mapping
+from functools import partial
 from typing import Any
 
 import gymnasium
 import numpy as np
 
 from suite.task import Result
-from suite.trial import Trial
+from suite.trial import Policy, Trial
 
 
 def random_play(trial: Trial) -> Result:
+    """Scores the two policies that ignore observations: random play and the best constant."""
     space: Any = trial.make_env().action_space
     space.seed(trial.seed)
 
@@ -20,7 +22,22 @@ def random_play(trial: Trial) -> Result:
         mask = info.get("action_mask")
         return space.sample() if mask is None else space.sample(mask.astype("int8"))
 
-    return trial.finish(policy)
+    constant = max(trial.finish(each)["score"] for each in _constant_policies(space))
+    return trial.finish(policy) | {"score_of_constant": constant}
+
+
+def _constant_policies(space: Any) -> list[Policy]:
+    """Returns a policy for each discrete action, or for the bounds and the center of a `Box`."""
+    if isinstance(space, gymnasium.spaces.Discrete):
+        return [partial(_preferring, action) for action in range(space.n)]
+    actions = space.low, (space.low + space.high) / 2, space.high
+    return [partial(_preferring, action) for action in actions]
+
+
+def _preferring(action: Any, _: Any, info: Mapping[str, Any]) -> Any:
+    """Returns `action` if it is legal, and otherwise the first legal one."""
+    mask = info.get("action_mask")
+    return action if mask is None or mask[action] else int(mask.argmax())
 
 
 def base_stock(trial: Trial) -> Result:

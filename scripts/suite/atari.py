@@ -7,6 +7,10 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+import numpy as np
+
+from muzero.config.environments import AtariConfig
+from muzero.envs.registry import make_env
 from muzero.evaluation.atari_scores import benchmark_games, reference_scores
 from suite import scoring
 from suite.task import Agent, Good, Job, Result, Task
@@ -16,6 +20,8 @@ TUNING_GAMES = ("assault", "boxing", "breakout", "ms_pacman", "pong", "qbert")
 SEED = 2
 """The benchmark's seed. Settings were chosen with seeds 0 and 1."""
 STEPS, EPISODES, RESAMPLES = 100_000, 20, 10_000
+MOST_IDLE_STEPS = 1_000
+"""A constant policy stops after this many steps without a reward, since many games wait forever."""
 GAMES = {f"{game.title().replace('_', '')}100k": game for game in benchmark_games()}
 """The benchmark's games by the names of their tasks."""
 
@@ -31,8 +37,23 @@ def game_task(game: str, agents: Mapping[str, Agent]) -> Task:
         minutes=40,
         episodes=10,
         good=Good(scores["human"], "The human score that the Atari evaluation normalizes by"),
-        random=lambda _: {"score": scores["random"]},
+        random=lambda _: {"score": scores["random"], "score_of_constant": constant_score(game)},
     )
+
+
+def constant_score(game: str) -> float:
+    """Returns the best score of holding one action, in one game for each action."""
+    scores = []
+    with contextlib.closing(make_env(AtariConfig(game=game, name=game), 1)) as env:
+        for action in range(env.spec.num_actions):
+            step = env.reset(0)
+            scores.append(0.0)
+            idle_steps = 0
+            while idle_steps < MOST_IDLE_STEPS and not (step.terminated[0] or step.truncated[0]):
+                step = env.step(np.array([action]))
+                scores[-1] += float(step.score[0])
+                idle_steps = 0 if step.score[0] else idle_steps + 1
+    return max(scores)
 
 
 def benchmark_task(game: str, agents: Mapping[str, Agent]) -> Task:

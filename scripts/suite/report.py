@@ -9,6 +9,7 @@ import numpy as np
 
 from muzero.evaluation import aggregate
 from muzero.report.charts import Line, chart
+from suite import provenance
 from suite.task import Result
 from suite.tasks import TASKS
 
@@ -73,7 +74,7 @@ def _described(run: Result) -> str:
     return ", ".join(
         f"{name} ({_described(value)})" if isinstance(value, dict) else f"{name} {_number(value)}"
         for name, value in run.items()
-        if name != "curve"
+        if name not in ("curve", *provenance.FIELDS)
     )
 
 

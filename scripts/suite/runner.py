@@ -7,6 +7,7 @@ from collections.abc import Sequence
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+from suite import provenance
 from suite.launch import Launch, launch_here
 from suite.task import Job, Result
 from suite.tasks import TASKS
@@ -73,7 +74,14 @@ def run(job: Job, directory: Path) -> None:
     task, run_dir = TASKS[job.task], job.run_dir(directory)
     agent, trial = task.agents.get(job.agent, task.random), Trial(job, task, run_dir)
     assert agent is not None
+    commit = provenance.commit()  # the checkout may change during a long run
     found = trial.train(*trial.budget(), *agent.split()) if isinstance(agent, str) else agent(trial)
+    found |= {
+        "commit": commit,
+        "cpu": provenance.cpu(),
+        "algorithm": provenance.algorithm(job, run_dir),
+        "command": provenance.command(job),
+    }
     partial = Path(f"{run_dir}.partial")
     partial.write_text(json.dumps(found | _conditions(job)))
     partial.replace(f"{run_dir}.json")

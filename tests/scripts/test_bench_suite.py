@@ -2,6 +2,7 @@
 
 import importlib
 import json
+import re
 import subprocess
 import sys
 from pathlib import Path
@@ -121,3 +122,12 @@ def test_runner_results_of_games_and_seats_are_recorded(tmp_path):
     assert make_results("--page", page, "--add", tmp_path) == ""
     text = page.read_text()
     assert "| Pig | rules | 2 | 1 | 62 % |" in text and "| 3 | 4 | 21.0 ± 1.0 |" in text
+
+
+def test_new_records_can_be_traced():
+    lines = (SCRIPT.parents[1] / "docs/results.jsonl").read_text().splitlines()
+    traced = [run for run in map(json.loads, lines) if "commit" in run]
+    assert len(lines) - len(traced) <= 450  # these predate the fields
+    for run in traced:
+        assert re.fullmatch("[0-9a-f]{8,}", run["commit"])
+        assert run["cpu"] and run["algorithm"] and run["task"] in run["command"]

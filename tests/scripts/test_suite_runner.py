@@ -11,6 +11,7 @@ from types import SimpleNamespace
 import gymnasium
 import pytest
 
+from muzero.config.algorithms import algorithm_of
 from muzero.config.compose import compose_unchecked
 from muzero.config.store import load_config
 from tests.config.typed_commands import commands
@@ -176,6 +177,7 @@ def test_each_kind_of_task_is_trained_and_scored(
     result = suite.runner.saved_result(job, tmp_path)
     assert measure in result and result["seconds"] > 0 and result["learner_steps"] > 0
     assert load_config(job.run_dir(tmp_path)).seed == 5
+    assert result["algorithm"] == algorithm_of(load_config(job.run_dir(tmp_path))).name
     has_matches = f"{job.task}, {job.agent}_5: " in capsys.readouterr().out
     assert has_matches == (suite.tasks.TASKS[job.task].tournament is not None)
 
@@ -194,3 +196,25 @@ def test_interrupted_run_has_no_result(tmp_path):
         process.terminate()
         assert "has no result" in process.communicate(timeout=120)[0]
     assert process.returncode == 1 and not list(tmp_path.glob("*/*/*.json"))
+
+
+@pytest.mark.parametrize(
+    "words",
+    [
+        "Taxi --budget time --episodes 3",
+        "Taxi --steps 90 --set 'a=[1, 2]'",
+        "Pig --opponents random",
+        "Rain",
+    ],
+)
+def test_recorded_command_selects_its_job(suite, words):
+    for job in jobs_of(suite, f"python bench_suite.py {words}"):
+        assert jobs_of(suite, suite.runner.provenance.command(job))[-1] == job
+
+
+def test_constant_baseline_is_the_best_single_action(suite, tmp_path):
+    """Walking into a wall costs 1 in each of 200 steps, and into the cliff 100."""
+    job = suite.task.Job("CliffWalking", "random", "steps", 0, (), 2)
+    task = suite.tasks.TASKS[job.task]
+    found = task.random(suite.trial.Trial(job, task, tmp_path))
+    assert found["score"] < found["score_of_constant"] == -200
