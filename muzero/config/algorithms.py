@@ -200,6 +200,7 @@ _ROWS = (
         own_settings=(
             *("learner.imagination_weight", "learner.novelty_bonus", "network.embedding_size"),
             *("network.observes_mask", "network.relative_scales", "learner.imagination_interval"),
+            *("learner.reweights_imagination", "learner.clipped_double_q"),
         ),
         also_reads=("learner.target_network_interval", "network.size", "network.hidden_sizes"),
     ),

@@ -85,6 +85,14 @@ class LearnerConfig:
     learner steps trains the model, adds imagined transitions and updates the running statistics.
     The others take half the time on a CPU. Above 1, it rules out a CUDA graph.
     """
+    reweights_imagination: bool = False
+    """With `network.action_values` and prioritized replay: apply the importance weights to imagined
+    transitions and to the measurement of the model's trust too. Otherwise both favor the model.
+    """
+    clipped_double_q: bool | None = True
+    """With `network.action_values` and continuous actions: returns bootstrap from the lower of the
+    two critics instead of their mean. With null, a new run does so if random episodes terminate.
+    """
     novelty_bonus: float = limited(1.0, AT_LEAST_0)
     """With `network.action_values`: initial [bonus for unusual
     states](action_values.md#exploration), in standard deviations of the returns. 0 disables it.

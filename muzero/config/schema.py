@@ -205,10 +205,11 @@ class SelfPlayConfig:
     """Probability of a random action in the first environment. The other environments use lower
     values, down to epsilon^8 in the last (Ape-X uses 0.4).
     """
-    held_action_rate: float = limited(0.0, FRACTION)
+    held_action_rate: float | None = limited(0.0, FRACTION)
     """Initial probability that a step starts a [random action that is
     held](action_values.md#exploration) for a random duration. It falls during training, and all
     actions before the first learner step are random. 0 disables both.
+    With null, a new run chooses 0.03 if random episodes terminate, and otherwise 0.1.
     """
     segment_length: int = limited(200, AT_LEAST_1)
     """Number of positions after which a running episode is sent to the replay buffer as a segment.

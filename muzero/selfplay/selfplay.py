@@ -132,7 +132,7 @@ class SelfPlay:
         """Tracks which games are still in their opening and need no search."""
         self._exploration = Exploration(env.batch_size, config.exploration, actions)
         self._ladder = EpsilonLadder(env.batch_size, config.epsilon, actions)
-        self._held = HeldActions(env.batch_size, config.held_action_rate, spec)
+        self._held = HeldActions(env.batch_size, config.held_action_rate or 0.0, spec)
         self.moves = np.zeros(env.batch_size, np.int64)
         """`[B]` moves played in the current episodes."""
         self._scores = np.zeros(env.batch_size, np.float64)  # for player 0

@@ -3,6 +3,7 @@
 import json
 import subprocess
 import sys
+from statistics import median
 
 import pytest
 
@@ -72,18 +73,29 @@ def test_budget_alone_solves_pendulum(tmp_path):
     [
         # Random play never reaches the flag, and a greedy agent learns to stand still.
         ("MountainCar-v0 replay.max_env_steps=6000", -140.0),
-        ("MountainCarContinuous-v0 learner.num_steps=3000", 80.0),
         # 500 one-hot inputs, which get an embedding. An agent that delivers nobody scores -200.
         ("Taxi-v4 learner.num_steps=6000", 5.0),
-        # With slow value propagation, it only learns to fall forward, for at most 500.
-        ("Hopper-v5 learner.num_steps=7000", 800.0),
         ("MinAtar/Breakout-v1 learner.num_steps=4000 env.max_episode_steps=2500", 12.0),
-        ("InvertedDoublePendulum-v5 replay.max_env_steps=5000", 7_000.0),
     ],
 )
 def test_default_algorithm_learns_without_tuning(tmp_path, task, least):
     rows = train(tmp_path, "env=gym", *f"env.id={task}".split(), "seed=1")
     assert final_score(rows) >= least
+
+
+@pytest.mark.parametrize(
+    ("task", "least"),
+    [
+        ("MountainCarContinuous-v0 learner.num_steps=3000", 80.0),
+        ("InvertedDoublePendulum-v5 replay.max_env_steps=5000", 7_000.0),
+        # Falling forward earns at most 500, and standing still about 1,000.
+        ("Hopper-v5 learner.num_steps=7000", 1_100.0),
+    ],
+)
+def test_continuous_control_is_learned_with_most_seeds(tmp_path, task, least):
+    command = "env=gym", *f"env.id={task}".split()
+    scores = [final_score(train(tmp_path, *command, f"seed={seed}")) for seed in (1, 2, 3)]
+    assert median(scores) >= least, scores
 
 
 def test_default_algorithm_finds_the_path_along_the_cliff(tmp_path):

@@ -69,6 +69,8 @@ ELSEWHERE = {
     "LearnerConfig.imagination_interval",  # with action values: test_action_values
     "LearnerConfig.imagination_weight",  # with action values: test_action_values
     "LearnerConfig.novelty_bonus",
+    "LearnerConfig.reweights_imagination",
+    "LearnerConfig.clipped_double_q",
     "MLPConfig.embedding_size",
     "MLPConfig.observes_mask",
     "MLPConfig.relative_scales",

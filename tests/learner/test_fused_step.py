@@ -108,6 +108,7 @@ def autograd_calls(monkeypatch):
     ("settings", "reward_scale"),
     [
         ({}, 1.0),
+        ({"reweights_imagination": True, "clipped_double_q": False}, 1.0),
         ({"imagination_interval": 3, "max_gradient_norm": 0.1, "policy_loss_weight": 0.3}, 1e-5),
         ({"imagination_weight": 0.0, "novelty_bonus": 0.0, "value_loss_weight": 2.0}, 30.0),
     ],
@@ -194,3 +195,13 @@ def test_fused_evaluator_matches_pytorch(actions, options):
     for found, expected in zip(*outputs, strict=True):
         assert found.dtype == np.float32 and found.flags.c_contiguous
         np.testing.assert_allclose(found, expected, atol=1e-4 * np.abs(expected).max())
+
+
+@pytest.mark.parametrize("reweights", [True, False])
+def test_reweighted_imagination_ignores_the_scale_of_importance_weights(reweights):
+    batch = batch_of(0, CONTINUOUS)
+    losses = []
+    for scale in (1.0, 0.1):
+        learner = learner_of(network_of(CONTINUOUS, {}), reweights_imagination=reweights)
+        losses.append(learner.step(replace(batch, weight=scale * batch.weight)).metrics["loss"])
+    assert (losses[0] == pytest.approx(losses[1], rel=1e-4)) == reweights

@@ -19,6 +19,7 @@ from muzero.accel.action_values.critics import (
 )
 from muzero.accel.action_values.network import FusedActionValues
 from muzero.accel.training.kernels import Array
+from muzero.config.learner import LearnerConfig
 from muzero.learner.losses.policy_iteration import ACTION_NOISE, ENTROPY_RATE, TARGET_ENTROPY
 from muzero.network.row_actions import LARGEST_MEAN, LOG_STD_SPAN, LOWEST_LOG_STD
 
@@ -84,17 +85,21 @@ def cross_entropy(logits: Array, target: Array) -> Array:
 class ActorCritic:
     """For continuous actions."""
 
-    def __init__(self, critic: FusedContinuousCritic, target: FusedContinuousCritic) -> None:
+    def __init__(
+        self, critic: FusedContinuousCritic, target: FusedContinuousCritic, *, is_clipped: bool
+    ) -> None:
+        self._is_clipped = is_clipped
         self._critic, self._target = critic, target
         self.parameters = critic.values.parameters + critic.actor.parameters
 
     def evaluate(
         self, latent: Array, legal: BoolArray | None, noise: Array, *, explores: bool
     ) -> tuple[Array, Array]:
-        """Returns the lowest value of a sampled action, and that action; noisy if `explores`."""
+        """Returns the value of a sampled action, and that action; noisy if `explores`."""
         center, log_std = self._critic.read_policy(self._critic.actor(latent))
         action = np.tanh(center + np.exp(log_std) * noise[0])
-        value = self._target.action_values(latent, action).min(0)
+        values = self._target.action_values(latent, action)
+        value = values.min(0) if self._is_clipped else mean(values, 0)
         if explores:
             action = np.minimum(np.maximum(action + ACTION_NOISE * noise[1], -1.0), 1.0)
         return value, action
@@ -136,11 +141,11 @@ class ActorCritic:
 
 
 def make_policy_iteration(
-    network: FusedActionValues, target: FusedActionValues
+    network: FusedActionValues, target: FusedActionValues, config: LearnerConfig
 ) -> QLearning | ActorCritic:
     """Returns the method for a network's type of action."""
     own, delayed = network.critic, target.critic
     if isinstance(own, FusedDiscreteCritic) and isinstance(delayed, FusedDiscreteCritic):
         return QLearning(own, delayed)
     assert isinstance(own, FusedContinuousCritic) and isinstance(delayed, FusedContinuousCritic)
-    return ActorCritic(own, delayed)
+    return ActorCritic(own, delayed, is_clipped=config.clipped_double_q is not False)

@@ -74,7 +74,7 @@ class FusedStep:
         assert isinstance(target, ActionValueNetwork)
         self._module, self._config, self._weights = module, objective.config, objective.weights()
         self._network, delayed = FusedActionValues(module), FusedActionValues(target)
-        self._iteration = make_policy_iteration(self._network, delayed)
+        self._iteration = make_policy_iteration(self._network, delayed, self._config)
         self._targets = TargetMaker(objective, self._network, delayed, self._iteration)
         # Lazy, because a parameter has an optimizer state only from its first update on.
         self._optimizers = [
@@ -141,9 +141,12 @@ class FusedStep:
         if targets.one_step is not None:
             predicted, real = targets.one_step
             errors = np.square((np.stack([predicted, probes(value)]) - real) / std)
-            errors = mean(np.minimum(errors, LARGEST_ERROR), 1)
+            importance = weight if self._config.reweights_imagination else np.ones_like(weight)
+            relative = probes(importance) / mean(importance)
+            errors = mean(np.minimum(errors, LARGEST_ERROR) * relative, 1)
             lerp(network.errors, errors, min(interval * ERROR_RATE, 1.0))
             trust = self._config.imagination_weight * network.model_trust()
+            trust *= float(mean(importance))
             weight = np.concatenate([weight, np.full(size, trust, np.float32)])
             model, model_losses, metrics["reward_error"] = self._model_gradients(batch, targets)
             losses |= model_losses

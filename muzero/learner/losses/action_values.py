@@ -101,7 +101,7 @@ class ActionValueObjective(Objective[Predictions]):
             )
         assert isinstance(context.target, ActionValueNetwork)
         self._target, network, config = context.target, self.network, self.config
-        self._iteration = make_policy_iteration(network.critic, self._target.critic)
+        self._iteration = make_policy_iteration(network.critic, self._target.critic, config)
         self._imagines = config.imagination_weight > 0.0
         self._sizes = [*network.latent_shape, network.critic.action_size]
         self._modelled = slice(None, None, 1 if network.embedding is None else EMBEDDED_STRIDE)
@@ -308,24 +308,26 @@ class ActionValueObjective(Objective[Predictions]):
         if unrolled.model is None:
             return parts | {"value": _part(error, weight)}
         assert targets.steps is not None
-        self._measure_model(unrolled.values.detach()[:, : len(weight)])
+        importance = weight if self.config.reweights_imagination else torch.ones_like(weight)
+        self._measure_model(unrolled.values.detach()[:, : len(weight)], importance)
         continues = inputs.observation_mask[0, self._modelled]
-        trust = (self.config.imagination_weight * network.model_trust()).expand_as(continues)
-        parts["value"] = _part(error, torch.cat([weight, trust]))
+        trust = self.config.imagination_weight * network.model_trust() * importance.mean()
+        parts["value"] = _part(error, torch.cat([weight, trust.expand_as(continues)]))
         # The real change is measured between two latent states of the target network.
         before, real = targets.steps
         losses = network.transition.losses(unrolled.model._replace(state=before), real)
         return parts | {name: _part(each) for name, each in losses.items()}
 
     @torch.no_grad()
-    def _measure_model(self, values: Tensor) -> None:
+    def _measure_model(self, values: Tensor, importance: Tensor) -> None:
         """Updates the errors with which the model and the critics predict one-step returns."""
         assert self._targets.one_step is not None
         network, (predicted, real) = self.network, self._targets.one_step
         critics = network.unscaled(probes(values.mean(0)[self._modelled]))
         errors = ((torch.stack([predicted, critics]) - real) / network.value_scale[1]).square()
         rate = min(self._interval * ERROR_RATE, 1.0)
-        network.errors.lerp_(errors.clamp(max=LARGEST_ERROR).mean(1), rate)
+        relative = probes(importance[self._modelled]) / importance.mean()
+        network.errors.lerp_((errors.clamp(max=LARGEST_ERROR) * relative).mean(1), rate)
 
     def finish_step(self) -> None:
         """Standardizes the critics' outputs by the updated moments of the returns."""

@@ -12,6 +12,7 @@ import torch
 from torch import Tensor
 from torch.nn import functional as F
 
+from muzero.config.learner import LearnerConfig
 from muzero.network.action_values.critics import (
     ContinuousCritic,
     Critic,
@@ -84,20 +85,24 @@ class QLearning:
 
 
 class ActorCritic:
-    """Clipped double Q-learning, with a policy that follows the critics' action gradient (SAC).
+    """Double Q-learning, with a policy that follows the critics' action gradient (SAC).
 
     The gradient is normalized, so the entropy weight does not depend on the scale of the values.
     Entropy is not part of the returns.
     """
 
-    def __init__(self, critic: ContinuousCritic, target: ContinuousCritic) -> None:
+    def __init__(
+        self, critic: ContinuousCritic, target: ContinuousCritic, *, is_clipped: bool
+    ) -> None:
+        self._is_clipped = is_clipped
         self._critic, self._target = critic, target
 
     def evaluate(self, latent: Tensor, legal: Tensor | None, noise: Tensor) -> Evaluation:
-        """Returns the lowest value of a sampled action, and that action with added noise."""
+        """Returns the value of a sampled action, and that action with added noise."""
         mean, log_std = self._critic.policy(latent).chunk(2, 1)
         action = torch.addcmul(mean, log_std.exp(), noise[0]).tanh()
-        value = self._target.action_values(latent, action).amin(0)
+        values = self._target.action_values(latent, action)
+        value = values.amin(0) if self._is_clipped else values.mean(0)
         return Evaluation(value, action.add(noise[1], alpha=ACTION_NOISE).clamp(-1.0, 1.0))
 
     def improve(
@@ -122,9 +127,9 @@ class ActorCritic:
         return critic.action_values(latent, action), loss
 
 
-def make_policy_iteration(critic: Critic, target: Critic) -> PolicyIteration:
+def make_policy_iteration(critic: Critic, target: Critic, config: LearnerConfig) -> PolicyIteration:
     """Returns the method for a critic and its counterpart in the target network."""
     if isinstance(critic, DiscreteCritic) and isinstance(target, DiscreteCritic):
         return QLearning(critic, target)
     assert isinstance(critic, ContinuousCritic) and isinstance(target, ContinuousCritic)
-    return ActorCritic(critic, target)
+    return ActorCritic(critic, target, is_clipped=config.clipped_double_q is not False)

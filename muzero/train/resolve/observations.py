@@ -1,6 +1,6 @@
 """Chooses the settings of action values that follow from the observations and the hardware."""
 
-from math import ceil, prod
+from math import ceil, inf, prod
 
 from muzero.config.discount import discount_for
 from muzero.config.environments import AtariConfig
@@ -23,6 +23,8 @@ IMAGE_HORIZON = 50.0
 """Longest effective horizon with images. Fewer learner steps propagate values less far."""
 PIXEL_EPSILON = 0.4
 """Held actions soon become rare, and the policy would keep the first safe move that it finds."""
+SHORT_CONTROL_BUDGET = 50_000
+"""Up to it, each step is replayed so often that longer returns would reflect outdated policies."""
 FRAME_BYTES = 10**9
 """Limits the replay buffer, which each checkpoint also holds."""
 SMALLEST_MAP = 4
@@ -133,15 +135,19 @@ def capacity_limit(config: Config, spec: EnvSpec) -> Settings:
 
 
 def training_settings(config: Config, spec: EnvSpec) -> Settings:
-    """Returns the replay buffer's capacity, and how to learn from images."""
+    """Returns the replay buffer's capacity, and how to learn from images or continuous actions."""
     settings = capacity_limit(config, spec)
     if image_shapes(spec):
         settings["targets.discount"] = discount_for(spec.max_episode_steps, IMAGE_HORIZON)
         settings |= block("images")
         # A Gaussian policy explores by itself, and a rate of 0 asks for no random actions.
-        explores = config.selfplay.held_action_rate > 0.0 and not spec.actions.num_coordinates
+        explores = config.selfplay.held_action_rate != 0.0 and not spec.actions.num_coordinates
         if explores and _has_pixels(spec):
             settings["selfplay.epsilon"] = PIXEL_EPSILON
+    elif spec.actions.num_coordinates and not config.data.offline:
+        settings |= block("continuous")
+        if (config.replay.max_env_steps or inf) <= SHORT_CONTROL_BUDGET:
+            settings["targets.td_steps"] = 1
     budget = config.replay.max_env_steps
     if isinstance(config.env, AtariConfig) and budget is not None and budget <= SHORT_ATARI_BUDGET:
         settings |= LONG_RETURNS

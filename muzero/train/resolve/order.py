@@ -128,7 +128,7 @@ def complete(config: Config, observe: Observer | None = None) -> Config:
     from muzero.envs.registry import describe_env, make_spec
     from muzero.train.resolve import scales
     from muzero.train.resolve.encoder import fit_encoder
-    from muzero.train.resolve.fit.action_values import complete_network
+    from muzero.train.resolve.fit.action_values import complete_exploration, complete_network
     from muzero.train.resolve.fit.muzero import fit_board
     from muzero.train.resolve.fit.seats import complete_seats
     from muzero.train.resolve.history import fit_history, leaves_history_open
@@ -167,6 +167,7 @@ def complete(config: Config, observe: Observer | None = None) -> Config:
         config = fitted(config, f"episodes {length}: targets.discount={config.targets.gamma:g}")
     config = fitted(*scales.fit_scales(config, probe))
     config = fitted(*complete_network(config, probe))
+    config = fitted(*complete_exploration(config, probe))
     config = fitted(*fit_revisit_cost(config, probe))
     if "normalization" in saved_interface(config.env):
         logger.info("init_from: observations are normalized with the source's statistics")

@@ -19,6 +19,9 @@ STEPS_PER_GAME, MIN_GAMES = 3_000, 2
 """A small budget gets few environments, so that each finishes several episodes."""
 IMAGINATION_INTERVAL = 4
 """Without a budget of steps, a model that has little weight is not worth its time."""
+CAUTIOUS_RATE = 0.03
+BOLD_RATE = 0.1
+"""Rates of held random actions, in tasks with and without terminations."""
 _SEARCH_SIZE = (
     *("search", "search.num_simulations", "search.max_depth", "search.max_num_considered_actions"),
     *("selfplay.num_simulations", "selfplay.max_depth", "selfplay.progressive_simulations"),
@@ -107,6 +110,8 @@ def _fit_observations(command: Command) -> tuple[Command, Effort]:
         reason = f"a {size} network reads observations of shape {shape}"
         command = command.choose(_network(command, spec, size), reason)
     settings = observations.training_settings(config, spec)
+    if "targets.td_steps" in settings and "learner.num_unroll_steps" in command.stated:
+        settings["targets.td_steps"] = config.learner.num_unroll_steps  # they have to be equal
     command = command.choose(settings, f"they suit learning from observations of shape {shape}")
     if settings := observations.search_device(spec, size):
         command = command.choose(settings, "encoding images takes longer than a call to a GPU")
@@ -159,6 +164,28 @@ def complete_network(config: Config, probe: Probe) -> tuple[Config, str | None]:
         reason = "some actions are illegal, so the network sees which: network.observes_mask=true"
     network = replace(network, observes_mask=observes, relative_scales=relative is not False)
     return replace(config, network=network), reason
+
+
+def complete_exploration(config: Config, probe: Probe) -> tuple[Config, str | None]:
+    """Chooses unset `learner.clipped_double_q` and `selfplay.held_action_rate`.
+
+    Caution pays where a mistake ends the episode. Elsewhere it keeps the first behavior that works.
+    """
+    learner = config.learner
+    selfplay = config.selfplay
+    if None not in (learner.clipped_double_q, selfplay.held_action_rate):
+        return config, None
+    can_fail = probe.result(config.env).num_ends > 0
+    if learner.clipped_double_q is None:
+        learner = replace(learner, clipped_double_q=can_fail)
+    if selfplay.held_action_rate is None:
+        selfplay = replace(selfplay, held_action_rate=CAUTIOUS_RATE if can_fail else BOLD_RATE)
+    reason = (
+        f"random episodes {'terminate' if can_fail else 'do not terminate'}: "
+        f"learner.clipped_double_q={str(learner.clipped_double_q).lower()} "
+        f"selfplay.held_action_rate={selfplay.held_action_rate:g}"
+    )
+    return replace(config, learner=learner, selfplay=selfplay), reason
 
 
 def _has_illegal_actions(config: Config, probe: Probe) -> bool:

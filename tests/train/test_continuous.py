@@ -1,0 +1,24 @@
+"""The defaults for continuous actions follow from the terminations and the budget."""
+
+import pytest
+
+from tests.train.test_boards import resolved
+
+
+@pytest.mark.parametrize(
+    ("task", "expected"),
+    [
+        ("Pendulum-v1", (False, 0.1, 3)),
+        ("Pendulum-v1 replay.max_env_steps=4000", (False, 0.1, 1)),
+        ("Pendulum-v1 replay.max_env_steps=4000 learner.num_unroll_steps=3", (False, 0.1, 3)),
+        ("Pendulum-v1 learner.clipped_double_q=true selfplay.held_action_rate=0", (True, 0, 3)),
+        ("InvertedPendulum-v5", (True, 0.03, 3)),
+        ("MountainCar-v0 replay.max_env_steps=4000", (True, 0.03, 3)),
+    ],
+)
+def test_caution_and_length_of_returns(task, expected):
+    if "Inverted" in task:
+        pytest.importorskip("mujoco")
+    config = resolved(f"env=gym env.id={task}")
+    caution = config.learner.clipped_double_q, config.selfplay.held_action_rate
+    assert (*caution, config.targets.td_steps) == expected
