@@ -48,6 +48,8 @@ class Board:
     """Whether chance follows a move, so that a predicted position is an afterstate."""
     counts_passes: bool = False
     """Whether a position with stacked frames has a plane for the number of consecutive passes."""
+    pays_only_at_end: bool = False
+    """Whether the search ignores the predicted reward of a move after which the game continues."""
 
     @property
     def num_planes(self) -> int:

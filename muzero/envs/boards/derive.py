@@ -130,7 +130,8 @@ def derive(config: EnvConfig) -> Derived:
     if not view.is_identity:
         parts.append("player 1 sees it with the sides swapped")
     board, branching = _board(planes, view, handover, layout), float(games.legal.sum(1).mean())
-    board = replace(board, counts_passes=num_frames > 1)
+    if num_frames > 1:
+        board = replace(board, counts_passes=True, pays_only_at_end=_pays_only_at_end(config))
     return Derived(
         length,
         board,
@@ -249,6 +250,15 @@ def _declaration(config: EnvConfig) -> Any:
 
     assert isinstance(config, OpenSpielConfig)
     return getattr(load_game(config), layouts.ATTRIBUTE, None)
+
+
+def _pays_only_at_end(config: EnvConfig) -> bool:
+    """Returns whether the game declares that. Random games could miss an earlier reward."""
+    if not isinstance(config, OpenSpielConfig):
+        return False
+    from muzero.envs.open_spiel.loading import load_game
+
+    return bool(load_game(config).get_type().reward_model.name == "TERMINAL")
 
 
 def _known_board(config: EnvConfig) -> tuple[list[IndexArray] | None, Layout | None]:

@@ -137,9 +137,13 @@ class ChangesNetwork(MuZeroNetwork):
         position, player = self.after(position, self.transition.outcome(change), player)
         reading, is_playing = self.read(position, player), phase == PLAYING
         phase = torch.where(is_playing, ENDED * (reading.end > 0.0), PAST_THE_END)
+        is_paid = is_playing
+        if self.spec.board is not None and self.spec.board.pays_only_at_end:
+            # Each possible end would add a little reward, so a winner would never pass.
+            is_paid = phase == ENDED
         return NetworkOutput(
             _packed(position, player, phase),
-            reading.reward * is_playing[:, None],
+            reading.reward * is_paid[:, None],
             reading.value * is_playing[:, None],
             reading.policy - ILLEGAL_PENALTY * (reading.legal < LEAST_LEGAL_LOGIT),
             change.turn if self.spec.has_turn_head else None,
