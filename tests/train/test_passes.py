@@ -81,6 +81,10 @@ def test_game_without_a_board_gets_the_frames_of_its_passes():
     assert adapted(f"{CLAIMS} env.kwargs.shape=[7]").env.num_stacked_frames == 3
 
 
+def test_forced_passes_that_end_no_game_need_no_history():
+    assert adapted("env=open_spiel env.game=othello").env.num_stacked_frames == 1
+
+
 def test_too_few_frames_get_a_warning(caplog):
     assert adapted(f"{GO} env.num_stacked_frames=1").env.num_stacked_frames == 1
     assert "does not see such passes" in caplog.text

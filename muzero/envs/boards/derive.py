@@ -18,7 +18,7 @@ from muzero.envs.boards.board import Board
 from muzero.envs.boards.counts import Counts, find_counts
 from muzero.envs.boards.games import Games, play_games
 from muzero.envs.boards.layouts import Layout, Moves
-from muzero.envs.boards.passes import keeps_numbers, passes_to_end
+from muzero.envs.boards.passes import hides_state, keeps_numbers, passes_to_end
 from muzero.envs.boards.planes import (
     MAX_FLAT_SIDE,
     MIN_SIDE,
@@ -118,7 +118,9 @@ def derive(config: EnvConfig) -> Derived:
         planes, handover, layout, rate, _ = max(readings, key=lambda reading: reading.hit_rate)
         symmetries = None if spec.symmetries else find_symmetries(env, games, planes, layout)
         is_pass = _moves(planes.read(games.frames), handover, games).changed.sum(1) == 0
-        num_frames = max(passes_to_end(env, games, is_pass), 2) if is_pass.any() else 1
+        num_frames = 1
+        if hides_state(games, is_pass):
+            num_frames = max(passes_to_end(env, games, is_pass), 2)
     view = Mirror(*(np.arange(len(each)) for each in handover))
     if handover.is_identity:
         view = handover = find_opposite(planes, planes.read(games.frames), games)

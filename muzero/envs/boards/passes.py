@@ -23,6 +23,17 @@ def keeps_numbers(games: Games) -> BoolArray:
     return is_kept
 
 
+def hides_state(games: Games, is_pass: BoolArray) -> bool:
+    """Returns whether any of the passes `[n]` is a choice, or has an action that ends games.
+
+    Other passes, such as those of Othello, follow from the board.
+    """
+    moves = games.continued[is_pass]
+    is_choice = games.legal[moves].sum(1) > 1
+    can_end = np.isin(games.actions[moves], games.actions[games.terminated])
+    return bool((is_choice | can_end).any())
+
+
 def passes_to_end(env: BatchedEnv, games: Games, is_unchanged: BoolArray) -> int:
     """Returns how many repeats of an action that changes nothing always end the game, or 0.
 
