@@ -62,7 +62,10 @@ def test_real_and_predicted_positions_count_consecutive_passes(command, to_end, 
         assert (position[..., -1] == count).all() and (predicted[..., -1] == count + 1).all()
 
 
-@pytest.mark.parametrize(("command", "end", "reward"), [(GO, -1, 0), (GO, 1, 1), (CLAIMS, -1, 1)])
+@pytest.mark.parametrize(
+    ("command", "end", "reward"),
+    [(GO, -1, 0), (GO, 1, 1), (CLAIMS, -1, 1), (f"{GO} env.num_stacked_frames=1", -1, 1)],
+)
 def test_game_that_pays_at_its_end_has_no_reward_before(command, end, reward):
     network = builder(command).network().eval()
     network.anywhere.bias.data[-2:] = torch.tensor([99.0, end])  # the highest reward, and the end

@@ -138,7 +138,8 @@ class ChangesNetwork(MuZeroNetwork):
         reading, is_playing = self.read(position, player), phase == PLAYING
         phase = torch.where(is_playing, ENDED * (reading.end > 0.0), PAST_THE_END)
         is_paid = is_playing
-        if self.spec.board is not None and self.spec.board.pays_only_at_end:
+        sees_passes = self.spec.num_stacked_frames > 1  # otherwise it cannot predict the end
+        if sees_passes and self.spec.board is not None and self.spec.board.pays_only_at_end:
             # Each possible end would add a little reward, so a winner would never pass.
             is_paid = phase == ENDED
         return NetworkOutput(
