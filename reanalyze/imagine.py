@@ -10,8 +10,8 @@ import numpy as np
 
 from mcts import ModelOutput, RootOutput, Search, Selection, draw_noise, run
 from mcts.base import ROOT_INDEX, BoolArray, FloatArray, IntArray
-from muzero.envs.loops import Keys
 from muzero.envs.seats import masked_softmax
+from muzero.envs.task.loops import Keys
 from muzero.inference.local import LocalModel
 from muzero.inference.revisits import EntityModel, StateKeys
 from muzero.replay.imagined import imagined_dtype

@@ -11,12 +11,12 @@ import numpy as np
 import numpy.typing as npt
 
 from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
-from muzero.envs.boards.board import Board
-from muzero.envs.boards.counts import Counts
-from muzero.envs.boards.grid import Grid
-from muzero.envs.boards.table import Table
 from muzero.envs.layout import FrameLayout
 from muzero.envs.symmetry import Symmetries
+from muzero.envs.task.board import Board
+from muzero.envs.task.counts import Counts
+from muzero.envs.task.grid import Grid
+from muzero.envs.task.table import Table
 
 FloatArray = npt.NDArray[np.float32]
 IntArray = npt.NDArray[np.int32]

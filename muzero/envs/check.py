@@ -18,8 +18,8 @@ from muzero.config.environments import AtariConfig, EnvConfig, GymConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.base import IS_ALLOWED, BatchedEnv, EnvSpec, TimeStep
 from muzero.envs.layout import frame_values
-from muzero.envs.random_play import no_reward_warning, omitted_state, play_randomly
 from muzero.envs.registry import describe_env, make_env
+from muzero.envs.task.random_play import no_reward_warning, omitted_state, play_randomly
 
 _NUM_REPLAYED_STEPS = 20
 _PROBE_MOVES = 4_096

@@ -17,12 +17,12 @@ from muzero.config.environments import EnvConfig, GymConfig
 from muzero.config.schema import Config
 from muzero.config.supports import fit_supports
 from muzero.envs.base import EnvSpec
-from muzero.envs.boards.board import Board, from_plain
-from muzero.envs.boards.counts import Counts
-from muzero.envs.boards.grid import Grid
-from muzero.envs.boards.table import Table
-from muzero.envs.boards.tiles import TiledGrid
 from muzero.envs.symmetry import Symmetries
+from muzero.envs.task.board import Board, from_plain
+from muzero.envs.task.counts import Counts
+from muzero.envs.task.grid import Grid
+from muzero.envs.task.table import Table
+from muzero.envs.task.tiles import TiledGrid
 
 AnyConfig = TypeVar("AnyConfig", bound=EnvConfig)
 
@@ -38,7 +38,7 @@ SUPPORT_SETTINGS = (
     *("network.reward_support_max", "network.reward_support_size", "network.support_transform"),
 )
 DERIVED = "board_game"
-"""What a new run derived from random play; see `muzero.envs.boards`."""
+"""What a new run derived from random play; see `muzero.envs.task`."""
 RANDOM_SCORE = "random_score"
 """The mean score of random play and its standard error, for the run's verdict."""
 FOUND_HISTORY = "found_history"

@@ -5,10 +5,10 @@ from dataclasses import replace
 import numpy as np
 
 from muzero.config.environments import EnvConfig, GymConfig
-from muzero.envs.boards.board import from_plain, to_plain
-from muzero.envs.boards.table import Table, part_shapes
 from muzero.envs.interface import DERIVED, reading_interface, saved_interface, with_interface
 from muzero.envs.registry import describe_env, make_spec
+from muzero.envs.task.board import from_plain, to_plain
+from muzero.envs.task.table import Table, part_shapes
 
 
 def resized(table: Table, config: EnvConfig) -> Table:

@@ -15,10 +15,10 @@ from mcts import Model, Search, SearchSettings, run
 from mcts.base import BoolArray, FloatArray, IntArray, RootOutput, SearchOutput
 from muzero.config.environments import EnvConfig
 from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
-from muzero.envs.loops import Keys
 from muzero.envs.numbering import UNCHANGED, Numbering
 from muzero.envs.seats import masked_softmax
 from muzero.envs.states import STATE, State
+from muzero.envs.task.loops import Keys
 from muzero.evaluation.choice import Choice, Frames
 from muzero.evaluation.histories import MOST_EPISODES, Histories
 from muzero.evaluation.noise import ChoiceNoise

@@ -11,8 +11,8 @@ import numpy as np
 import numpy.typing as npt
 
 from mcts.base import ROOT_INDEX, BoolArray, Selection
-from muzero.envs.boards.grid import Grid
 from muzero.envs.rendering import Image
+from muzero.envs.task.grid import Grid
 from muzero.inference.local import LocalModel
 
 PAPER, EMPTY, MISMATCH = (255, 255, 255), (30, 30, 36), (255, 40, 40)

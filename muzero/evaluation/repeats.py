@@ -9,7 +9,7 @@ import numpy as np
 import numpy.typing as npt
 
 from mcts.base import BoolArray, FloatArray
-from muzero.envs.loops import Keys, observation_keys
+from muzero.envs.task.loops import Keys, observation_keys
 
 LOGITS_PER_COST = 20.0
 """Least factor from `search.revisit_cost` to logits."""

@@ -11,7 +11,7 @@ import numpy.typing as npt
 
 from mcts import SearchSettings
 from mcts.base import ROOT_INDEX, FloatArray, ModelOutput, Selection
-from muzero.envs.loops import MEMORY, NO_STATE, Keys
+from muzero.envs.task.loops import MEMORY, NO_STATE, Keys
 from muzero.inference.base import NodeArray
 from muzero.inference.entity_rules import EntityRulesModel
 from muzero.inference.local import LocalModel

@@ -13,11 +13,11 @@ import torch
 from torch import Tensor, nn
 
 from muzero.envs.actions import PLAIN, ActionSpec
-from muzero.envs.boards.board import Board
-from muzero.envs.boards.counts import Counts
-from muzero.envs.boards.grid import Grid
-from muzero.envs.boards.table import Table
 from muzero.envs.symmetry import Symmetries
+from muzero.envs.task.board import Board
+from muzero.envs.task.counts import Counts
+from muzero.envs.task.grid import Grid
+from muzero.envs.task.table import Table
 from muzero.network.auxiliary import SimSiam
 from muzero.network.layers import ConvNorm, halve_gradient
 from muzero.network.support import Support

@@ -20,10 +20,10 @@ from mcts import RootOutput, Search
 from mcts.base import ROOT_INDEX, BoolArray, Selection
 from muzero.checkpoint import CheckpointError, CheckpointManager
 from muzero.config.environments import OpenSpielConfig
-from muzero.envs.loops import Keys
 from muzero.envs.numbering import UNCHANGED
 from muzero.envs.rendering import Image
 from muzero.envs.states import State
+from muzero.envs.task.loops import Keys
 from muzero.evaluation.imagined_line import draw_line, grid_model
 from muzero.evaluation.noise import ChoiceNoise
 from muzero.evaluation.players import AgentPlayer

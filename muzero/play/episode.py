@@ -6,9 +6,9 @@ from typing import Any
 import numpy as np
 
 from mcts.base import ROOT_INDEX
-from muzero.envs.loops import MEMORY, Keys
 from muzero.envs.rendering import Scene, Stage, make_stage
 from muzero.envs.stacking import FrameStack
+from muzero.envs.task.loops import MEMORY, Keys
 from muzero.evaluation.repeats import move_keys, with_moves
 from muzero.inference.revisits import no_memories
 from muzero.metrics.png import png_url

@@ -6,8 +6,8 @@ Shapes: `B` batch size, `k` imagined positions per real sample, `S` size of a st
 import numpy as np
 import numpy.typing as npt
 
-from muzero.envs.boards.grid import Grid
-from muzero.envs.boards.table import Table
+from muzero.envs.task.grid import Grid
+from muzero.envs.task.table import Table
 
 Records = npt.NDArray[np.void]
 

@@ -12,7 +12,7 @@ import torch
 
 from mcts.compile_time import add_wait, compile_seconds
 from muzero.config.schema import Config
-from muzero.envs.boards.conversion import deferred_warnings
+from muzero.envs.task.conversion import deferred_warnings
 from muzero.metrics import Stopwatch
 from muzero.replay.episode import Segment
 from muzero.replay.storage import RootPositions

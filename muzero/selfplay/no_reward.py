@@ -3,7 +3,7 @@
 import logging
 
 from muzero.config.environments import EnvConfig, GymConfig
-from muzero.envs.random_play import no_reward_warning
+from muzero.envs.task.random_play import no_reward_warning
 from muzero.selfplay.tally import Totals
 
 logger = logging.getLogger(__name__)

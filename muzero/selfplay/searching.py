@@ -26,8 +26,8 @@ from mcts import (
 from mcts.pipeline import SearchPair, run_pipelined, split_rows
 from muzero.config.schema import SelfPlayConfig
 from muzero.envs.actions import ActionArray
-from muzero.envs.loops import NO_STATE
 from muzero.envs.states import State
+from muzero.envs.task.loops import NO_STATE
 from muzero.inference import root_values
 from muzero.inference.pair import ModelPair
 from muzero.inference.revisits import make_revisit_cost, no_memories

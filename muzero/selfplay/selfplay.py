@@ -16,9 +16,9 @@ from mcts.pipeline import SearchPair
 from muzero.config.schema import SelfPlayConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.base import OWNERSHIP, BatchedEnv, TimeStep
-from muzero.envs.loops import LoopFinder
 from muzero.envs.stacking import FrameStack
 from muzero.envs.states import SpotCheckedEnv, State, states_of
+from muzero.envs.task.loops import LoopFinder
 from muzero.inference.pair import ModelPair
 from muzero.inference.rules import RulesModel, SearchModel, model_input, takes_mask
 from muzero.inference.slots import EveryAction, Slots

@@ -10,7 +10,7 @@ import torch
 from mcts.base import Selection
 from muzero.accel.grids import tower
 from muzero.accel.training.apply import TrainingKernels
-from muzero.envs.boards.grid import Grid
+from muzero.envs.task.grid import Grid
 from muzero.inference import LocalModel
 from muzero.network import NetworkSpec, Support
 from muzero.network.grids.network import GridNetwork

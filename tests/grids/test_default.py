@@ -6,7 +6,7 @@ import pytest
 
 from muzero.config.algorithms import algorithm_of
 from muzero.config.compose import compose_unchecked
-from muzero.envs.random_play import NUM_ROWS, play_randomly
+from muzero.envs.task.random_play import NUM_ROWS, play_randomly
 from muzero.train.resolve import observations
 from muzero.train.resolve.order import adapt, complete
 

@@ -3,8 +3,8 @@
 import numpy as np
 import pytest
 
-from muzero.envs.boards.grid import find_grid, grid_channels
 from muzero.envs.layout import FrameLayout, ObservationPart
+from muzero.envs.task.grid import find_grid, grid_channels
 
 
 def described(frames, layout=None, actions=None, after=None, num_actions=2):

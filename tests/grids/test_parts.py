@@ -6,7 +6,7 @@ import torch
 
 from mcts import Search, SearchSettings
 from muzero.config.learner import LearnerConfig
-from muzero.envs.boards.grid import Grid
+from muzero.envs.task.grid import Grid
 from muzero.evaluation import Agent
 from muzero.evaluation.imagined_line import MISMATCH, draw_line
 from muzero.inference import LocalModel

@@ -4,8 +4,8 @@ import numpy as np
 import pytest
 import torch
 
-from muzero.envs.boards.board import from_plain, to_plain
-from muzero.envs.boards.tiles import TiledGrid, find_tiled_grid, tile_sides
+from muzero.envs.task.board import from_plain, to_plain
+from muzero.envs.task.tiles import TiledGrid, find_tiled_grid, tile_sides
 from muzero.network.grids.layers import TileCodes
 from tests.grids.games import draw
 

@@ -7,18 +7,18 @@ from itertools import product
 import numpy as np
 import pytest
 import torch
+from tests.envs.task.test_derive import of_game
 
 from muzero.config.compose import compose
 from muzero.config.limits import choices_of
 from muzero.config.networks import MLPConfig, NetworkConfig, ResNetConfig
-from muzero.envs.boards.grid import find_grid
 from muzero.envs.layout import FrameLayout, ObservationPart
+from muzero.envs.task.grid import find_grid
 from muzero.network import NetworkSpec, StructuredSpec, make_network
 from muzero.network.checks import network_problems
 from muzero.network.encoders.choice import choose_encoder, suited_encoder
 from muzero.network.encoders.observation import make_encoder
 from muzero.network.models import MODELS, Choice, num_chance_codes, unsupported
-from tests.envs.boards.test_derive import of_game
 
 ENCODERS, TRANSITIONS = (
     next(choices_of(field) for field in fields(NetworkConfig) if field.name == name)

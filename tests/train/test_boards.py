@@ -12,8 +12,8 @@ from muzero.config.checks.effect import warnings
 from muzero.config.legacy import transition_of
 from muzero.config.store import load_config
 from muzero.config.validate import check
-from muzero.envs.boards.games import play_games
 from muzero.envs.registry import make_env, make_spec
+from muzero.envs.task.games import play_games
 from muzero.network.transition import Outcome
 from muzero.runtime.assembly.components import Builder
 from muzero.train.resolve import board_size
@@ -24,7 +24,7 @@ from tests.train.test_algorithm import adapted
 
 TIC_TAC_TOE = "env=open_spiel env.game=tic_tac_toe"
 MANCALA = "env=open_spiel env.game=mancala"
-PAWNS = "env=gym env.id=pawns env.factory=tests.envs.boards.pawns:Pawns env.num_players=2"
+PAWNS = "env=gym env.id=pawns env.factory=tests.envs.task.pawns:Pawns env.num_players=2"
 
 
 def resolved(command):

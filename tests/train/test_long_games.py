@@ -8,9 +8,9 @@ from safetensors.torch import load_file
 import muzero
 from muzero.config.checks.effect import warnings
 from muzero.config.store import load_config
-from muzero.envs.boards.counts import find_counts
 from muzero.envs.registry import make_env, make_spec
 from muzero.envs.stacking import FrameStack
+from muzero.envs.task.counts import find_counts
 from muzero.network.transition import Outcome
 from tests.learner.small import assert_equal
 from tests.train.test_algorithm import adapted

@@ -49,7 +49,7 @@ def test_final_reward_of_a_long_episode_sets_the_scale(days, limit):
 @pytest.mark.parametrize(("days", "limit"), [(365, 365), (60, None), (63, None)])
 def test_fixed_horizon_is_no_reason_to_repeat_actions(days, limit, monkeypatch):
     """Even if the first probe sees no episode end, the control sees as many as any repeat."""
-    monkeypatch.setattr("muzero.envs.random_play.RandomPlay.found_nothing", True)
+    monkeypatch.setattr("muzero.envs.task.random_play.RandomPlay.found_nothing", True)
     assert completed(days, limit, reward=0.0).env.action_repeat == 1
 
 

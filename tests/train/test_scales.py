@@ -9,8 +9,8 @@ from muzero.config.compose import compose
 from muzero.config.discount import fit_discount
 from muzero.config.environments import GymConfig
 from muzero.config.validate import problems
-from muzero.envs.random_play import play_randomly
 from muzero.envs.registry import make_env
+from muzero.envs.task.random_play import play_randomly
 from muzero.network import Support
 from muzero.runtime.assembly.components import Builder
 from muzero.train.resolve import probe
@@ -79,7 +79,7 @@ def test_rewards_stay_unscaled_if_random_play_finds_none():
 def test_probe_creates_no_more_environments_than_the_run(monkeypatch):
     made = []
     monkeypatch.setattr(
-        "muzero.envs.random_play.make_env",
+        "muzero.envs.task.random_play.make_env",
         lambda env, rows: made.append(rows) or make_env(env, rows),
     )
     _, reason = fitted(1.0, "selfplay.num_games=3", "replay.min_size=30", "learner.batch_size=8")

@@ -1,1 +1,1 @@
-"""One network for any board game, built from the description in `muzero.envs.boards`."""
+"""One network for any board game, built from the description in `muzero.envs.task`."""

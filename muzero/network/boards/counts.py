@@ -13,7 +13,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.config.networks import MLPConfig
-from muzero.envs.boards.counts import Counts
+from muzero.envs.task.counts import Counts
 from muzero.network.base import NetworkSpec
 from muzero.network.boards.changes import RULE_GAIN, Change, ChangesNetwork, Reading, unmet
 from muzero.network.boards.transition import COPY_LOGIT, GAIN, HIDDEN_SIZE

@@ -9,7 +9,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from muzero.envs.boards.board import Board
+from muzero.envs.task.board import Board
 from muzero.network.boards.changes import Change
 from muzero.network.layers import zero_init
 from muzero.network.transition import Outcome

@@ -9,8 +9,8 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from muzero.envs.boards.board import Board
-from muzero.envs.boards.planes import LEVEL_STEPS
+from muzero.envs.task.board import Board
+from muzero.envs.task.planes import LEVEL_STEPS
 
 
 class BoardView(nn.Module):

@@ -7,8 +7,8 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from muzero.envs.boards.grid import Grid
-from muzero.envs.boards.tiles import TiledGrid
+from muzero.envs.task.grid import Grid
+from muzero.envs.task.tiles import TiledGrid
 
 
 def split_state(grid: Grid, state: Tensor) -> tuple[Tensor, Tensor]:

@@ -10,8 +10,8 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.config.networks import ResNetConfig
-from muzero.envs.boards.grid import Grid
-from muzero.envs.boards.tiles import TiledGrid
+from muzero.envs.task.grid import Grid
+from muzero.envs.task.tiles import TiledGrid
 from muzero.network.base import NetworkSpec
 from muzero.network.boards.changes import unmet
 from muzero.network.entities import EntityNetwork, Prediction

@@ -10,7 +10,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from muzero.envs.boards.grid import Grid
+from muzero.envs.task.grid import Grid
 from muzero.network.entities import (
     COPY_LOGIT,
     MEDIAN,

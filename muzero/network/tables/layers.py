@@ -10,7 +10,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from muzero.envs.boards.table import Table
+from muzero.envs.task.table import Table
 
 NUM_HEADS = 2
 

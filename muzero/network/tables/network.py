@@ -10,7 +10,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.config.networks import TableConfig
-from muzero.envs.boards.table import Table
+from muzero.envs.task.table import Table
 from muzero.network.base import NetworkSpec
 from muzero.network.boards.changes import unmet
 from muzero.network.entities import EntityNetwork, Prediction

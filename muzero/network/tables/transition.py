@@ -11,7 +11,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from muzero.envs.boards.table import Table
+from muzero.envs.task.table import Table
 from muzero.network.entities import (
     COPY_LOGIT,
     MEDIAN,

@@ -15,8 +15,8 @@ from muzero.config.discount import fit_discount
 from muzero.config.legacy import transition_of
 from muzero.config.schema import Config
 from muzero.envs.base import OWNERSHIP, EnvSpec
-from muzero.envs.boards.conversion import ConversionCheck
 from muzero.envs.registry import make_env, make_rules, make_spec
+from muzero.envs.task.conversion import ConversionCheck
 from muzero.evaluation.agent import Agent
 from muzero.inference.chance_rules import ChanceRulesModel
 from muzero.inference.entity_rules import EntityRulesModel

@@ -7,7 +7,7 @@ from dataclasses import asdict, dataclass, fields
 from typing import Any
 
 from muzero.config.schema import Config
-from muzero.envs.boards.conversion import MAX_WARNINGS
+from muzero.envs.task.conversion import MAX_WARNINGS
 from muzero.runtime.fleet.leases import Lease, LeaseReport
 from muzero.runtime.fleet.limiter import FleetLimiter
 from muzero.runtime.fleet.messages import REANALYZE, SELFPLAY, ServerAddress, ShardAddress

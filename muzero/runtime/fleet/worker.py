@@ -16,7 +16,7 @@ import psutil
 
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
-from muzero.envs.boards.conversion import deferred_warnings
+from muzero.envs.task.conversion import deferred_warnings
 from muzero.inference import ServerLost
 from muzero.replay.episode import Segment
 from muzero.replay.segment_block import SegmentBlock

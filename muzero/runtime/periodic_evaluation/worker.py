@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from muzero.config.schema import Config
-from muzero.envs.boards.conversion import deferred_warnings
+from muzero.envs.task.conversion import deferred_warnings
 from muzero.evaluation.drawing import Image
 from muzero.evaluation.pictures import PolicyPictures
 from muzero.host.engine_command import EngineError

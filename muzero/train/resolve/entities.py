@@ -5,13 +5,13 @@ from dataclasses import replace
 
 from muzero.config.environments import GymConfig
 from muzero.config.validate import problems
-from muzero.envs.boards.board import to_plain
-from muzero.envs.boards.grid import Grid
-from muzero.envs.boards.surprises import surprise_rate
-from muzero.envs.boards.table import Table
-from muzero.envs.boards.tiles import TiledGrid
-from muzero.envs.random_play import RandomPlay
 from muzero.envs.registry import make_spec
+from muzero.envs.task.board import to_plain
+from muzero.envs.task.grid import Grid
+from muzero.envs.task.random_play import RandomPlay
+from muzero.envs.task.surprises import surprise_rate
+from muzero.envs.task.table import Table
+from muzero.envs.task.tiles import TiledGrid
 from muzero.train.resolve import legacy
 from muzero.train.resolve.algorithm import algorithm_for
 from muzero.train.resolve.budget import fit_muzero_budget, reanalyze_share

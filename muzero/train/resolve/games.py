@@ -4,7 +4,7 @@ from muzero.config.environments import GymConfig
 from muzero.config.networks import MLPConfig
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
-from muzero.envs.boards.derive import Derived
+from muzero.envs.task.derive import Derived
 from muzero.train.resolve.budget import fit_muzero_budget, reanalyze_share
 from muzero.train.resolve.command import Command, Settings, block
 

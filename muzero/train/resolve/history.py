@@ -5,9 +5,9 @@ from dataclasses import replace
 from muzero.config.environments import GymConfig
 from muzero.config.schema import Config
 from muzero.config.validate import problems
-from muzero.envs.hidden_state import find_hidden_state
 from muzero.envs.interface import FOUND_HISTORY, with_interface
 from muzero.envs.registry import describe_env
+from muzero.envs.task.hidden_state import find_hidden_state
 from muzero.train.resolve.probe import Probe
 
 HISTORIES = (4, 8)

@@ -8,20 +8,20 @@ from typing import Any
 from muzero.config.environments import GymConfig
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
-from muzero.envs.boards.board import to_plain
-from muzero.envs.boards.grid import MAX_SIDE, Grid, find_grid, grid_channels
-from muzero.envs.boards.table import (
+from muzero.envs.interface import DERIVED, saved_interface, with_derived, with_interface
+from muzero.envs.registry import describe_env, make_spec
+from muzero.envs.resizing import resized
+from muzero.envs.task.board import to_plain
+from muzero.envs.task.grid import MAX_SIDE, Grid, find_grid, grid_channels
+from muzero.envs.task.random_play import RandomPlay
+from muzero.envs.task.table import (
     Table,
     find_table,
     has_distinct_columns,
     part_shapes,
     row_counts,
 )
-from muzero.envs.boards.tiles import find_tiled_grid, tile_sides
-from muzero.envs.interface import DERIVED, saved_interface, with_derived, with_interface
-from muzero.envs.random_play import RandomPlay
-from muzero.envs.registry import describe_env, make_spec
-from muzero.envs.resizing import resized
+from muzero.envs.task.tiles import find_tiled_grid, tile_sides
 from muzero.train.resolve.algorithm import algorithm_for
 from muzero.train.resolve.command import Command, Settings, block, source_config
 from muzero.train.resolve.probe import Probe

@@ -9,9 +9,15 @@ from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.config.schema import Config
 from muzero.envs.check import copy_problem, state_across_resets
 from muzero.envs.interface import RANDOM_SCORE, with_interface
-from muzero.envs.path_rewards import EPISODES_PER_TRIAL, NUM_TRIALS, path_reward_warning
-from muzero.envs.random_play import NUM_MOVES, NUM_ROWS, RandomPlay, omitted_state, play_randomly
 from muzero.envs.registry import make_spec
+from muzero.envs.task.path_rewards import EPISODES_PER_TRIAL, NUM_TRIALS, path_reward_warning
+from muzero.envs.task.random_play import (
+    NUM_MOVES,
+    NUM_ROWS,
+    RandomPlay,
+    omitted_state,
+    play_randomly,
+)
 from muzero.envs.whole_batches import simulator_size, whole_batch
 from muzero.train.resolve.game_units import unit_warnings
 

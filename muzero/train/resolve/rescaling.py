@@ -14,11 +14,11 @@ from muzero.config.environments import GymConfig
 from muzero.config.legacy import transition_of
 from muzero.config.networks import MLPConfig
 from muzero.config.schema import Config
-from muzero.envs.boards.board import to_plain
-from muzero.envs.boards.derive import derive
 from muzero.envs.interface import DERIVED, describe_spec, saved_interface, with_interface
 from muzero.envs.normalization import FLOAT32, ORDER_OF_ONE, Moments, Tolerance
 from muzero.envs.registry import make_spec
+from muzero.envs.task.board import to_plain
+from muzero.envs.task.derive import derive
 from muzero.network.encoders.choice import choose_encoder, reads_parts
 from muzero.runtime.assembly.networks import network_spec
 

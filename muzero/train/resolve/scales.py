@@ -17,8 +17,8 @@ from muzero.config.supports import LARGEST_PLAIN, transform
 from muzero.config.validate import problems
 from muzero.envs.interface import saved_interface, with_interface
 from muzero.envs.normalization import Moments
-from muzero.envs.random_play import RandomPlay
 from muzero.envs.registry import make_spec
+from muzero.envs.task.random_play import RandomPlay
 from muzero.network.action_values.network import SMALLEST_UNIT
 from muzero.network.checks import network_problems
 from muzero.runtime.assembly.networks import network_spec

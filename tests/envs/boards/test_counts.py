@@ -1,8 +1,8 @@
 import numpy as np
 import pytest
 
-from muzero.envs.boards.board import from_plain, to_plain
-from muzero.envs.boards.counts import MAX_ENTRIES, Counts, find_counts
+from muzero.envs.task.board import from_plain, to_plain
+from muzero.envs.task.counts import MAX_ENTRIES, Counts, find_counts
 
 
 def frames(*entries):

@@ -6,12 +6,12 @@ from functools import cache
 import numpy as np
 import pyspiel
 import pytest
+from tests.envs.task.pawns import COLUMNS, LAYOUT, ROWS, STEPS
 
 from muzero.config.environments import GymConfig, OpenSpielConfig
-from muzero.envs.boards.board import Board, from_plain, to_plain
-from muzero.envs.boards.derive import derive
-from muzero.envs.boards.layouts import declared_layout
-from tests.envs.boards.pawns import COLUMNS, LAYOUT, ROWS, STEPS
+from muzero.envs.task.action_layouts import declared_layout
+from muzero.envs.task.board import Board, from_plain, to_plain
+from muzero.envs.task.derive import derive
 
 
 @cache
@@ -20,7 +20,7 @@ def of_game(name):
 
 
 def of_pawns(**kwargs):
-    factory = "tests.envs.boards.pawns:Pawns"
+    factory = "tests.envs.task.pawns:Pawns"
     return derive(
         GymConfig(id="pawns", name="pawns", factory=factory, num_players=2, kwargs=kwargs)
     )

@@ -10,8 +10,8 @@ from gymnasium.wrappers import FrameStackObservation
 
 from muzero.config.compose import compose
 from muzero.config.environments import GymConfig
-from muzero.envs.boards.derive import find_channels
 from muzero.envs.registry import describe_env, make_spec
+from muzero.envs.task.derive import find_channels
 from tests.train.test_algorithm import adapted
 
 

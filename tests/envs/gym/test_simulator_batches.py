@@ -18,8 +18,8 @@ from muzero.config.environments import GymConfig
 from muzero.config.store import load_config
 from muzero.envs.check import check_env
 from muzero.envs.interface import saved_interface
-from muzero.envs.random_play import play_randomly
 from muzero.envs.registry import describe_env, make_env, make_spec
+from muzero.envs.task.random_play import play_randomly
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator
 from muzero.train.resolve.probe import Probe

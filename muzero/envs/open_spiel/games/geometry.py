@@ -3,8 +3,8 @@
 import numpy as np
 import pyspiel
 
-from muzero.envs.boards.layouts import Layout
 from muzero.envs.symmetry import IndexArray
+from muzero.envs.task.action_layouts import Layout
 
 
 def known_board(game: pyspiel.Game) -> tuple[list[IndexArray] | None, Layout | None]:

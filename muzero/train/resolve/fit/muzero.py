@@ -11,11 +11,11 @@ from muzero.config.networks import NUM_CHANCE_CODES, MLPConfig
 from muzero.config.schema import Config
 from muzero.config.validate import problems
 from muzero.envs.base import EnvSpec
-from muzero.envs.boards.board import to_plain
-from muzero.envs.boards.derive import Derived, derive, find_channels
 from muzero.envs.interface import DERIVED, saved_interface, with_interface
-from muzero.envs.random_play import play_randomly
 from muzero.envs.registry import describe_env, make_rules, make_spec
+from muzero.envs.task.board import to_plain
+from muzero.envs.task.derive import Derived, derive, find_channels
+from muzero.envs.task.random_play import play_randomly
 from muzero.train.resolve import entities, games, legacy
 from muzero.train.resolve.algorithm import algorithm_for, has_two_players
 from muzero.train.resolve.board_size import board_size

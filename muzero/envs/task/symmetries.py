@@ -6,10 +6,10 @@ Shapes: `F` entries of a flattened frame, `A` actions, `N` squares.
 import numpy as np
 
 from muzero.envs.base import BatchedEnv, TimeStep
-from muzero.envs.boards.games import Games, flat_frame
-from muzero.envs.boards.layouts import Layout
-from muzero.envs.boards.planes import Planes
 from muzero.envs.symmetry import IndexArray, Symmetries, dihedral
+from muzero.envs.task.action_layouts import Layout
+from muzero.envs.task.games import Games, flat_frame
+from muzero.envs.task.planes import Planes
 
 NUM_GAMES, MIN_GAMES = 20, 5
 """Finished games that a symmetry is verified on."""

@@ -11,10 +11,10 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from muzero.envs.boards.counts import Counts
-from muzero.envs.boards.grid import Grid
-from muzero.envs.boards.table import Table
 from muzero.envs.symmetry import IndexArray, Symmetries
+from muzero.envs.task.counts import Counts
+from muzero.envs.task.grid import Grid
+from muzero.envs.task.table import Table
 
 
 @dataclass(frozen=True, slots=True, eq=False, kw_only=True)

@@ -14,9 +14,9 @@ from typing import Any, NamedTuple
 import numpy as np
 import numpy.typing as npt
 
-from muzero.envs.boards.grid import LOCAL_EFFECT, MAX_OPTIONS, FloatArray
 from muzero.envs.layout import FrameLayout, frame_values
 from muzero.envs.symmetry import IndexArray
+from muzero.envs.task.grid import LOCAL_EFFECT, MAX_OPTIONS, FloatArray
 
 Shape = tuple[int, ...]
 ROWS, TRANSPOSED, MATRIX, FEATURES = "rows", "transposed", "matrix", "features"

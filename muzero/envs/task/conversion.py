@@ -14,12 +14,12 @@ import numpy as np
 import numpy.typing as npt
 
 from muzero.envs.base import EnvSpec
-from muzero.envs.boards.board import Board
-from muzero.envs.boards.counts import TOLERANCE, Counts
-from muzero.envs.boards.grid import Grid
-from muzero.envs.boards.table import Table
-from muzero.envs.boards.tiles import TiledGrid
 from muzero.envs.layout import frame_values
+from muzero.envs.task.board import Board
+from muzero.envs.task.counts import TOLERANCE, Counts
+from muzero.envs.task.grid import Grid
+from muzero.envs.task.table import Table
+from muzero.envs.task.tiles import TiledGrid
 
 logger = logging.getLogger(__name__)
 

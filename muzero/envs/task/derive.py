@@ -13,13 +13,16 @@ import numpy as np
 
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.base import FloatArray
-from muzero.envs.boards import layouts
-from muzero.envs.boards.board import Board
-from muzero.envs.boards.counts import Counts, find_counts
-from muzero.envs.boards.games import Games, play_games
-from muzero.envs.boards.layouts import Layout, Moves
-from muzero.envs.boards.passes import hides_state, keeps_numbers, passes_to_end
-from muzero.envs.boards.planes import (
+from muzero.envs.interface import saved_interface
+from muzero.envs.registry import make_env
+from muzero.envs.symmetry import IndexArray, Symmetries
+from muzero.envs.task import action_layouts
+from muzero.envs.task.action_layouts import Layout, Moves
+from muzero.envs.task.board import Board
+from muzero.envs.task.counts import Counts, find_counts
+from muzero.envs.task.games import Games, play_games
+from muzero.envs.task.passes import hides_state, keeps_numbers, passes_to_end
+from muzero.envs.task.planes import (
     MAX_FLAT_SIDE,
     MIN_SIDE,
     Mirror,
@@ -30,10 +33,7 @@ from muzero.envs.boards.planes import (
     split_levels,
     with_constants,
 )
-from muzero.envs.boards.symmetries import find_symmetries
-from muzero.envs.interface import saved_interface
-from muzero.envs.registry import make_env
-from muzero.envs.symmetry import IndexArray, Symmetries
+from muzero.envs.task.symmetries import find_symmetries
 
 logger = logging.getLogger(__name__)
 
@@ -95,7 +95,7 @@ def derive(config: EnvConfig) -> Derived:
             shapes = [with_constants(each, size) for each in shapes]
         if declared is not None and (len(spec.frame_shape) != 3 or not shapes):
             raise ValueError(
-                f"{config.name}: {layouts.ATTRIBUTE} needs observations that are one array of "
+                f"{config.name}: {action_layouts.ATTRIBUTE} needs observations that are one array of "
                 f"planes of at least 3x3 squares, but frames have the shape "
                 f"{list(spec.frame_shape)}; reshape them, or remove it"
             )
@@ -185,22 +185,26 @@ def _read(
     moves = _moves(boards, handover, games)
     if declared is not None:
         try:
-            layout = layouts.declared_layout(declared, planes.height, planes.width, num_actions)
+            layout = action_layouts.declared_layout(
+                declared, planes.height, planes.width, num_actions
+            )
         except ValueError as error:
             raise ValueError(f"{name}: {error}") from error
-        if not layouts.is_verified(layout, moves):
+        if not action_layouts.is_verified(layout, moves):
             logger.warning(
                 "%s: only %.0f%% of random moves changed the square that %s gives their action. "
                 "It is used anyway; check that its rows and columns are those of the observation",
                 name,
-                100 * layouts.hit_rate(layout, moves),
-                layouts.ATTRIBUTE,
+                100 * action_layouts.hit_rate(layout, moves),
+                action_layouts.ATTRIBUTE,
             )
-    layout = layout or layouts.numbered_layout(planes.height, planes.width, num_actions, moves)
+    layout = layout or action_layouts.numbered_layout(
+        planes.height, planes.width, num_actions, moves
+    )
     if is_observed := layout is None and len(frame_shape) == 3:
-        layout = layouts.observed_layout(planes.width, num_actions, moves)
+        layout = action_layouts.observed_layout(planes.width, num_actions, moves)
     return layout and _Reading(
-        planes, handover, layout, layouts.hit_rate(layout, moves), is_observed
+        planes, handover, layout, action_layouts.hit_rate(layout, moves), is_observed
     )
 
 
@@ -244,14 +248,14 @@ def _declaration(config: EnvConfig) -> Any:
         from muzero.envs.gym.creation import make_gym
 
         with closing(make_gym(config)) as env:
-            if env.has_wrapper_attr(layouts.ATTRIBUTE):
-                return env.get_wrapper_attr(layouts.ATTRIBUTE)
+            if env.has_wrapper_attr(action_layouts.ATTRIBUTE):
+                return env.get_wrapper_attr(action_layouts.ATTRIBUTE)
             game = getattr(env.unwrapped, "game", None)  # of a PettingZoo adapter
-            return getattr(getattr(game, "unwrapped", None), layouts.ATTRIBUTE, None)
+            return getattr(getattr(game, "unwrapped", None), action_layouts.ATTRIBUTE, None)
     from muzero.envs.open_spiel.loading import load_game
 
     assert isinstance(config, OpenSpielConfig)
-    return getattr(load_game(config), layouts.ATTRIBUTE, None)
+    return getattr(load_game(config), action_layouts.ATTRIBUTE, None)
 
 
 def _pays_only_at_end(config: EnvConfig) -> bool:

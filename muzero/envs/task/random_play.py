@@ -13,15 +13,15 @@ import numpy.typing as npt
 
 from muzero.config.environments import EnvConfig, GymConfig
 from muzero.envs.base import EnvSpec
-from muzero.envs.boards.grid import grid_channels
-from muzero.envs.boards.table import part_shapes, row_counts
-from muzero.envs.boards.tiles import has_few_tiles, tile_sides
-from muzero.envs.hidden_state import MOST_FEATURES, Trace
 from muzero.envs.layout import frame_values
-from muzero.envs.loops import LoopFinder, Loops, joined
 from muzero.envs.normalization import Moments
 from muzero.envs.registry import make_env
 from muzero.envs.stacking import FrameStack
+from muzero.envs.task.grid import grid_channels
+from muzero.envs.task.hidden_state import MOST_FEATURES, Trace
+from muzero.envs.task.loops import LoopFinder, Loops, joined
+from muzero.envs.task.table import part_shapes, row_counts
+from muzero.envs.task.tiles import has_few_tiles, tile_sides
 
 NUM_ROWS = 16
 NUM_MOVES = 2_048

@@ -13,9 +13,9 @@ from math import gcd
 import numpy as np
 import numpy.typing as npt
 
-from muzero.envs.boards.grid import MAX_SIDE, FloatArray, Grid, action_layout, code_intervals
 from muzero.envs.layout import FrameLayout
 from muzero.envs.symmetry import IndexArray
+from muzero.envs.task.grid import MAX_SIDE, FloatArray, Grid, action_layout, code_intervals
 
 Numbers = npt.NDArray[np.number]
 

@@ -10,8 +10,8 @@ import numpy as np
 import numpy.typing as npt
 
 from muzero.envs.base import BoolArray, FloatArray
-from muzero.envs.boards.games import Games
 from muzero.envs.symmetry import IndexArray, dihedral
+from muzero.envs.task.games import Games
 
 MIN_SIDE, MAX_FLAT_SIDE = 3, 19
 MAX_FLAT_PLANES = 16

@@ -8,7 +8,7 @@ from collections import Counter
 import numpy as np
 
 from muzero.envs.base import BatchedEnv, BoolArray
-from muzero.envs.boards.games import Games
+from muzero.envs.task.games import Games
 
 MAX_PASSES = 6
 NUM_CANDIDATES = 4

@@ -7,8 +7,8 @@ import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
 from muzero.envs.base import BoolArray
-from muzero.envs.boards.grid import Grid
 from muzero.envs.symmetry import IndexArray
+from muzero.envs.task.grid import Grid
 
 
 def surprise_rate(grid: Grid, before: BoolArray, action: IndexArray, after: BoolArray) -> float:
