@@ -75,7 +75,7 @@ class Imagination:
     of an episode back to its earlier positions.
 
     Args:
-        model: Of an `EntityNetwork`, with room for `B` trees. With the rules, the episodes are
+        model: Of a `ScalarNetwork`, with room for `B` trees. With the rules, the episodes are
             `SimulatedEpisodes`, and the stored positions only state how many to search.
         prior_weight: Exponent of the policy prior in the targets; see `reanalyze.refresh.temper`.
     """

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class EntityRulesModel(NetworkRulesModel):
-    """`NetworkRulesModel` of an `EntityNetwork`. Each edge has one sampled outcome of chance."""
+    """`NetworkRulesModel` of a `ScalarNetwork`. Each edge has one sampled outcome of chance."""
 
     rules: "GymRules"
 

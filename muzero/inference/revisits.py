@@ -25,7 +25,7 @@ HIGHEST_COST = 0.5
 
 
 class StateKeys:
-    """Hashes the states in the latents of an `EntityNetwork`."""
+    """Hashes the states in the latents of a `ScalarNetwork`."""
 
     def __init__(self, model: EntityModel) -> None:
         assert model.spec.entities is not None

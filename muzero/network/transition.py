@@ -31,8 +31,12 @@ class Transition(Protocol[Prediction]):
     def __call__(self, state: Tensor, player: Tensor | None, action: Tensor) -> Prediction:
         """Predicts the result of the actions of the players `[B]`, who are None if there is one."""
 
-    def outcome(self, prediction: Prediction) -> Outcome:
-        """Converts a prediction to the outcome that a search continues from."""
+    def outcome(self, prediction: Prediction, chance: Tensor | None = None) -> Outcome:
+        """Converts a prediction to the outcome that a search continues from.
+
+        Args:
+            chance: `[B]` uniform random numbers, for a transition that samples its outcomes.
+        """
 
     def losses(self, prediction: Prediction, real: Outcome) -> dict[str, Tensor]:
         """Returns the `[B]` losses of a prediction by name. Each is logged as `<name>_loss`."""

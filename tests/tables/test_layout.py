@@ -34,7 +34,7 @@ def test_each_form_of_observation_is_read_as_a_table(form, counts):
     assert made.config.targets.discount == 1.0
     env.reset(0)
     frame = env.step(np.array([3])).frame
-    state = network.observe(torch.tensor(frame))
+    state = network.to_state(torch.tensor(frame))
     np.testing.assert_allclose(state, table.states(frame, made.spec.layout), atol=1e-6)
     rows = state[0, : 5 * table.num_columns].view(5, -1)
     taken = rows[:, table.is_flag[: table.num_columns]].flatten()
@@ -69,7 +69,7 @@ def test_rows_share_their_weights_but_know_their_position():
     frame = torch.tensor(make_env(made.config.env, 1).reset(0).frame)
 
     def difference():
-        first, second = (network.read(network.observe(x)) for x in (frame, frame[:, :, order]))
+        first, second = (network.read(network.to_state(x)) for x in (frame, frame[:, :, order]))
         return (first.policy[:, order] - second.policy).abs().max()
 
     assert difference() > 1e-3
@@ -83,11 +83,11 @@ def test_the_transition_learns_flags_numbers_and_rewards():
         "env=gym", "env.id=muzero.envs.problems:muzero/Knapsack-v0", "env.kwargs.num_items=8"
     )
     network, env = made.network(), make_env(made.config.env, 64)
-    state = network.observe(torch.tensor(env.reset(0).frame))
+    state = network.to_state(torch.tensor(env.reset(0).frame))
     action = torch.arange(64) % 8
     step = env.step(action.numpy())
     real = Outcome(
-        network.observe(torch.tensor(step.frame)), torch.tensor(step.reward), action >= 0
+        network.to_state(torch.tensor(step.frame)), torch.tensor(step.reward), action >= 0
     )
     real = real._replace(continues=real.continues.float())
     transition = network.transition

@@ -95,8 +95,8 @@ def derive(config: EnvConfig) -> Derived:
             shapes = [with_constants(each, size) for each in shapes]
         if declared is not None and (len(spec.frame_shape) != 3 or not shapes):
             raise ValueError(
-                f"{config.name}: {action_layouts.ATTRIBUTE} needs observations that are one array of "
-                f"planes of at least 3x3 squares, but frames have the shape "
+                f"{config.name}: {action_layouts.ATTRIBUTE} needs observations that are one "
+                f"array of planes of at least 3x3 squares, but frames have the shape "
                 f"{list(spec.frame_shape)}; reshape them, or remove it"
             )
         readings = [

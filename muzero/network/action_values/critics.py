@@ -16,6 +16,7 @@ from torch.nn import functional as F
 
 from muzero.envs.actions import ActionSpec
 from muzero.network.action_values.ensemble import EnsembleMLP
+from muzero.network.popart import ValueOutputs
 from muzero.network.row_actions import read_policy
 
 ENSEMBLE_SIZE = 2
@@ -52,13 +53,11 @@ class Critic(nn.Module, ABC):
                 the policy, which otherwise avoids the actions that appear illegal.
         """
 
-    @torch.no_grad()
-    def rescale(self, factor: Tensor, offset: Tensor) -> None:
-        """Changes the output layer so that every value `q` becomes `factor * q + offset`."""
+    def value_outputs(self) -> ValueOutputs:
+        """Returns the parameters that PopArt rescales."""
         *_, weight, bias = self.values.layers()
-        weight[..., : self.num_values].mul_(factor)
-        bias[..., : self.num_values].mul_(factor)
-        bias[..., :1].add_(offset)
+        scaled = [weight[..., : self.num_values], bias[..., : self.num_values]]
+        return ValueOutputs(scaled, shifted=[bias[..., :1]])
 
 
 class DiscreteCritic(Critic):

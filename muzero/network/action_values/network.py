@@ -19,6 +19,7 @@ from muzero.network.base import MuZeroNetwork, NetworkOutput, NetworkSpec
 from muzero.network.custom import build_encoder
 from muzero.network.encoders.observation import make_encoder
 from muzero.network.support import Scalar, Support
+from muzero.network.trust import StepValues
 
 MIN_STD = 1e-3
 SMALLEST_UNIT = 1e-12
@@ -189,7 +190,7 @@ class ActionValueNetwork(MuZeroNetwork):
         following, reward, continues = self.imagine(latent, encoded)
         value = self.unscaled(self.critic.action_values(latent, encoded).mean(0))
         reward, value = self.from_unit(reward), self.from_unit(value)
-        return following, torch.stack([reward, value, continues], 1), None
+        return following, StepValues(reward, value, continues).stack(), None
 
     def model_weight(self) -> Tensor:
         """Returns the model's weight in the search."""
@@ -197,9 +198,7 @@ class ActionValueNetwork(MuZeroNetwork):
 
     def edge(self, latent: Tensor, reward_logits: Tensor) -> tuple[Tensor, Tensor]:
         """Returns the reward and continuation `[B]` whose backup mixes Q-value and model."""
-        reward, value, continues = reward_logits.float().unbind(1)
-        weight = self.model_weight()
-        return value + weight * (reward - value), weight * continues
+        return StepValues.unstack(reward_logits).mix(self.model_weight())
 
     @torch.no_grad()
     def rescale_values(self) -> None:
@@ -208,7 +207,7 @@ class ActionValueNetwork(MuZeroNetwork):
         mean, std = self.returns.mean, self.returns.std()
         # The initial values are arbitrary, and in units that may be far from those of the rewards.
         is_first = self.num_updates[0] <= 1
-        self.critic.rescale(
+        self.critic.value_outputs().rescale(
             (old_std / std).masked_fill(is_first, 1.0),
             ((old_mean - mean) / std).masked_fill(is_first, 0.0),
         )

@@ -15,8 +15,9 @@ from torch.nn import functional as F
 from muzero.config.networks import MLPConfig
 from muzero.envs.task.counts import Counts
 from muzero.network.base import NetworkSpec
-from muzero.network.boards.changes import RULE_GAIN, Change, ChangesNetwork, Reading, unmet
 from muzero.network.boards.transition import COPY_LOGIT, GAIN, HIDDEN_SIZE
+from muzero.network.changes.base import unmet
+from muzero.network.changes.categorical import RULE_GAIN, CategoricalNetwork, Change, Reading
 from muzero.network.layers import zero_init
 from muzero.network.mlp import Trunk
 from muzero.network.support import Support
@@ -76,7 +77,7 @@ class CountTransition(nn.Module):
         empties = GAIN * empties + COPY_LOGIT * (0.5 - counts.abs()).sign()
         return Change(torch.stack((empties, counts + change), 2), turn[:, 0])
 
-    def outcome(self, prediction: Change) -> Outcome:
+    def outcome(self, prediction: Change, chance: Tensor | None = None) -> Outcome:
         """Returns the most likely positions and turns."""
         logits, counts = prediction.position.detach().chunk(2, 2)
         return Outcome(counts.round() * (logits <= 0.0), stays=prediction.turn > 0.0)
@@ -89,7 +90,7 @@ class CountTransition(nn.Module):
         return {"next_frame": each.flatten(1).sum(1)}
 
 
-class CountNetwork(ChangesNetwork):
+class CountNetwork(CategoricalNetwork):
     """An MLP with an output layer for each player, who may see the counts from either side."""
 
     factors: Tensor
@@ -135,10 +136,6 @@ class CountNetwork(ChangesNetwork):
         outputs = torch.where(player[:, None] == 0, first, second)
         policy, legal, value, reward, end = outputs.split(self._parts, 1)
         return Reading(policy, RULE_GAIN * legal, value, reward, RULE_GAIN * end[:, 0])
-
-    def hand_over(self, position: Tensor, passes: Tensor) -> Tensor:
-        """Returns `position`: the transition learns any change of view."""
-        return position
 
     def follow(self, position: Tensor, state: Tensor, passes: Tensor) -> Tensor:
         """Returns `state`, marked as an afterstate if the game has chance."""

@@ -13,9 +13,10 @@ from torch.nn import functional as F
 
 from muzero.config.networks import ResNetConfig
 from muzero.network.base import NetworkSpec
-from muzero.network.boards.changes import RULE_GAIN, ChangesNetwork, Reading, unmet
 from muzero.network.boards.transition import ChangeTransition
 from muzero.network.boards.view import ActionSlots, BoardView
+from muzero.network.changes.base import unmet
+from muzero.network.changes.categorical import RULE_GAIN, CategoricalNetwork, Reading
 from muzero.network.layers import LatentScaling, ResidualBlock, zero_init
 from muzero.network.mlp import Trunk
 from muzero.network.resnet import resnet_options
@@ -59,7 +60,7 @@ class Tower(nn.Module):
                 nn.init.constant_(module.second.norm.weight, BRANCH_SCALE)
 
 
-class BoardNetwork(ChangesNetwork):
+class BoardNetwork(CategoricalNetwork):
     """A residual tower on the planes of a board.
 
     Policy and legal moves add a term from each action's square, whose weights all squares share, to

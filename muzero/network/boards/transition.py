@@ -10,7 +10,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.envs.task.board import Board
-from muzero.network.boards.changes import Change
+from muzero.network.changes.categorical import Change
 from muzero.network.layers import zero_init
 from muzero.network.transition import Outcome
 
@@ -103,7 +103,7 @@ class ChangeTransition(nn.Module):
             result = weights @ result
         return Change(result, turn[:, 0])
 
-    def outcome(self, prediction: Change) -> Outcome:
+    def outcome(self, prediction: Change, chance: Tensor | None = None) -> Outcome:
         """Returns the most likely positions and turns."""
         planes = prediction.position.detach()
         position = torch.where(self.is_binary, (planes > 0.0).to(planes.dtype), planes)

@@ -49,6 +49,10 @@ class GridTower(nn.Module):
         self.position.weight.data *= 0.3
         self.to(memory_format=torch.channels_last)  # type: ignore[call-overload]
 
+    def adam_layers(self) -> list[nn.Module]:
+        """Returns the output layers and embeddings, which Muon leaves to Adam."""
+        return [self.position]
+
     def forward(self, planes: Tensor, features: Tensor, bias: Tensor | None = None) -> Tensor:
         """Returns `[B, H, W, C]`. A `bias` that broadcasts to that is added in the first layer."""
         offset = self.position(self.coordinates)[None]

@@ -13,8 +13,8 @@ from muzero.config.networks import ResNetConfig
 from muzero.envs.task.grid import Grid
 from muzero.envs.task.tiles import TiledGrid
 from muzero.network.base import NetworkSpec
-from muzero.network.boards.changes import unmet
-from muzero.network.entities import EntityNetwork, Prediction
+from muzero.network.changes.base import unmet
+from muzero.network.changes.scalar import Prediction, ScalarNetwork
 from muzero.network.grids.layers import GridTower, TileCodes, max_pool, split_state
 from muzero.network.grids.transition import GridTransition
 from muzero.network.layers import zero_init
@@ -76,9 +76,10 @@ class GridPrediction(Prediction):
         return torch.cat([max_pool(cells)[:, None], means], 1)
 
 
-class GridNetwork(EntityNetwork):
+class GridNetwork(ScalarNetwork):
     """Reads the bits of a grid."""
 
+    entries: Tensor
     intervals: Tensor
 
     def __init__(
@@ -96,13 +97,21 @@ class GridNetwork(EntityNetwork):
         transition = GridTransition(
             grid, reward_support, 3 * num_channels // 2, max(num_layers - 1, 1)
         )
-        super().__init__(spec, reward_support, prediction, transition)
+        super().__init__(
+            spec,
+            reward_support=reward_support,
+            state_size=grid.size,
+            prediction=prediction,
+            transition=transition,
+        )
+        self.register_buffer("entries", torch.tensor(grid.entries), persistent=False)
         self.register_buffer("intervals", torch.tensor(grid.intervals), persistent=False)
         self.tiles = TileCodes(grid) if isinstance(grid, TiledGrid) else None
 
-    def observe(self, observation: Tensor) -> Tensor:
+    def to_state(self, observation: Tensor) -> Tensor:
         """Converts observations `[B, *O]` to states `[B, S]`."""
         numbers = self.numbers(observation if self.tiles is None else self.tiles(observation))
+        numbers = numbers.index_select(1, self.entries)
         return ((numbers > self.intervals[0]) & (numbers <= self.intervals[1])).float()
 
 

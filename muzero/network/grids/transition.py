@@ -11,7 +11,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.envs.task.grid import Grid
-from muzero.network.entities import (
+from muzero.network.changes.sampling import (
     COPY_LOGIT,
     MEDIAN,
     NEGLIGIBLE,
@@ -66,6 +66,10 @@ class GridTransition(nn.Module):
         self.summary_output = zero_init(nn.Linear(SUMMARY_SIZE, sum(self._parts)))
         self.option.weight.data *= 0.5
         self.cell_output.bias.data.fill_(-COPY_LOGIT)
+
+    def adam_layers(self) -> list[nn.Module]:
+        """Returns the output layers and embeddings, which Muon leaves to Adam."""
+        return [self.option, self.cell_output, self.summary_output]
 
     def forward(self, state: Tensor, player: Tensor | None, action: Tensor) -> Flips:
         """Predicts the results of the actions `[B]` in the states `[B, S]`."""

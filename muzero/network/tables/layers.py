@@ -66,6 +66,10 @@ class RowEncoder(nn.Module):
         )
         self.position.weight.data *= 0.1
 
+    def adam_layers(self) -> list[nn.Module]:
+        """Returns the output layers and embeddings, which Muon leaves to Adam."""
+        return [self.position]
+
     def forward(self, parts: Parts, marks: Tensor | None = None) -> tuple[Tensor, Tensor]:
         """Returns the first layer's sums `[B, N, C]`, and their term `[B, C]` that all rows share.
 
@@ -100,6 +104,10 @@ class Block(nn.Module):
             # One head starts with the small entries, and the other with the large ones.
             slopes = torch.linspace(-1.0, 1.0, NUM_HEADS)[:, None].repeat(1, num_matrices)
             self.edge_position = nn.Parameter(slopes / num_matrices)
+
+    def adam_layers(self) -> list[nn.Parameter | None]:
+        """Returns the output layers and embeddings, which Muon leaves to Adam."""
+        return [self.edge_position]
 
     def forward(self, x: Tensor, matrices: Tensor) -> Tensor:
         """Maps `[B, N, C]` to the same shape."""

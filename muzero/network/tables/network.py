@@ -12,8 +12,8 @@ from torch.nn import functional as F
 from muzero.config.networks import TableConfig
 from muzero.envs.task.table import Table
 from muzero.network.base import NetworkSpec
-from muzero.network.boards.changes import unmet
-from muzero.network.entities import EntityNetwork, Prediction
+from muzero.network.changes.base import unmet
+from muzero.network.changes.scalar import Prediction, ScalarNetwork
 from muzero.network.layers import zero_init
 from muzero.network.support import Support
 from muzero.network.tables.layers import NUM_HEADS, Block, RowEncoder, split_state
@@ -67,9 +67,10 @@ class TablePrediction(Prediction):
         return [self.value_output, self.row_value_output], [self.row_output, self.option_output]
 
 
-class TableNetwork(EntityNetwork):
+class TableNetwork(ScalarNetwork):
     """Reads the standardized numbers of a table."""
 
+    entries: Tensor
     scaling: Tensor
 
     def __init__(
@@ -79,12 +80,20 @@ class TableNetwork(EntityNetwork):
         assert table is not None
         prediction = TablePrediction(table, num_channels, num_blocks)
         transition = TableTransition(table, num_channels)
-        super().__init__(spec, reward_support, prediction, transition)
+        super().__init__(
+            spec,
+            reward_support=reward_support,
+            state_size=table.size,
+            prediction=prediction,
+            transition=transition,
+        )
+        self.register_buffer("entries", torch.tensor(table.entries), persistent=False)
         self.register_buffer("scaling", torch.tensor(table.scaling), persistent=False)
 
-    def observe(self, observation: Tensor) -> Tensor:
+    def to_state(self, observation: Tensor) -> Tensor:
         """Converts observations `[B, *O]` to states `[B, S]`."""
-        return (self.numbers(observation) - self.scaling[0]) / self.scaling[1]
+        numbers = self.numbers(observation).index_select(1, self.entries)
+        return (numbers - self.scaling[0]) / self.scaling[1]
 
 
 def build(config: TableConfig, spec: NetworkSpec, **supports: Support) -> TableNetwork:

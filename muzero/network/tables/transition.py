@@ -12,7 +12,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.envs.task.table import Table
-from muzero.network.entities import (
+from muzero.network.changes.sampling import (
     COPY_LOGIT,
     MEDIAN,
     NEGLIGIBLE,
@@ -85,6 +85,10 @@ class TableTransition(nn.Module):
         self.option.weight.data *= 0.3
         self.row_reward_context.weight.data *= 0.3
         self.row_reward_entries.weight.data *= THRESHOLD_GAIN
+
+    def adam_layers(self) -> list[nn.Module]:
+        """Returns the output layers and embeddings, which Muon leaves to Adam."""
+        return [self.option, self.row_output, self.summary_output, self.row_reward_output]
 
     def forward(self, state: Tensor, player: Tensor | None, action: Tensor) -> Changes:
         """Predicts the results of the actions `[B]` in the states `[B, S]`."""

@@ -1,4 +1,4 @@
-"""The objective of a `ChangesNetwork`, which learns the changes, legal moves and ends of games.
+"""The prediction terms of a `CategoricalNetwork`: MuZero's, the legal moves and the game's end.
 
 Shapes: `B` batch size, `K` unroll steps, `A` actions.
 """
@@ -14,7 +14,7 @@ from muzero.learner.inputs import Inputs
 from muzero.learner.losses.cross_entropy import Part, scaled_sum
 from muzero.learner.losses.standard import MuZeroObjective
 from muzero.network.base import ILLEGAL_PENALTY, LEAST_LEGAL_LOGIT, Unrolled
-from muzero.network.boards.changes import Change, ChangesNetwork
+from muzero.network.changes.categorical import CategoricalNetwork, Change
 from muzero.network.transition import Outcome
 
 
@@ -31,22 +31,22 @@ class BoardUnrolled(NamedTuple):
     """`[B, A]` at the root."""
     end_logits: Tensor
     """`[K, B]`."""
-    prediction: Change
+    change: Change
     """The transition's prediction of the first move."""
 
 
-class ChangesObjective(MuZeroObjective):
+class CategoricalTerms(MuZeroObjective):
     """Adds supervised losses for the rules of the game to MuZero's."""
 
     requires = frozenset({NEXT_OBSERVATION})
-    network: ChangesNetwork
+    network: CategoricalNetwork
 
     def weights(self) -> dict[str, float]:
         """Adds the rules. The frame's weight is small, since gradients are clipped jointly."""
         legal = self.config.legal_loss_weight / self.network.spec.num_actions
         return super().weights() | {"next_frame": 0.1, "frame_legal": legal, "frame_end": 0.5}
 
-    def prepare(self, inputs: Inputs) -> Inputs:
+    def targets(self, inputs: Inputs, real: Outcome) -> Inputs:
         """Masks the moves after the end of a game, whose results the network knows to be 0."""
         is_real = F.pad(inputs.observation_mask[:-1], (0, 0, 1, 0), value=1.0)
         return inputs._replace(
@@ -70,21 +70,21 @@ class ChangesObjective(MuZeroObjective):
         rules = reading.legal[0], reading.end[1:], prediction
         return BoardUnrolled(*unrolled, *rules)  # type: ignore[arg-type,return-value]
 
-    def model_terms(self, unrolled: Any, inputs: Inputs, scale: Tensor) -> dict[str, Part]:
-        """Returns the frame, legal move and end losses."""
+    def terms(self, unrolled: Any, inputs: Inputs, scale: Tensor) -> dict[str, Part]:
+        """Adds the losses of the legal moves and of the end."""
+        parts = super().terms(unrolled, inputs, scale)
         assert isinstance(unrolled, BoardUnrolled) and inputs.legal is not None
         legal = _cross_entropy(unrolled.legal_logits, inputs.legal.float()).sum(1)[None]
         end = _cross_entropy(unrolled.end_logits, 1.0 - inputs.observation_mask)
-        losses = self.network.transition.losses(unrolled.prediction, self._first_outcome(inputs))
-        continues = inputs.observation_mask[:1]
-        return {
-            **{
-                name: Part(*scaled_sum(each[None], scale[:1] * continues), continues)
-                for name, each in losses.items()
-            },
+        return parts | {
             "frame_legal": Part(*scaled_sum(legal, scale[:1]), torch.ones_like(legal)),
             "frame_end": Part(*scaled_sum(end, scale[1:] * inputs.reward_mask), inputs.reward_mask),
         }
+
+    def step_weights(self, inputs: Inputs, scale: Tensor) -> tuple[Tensor, Tensor]:
+        """Returns the weights `[1, B]` of the transition's losses, and those in its metrics."""
+        continues = inputs.observation_mask[:1]
+        return scale[:1] * continues, continues
 
     def undecayed_parameters(self) -> list[nn.Parameter]:
         """Returns the transition's: its labels have no noise, so decay would only add a bias.
@@ -96,12 +96,6 @@ class ChangesObjective(MuZeroObjective):
         layers = transition.modules() if self.config.decay_transition else ()
         matrices = {layer.weight for layer in layers if isinstance(layer, nn.Linear)}
         return [each for each in transition.parameters() if each not in matrices]
-
-    def _first_outcome(self, inputs: Inputs) -> Outcome:
-        """Returns the real result of the first move."""
-        assert inputs.next_observation is not None
-        following, _ = self.network.observe(inputs.next_observation[: len(inputs.weight)])
-        return Outcome(self.network.hand_over(following, (inputs.turn[0] == 0.0).long()))
 
 
 def _cross_entropy(logits: Tensor, target: Tensor) -> Tensor:

@@ -1,4 +1,4 @@
-"""The objective of an `EntityNetwork`.
+"""The prediction terms of a `ScalarNetwork`.
 
 Real steps train the transition, the legal actions and the advantages. The policy and the value
 learn from the search: from imagined episodes if reanalyze plays any, and otherwise from the targets
@@ -27,7 +27,7 @@ from muzero.learner.inputs import Inputs
 from muzero.learner.losses.cross_entropy import Part, masked_mean
 from muzero.learner.objective import Loss, Objective
 from muzero.network.base import ILLEGAL_PENALTY
-from muzero.network.entities import EntityNetwork, Reading
+from muzero.network.changes.scalar import Reading, ScalarNetwork
 from muzero.network.transition import Outcome
 
 logger = logging.getLogger(__name__)
@@ -40,8 +40,6 @@ LEAST_REAL_WEIGHT = 0.1
 """Weight of the advantage loss with a fully trusted model, which keeps the comparison fair."""
 MODEL_WEIGHT = 0.5
 HIGHEST_PRIORITY = 4.0
-EXACT = 0.1
-"""A standardized number that is predicted within this counts as exact."""
 VERDICTS = {
     0.25: "it hardly improves the predictions of real returns, so those carry the learning",
     0.85: "it misses part of the rules, so targets mix its predictions with real returns",
@@ -73,14 +71,14 @@ class Predictions(NamedTuple):
     latents: Tensor
     """`[1, B, S]` the real states."""
     reading: Reading
-    changes: Any
+    change: Any
 
 
-class EntityObjective(Objective[Predictions]):
+class ScalarTerms(Objective[Predictions]):
     """Trains all parts of the network, and measures how far the model can be trusted."""
 
     requires = frozenset({NEXT_OBSERVATION, ORIGINAL_IMAGES, TARGET_NETWORK, AVERAGED_TARGET})
-    network: EntityNetwork
+    network: ScalarNetwork
 
     def __init__(self, context: Context, auxiliary: Mapping[str, AuxiliaryLoss]) -> None:
         super().__init__(context, auxiliary)
@@ -89,7 +87,7 @@ class EntityObjective(Objective[Predictions]):
                 f"the network of a grid or table cannot train the losses {', '.join(auxiliary)}, "
                 "which need unrolled latent states; remove them, or set algorithm=latent"
             )
-        assert isinstance(context.target, EntityNetwork)
+        assert isinstance(context.target, ScalarNetwork)
         self._target = context.target
         self._searched: Searched
         self._real: Outcome
@@ -111,13 +109,11 @@ class EntityObjective(Objective[Predictions]):
             "reward": MODEL_WEIGHT * config.reward_loss_weight,
         }
 
-    @torch.no_grad()
-    def prepare(self, inputs: Inputs) -> Inputs:
+    def targets(self, inputs: Inputs, real: Outcome) -> Inputs:
         """Converts the observations to states, and collects the targets."""
-        assert inputs.next_observation is not None and inputs.legal is not None
-        state, continues = self.network.observe(inputs.observation), inputs.observation_mask[0]
-        following = self.network.observe(inputs.next_observation[: len(state)])
-        self._real = Outcome(following, inputs.reward[0], continues)
+        assert inputs.legal is not None
+        state = self.network.to_state(inputs.observation)
+        self._real = real
         if imagined := inputs.imagined:
             names = "state", "legal", "policy", "value", "weight"
             more, *targets = (imagined[name].flatten(0, 1).float() for name in names)
@@ -150,7 +146,7 @@ class EntityObjective(Objective[Predictions]):
             reading.value[:, 0] / unit, searched.value / unit, reduction="none"
         )
         earned = real.value.detach() + real.advantage.gather(1, inputs.action[0, :, None])
-        returns = self._measure_model(unrolled.changes, earned[:, 0].detach(), inputs)
+        returns = self._measure_model(unrolled.change, earned[:, 0].detach(), inputs)
         advantage = F.smooth_l1_loss(
             earned[:, 0] / unit, returns / unit, reduction="none", beta=UNITS_PER_VALUE
         )
@@ -187,10 +183,10 @@ class EntityObjective(Objective[Predictions]):
         network.evidence.lerp_(self.config.imagination_weight * mean, EVIDENCE_RATE)
         return returns[0]
 
-    def model_terms(self, unrolled: Predictions, inputs: Inputs, scale: Tensor) -> dict[str, Part]:
-        """Returns the transition's losses. Half of the sampling bias stays, for rare rules."""
-        losses = self.network.transition.losses(unrolled.changes, self._real)
-        return {name: _part(each, inputs.weight.sqrt()) for name, each in losses.items()}
+    def step_weights(self, inputs: Inputs, scale: Tensor) -> tuple[Tensor, Tensor]:
+        """Returns the weights `[1, B]` of the transition's losses, and those in its metrics."""
+        weight = inputs.weight.sqrt()[None]  # half of the sampling bias stays, for rare rules
+        return _normalized(weight), weight
 
     def finish_step(self) -> None:
         """Moves the network's unit toward the size of the value targets."""
@@ -202,19 +198,19 @@ class EntityObjective(Objective[Predictions]):
 
     def priorities(self, loss: Loss, inputs: Inputs) -> Tensor:
         """Returns the transition's losses, since rare rules are the ones left to learn."""
-        each = sum(loss.parts[name].each for name in ("next_frame", "reward", "frame_end"))
+        each = sum(loss.parts[name].each[0] for name in ("next_frame", "reward", "frame_end"))
         assert isinstance(each, Tensor)
         each = each.clamp(0.0, HIGHEST_PRIORITY)
         return each + 0.5 * each @ _normalized(inputs.weight)
 
     def metrics(self, loss: Loss, inputs: Inputs) -> dict[str, Tensor]:
         """Adds the accuracy of the values and of the model, and the entropy of the policy."""
-        searched, reading, real = self._searched, loss.unrolled.reading, self._real
+        searched = self._searched
+        reading = loss.unrolled.reading
         value = reading.value[-len(searched.value) :, 0]
         policy = reading.policy[-len(value) :] - ILLEGAL_PENALTY * (1.0 - searched.legal)
-        outcome = self.network.transition.outcome(loss.unrolled.changes)
+        outcome = self.network.transition.outcome(loss.unrolled.change)
         assert outcome.reward is not None
-        is_exact = ((outcome.state - real.state).abs() < EXACT).all(1).float()
         searched_means = {
             "value_error": (value - searched.value).abs(),
             "value_mean": value,
@@ -225,7 +221,6 @@ class EntityObjective(Objective[Predictions]):
             **super().metrics(loss, inputs),
             **{name: masked_mean(x, searched.weight) for name, x in searched_means.items()},
             "reward_error": masked_mean((outcome.reward - inputs.reward[0]).abs(), inputs.weight),
-            "exact_frames": masked_mean(is_exact, inputs.weight * inputs.observation_mask[0]),
             "model_trust": self.network.model_weight(),
         }
 
@@ -245,8 +240,7 @@ class EntityObjective(Objective[Predictions]):
 
     def undecayed_parameters(self) -> list[nn.Parameter]:
         """Returns the output layers and embeddings, which Muon leaves to Adam."""
-        named = self.network.named_parameters()
-        return [p for name, p in named if any(x in name for x in ("output", "option", "position"))]
+        return self.network.adam_parameters()
 
 
 def _normalized(weight: Tensor) -> Tensor:

@@ -1,32 +1,30 @@
-"""MuZero on the positions of a two-player game, with a transition that predicts their changes.
+"""The value head of two-player games, whose returns are bounded and whose model is trusted.
 
 Shapes: `B` batch size, `K` unroll steps, `A` actions, `N` squares or counts, `P` planes. A position
 is `[B, N, P]`, and `player` is `[B]` (int64).
 """
 
 from abc import abstractmethod
-from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 import torch
 from torch import Tensor
 from torch.nn import functional as F
 
-from muzero.config.networks import NetworkConfig
 from muzero.network.base import (
-    ILLEGAL_PENALTY,
-    LEAST_LEGAL_LOGIT,
-    MuZeroNetwork,
     NetworkOutput,
     NetworkSpec,
     Unrolled,
 )
+from muzero.network.changes.base import ChangesNetwork, Node, Step
 from muzero.network.support import Support
 from muzero.network.transition import Outcome, Transition
 
 RULE_GAIN = 2.0
 """Factor of the logits of legal moves and of the game's end, which must saturate."""
-PLAYING, ENDED, PAST_THE_END = 0.0, 1.0, 2.0
+PLAYING = 0.0
+ENDED = 1.0
+PAST_THE_END = 2.0
 
 
 class Reading(NamedTuple):
@@ -53,10 +51,8 @@ class Change(NamedTuple):
     """`[B]` logits that the same player moves again."""
 
 
-class ChangesNetwork(MuZeroNetwork):
-    """Predicts the next position, rounds it, and evaluates it like a real one.
-
-    A correct prediction therefore adds no error with depth.
+class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
+    """Reads the value, the last reward and the end of the game from a position, as distributions.
 
     A latent is the flattened position, the player to move, and whether the game has ended. The
     value of a position that has just ended is learned, so that it makes up for an uncertain reward.
@@ -82,23 +78,11 @@ class ChangesNetwork(MuZeroNetwork):
     ) -> None:
         super().__init__()
         self.has_chance = has_chance
-        self.spec, self.value_support, self.reward_support = spec, value_support, reward_support
-        self._shape, self.latent_shape = shape, (shape[0] * shape[1] + 2,)
-
-    @abstractmethod
-    def observe(self, observation: Tensor) -> tuple[Tensor, Tensor]:
-        """Returns the positions and players of observations."""
-
-    @abstractmethod
-    def read(self, position: Tensor, player: Tensor) -> Reading:
-        """Evaluates positions."""
-
-    @abstractmethod
-    def hand_over(self, position: Tensor, passes: Tensor) -> Tensor:
-        """Returns what the transition predicts of positions.
-
-        It is shown in the other player's view where `passes` `[B]` (int64) is 1.
-        """
+        self.spec = spec
+        self.value_support = value_support
+        self.reward_support = reward_support
+        self.latent_shape = (shape[0] * shape[1] + 2,)
+        self._shape = shape
 
     @abstractmethod
     def follow(self, position: Tensor, state: Tensor, passes: Tensor) -> Tensor:
@@ -117,25 +101,18 @@ class ChangesNetwork(MuZeroNetwork):
 
     def predict(self, latent: Tensor) -> tuple[Tensor, Tensor]:
         """Returns policy and value logits. Equal logits give the value 0."""
-        position, player, phase = self._unpacked(latent)
-        reading = self.read(position, player)
-        return reading.policy, reading.value * (phase < PAST_THE_END)[:, None]
+        node = self.unpack(latent)
+        reading = self.read(node.state, node.player)
+        return reading.policy, reading.value * (_phase(latent) < PAST_THE_END)[:, None]
 
-    def step(self, latent: Tensor, action: Tensor) -> tuple[Tensor, Tensor, Tensor | None]:
-        """Returns the next latent states, the reward logits and any turn logits."""
-        output = self.recurrent_inference(latent, action)
-        assert output.reward_logits is not None
-        return output.latent, output.reward_logits, output.turn_logit
+    def unpack(self, latent: Tensor) -> Node[Tensor]:
+        """Returns the positions and players."""
+        return Node(latent[:, :-2].unflatten(1, self._shape), latent[:, -2].long())
 
-    def recurrent_inference(self, latent: Tensor, action: Tensor) -> NetworkOutput:
-        """Applies dynamics and prediction, and masks the moves that it predicts to be illegal.
-
-        Nothing is trained on those moves. Roots need no mask, because their legal moves are known.
-        """
-        position, player, phase = self._unpacked(latent)
-        change = self.transition(position, player, action)
-        position, player = self.after(position, self.transition.outcome(change), player)
-        reading, is_playing = self.read(position, player), phase == PLAYING
+    def output(self, latent: Tensor, action: Tensor, step: Step[Tensor, Reading]) -> NetworkOutput:
+        """Tracks the end of the game, after which values and rewards are 0."""
+        reading = step.reading
+        is_playing = _phase(latent) == PLAYING
         phase = torch.where(is_playing, ENDED * (reading.end > 0.0), PAST_THE_END)
         is_paid = is_playing
         sees_passes = self.spec.num_stacked_frames > 1  # otherwise it cannot predict the end
@@ -143,11 +120,11 @@ class ChangesNetwork(MuZeroNetwork):
             # Each possible end would add a little reward, so a winner would never pass.
             is_paid = phase == ENDED
         return NetworkOutput(
-            _packed(position, player, phase),
+            _packed(step.node.state, step.node.player, phase),
             reading.reward * is_paid[:, None],
             reading.value * is_playing[:, None],
-            reading.policy - ILLEGAL_PENALTY * (reading.legal < LEAST_LEGAL_LOGIT),
-            change.turn if self.spec.has_turn_head else None,
+            step.policy,
+            step.change.turn if self.spec.has_turn_head else None,
         )
 
     def unroll(self, observation: Tensor, action: Tensor) -> Unrolled:
@@ -179,7 +156,9 @@ class ChangesNetwork(MuZeroNetwork):
             changes.append(change)
             positions.append(position)
             players.append(player)
-        position, player = torch.cat(positions), torch.cat(players)
+
+        position = torch.cat(positions)
+        player = torch.cat(players)
         steps = len(positions), len(observation)
         reading = Reading(*(each.unflatten(0, steps) for each in self.read(position, player)))
         turns = torch.stack([change.turn for change in changes])
@@ -198,25 +177,11 @@ class ChangesNetwork(MuZeroNetwork):
         )
         return unrolled, reading, changes[0]
 
-    def _unpacked(self, latent: Tensor) -> tuple[Tensor, Tensor, Tensor]:
-        position = latent[:, :-2].unflatten(1, self._shape)
-        return position, latent[:, -2].long(), latent[:, -1]
+
+def _phase(latent: Tensor) -> Tensor:
+    return latent[:, -1]
 
 
 def _packed(position: Tensor, player: Tensor, phase: Tensor) -> Tensor:
     flags = (each[:, None].to(position.dtype) for each in (player, phase))
     return torch.cat((position.flatten(1), *flags), 1)
-
-
-def unmet(config: NetworkConfig, spec: NetworkSpec, own: Mapping[str, bool]) -> Iterator[str]:
-    """Yields a message if a shared requirement, or one of a subclass's `own`, is not met."""
-    requirements = {
-        **own,
-        "network.num_chance_codes=0": config.num_chance_codes == 0,
-        "network.projection_size=0": config.projection_size == 0,
-    }
-    if missing := [name for name, is_met in requirements.items() if not is_met]:
-        yield (
-            f"network.transition is 'changes'; it needs {' and '.join(missing)}; change that, or "
-            "set network.transition=latent"
-        )

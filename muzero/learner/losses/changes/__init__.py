@@ -1,0 +1,1 @@
+"""The objective of `algorithm=muzero`. Start with `objective.py`."""
