@@ -10,6 +10,7 @@ import numpy as np
 
 from mcts import ModelOutput, RootOutput, Search, Selection, draw_noise, run
 from mcts.base import ROOT_INDEX, BoolArray, FloatArray, IntArray
+from muzero.config.replay import ReanalyzeConfig
 from muzero.envs.seats import masked_softmax
 from muzero.envs.task.loops import Keys
 from muzero.inference.local import LocalModel
@@ -17,15 +18,8 @@ from muzero.inference.revisits import EntityModel, StateKeys
 from muzero.replay.imagined import imagined_dtype
 from muzero.replay.storage import RootPositions
 from reanalyze.episodes import Episodes, LearnedEpisodes, Moves, SimulatedEpisodes
+from reanalyze.improvement import Improvement
 from reanalyze.leases import Refreshed, Roots
-
-TEMPERATURE = 0.02
-"""Of the improved policy, relative to the typical value. One step costs `1 - discount` of that."""
-LAMBDA = 0.8
-RANDOM_MOVES = 0.2
-"""Fraction of the imagined moves that are random."""
-REVISIT_COST = 2.0
-"""Of a move back to a state of the same imagined episode, in units of the temperature."""
 
 
 class _Step(NamedTuple):
@@ -49,8 +43,10 @@ class _RootEdges:
 
     def __init__(self, model: EntityModel, size: int) -> None:
         shape = size, model.spec.num_actions
-        self._model, self.node = model, np.zeros(shape, np.int32)
-        self.discount, self.value = np.zeros((2, *shape), np.float32)
+        self._model = model
+        self.node = np.zeros(shape, np.int32)
+        self.discount = np.zeros(shape, np.float32)
+        self.value = np.zeros(shape, np.float32)
         self._logits = np.zeros((size, model.num_nodes, shape[1]), np.float32)
 
     def recurrent(self, selection: Selection) -> ModelOutput:
@@ -58,7 +54,8 @@ class _RootEdges:
         first = selection.parent == ROOT_INDEX
         edges = selection.row[first], selection.action[first]
         self.node[edges] = selection.node[first]
-        self.discount[edges], self.value[edges] = output.discount[first], output.value[first]
+        self.discount[edges] = output.discount[first]
+        self.value[edges] = output.value[first]
         self._logits[selection.row, selection.node] = output.prior_logits
         return output
 
@@ -77,56 +74,68 @@ class Imagination:
     Args:
         model: Of a `ScalarNetwork`, with room for `B` trees. With the rules, the episodes are
             `SimulatedEpisodes`, and the stored positions only state how many to search.
-        prior_weight: Exponent of the policy prior in the targets; see `reanalyze.refresh.temper`.
     """
 
-    def __init__(
-        self, model: EntityModel, search: Search, *, horizon: int, prior_weight: float
-    ) -> None:
+    def __init__(self, model: EntityModel, search: Search, config: ReanalyzeConfig) -> None:
         assert model.spec.entities is not None
-        self.model, self.search = model, search
+        self.model = model
+        self.search = search
         self.episodes: Episodes = (
             LearnedEpisodes(model) if isinstance(model, LocalModel) else SimulatedEpisodes(model)
         )
-        self._horizon, self._prior_weight = horizon, prior_weight
-        self._entities, self._keys = model.spec.entities, StateKeys(model)
+        self._config = config
+        self._entities = model.spec.entities
+        self._keys = StateKeys(model)
 
     def refresh(self, positions: RootPositions | Roots) -> Refreshed:
-        """Returns the searched positions and their targets. Stored targets do not change."""
-        model, episodes = self.model, self.episodes
-        size = -(-len(positions.legal) // self._horizon)
+        """Returns the searched positions and their targets."""
+        size = -(-len(positions.legal) // self._config.horizon)
         # The observations distinguish the leases that are searched with the same weights.
         lease = zlib.crc32(positions.observation[:8].tobytes())
-        rng = np.random.default_rng([model.version, lease])
-        rows, roots = np.arange(size, dtype=np.int32), np.full(size, ROOT_INDEX, np.int32)
-        edges, seen, steps = _RootEdges(model, size), [], []
-        episodes.begin(positions, size)
-        for _ in range(self._horizon):
-            root, legal = episodes.roots(rng)
-            logits, latent = root.prior_logits, model.read_nodes(rows, roots)
-            seen.append(self._keys.of(latent))
-            qvalues, is_searched = self._search(edges, root, legal, rng)
-            scores = self._scores(logits, qvalues, _temperature(qvalues))
-            action = self._choose(edges, scores, is_searched, np.stack(seen, 1), rng)
-            discount = edges.discount[rows, action]
-            has_ended = model.discount * rng.random(size) >= discount
-            state, value = latent[:, : self._entities.size], edges.value[rows, action]
-            discount = np.where(has_ended, 0.0, discount)
-            steps.append(
-                _Step(state, legal, logits, qvalues, is_searched, action, discount, value.copy())
-            )
-            reached = RootOutput(edges.logits(rows, action), value)
-            episodes.advance(Moves(action, edges.node[rows, action], reached, has_ended))
+        rng = np.random.default_rng([self.model.version, lease])
+
+        self.episodes.begin(positions, size)
+        edges = _RootEdges(self.model, size)
+        seen: list[Keys] = []
+        steps = [self._move(edges, seen, rng) for _ in range(self._config.horizon)]
         return self._targets(steps)
+
+    def _move(self, edges: _RootEdges, seen: list[Keys], rng: np.random.Generator) -> _Step:
+        """Makes one move in every episode, and appends the keys of its states to `seen`."""
+        root, legal = self.episodes.roots(rng)
+        rows = np.arange(len(legal), dtype=np.int32)
+        latent = self.model.read_nodes(rows, np.full_like(rows, ROOT_INDEX))
+        seen.append(self._keys.of(latent))
+
+        qvalues, is_searched = self._search(edges, root, legal, rng)
+        scores = Improvement.of(self._config, qvalues.max(1)).logits(root.prior_logits, qvalues)
+        action = self._choose(edges, scores, is_searched, np.stack(seen, 1), rng)
+
+        # An edge's discount includes the trust and the probability of continuing.
+        discount = edges.discount[rows, action]
+        has_ended = self.model.discount * rng.random(len(rows)) >= discount
+        reached = RootOutput(edges.logits(rows, action), edges.value[rows, action])
+        self.episodes.advance(Moves(action, edges.node[rows, action], reached, has_ended))
+        return _Step(
+            state=latent[:, : self._entities.size],
+            legal=legal,
+            logits=root.prior_logits,
+            qvalues=qvalues,
+            is_searched=is_searched,
+            action=action,
+            discount=np.where(has_ended, 0.0, discount),
+            next_value=reached.value.copy(),
+        )
 
     def _search(
         self, model: _RootEdges, root: RootOutput, legal: BoolArray, rng: np.random.Generator
     ) -> tuple[FloatArray, BoolArray]:
         """Returns the Q-values `[B, A]`, and which actions the search has tried."""
-        settings, options = self.search.settings, {}
+        settings = self.search.settings
+        options = {}
         if settings.max_depth == 1:  # a second visit would repeat the first
             options["num_simulations"] = np.minimum(settings.num_simulations, legal.sum(1))
-        root = RootOutput(self._prior_weight * root.prior_logits, root.value)
+        root = RootOutput(self._config.prior_weight * root.prior_logits, root.value)
         output = run(self.search, model, root, legal, draw_noise(settings, legal, rng), **options)
         return output.qvalues.copy(), output.visits > 0
 
@@ -139,38 +148,37 @@ class Imagination:
         rng: np.random.Generator,
     ) -> IntArray:
         """Returns the best or random actions `[B]`, avoiding the states `seen` `[B, t]`."""
-        rows, revisits = np.nonzero(is_searched)[0], np.zeros(scores.shape)
+        rows = np.nonzero(is_searched)[0]
+        revisits = np.zeros(scores.shape)
         reached = self._keys.at(rows, edges.node[is_searched])
         revisits[is_searched] = (reached[:, None] == seen[rows]).sum(1)
+
         # Random moves prefer to keep the episode alive.
         random = rng.random(scores.shape) * edges.discount - revisits
-        is_random = rng.random((len(scores), 1)) < RANDOM_MOVES
-        scores = np.where(is_random, random, scores - REVISIT_COST * revisits)
+        is_random = rng.random((len(scores), 1)) < self._config.imagined_epsilon
+        scores = np.where(is_random, random, scores - self._config.imagined_revisit_cost * revisits)
         action: IntArray = np.where(is_searched, scores, -np.inf).argmax(1).astype(np.int32)
         return action
-
-    def _scores(self, logits: FloatArray, qvalues: FloatArray, temperature: float) -> FloatArray:
-        """Returns the logits of the improved policy."""
-        return self._prior_weight * logits + qvalues / temperature
 
     def _targets(self, steps: list[_Step]) -> Refreshed:
         size, num_actions = steps[0].legal.shape
         records = np.zeros((len(steps), size), imagined_dtype(self._entities, num_actions))
-        temperature = _temperature(np.concatenate([step.qvalues for step in steps]))
+        best = np.concatenate([step.qvalues.max(1) for step in steps])
+        improvement = Improvement.of(self._config, best)
+
         value = steps[-1].next_value
         for step, record in zip(steps[::-1], records[::-1], strict=True):
+            # The search of the next position corrects the Q-value of the move that led there.
             qvalues = step.qvalues
-            qvalues[np.arange(size), step.action] += (
-                LAMBDA * step.discount * (value - step.next_value)
-            )
-            scores = self._scores(step.logits, qvalues, temperature)
+            correction = self._config.imagined_lambda * step.discount * (value - step.next_value)
+            qvalues[np.arange(size), step.action] += correction
+            scores = improvement.logits(step.logits, qvalues)
             value = (masked_softmax(scores, step.is_searched) * qvalues).sum(1)
-            record["state"], record["legal"], record["weight"] = step.state, step.legal, 1.0
-            record["policy"], record["value"] = masked_softmax(scores, step.legal), value
+
+            record["state"] = step.state
+            record["legal"] = step.legal
+            record["policy"] = masked_softmax(scores, step.legal)
+            record["value"] = value
+            record["weight"] = 1.0
         flat = records.ravel()
         return Refreshed(flat["policy"], flat["value"], self.model.version, imagined=flat)
-
-
-def _temperature(qvalues: FloatArray) -> float:
-    """Returns the temperature for positions with the Q-values `[B, A]`, whatever their units."""
-    return TEMPERATURE * max(float(np.sqrt(np.square(qvalues.max(1)).mean())), 0.02)

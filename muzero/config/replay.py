@@ -126,6 +126,18 @@ class ReanalyzeConfig:
     """With `positions=imagined`: the most moves of an imagined episode."""
     imagined_per_sample: int = limited(4, AT_LEAST_1)
     """With `positions=imagined`: searched positions in a learner batch for each real one."""
+    max_depth: int | None = limited(None, AT_LEAST_1)
+    """With `positions=imagined`: the depth of each search. Null is 1 if there are no more
+    simulations than actions, and `search.max_depth` otherwise."""
+    temperature: float = limited(0.02, POSITIVE)
+    """With `positions=imagined`: the temperature of the policy targets, which are a softmax of the
+    Q-values, as a fraction of the typical value."""
+    imagined_lambda: float = limited(0.8, FRACTION)
+    """Lambda of the tree-backup returns along imagined episodes."""
+    imagined_epsilon: float = limited(0.2, FRACTION)
+    """Fraction of the imagined moves that are random."""
+    imagined_revisit_cost: float = limited(2.0, AT_LEAST_0)
+    """Logits that an imagined move loses for each earlier visit of the state that it reaches."""
     max_target_age: int = limited(1_000, AT_LEAST_0)
     """Learner steps after which a target counts as stale."""
     batch_size: int = limited(256, AT_LEAST_1)

@@ -6,6 +6,7 @@ import torch
 
 from mcts import Search, SearchSettings
 from muzero.config.learner import LearnerConfig
+from muzero.config.replay import ReanalyzeConfig
 from muzero.envs.task.grid import Grid
 from muzero.evaluation import Agent
 from muzero.evaluation.imagined_line import MISMATCH, draw_line
@@ -16,10 +17,11 @@ from muzero.network import NetworkSpec, Support
 from muzero.network.grids.network import GridNetwork
 from muzero.network.grids.transition import Flips
 from muzero.replay.imagined import ImaginedPool, imagined_dtype
-from reanalyze.imagine import LAMBDA, Imagination
+from reanalyze.imagine import Imagination
 from reanalyze.leases import Roots
 
 LENGTH, DISCOUNT = 6, 0.9
+LAMBDA = 0.7
 GRID = Grid(
     height=1,
     width=LENGTH,
@@ -60,7 +62,8 @@ SETTINGS = SearchSettings(kind="gumbel", num_simulations=2, max_depth=1, value_s
 
 def imagine(model, cells, horizon):
     search = Search(SETTINGS, batch_size=model.batch_size, num_actions=2)
-    imagination = Imagination(model, search, horizon=horizon, prior_weight=0.5)
+    config = ReanalyzeConfig(horizon=horizon, prior_weight=0.5, imagined_lambda=LAMBDA)
+    imagination = Imagination(model, search, config)
     found = imagination.refresh(Roots(FRAMES[cells], np.ones((len(cells), 2), np.bool_))).imagined
     return found.reshape(horizon, -1)
 

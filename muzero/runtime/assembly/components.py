@@ -285,18 +285,16 @@ class Builder:
     def _imagination(self, settings: SearchSettings) -> Imagination:
         config = self.config.reanalyze
         size = -(-config.batch_size // config.horizon)
-        if settings.num_simulations <= self.spec.num_actions:  # broad rather than deep
+        is_broad = settings.num_simulations <= self.spec.num_actions
+        if config.max_depth == 1 or (config.max_depth is None and is_broad):
             settings = replace(
                 settings, max_depth=1, max_num_considered_actions=settings.num_simulations
             )
+        elif config.max_depth is not None:
+            settings = replace(settings, max_depth=config.max_depth)
         model = self.model(size, settings.num_simulations)
         assert isinstance(model, EntityModel)
-        return Imagination(
-            model,
-            self.search(size, settings),
-            horizon=config.horizon,
-            prior_weight=config.prior_weight,
-        )
+        return Imagination(model, self.search(size, settings), config)
 
     def agent(self, batch_size: int, num_simulations: int | None = None) -> Agent:
         """Returns an agent for evaluation and play. Load its weights with `agent.model.load`.
