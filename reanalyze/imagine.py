@@ -15,11 +15,11 @@ from muzero.envs.seats import masked_softmax
 from muzero.envs.task.loops import Keys
 from muzero.inference.local import LocalModel
 from muzero.inference.revisits import EntityModel, StateKeys
-from muzero.replay.imagined import imagined_dtype
+from muzero.replay.imagined import Records, imagined_dtype
 from muzero.replay.storage import RootPositions
 from reanalyze.episodes import Episodes, LearnedEpisodes, Moves, SimulatedEpisodes
 from reanalyze.improvement import Improvement
-from reanalyze.leases import Refreshed, Roots
+from reanalyze.leases import Roots
 
 
 class _Step(NamedTuple):
@@ -87,7 +87,7 @@ class Imagination:
         self._entities = model.spec.entities
         self._keys = StateKeys(model)
 
-    def refresh(self, positions: RootPositions | Roots) -> Refreshed:
+    def play(self, positions: RootPositions | Roots) -> Records:
         """Returns the searched positions and their targets."""
         size = -(-len(positions.legal) // self._config.horizon)
         # The observations distinguish the leases that are searched with the same weights.
@@ -160,7 +160,7 @@ class Imagination:
         action: IntArray = np.where(is_searched, scores, -np.inf).argmax(1).astype(np.int32)
         return action
 
-    def _targets(self, steps: list[_Step]) -> Refreshed:
+    def _targets(self, steps: list[_Step]) -> Records:
         size, num_actions = steps[0].legal.shape
         records = np.zeros((len(steps), size), imagined_dtype(self._entities, num_actions))
         best = np.concatenate([step.qvalues.max(1) for step in steps])
@@ -180,5 +180,4 @@ class Imagination:
             record["policy"] = masked_softmax(scores, step.legal)
             record["value"] = value
             record["weight"] = 1.0
-        flat = records.ravel()
-        return Refreshed(flat["policy"], flat["value"], self.model.version, imagined=flat)
+        return records.ravel()

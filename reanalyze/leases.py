@@ -38,7 +38,9 @@ class Refreshed:
     qvalues: npt.NDArray[np.floating] | None = None
     """`[n, A]` search values of all actions; None if not needed."""
     imagined: Records | None = None
-    """The positions that the targets are for, if those are not the stored ones."""
+    """The positions that the targets are for, if they go to the buffer's pool."""
+    trust: float = 1.0
+    """Of the model, which decides the work of the next leases for that pool."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,6 +58,7 @@ class _Totals:
     searched: int = 0
     written: int = 0
     dropped: int = 0
+    returns: int = 0
 
 
 @dataclass(slots=True)
@@ -87,8 +90,11 @@ class ReanalyzeWorker:
     ) -> Lease | None:
         """Lease up to `count` of the stalest positions; None if none is older than `version`.
 
-        Imagined episodes start from random positions instead, so that new ones need not wait.
+        A buffer with a pool leases random positions instead, so that new ones need not wait:
+        single ones to imagine from, or parts of episodes whose returns are refreshed.
         """
+        if replay.imagined is not None and replay.size and not replay.imagined.imagines_next():
+            return Lease(*replay.episodes(count))
         slots = replay.stalest(count, version) if replay.imagined is None else replay.starts(count)
         if len(slots) == 0:
             return None
@@ -109,6 +115,8 @@ class ReanalyzeWorker:
             return
         assert replay.imagined is not None
         replay.imagined.add(result.imagined)
+        replay.imagined.trust = result.trust
+        self.totals.returns += int(result.imagined["is_real"].sum())
         self.totals.searched += len(result.imagined)
         self.totals.written += len(result.imagined)
         self._age = 0.0
@@ -170,6 +178,8 @@ class ReanalyzeWorker:
             "reanalyze/written": self.totals.written,
             "reanalyze/dropped": self.totals.dropped,
         }
+        if self.totals.returns:
+            report["reanalyze/refreshed_returns"] = self.totals.returns
         if self._batches:
             report["reanalyze/target_age"] = self._age / self._batches
             report["reanalyze/value_change"] = self._value_change / self._batches

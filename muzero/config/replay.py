@@ -122,6 +122,10 @@ class ReanalyzeConfig:
     grids: random ones, and those that [follow them in the model](grids.md#reanalyze), within
     `max_share`.
     """
+    min_trust: float | None = limited(None, FRACTION)
+    """With `positions=imagined` and a learned model: up to this trust, all work goes to
+    [refreshing the returns](grids.md#reanalyze) of stored episodes. Imagination takes over
+    gradually, and completely halfway from there to 1. Null always imagines."""
     horizon: int = limited(8, AT_LEAST_1)
     """With `positions=imagined`: the most moves of an imagined episode."""
     imagined_per_sample: int = limited(4, AT_LEAST_1)

@@ -31,6 +31,7 @@ from muzero.inference.precision import bfloat16_unit
 from muzero.network.base import MuZeroNetwork
 from muzero.network.boards.network import BoardNetwork
 from muzero.network.chance import StochasticNetwork
+from muzero.network.changes.scalar import ScalarNetwork, trust_of
 from muzero.network.grids.network import GridNetwork
 from muzero.network.mlp import MLPNetwork
 from muzero.network.resnet import ResNetNetwork
@@ -87,6 +88,8 @@ class LocalModel(NetworkModel):
         self.spec = network.spec
         self.batch_size, self.num_nodes, self.discount = batch_size, num_nodes, discount
         self.version = version
+        self.trust = trust_of(network.state_dict()) if isinstance(network, ScalarNetwork) else None
+        """The `model_weight` of a `ScalarNetwork`."""
         self.device = torch.device(device)
         self.evaluator = make_evaluator(
             network,
@@ -111,6 +114,7 @@ class LocalModel(NetworkModel):
     def load(self, state: Mapping[str, Tensor], version: int) -> None:
         """Load a training network's state dict and record its version."""
         self.evaluator.load(state)
+        self.trust = None if self.trust is None else trust_of(state)
         self.version = version
 
     @explain_out_of_memory(SEARCH_ADVICE)

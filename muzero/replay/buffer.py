@@ -28,7 +28,7 @@ from muzero.replay.refresh import TARGET_COLUMNS, fresh_mass, oldest_targets, wr
 from muzero.replay.resizing import resized
 from muzero.replay.retirement import Retirement
 from muzero.replay.segments import check_segment, head_length, tail_length
-from muzero.replay.storage import RootPositions, Storage, stack_rows
+from muzero.replay.storage import RootPositions, Storage, StoredMoves, stack_rows
 
 IndexArray = npt.NDArray[np.int64]
 FloatArray = npt.NDArray[np.float32]
@@ -340,6 +340,18 @@ class ReplayBuffer:
         rows = np.flatnonzero(self.storage.columns["sampleable"])
         return self._generator.choice(rows, count) if len(rows) else rows
 
+    def episodes(self, count: int) -> tuple[IndexArray, RootPositions]:
+        """Return the indices and the moves of random whole segments, of about `count` positions."""
+        rows, is_last = self.storage.random_segments(count, self._generator)
+        columns = self.storage.columns
+        moves = StoredMoves(
+            action=columns["action"][rows],
+            reward=columns["reward"][rows],
+            turn=columns["turn"][rows],
+            is_complete=columns["has_action"][rows] & (~is_last | (columns["turn"][rows] == 0)),
+        )
+        return rows, replace(self.storage.roots(rows), moves=moves)
+
     def outdated_rows(self, slot: IndexArray, newest_version: int) -> IndexArray:
         """Return the positions that samples `slot` `[B]` depend on and whose targets are stale.
 
@@ -458,9 +470,9 @@ class ReplayBuffer:
         """
         arrays, storage = self.storage.state()
         arrays["weight"] = self.priorities.tree.weights[: len(arrays["generation"])]
-        imagined = {}
+        imagined: dict[str, Any] = {}
         if self.imagined is not None:
-            arrays["imagined"], imagined["num_imagined"] = self.imagined.state()
+            arrays["imagined"], imagined = self.imagined.state()
         return arrays, {
             **imagined,
             "storage": storage,
@@ -494,7 +506,7 @@ class ReplayBuffer:
                     "restore env.num_stacked_frames in its config.yaml, or start a new run"
                 )
             if self.imagined is not None and "imagined" in arrays:
-                self.imagined.restore(arrays["imagined"], meta["num_imagined"])
+                self.imagined.restore(arrays["imagined"], meta)
             arrays = {name: array for name, array in arrays.items() if name != "imagined"}
             arrays, storage = resized(arrays, meta["storage"], self.storage.capacity)
             self.storage.restore(arrays, storage)

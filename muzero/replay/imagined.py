@@ -1,7 +1,11 @@
-"""The positions of imagined episodes, which reanalyze adds and batches sample.
+"""The positions that reanalyze has given targets for one player, which every batch samples.
 
-Shapes: `B` batch size, `k` imagined positions per real sample, `S` size of a state, `A` actions.
+They come from imagined episodes, or from stored ones whose returns were refreshed.
+
+Shapes: `B` batch size, `k` such positions per real sample, `S` size of a state, `A` actions.
 """
+
+from typing import Any
 
 import numpy as np
 import numpy.typing as npt
@@ -13,10 +17,12 @@ Records = npt.NDArray[np.void]
 
 BATCHES_KEPT = 80
 """The pool holds the positions of this many batches. Older targets come from older weights."""
+_FIRST_FIELDS = ("state", "legal", "policy", "value", "weight")
+"""The fields of a checkpoint that does not list them."""
 
 
 def imagined_dtype(entities: Grid | Table, num_actions: int) -> np.dtype[np.void]:
-    """Returns the record of one position: its state, legal actions and search targets."""
+    """Returns the record of one position: its state, legal actions and targets."""
     return np.dtype(
         [
             ("state", np.bool_ if isinstance(entities, Grid) else np.float32, (entities.size,)),
@@ -24,21 +30,50 @@ def imagined_dtype(entities: Grid | Table, num_actions: int) -> np.dtype[np.void
             ("policy", np.float32, (num_actions,)),
             ("value", np.float32),
             ("weight", np.float32),  # 1, or 0 where the pool is still empty
+            ("is_real", np.float32),  # 1 if the next two are known
+            ("action", np.int32),
+            ("action_return", np.float32),
         ],
         align=True,
     )
 
 
+def imagined_fraction(trust: float, min_trust: float | None) -> float:
+    """Returns the fraction of the leases that imagine; see `ReanalyzeConfig.min_trust`."""
+    if min_trust is None:
+        return 1.0
+    if trust <= min_trust:
+        return 0.0
+    return min(2.0 * (trust - min_trust) / (1.0 - min_trust), 1.0)
+
+
 class ImaginedPool:
-    """A ring buffer of the newest imagined positions.
+    """A ring buffer of the newest positions with targets.
 
     Args:
         per_sample: `k`.
     """
 
-    def __init__(self, dtype: np.dtype[np.void], batch_size: int, per_sample: int) -> None:
+    def __init__(
+        self,
+        dtype: np.dtype[np.void],
+        batch_size: int,
+        per_sample: int,
+        min_trust: float | None = None,
+    ) -> None:
+        self.trust = 0.0
+        """That of the weights which made the latest targets."""
         self._records = np.zeros(BATCHES_KEPT * batch_size * per_sample, dtype)
-        self._per_sample, self._num_added = per_sample, 0
+        self._per_sample = per_sample
+        self._min_trust = min_trust
+        self._num_added = 0
+        self._credit = 0.0
+
+    def imagines_next(self) -> bool:
+        """Decides whether the next lease imagines, so that `imagined_fraction` of them do."""
+        fraction = imagined_fraction(self.trust, self._min_trust)
+        is_due, self._credit = divmod(self._credit + fraction, 1.0)
+        return bool(is_due)
 
     def add(self, records: Records) -> None:
         """Adds positions in place of the oldest ones."""
@@ -52,12 +87,27 @@ class ImaginedPool:
         size = min(max(self._num_added, 1), len(self._records))
         return self._records[rng.integers(size, size=(batch_size, self._per_sample))]
 
-    def state(self) -> tuple[npt.NDArray[np.uint8], int]:
-        """Returns a view of the positions as bytes, and the number that were ever added."""
-        return self._records[: self._num_added].view(np.uint8), self._num_added
+    def state(self) -> tuple[npt.NDArray[np.uint8], dict[str, Any]]:
+        """Returns a view of the positions as bytes, and the JSON for `restore`."""
+        return self._records[: self._num_added].view(np.uint8), {
+            "num_imagined": self._num_added,
+            "imagined_fields": list(self._records.dtype.names or ()),
+            "imagined_trust": self.trust,
+            "imagined_credit": self._credit,
+        }
 
-    def restore(self, saved: npt.NDArray[np.uint8], num_added: int) -> None:
+    def restore(self, saved: npt.NDArray[np.uint8], meta: dict[str, Any]) -> None:
         """Restores the result of `state`, also into a pool of another size."""
-        records = np.ascontiguousarray(saved).view(self._records.dtype)
+        dtype = self._records.dtype
+        names = meta.get("imagined_fields", _FIRST_FIELDS)
+        saved_dtype = np.dtype([(name, dtype[name]) for name in names], align=True)
+        stored = np.ascontiguousarray(saved).view(saved_dtype)
+        records = np.zeros(len(stored), dtype)
+        for name in names:
+            records[name] = stored[name]
+
+        num_added = meta["num_imagined"]
         self._num_added = num_added - len(records) if len(records) == len(self._records) else 0
         self.add(np.roll(records, -num_added))
+        self.trust = meta.get("imagined_trust", 0.0)
+        self._credit = meta.get("imagined_credit", 0.0)

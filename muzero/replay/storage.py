@@ -36,6 +36,17 @@ class StoredSegment(NamedTuple):
     num_sampled: int
 
 
+class StoredMoves(NamedTuple):
+    """The moves of `n` positions that follow each other within their episodes."""
+
+    action: npt.NDArray[np.integer]
+    reward: npt.NDArray[np.float32]
+    turn: npt.NDArray[np.int8]
+    """`[n]` 0 if the move terminated its episode."""
+    is_complete: npt.NDArray[np.bool_]
+    """`[n]` whether it did so or led to the next position. Returns bootstrap from the others."""
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class RootPositions:
     """Stored positions as roots for a new search, returned by `ReplayBuffer.roots`."""
@@ -56,6 +67,8 @@ class RootPositions:
     """`[n]` whether the stored policy is a target."""
     root_value: npt.NDArray[np.float32]
     """`[n]` stored search value for the player to move."""
+    moves: StoredMoves | None = None
+    """Present if the positions are parts of episodes, whose returns are to be refreshed."""
 
 
 @compiled()
@@ -305,6 +318,23 @@ class Storage:
             has_policy=columns["has_policy"][rows],
             root_value=columns["root_value"][rows],
         )
+
+    def random_segments(
+        self, count: int, rng: np.random.Generator
+    ) -> tuple[IndexArray, npt.NDArray[np.bool_]]:
+        """Return `count` or more rows of whole segments, and which are the last of theirs.
+
+        Segments are sampled uniformly, so that positions are too. At least one must be sampleable.
+        """
+        rows = []
+        while count > 0:
+            segment = self.segments[rng.integers(len(self.segments))]
+            own = (segment.row + np.arange(segment.first, segment.length)) % self.capacity
+            if self.columns["sampleable"][own].any():
+                rows.append(own)
+                count -= len(own)
+        is_last = [each == each[-1] for each in rows]
+        return np.concatenate(rows), np.concatenate(is_last)
 
     def short_of_context(self, tail: int) -> IndexArray:
         """Return the sampleable rows followed by fewer than `tail` positions in their segment.

@@ -21,7 +21,7 @@ from muzero.runtime.child import Child
 from muzero.selfplay import Totals
 from muzero.weights import Arrays
 from reanalyze import Refreshed
-from reanalyze.imagine import Imagination
+from reanalyze.single_player import PoolRefresher
 
 _ADVICE = "resume the run from its last checkpoint"
 
@@ -109,15 +109,17 @@ class LocalCollector:
     def state(self) -> tuple[Arrays, dict[str, Any]]:
         """Returns the state of self-play and of any imagined episodes, as arrays and JSON."""
         arrays, meta = self.selfplay.state()
-        if isinstance(self.refresher, Imagination) and (saved := self.refresher.episodes.state()):
+        if isinstance(self.refresher, PoolRefresher) and (
+            saved := self.refresher.imagination.episodes.state()
+        ):
             meta["imagined_episodes"] = saved
         return arrays, meta
 
     def restore(self, arrays: Arrays, meta: dict[str, Any], work: Work) -> Restored:
         """Restores the result of `state` and loads the weights of `work`."""
         lost_episodes = self.selfplay.restore(arrays, meta)
-        if isinstance(self.refresher, Imagination) and lost_episodes is None:
-            self.refresher.episodes.restore(meta.get("imagined_episodes", []))
+        if isinstance(self.refresher, PoolRefresher) and lost_episodes is None:
+            self.refresher.imagination.episodes.restore(meta.get("imagined_episodes", []))
         self._load(work)
         return Restored(replace(self.selfplay.totals), lost_episodes)
 

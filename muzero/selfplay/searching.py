@@ -29,6 +29,8 @@ from muzero.envs.actions import ActionArray
 from muzero.envs.states import State
 from muzero.envs.task.loops import NO_STATE
 from muzero.inference import root_values
+from muzero.inference.local import LocalModel
+from muzero.inference.model_free import ModelFreeEdges
 from muzero.inference.pair import ModelPair
 from muzero.inference.revisits import make_revisit_cost, no_memories
 from muzero.inference.rules import RulesModel, SearchModel, plant_roots
@@ -105,6 +107,7 @@ class MoveSearcher:
         make_slots: Given the model, builds the mapping from search candidates to actions. A
             `SearchPair` always searches all actions.
         revisit_cost, idle_reward: See `SearchConfig`.
+        min_trust: See `ModelFreeEdges`.
     """
 
     def __init__(
@@ -118,6 +121,7 @@ class MoveSearcher:
         make_slots: Callable[[Model], Slots] = EveryAction,
         revisit_cost: float = 0.0,
         idle_reward: float | None = None,
+        min_trust: float | None = None,
     ) -> None:
         self.model, self.search = model, search
         self._settings, self._root_value = settings, root_value
@@ -136,7 +140,10 @@ class MoveSearcher:
         halves = model.halves if isinstance(model, ModelPair) else (model,)
         self._revisits = make_revisit_cost(model, revisit_cost, settings, idle_reward)
         self._memories = no_memories(model.batch_size)
-        self._counted = [CountedModel(self._revisits or half) for half in halves]
+        searched: list[Model] = [self._revisits or half for half in halves]
+        if min_trust is not None and isinstance(model, LocalModel):
+            searched = [ModelFreeEdges(model, searched[0], min_trust)]
+        self._counted = [CountedModel(each) for each in searched]
         self._slots = make_slots(self._counted[0])
 
     @property

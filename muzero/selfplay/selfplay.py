@@ -55,6 +55,7 @@ class SelfPlay:
         opponents: League opponents. By default the model plays both sides of every game.
         revisit_cost: See `SearchConfig.revisit_cost`.
         idle_reward: See `SearchConfig.idle_reward`.
+        min_trust: See `ReanalyzeConfig.min_trust`.
         check_observation: Receives each batch of observations; see `ConversionCheck`.
         keeps_best_episode: See `BestEpisode`. It needs one player and discrete actions.
     """
@@ -77,6 +78,7 @@ class SelfPlay:
         idle_reward: float | None = None,
         check_observation: Callable[[npt.NDArray[Any]], None] | None = None,
         keeps_best_episode: bool = False,
+        min_trust: float | None = None,
     ) -> None:
         self.env, self.search = env, search
         self._check_observation = check_observation
@@ -92,6 +94,7 @@ class SelfPlay:
             make_slots=make_slots,
             revisit_cost=revisit_cost,
             idle_reward=idle_reward,
+            min_trust=min_trust,
         )
         self._idle_reward = idle_reward if revisit_cost else None
         if isinstance(model, RulesModel) and isinstance(env, SpotCheckedEnv):

@@ -64,7 +64,7 @@ def imagine(model, cells, horizon):
     search = Search(SETTINGS, batch_size=model.batch_size, num_actions=2)
     config = ReanalyzeConfig(horizon=horizon, prior_weight=0.5, imagined_lambda=LAMBDA)
     imagination = Imagination(model, search, config)
-    found = imagination.refresh(Roots(FRAMES[cells], np.ones((len(cells), 2), np.bool_))).imagined
+    found = imagination.play(Roots(FRAMES[cells], np.ones((len(cells), 2), np.bool_)))
     return found.reshape(horizon, -1)
 
 

@@ -4,6 +4,7 @@ Shapes: `B` batch size, `A` actions, `S` size of a state, `*O` observation shape
 """
 
 from abc import abstractmethod
+from collections.abc import Mapping
 from typing import Any, NamedTuple
 
 import torch
@@ -163,6 +164,11 @@ class ScalarNetwork(ChangesNetwork[None, Reading]):
         for module in self.modules():
             layers += getattr(module, "adam_layers", list)()
         return _parameters(layers)
+
+
+def trust_of(state: Mapping[str, Tensor]) -> float:
+    """Returns `model_weight` of the `ScalarNetwork` with this state dict."""
+    return float(state["evidence"].clamp(0.0, 1.0))
 
 
 def stored_reading(latent: Tensor, num_actions: int) -> Reading:

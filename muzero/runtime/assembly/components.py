@@ -52,7 +52,7 @@ from muzero.selfplay import SelfPlay
 from muzero.selfplay.searching import MoveSearcher
 from muzero.selfplay.seats import SeatPlay
 from reanalyze import Refresher
-from reanalyze.imagine import Imagination
+from reanalyze.single_player import PoolRefresher
 
 if TYPE_CHECKING:
     from muzero.envs.gym.rules import GymRules
@@ -211,6 +211,7 @@ class Builder:
             idle_reward=config.search.idle_reward,
             check_observation=self._conversion_check(),
             keeps_best_episode=config.network.has_entities,
+            min_trust=config.reanalyze.min_trust if config.reanalyze.imagines else None,
         )
 
     def _conversion_check(self) -> ConversionCheck | None:
@@ -254,7 +255,7 @@ class Builder:
         )
         return ModelPair(*halves), search
 
-    def refresher(self, model: SearchModel | None = None) -> Refresher | Imagination | None:
+    def refresher(self, model: SearchModel | None = None) -> Refresher | PoolRefresher | None:
         """Returns the reanalyze searcher with the untrained network; None if reanalyze is off.
 
         Args:
@@ -265,7 +266,7 @@ class Builder:
             return None
         settings = with_known_depth(self._search_settings(config.num_simulations), self.spec)
         if config.imagines:
-            return self._imagination(settings)
+            return self._pool_refresher(settings)
         model = model or self.model(config.batch_size, settings.num_simulations)
         if isinstance(model, RulesModel):
             raise ValueError(
@@ -282,7 +283,7 @@ class Builder:
             prior_weight=config.prior_weight,
         )
 
-    def _imagination(self, settings: SearchSettings) -> Imagination:
+    def _pool_refresher(self, settings: SearchSettings) -> PoolRefresher:
         config = self.config.reanalyze
         size = -(-config.batch_size // config.horizon)
         is_broad = settings.num_simulations <= self.spec.num_actions
@@ -294,7 +295,7 @@ class Builder:
             settings = replace(settings, max_depth=config.max_depth)
         model = self.model(size, settings.num_simulations)
         assert isinstance(model, EntityModel)
-        return Imagination(model, self.search(size, settings), config)
+        return PoolRefresher(model, self.search(size, settings), config, self.config.targets)
 
     def agent(self, batch_size: int, num_simulations: int | None = None) -> Agent:
         """Returns an agent for evaluation and play. Load its weights with `agent.model.load`.

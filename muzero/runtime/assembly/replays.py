@@ -26,7 +26,9 @@ def make_replay(
     if config.reanalyze.imagines:
         assert spec.entities is not None
         dtype = imagined_dtype(spec.entities, spec.num_actions)
-        pool = ImaginedPool(dtype, config.learner.batch_size, config.reanalyze.imagined_per_sample)
+        min_trust = config.reanalyze.min_trust if config.search.dynamics == "learned" else None
+        per_sample = config.reanalyze.imagined_per_sample
+        pool = ImaginedPool(dtype, config.learner.batch_size, per_sample, min_trust)
     return ReplayBuffer(
         spec,
         config.replay,

@@ -39,7 +39,7 @@ from muzero.weights import Arrays, to_tensors
 from reanalyze import Refreshed, Refresher
 from reanalyze.batch_queue import Assignment
 from reanalyze.batches import search_request
-from reanalyze.imagine import Imagination
+from reanalyze.single_player import PoolRefresher
 
 logger = logging.getLogger(__name__)
 
@@ -112,7 +112,7 @@ class SearchWorker:
             for group, (num_games, model) in enumerate(models.groups(builder))
         ]
         self._threads = ThreadPoolExecutor(len(self._groups), thread_name_prefix="games")
-        self._refresher: Refresher | Imagination | None = builder.refresher(
+        self._refresher: Refresher | PoolRefresher | None = builder.refresher(
             models.refreshing(builder)
         )
         self.store: Any = None

@@ -1,8 +1,8 @@
 """The prediction terms of a `ScalarNetwork`.
 
-Real steps train the transition, the legal actions and the advantages. The policy and the value
-learn from the search: from imagined episodes if reanalyze plays any, and otherwise from the targets
-of the real positions.
+The policy and the value learn from the positions that reanalyze has given targets, or without any,
+from the stored targets of the real samples. Q-values learn from real steps only: from refreshed
+lambda-returns, and from one-step returns, which also measure the model's trust.
 
 Shapes: `B` real samples, `M` positions with search targets, `A` actions, `S` size of a state.
 """
@@ -32,9 +32,11 @@ from muzero.network.transition import Outcome
 
 logger = logging.getLogger(__name__)
 
-EVIDENCE_RATE, UNIT_RATE = 0.01, 0.005
+EVIDENCE_RATE = 0.01
+UNIT_RATE = 0.005
 """Rates of the running statistics, per batch."""
-UNITS_PER_VALUE, SMALLEST_UNIT = 4.0, 0.02
+UNITS_PER_VALUE = 4.0
+SMALLEST_UNIT = 0.02
 """A typical value is this many of the network's units, unless those would be too small."""
 LEAST_REAL_WEIGHT = 0.1
 """Weight of the advantage loss with a fully trusted model, which keeps the comparison fair."""
@@ -51,18 +53,20 @@ REPORTS_PER_VERDICT = 50
 
 
 class Searched(NamedTuple):
-    """Positions with search targets. The real ones come first."""
+    """Positions with targets, whose fields are those of `replay.imagined`."""
 
     state: Tensor
-    """`[B + M, S]`, or `[B, S]` if the real positions are the ones with targets."""
+    """`[M, S]`."""
     legal: Tensor
     """`[M, A]`."""
     policy: Tensor
     """`[M, A]`."""
     value: Tensor
-    """`[M]`."""
+    """`[M]`, like the remaining fields."""
     weight: Tensor
-    """`[M]`."""
+    is_real: Tensor
+    action: Tensor
+    action_return: Tensor
 
 
 class Predictions(NamedTuple):
@@ -71,7 +75,15 @@ class Predictions(NamedTuple):
     latents: Tensor
     """`[1, B, S]` the real states."""
     reading: Reading
+    """Of the real states, followed by those from reanalyze."""
     change: Any
+
+
+class Returns(NamedTuple):
+    """The one-step returns `[B]` of the real actions."""
+
+    real: Tensor
+    predicted: Tensor
 
 
 class ScalarTerms(Objective[Predictions]):
@@ -91,7 +103,9 @@ class ScalarTerms(Objective[Predictions]):
         self._target = context.target
         self._searched: Searched
         self._real: Outcome
-        self._verdict, self._num_reports = "", 0
+        self._states: Tensor
+        self._verdict = ""
+        self._num_reports = 0
         # The mean square of the last batch's value targets. Its first value keeps the unit.
         self._mean_square = (UNITS_PER_VALUE * self.network.unit).square()
         self.batch_statistics.append(self._mean_square)
@@ -103,6 +117,7 @@ class ScalarTerms(Objective[Predictions]):
             "policy": config.policy_loss_weight,
             "value": config.value_loss_weight,
             "advantage": config.value_loss_weight,
+            "return": config.value_loss_weight,
             "frame_legal": 1.0,
             "next_frame": MODEL_WEIGHT,
             "frame_end": MODEL_WEIGHT,
@@ -114,74 +129,86 @@ class ScalarTerms(Objective[Predictions]):
         assert inputs.legal is not None
         state = self.network.to_state(inputs.observation)
         self._real = real
-        if imagined := inputs.imagined:
-            names = "state", "legal", "policy", "value", "weight"
-            more, *targets = (imagined[name].flatten(0, 1).float() for name in names)
-            self._searched = Searched(torch.cat([state, more]), *targets)
+        if inputs.imagined:
+            fields = {name: x.flatten(0, 1).float() for name, x in inputs.imagined.items()}
+            searched = Searched(**fields)
+            self._states = torch.cat([state, searched.state])
         else:
-            weight = inputs.weight * inputs.value_mask[0]
-            self._searched = Searched(
-                state, inputs.legal, inputs.policy[0], inputs.value[0], weight
+            unknown = torch.zeros_like(inputs.weight)
+            searched = Searched(
+                state=state,
+                legal=inputs.legal,
+                policy=inputs.policy[0],
+                value=inputs.value[0],
+                weight=inputs.weight * inputs.value_mask[0],
+                is_real=unknown,
+                action=unknown,
+                action_return=unknown,
             )
-        searched = self._searched
+            self._states = state
+        self._searched = searched
         self._mean_square.copy_(searched.value.square() @ _normalized(searched.weight))
         return inputs
 
     def unroll(self, inputs: Inputs) -> Predictions:
         """Evaluates all positions, and predicts the results of the real actions."""
-        network, state = self.network, self._searched.state
-        real = state[: len(inputs.weight)]
-        changes = network.transition(real, None, inputs.action[0])
-        return Predictions(real[None], network.read(state), changes)
+        real = self._states[: len(inputs.weight)]
+        change = self.network.transition(real, None, inputs.action[0])
+        return Predictions(real[None], self.network.read(self._states), change)
 
     def terms(self, unrolled: Predictions, inputs: Inputs, scale: Tensor) -> dict[str, Part]:
-        """Returns the losses of the policy, the value, the advantages and the legal actions."""
+        """Returns the losses of the policy, the value, the Q-values and the legal actions."""
         assert inputs.legal is not None
-        searched, unit = self._searched, self.network.unit
+        searched = self._searched
         real = Reading(*(each[: len(inputs.weight)] for each in unrolled.reading))
         reading = Reading(*(each[-len(searched.value) :] for each in unrolled.reading))
+
         logits = reading.policy - ILLEGAL_PENALTY * (1.0 - searched.legal)
         policy = -(searched.policy * logits.log_softmax(1)).sum(1)
-        value = F.smooth_l1_loss(
-            reading.value[:, 0] / unit, searched.value / unit, reduction="none"
-        )
-        earned = real.value.detach() + real.advantage.gather(1, inputs.action[0, :, None])
-        returns = self._measure_model(unrolled.change, earned[:, 0].detach(), inputs)
-        advantage = F.smooth_l1_loss(
-            earned[:, 0] / unit, returns / unit, reduction="none", beta=UNITS_PER_VALUE
-        )
+        value = self._huber(reading.value[:, 0], searched.value, 1.0)
+        refreshed = self._huber(_q_value(reading, searched.action), searched.action_return)
+
+        # One-step returns train the Q-values as far as refreshed ones do not.
+        q_value = _q_value(real, inputs.action[0])
+        returns = self._one_step_returns(unrolled.change, inputs)
+        self._update_trust(q_value.detach(), returns, inputs.weight)
+        one_step = self._huber(q_value, returns.real)
+        refreshed_fraction = searched.is_real.mean()
         distrust = (1.0 - self.network.model_weight()).clamp(min=LEAST_REAL_WEIGHT)
+
         legal = F.binary_cross_entropy_with_logits(real.legal, inputs.legal, reduction="none")
         return {
             "policy": _part(policy, searched.weight),
             "value": _part(value, searched.weight),
-            "advantage": _part(UNITS_PER_VALUE * advantage, inputs.weight, distrust),
+            "advantage": _part(one_step, inputs.weight, distrust * (1.0 - refreshed_fraction)),
+            "return": _part(refreshed, searched.is_real, refreshed_fraction),
             "frame_legal": _part(legal.mean(1), inputs.weight),
         }
 
-    @torch.no_grad()
-    def _measure_model(self, changes: Any, earned: Tensor, inputs: Inputs) -> Tensor:
-        """Measures how far the model corrects the errors of the action values `earned` `[B]`.
+    def _huber(self, value: Tensor, target: Tensor, limit: float = UNITS_PER_VALUE) -> Tensor:
+        """Returns losses in the network's unit, which are quadratic up to an error of `limit`."""
+        unit = self.network.unit
+        return limit * F.smooth_l1_loss(value / unit, target / unit, reduction="none", beta=limit)
 
-        Returns:
-            The real one-step returns `[B]`, with the values of the target network.
-        """
-        network, real, predicted = (
-            self.network,
-            self._real,
-            self.network.transition.outcome(changes),
-        )
+    @torch.no_grad()
+    def _one_step_returns(self, change: Any, inputs: Inputs) -> Returns:
+        """Evaluates the real and the predicted results with the target network."""
+        predicted = self.network.transition.outcome(change)
         assert predicted.reward is not None and predicted.continues is not None
         reward = torch.cat([inputs.reward[0], predicted.reward])
         continues = torch.cat([inputs.observation_mask[0], predicted.continues])
-        value = self._target.read(torch.cat([real.state, predicted.state])).value[:, 0]
-        returns = (reward + self.context.discount * continues * value).view(2, -1)
-        error, correction = returns - earned
-        # The weight that would have been exact. Limited, so that no surprising reward decides it.
-        weight = (error / correction).nan_to_num(0.0).clamp(-1.0, 2.0)
-        mean = weight @ _normalized(inputs.weight * correction.abs())
-        network.evidence.lerp_(self.config.imagination_weight * mean, EVIDENCE_RATE)
-        return returns[0]
+        value = self._target.read(torch.cat([self._real.state, predicted.state])).value[:, 0]
+        return Returns(*(reward + self.context.discount * continues * value).chunk(2))
+
+    @torch.no_grad()
+    def _update_trust(self, q_value: Tensor, returns: Returns, weight: Tensor) -> None:
+        """Measures how far the model corrects the errors of the Q-values `[B]`."""
+        error = returns.real - q_value
+        correction = returns.predicted - q_value
+        # The trust that would have been exact. Limited, so that no surprising reward decides it.
+        exact = (error / correction).nan_to_num(0.0).clamp(-1.0, 2.0)
+        mean = exact @ _normalized(weight * correction.abs())
+        self.network.evidence.lerp_(self.config.imagination_weight * mean.float(), EVIDENCE_RATE)
 
     def step_weights(self, inputs: Inputs, scale: Tensor) -> tuple[Tensor, Tensor]:
         """Returns the weights `[1, B]` of the transition's losses, and those in its metrics."""
@@ -241,6 +268,11 @@ class ScalarTerms(Objective[Predictions]):
     def undecayed_parameters(self) -> list[nn.Parameter]:
         """Returns the output layers and embeddings, which Muon leaves to Adam."""
         return self.network.adam_parameters()
+
+
+def _q_value(reading: Reading, action: Tensor) -> Tensor:
+    """Returns the Q-values of actions. Their gradient reaches only the advantages."""
+    return (reading.value.detach() + reading.advantage.gather(1, action.long()[:, None]))[:, 0]
 
 
 def _normalized(weight: Tensor) -> Tensor:

@@ -1,0 +1,37 @@
+"""Reanalyze for one player: refreshed returns or imagined episodes, as the lease asks."""
+
+from mcts import Search
+from muzero.config.replay import ReanalyzeConfig, TargetsConfig
+from muzero.inference.local import LocalModel
+from muzero.inference.revisits import EntityModel
+from muzero.replay.storage import RootPositions
+from reanalyze.imagine import Imagination
+from reanalyze.leases import Refreshed, Roots
+from reanalyze.returns import refresh_returns
+
+
+class PoolRefresher:
+    """Makes the targets of an `ImaginedPool`, which divides the leases by the model's trust."""
+
+    def __init__(
+        self, model: EntityModel, search: Search, config: ReanalyzeConfig, targets: TargetsConfig
+    ) -> None:
+        self.model = model
+        self.imagination = Imagination(model, search, config)
+        self._config = config
+        self._targets = targets
+
+    def refresh(self, positions: RootPositions | Roots) -> Refreshed:
+        """Returns positions with new targets."""
+        model = self.model
+        if isinstance(positions, RootPositions) and positions.moves is not None:
+            assert isinstance(model, LocalModel)
+            records = refresh_returns(model, positions, self._config, self._targets)
+        else:
+            records = self.imagination.play(positions)
+
+        trust = model.trust if isinstance(model, LocalModel) else 1.0  # the rules are exact
+        assert trust is not None
+        return Refreshed(
+            records["policy"], records["value"], model.version, imagined=records, trust=trust
+        )
