@@ -62,6 +62,8 @@ class ScalarNetwork(ChangesNetwork[None, Reading]):
         transition: A module whose outcomes have a state, a reward and a probability of continuing.
     """
 
+    needs_float32 = True
+    """States are copied and compared exactly, so only the layers may use bfloat16."""
     unit: Tensor
     """The value that an output of 1 stands for. It follows the size of the targets (PopArt)."""
     evidence: Tensor
@@ -105,8 +107,8 @@ class ScalarNetwork(ChangesNetwork[None, Reading]):
     def read(self, state: Tensor, player: None = None) -> Reading:
         """Evaluates states `[B, S]`."""
         value, actions = self.prediction(state)
-        policy, legal, advantage = actions.unbind(2)
-        return Reading(self.unit * value, policy, legal, self.unit * advantage)
+        policy, legal, advantage = actions.float().unbind(2)
+        return Reading(self.unit * value.float(), policy, legal, self.unit * advantage)
 
     def represent(self, observation: Tensor) -> Tensor:
         """Returns the latents of observations `[B, *O]`."""

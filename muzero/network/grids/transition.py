@@ -78,7 +78,7 @@ class GridTransition(nn.Module):
         # Rewards usually follow from what changes, such as a box that reaches a target.
         change = self.summarize(planes, (planes - flips.detach().sigmoid()).abs_())
         summary = self.summary(torch.cat([whole, 3.0 * change, features], 1)).relu_()
-        reward, continues, others = self.summary_output(summary).split(self._parts, 1)
+        reward, continues, others = self.summary_output(summary).float().split(self._parts, 1)
         flips = torch.cat([flips.flatten(1), others - COPY_LOGIT], 1)
         return Flips(state, flips, reward, continues[:, 0] + COPY_LOGIT)
 
@@ -87,7 +87,7 @@ class GridTransition(nn.Module):
         whole = max_pool(cells)
         cells = self.local(cells).add_(self.broadcast(whole)[:, None, None]).relu_()
         # Each plane has one output for turning on, and one for turning off.
-        on, off = self.cell_output(cells).chunk(2, 3)
+        on, off = self.cell_output(cells).to(planes.dtype).chunk(2, 3)
         return whole, torch.lerp(on, off, planes)
 
     def summarize(self, planes: Tensor, expected: Tensor) -> Tensor:

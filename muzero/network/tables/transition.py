@@ -99,10 +99,10 @@ class TableTransition(nn.Module):
         option = self.option(self.options[action])
         x = (sums + option[:, None]).relu_()
         x = (x + self.hidden(x)).relu_()
-        changes, difference = self.row_output(x).chunk(2, 2)
+        changes, difference = self.row_output(x).float().chunk(2, 2)
         pooled = [(x * is_chosen).sum(1), x.amax(1), x.mean(1), context + option]
         summary = self.summary_output(self.summary(torch.cat(pooled, 1)))
-        reward, continues, others, more = summary.split(self._parts, 1)
+        reward, continues, others, more = summary.float().split(self._parts, 1)
         with torch.no_grad():
             is_flag = self.is_flag[: self._table.num_columns]
             step = torch.where(is_flag, 1.0 - 2.0 * parts.rows, difference)

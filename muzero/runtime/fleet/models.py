@@ -168,15 +168,16 @@ class CentralModels(OwnModels):
     def refreshing(self, builder: Builder) -> Any:
         """Returns the model for reanalyze; None is the default, local model."""
         config = builder.config
-        if not config.reanalyze.takes_leases:  # servers do not hold the target network
+        # Servers do not hold the target network, and do not return the states that they imagine.
+        if not config.reanalyze.takes_leases or config.reanalyze.imagines:
             return None
         simulations = config.reanalyze.num_simulations or config.search.num_simulations
         own = builder.network_model(config.reanalyze.batch_size, simulations + 1)
         return self._add("reanalyze", own)
 
     def takes_weights(self, model: Any) -> bool:
-        """Returns False, because the servers load their own weights."""
-        return False
+        """Returns whether the model is local. The servers load their own weights."""
+        return isinstance(model, LocalModel)
 
     def prepare(
         self,
