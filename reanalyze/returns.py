@@ -7,7 +7,6 @@ continually. Written to a large buffer, they would be stale again before they we
 Shapes: `n` positions, `A` actions, `L` latent size.
 """
 
-
 import numpy as np
 import torch
 

@@ -12,12 +12,21 @@ from tests.runtime.runs import SMOKE
 from tests.typed import type_command
 
 _SHORT = ("learner.num_steps=10", "evaluation.games=0", "evaluation.interval=0")
+EXAMPLES = {name: row.example for name, row in ALGORITHMS.items()} | {
+    "muzero on grids": "env=minatar",
+    "muzero on tables": "env=gym env.id=muzero.envs.problems:muzero/Tour-v0",
+}
+"""Each value head and layout of `algorithm=muzero` has to support the features of its row."""
+
+
+def row_of(name: str):
+    return ALGORITHMS[name.split()[0]]
 
 
 def train(name: str, folder: Path, *settings: str) -> muzero.Run:
     """Trains an algorithm on its example for a few steps, with finite losses."""
-    row = ALGORITHMS[name]
-    command = [*row.example.split(), f"algorithm={row.name}", *SMOKE, *_SHORT, *settings]
+    row = row_of(name)
+    command = [*EXAMPLES[name].split(), f"algorithm={row.name}", *SMOKE, *_SHORT, *settings]
     run = muzero.train(*command, f"run_dir={folder}")
     losses = run.metrics.measured("learner/loss")[1]
     assert len(losses) > 0 and np.isfinite(losses).all()
@@ -40,5 +49,5 @@ def use(name: str, feature: str, folder: Path, plain: Path, *settings: str) -> m
         return muzero.Run(plain)
     run = train(name, folder / "run", *words, *settings)
     trained = algorithm_of(load_config(run.folder)).label
-    assert trained == ("latent" if feature in ALGORITHMS[name].borrows else name)
+    assert trained == ("latent" if feature in row_of(name).borrows else row_of(name).name)
     return run

@@ -1,4 +1,5 @@
 # @package _global_
+# @algorithm auto
 # Nearly perfect Connect Four. About 80 CPU minutes.
 # It states only the game, the length and the opponent; the rest is derived as for env=open_spiel.
 defaults:

@@ -1,4 +1,5 @@
 # @package _global_
+# @algorithm auto
 # The DeepMind Control Suite from 100,000 simulator steps (extra `dmcontrol`), on one core:
 # experiment=dm_control_100k env.id=shimmy:dm_control/walker-walk-v0
 # It states only a task and a budget, so the trainer chooses the algorithm as it does for env=gym.

@@ -1,4 +1,5 @@
 # @package _global_
+# @algorithm auto
 # Dots and boxes with four boxes, small enough to compare with exact play.
 # It states only the game and its opponents; the rest is derived as it is for env=open_spiel.
 defaults:

@@ -1,4 +1,5 @@
 # @package _global_
+# @algorithm auto
 # Go on 5x5, scored by area.
 # It states only the game and its opponents; the rest is derived as it is for env=open_spiel.
 defaults:

@@ -1,4 +1,5 @@
 # @package _global_
+# @algorithm auto
 # Five in a row on 7x7; env.parameters.size sets other sizes.
 # It states only the game and its opponents; the rest is derived as it is for env=open_spiel.
 defaults:

@@ -1,4 +1,5 @@
 # @package _global_
+# @algorithm auto
 # Mancala, in which a player whose last seed lands in their store moves again.
 # The settings that it does not state are derived, as they are for env=open_spiel.
 defaults:

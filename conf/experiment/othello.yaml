@@ -1,4 +1,5 @@
 # @package _global_
+# @algorithm auto
 # Othello with a learned model. About 100 CPU minutes.
 # It states only the game, the length and the opponents; the rest is derived as for env=open_spiel.
 defaults:

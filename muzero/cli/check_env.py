@@ -2,6 +2,7 @@
 
 import sys
 from collections.abc import Sequence
+from dataclasses import replace
 
 from muzero.cli.command import fail, reporting_errors
 
@@ -24,9 +25,11 @@ def main(arguments: Sequence[str] | None = None) -> None:
 
 def _check(settings: Sequence[str]) -> None:
     """Prints the problems of the configured environment, and fails if there are any."""
+    from muzero.config.discount import fit_discount
     from muzero.envs.check import check_env, copy_problem, observation_warnings
     from muzero.envs.from_settings import compose_env
     from muzero.envs.registry import describe_env, make_env, make_spec
+    from muzero.envs.task.probe import Probe
 
     config, reason = compose_env(settings)
     if reason and config.env.seats:
@@ -52,6 +55,11 @@ def _check(settings: Sequence[str]) -> None:
         print(f"- {problem}")
     if problems:
         fail(f"{env.kind}: {len(problems)} problem(s) found")
+    if env.kind != "atari":
+        task = Probe().describe(
+            fit_discount(replace(config, env=env), spec.max_episode_steps), "any"
+        )
+        print(f"{spec.name} has {spec.num_players} player(s), and:", *task.lines(), sep="\n  ")
     warnings = observation_warnings(env)
     if reason:
         warnings.append(f"{reason}, which needs env.seats=true")

@@ -20,7 +20,16 @@ from omegaconf import DictConfig, OmegaConf
 from muzero.cli.command import fail, shows_traceback
 from muzero.cli.sweep import Sweep
 from muzero.config.checks.effect import warnings
-from muzero.config.overrides import check_overrides, for_hydra, options_first, with_recipe
+from muzero.config.networks import MLPConfig
+from muzero.config.overrides import (
+    check_backbone,
+    check_overrides,
+    for_any_backbone,
+    for_hydra,
+    missing_settings,
+    options_first,
+    with_recipe,
+)
 from muzero.config.schema import Config
 from muzero.config.sources import recipe_sources
 from muzero.config.store import (
@@ -100,9 +109,10 @@ def hydra_main(
 
     def new_config(composed: DictConfig, overrides: list[str]) -> Config:
         def recompose(further: list[str]) -> Config:
-            return to_config(hydra.compose("config", [*further, *overrides]))
+            return to_config(hydra.compose("config", [*further, *map(for_any_backbone, overrides)]))
 
         config = adapt(to_config(composed), overrides, recompose)
+        check_backbone(config, overrides)
         check(config)
         sweep.check_objective(config)
         return complete(config)
@@ -212,7 +222,11 @@ def prepare_arguments(arguments: Sequence[str], *, writes: bool = True) -> list[
     elif writes and not any(each.startswith("--") for each in arguments):  # those train nothing
         named = [argument for argument in arguments if argument.startswith("run_dir=")]
         check_writable(Path(str(parse_override(named[-1]).value()) if named else "runs"))
-    return list(map(for_hydra, arguments))
+    translated = list(map(for_hydra, arguments))
+    # Until the task has chosen its network, the backbone is an MLP.
+    keys = [each.partition("=")[0] for each in translated]
+    later = [] if "network" in keys else missing_settings(Config(network=MLPConfig()), keys)
+    return [for_any_backbone(x) if x.partition("=")[0] in later else x for x in translated]
 
 
 def is_sweep() -> bool:

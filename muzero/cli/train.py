@@ -13,7 +13,7 @@ from muzero.host.literal import command_line
 from muzero.host.log_file import write_traceback
 from muzero.train.dry_run import DryRun
 from muzero.train.preparation import prepare, resume_hint
-from muzero.train.resolve.order import adapt, complete
+from muzero.train.resolve.order import Resolver
 
 if TYPE_CHECKING:
     from muzero.runtime.launch import Runtime
@@ -26,7 +26,8 @@ def main() -> None:
         dry = DryRun()
         hydra_main(dry.show, arguments, dry.complete, dry.adapt, is_preview=True)
     else:
-        hydra_main(train, arguments, complete, adapt)
+        resolver = Resolver()
+        hydra_main(train, arguments, resolver.complete, resolver.adapt)
 
 
 def train(config: Config) -> float | None:

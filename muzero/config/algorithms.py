@@ -4,11 +4,11 @@ Functions of higher layers are given as `module:name`, and imported when they ar
 """
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import dataclass, field
 from pkgutil import resolve_name
 from typing import Any
 
-from muzero.config.checks import action_values, seats
+from muzero.config.checks import action_values, layouts, seats
 from muzero.config.checks.model import Unused
 from muzero.config.legacy import transition_of
 from muzero.config.schema import Config
@@ -76,8 +76,6 @@ class Algorithm:
     """A way to train, whose preset is `conf/algorithm/<name>.yaml`."""
 
     name: str
-    variant: str | None = None
-    """The kind of task, if the algorithm has a separate row for it."""
     example: str
     """A small task, on which every feature is tested."""
     is_used: Callable[[Config], bool]
@@ -88,7 +86,7 @@ class Algorithm:
     lacks: Mapping[tuple[str, ...], str] = field(default_factory=dict)
     """The `FEATURES` that it does not support, and why."""
     borrows: tuple[str, ...] = ()
-    """Those of them for which a new run keeps its preset, but gets the latent model."""
+    """Those of them for which a two-player game keeps its preset, but gets the latent model."""
     alternative: str | None = None
     """The setting that trains the same task with the latent model, which errors advise."""
     requires: Mapping[str, Mapping[str, object]] = field(default_factory=dict)
@@ -97,15 +95,17 @@ class Algorithm:
     """Yields a message for each other requirement that is not met."""
     unused: Callable[[Config], Unused] = lambda config: iter(())
     """Yields the settings that it ignores, with the reason."""
+    options: Mapping[str, str] = field(default_factory=dict)
+    """The only option of these config groups that a command may have without naming it."""
     own_settings: tuple[str, ...] = ()
     """The settings that all other algorithms ignore."""
-    also_reads: tuple[str, ...] = ()
-    """Settings that it uses even where the other algorithms do not."""
+    also_reads: Callable[[Config], tuple[str, ...]] = lambda config: ()
+    """Returns the settings that it uses even where the other algorithms do not."""
 
     @property
     def label(self) -> str:
-        """Its key in `ALGORITHMS`."""
-        return self.name if self.variant is None else f"{self.name} on {self.variant}"
+        """Its name in messages."""
+        return self.name
 
     def why_not(self, feature: str) -> str | None:
         """Returns why it does not support one of the `FEATURES`; None if it does."""
@@ -130,34 +130,6 @@ class Algorithm:
 
 
 _REANALYZE = ("reanalyze", "sampled", "fleet")
-_GRIDS = Algorithm(
-    name="muzero",
-    variant="grids",
-    example="env=minatar",
-    is_used=lambda config: config.network.has_grid,
-    fit="muzero.train.resolve.fit.muzero:fit",
-    lacks={
-        ("codes", "losses"): "it has no learned latent state",
-        ("league",): "it is for one player",
-        ("central",): "its searches compare the states in their trees",
-    },
-    requires={
-        "algorithm=muzero does not support other transitions for one player": {
-            "network.transition": "changes"
-        },
-        "the latents of a grid or table need float32": {
-            "search.bfloat16": False,
-            "learner.bfloat16": False,
-        },
-        "the search of a grid or table compares the states in its trees": {
-            "search.pipelined": False,
-            "search.num_sampled_actions": None,
-            "selfplay.reuse_subtree": False,
-        },
-    },
-    own_settings=("reanalyze.horizon", "reanalyze.imagined_per_sample"),
-    also_reads=("learner.imagination_weight", "learner.target_network_interval"),
-)
 _ROWS = (
     Algorithm(
         name="seats",
@@ -202,23 +174,27 @@ _ROWS = (
             *("network.observes_mask", "network.relative_scales", "learner.imagination_interval"),
             *("learner.reweights_imagination", "learner.clipped_double_q"),
         ),
-        also_reads=("learner.target_network_interval", "network.size", "network.hidden_sizes"),
-    ),
-    _GRIDS,
-    replace(
-        _GRIDS,
-        variant="tables",
-        example="env=gym env.id=muzero.envs.problems:muzero/Tour-v0",
-        is_used=lambda config: config.network.kind == "table",
+        options={"network": "mlp", "targets": "td", "reanalyze": "off"},
+        also_reads=lambda config: (
+            "learner.target_network_interval",
+            "network.size",
+            "network.hidden_sizes",
+        ),
     ),
     Algorithm(
         name="muzero",
         example="env=open_spiel env.game=tic_tac_toe",
-        is_used=lambda config: transition_of(config.network) == "changes",
+        is_used=lambda config: (
+            config.network.has_entities or transition_of(config.network) == "changes"
+        ),
         fit="muzero.train.resolve.fit.muzero:fit",
         lacks={("codes", "losses"): "network.transition=changes has no learned latent state"},
         borrows=("codes", "losses"),
         alternative="network.transition=latent",
+        problems=layouts.problems,
+        unused=layouts.unused,
+        own_settings=layouts.IMAGINATION,
+        also_reads=layouts.also_reads,
     ),
     Algorithm(
         name="latent",
@@ -239,13 +215,14 @@ def algorithm_problems(config: Config) -> Iterator[str]:
     """Yields a message for each setting that the config's algorithm does not support."""
     algorithm = algorithm_of(config)
     lacking = {algorithm.why_not(key): feature.off for key, feature in FEATURES.items()}
+    alternative = None if config.network.has_entities else algorithm.alternative
     messages: dict[str, str] = {}
     for reason, settings in (*lacking.items(), *algorithm.requires.items()):
         for name, needed in settings.items() if reason else ():
             section, _, leaf = name.partition(".")
             if (value := getattr(getattr(config, section), leaf, None)) not in (None, needed):
                 fix = "null" if needed is None else str(needed).lower()
-                fix += f", or use {algorithm.alternative}" if algorithm.alternative else ""
+                fix += f", or use {alternative}" if alternative else ""
                 messages.setdefault(name, f"{name} is {value!r}, but {reason}; set it to {fix}")
     yield from messages.values()
     yield from algorithm.problems(config)

@@ -11,7 +11,7 @@ from hydra.core.override_parser.types import Override
 from hydra.errors import HydraException
 from omegaconf import DictConfig, open_dict
 
-from muzero.config.overrides import check_overrides, for_hydra
+from muzero.config.overrides import check_backbone, check_overrides, for_any_backbone, for_hydra
 from muzero.config.schema import Config
 from muzero.config.sources import cloned, recipe_sources
 from muzero.config.store import config_dir, parse_override, to_config
@@ -27,13 +27,14 @@ def compose(overrides: Sequence[str] = (), run_dir: str = "runs/composed") -> Co
         ValueError: A setting is unknown or invalid.
     """
     config = compose_unchecked(overrides, run_dir)
+    check_backbone(config, overrides)
     check(config)
     return config
 
 
 def compose_unchecked(overrides: Sequence[str], run_dir: str = "runs/composed") -> Config:
     """Like `compose`, but does not check whether the settings work together."""
-    arguments = map(for_hydra, check_overrides(overrides))
+    arguments = [for_any_backbone(for_hydra(each)) for each in check_overrides(overrides)]
     # The directory is not part of the result, and would make every composition a new one.
     given = [each for each in map(parse_override, arguments) if each.key_or_group != _RUN_DIR]
     values = list(filter(_is_value, given))

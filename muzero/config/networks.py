@@ -56,7 +56,7 @@ class NetworkConfig:
         default=None, metadata={"choices": ("latent", "codes", "frames", "changes")}
     )
     """What the [dynamics](models.md#transition) predict: the next `latent` state, an afterstate and
-    chance `codes`, the next `frames`, or the `changes` of a two-player game's position. Null
+    chance `codes`, the next `frames`, or the `changes` of a layout's state. Null
     selects `frames` if `transition_size` is above 0, else `codes` if `num_chance_codes` is, and
     else `latent`.
     """
@@ -109,8 +109,9 @@ class NetworkConfig:
 
     @property
     def has_entities(self) -> bool:
-        """Whether it is the network of a single-player grid or table."""
-        return self.has_grid or self.kind == "table"
+        """Whether it is the network of a single-player grid, table or custom layout."""
+        is_custom_layout = (self.kind, self.transition) == ("custom", "changes")
+        return self.has_grid or self.kind == "table" or is_custom_layout
 
     @property
     def has_action_values(self) -> bool:

@@ -2,13 +2,13 @@
 
 import difflib
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 
 from muzero.config.dependent import SCHEMA
 from muzero.config.legacy import FRAMES_SETTINGS, listed
 from muzero.config.networks import SIZES
-from muzero.config.schema import ENVS, Config
+from muzero.config.schema import ENVS, NETWORKS, Config
 from muzero.config.sources import read_yaml
 from muzero.config.store import config_dir, config_groups, explain_value
 from muzero.config.suggest import explain_unknown, free_form_parent, setting_names
@@ -74,6 +74,32 @@ def for_hydra(argument: str) -> str:
     if game := _GAME.fullmatch(argument):
         return f"env.game='{game[1]}'"
     return f"++{argument}" if free_form_parent(argument) else argument
+
+
+def for_any_backbone(argument: str) -> str:
+    """Makes Hydra accept a setting of `network` that the backbone lacks; `to_config` drops it.
+
+    A new run composes its command before it has chosen the backbone. Whoever uses this has to call
+    `check_backbone` on the final config.
+    """
+    return f"++{argument}" if re.match(r"network\.\w+=", argument) else argument
+
+
+def missing_settings(config: Config, names: Iterable[str]) -> list[str]:
+    """Returns the settings of `network` among `names` that the config's backbone lacks."""
+    own = (name for name in names if name.startswith("network."))
+    return [name for name in own if not hasattr(config.network, name.split(".")[1])]
+
+
+def check_backbone(config: Config, arguments: Sequence[str]) -> None:
+    """Raises ValueError if the arguments have a setting that the config's backbone lacks."""
+    for name in missing_settings(config, _given(arguments)):
+        leaf = name.split(".")[1]
+        kinds = [kind for kind, schema in NETWORKS.items() if leaf in schema.__dataclass_fields__]
+        raise ValueError(
+            f"{name} is not a setting of network={config.network.kind}; leave it out"
+            + "".join(f", or select network={kind}" for kind in kinds)
+        )
 
 
 def options_first(arguments: Sequence[str]) -> list[str]:

@@ -5,7 +5,7 @@ import logging
 import re
 import shlex
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import asdict
+from dataclasses import asdict, fields, is_dataclass
 from functools import cache, lru_cache
 from itertools import takewhile
 from pathlib import Path
@@ -15,7 +15,7 @@ from hydra.core.config_store import ConfigStore
 from hydra.core.override_parser.overrides_parser import OverridesParser
 from hydra.core.override_parser.types import Override, OverrideType
 from hydra.errors import HydraException
-from omegaconf import MISSING, DictConfig, OmegaConf
+from omegaconf import MISSING, DictConfig, OmegaConf, open_dict
 from omegaconf.errors import OmegaConfBaseException, ValidationError
 
 from muzero.config.downloaded import check_literal, is_downloaded, restrict
@@ -116,6 +116,10 @@ def to_config(composed: DictConfig) -> Config:
         raise ValueError(
             "\n".join(f"{key} has no value; give one with {key}=..." for key in missing)
         )
+    if "network" in composed and is_dataclass(backbone := OmegaConf.get_type(composed.network)):
+        with open_dict(composed.network):  # see `for_any_backbone`
+            for name in set(composed.network) - {each.name for each in fields(backbone)}:
+                del composed.network[name]
     try:
         config = OmegaConf.to_object(composed)
     except OmegaConfBaseException as error:

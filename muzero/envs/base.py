@@ -15,6 +15,7 @@ from muzero.envs.layout import FrameLayout
 from muzero.envs.symmetry import Symmetries
 from muzero.envs.task.board import Board
 from muzero.envs.task.counts import Counts
+from muzero.envs.task.custom import CustomLayout
 from muzero.envs.task.grid import Grid
 from muzero.envs.task.table import Table
 
@@ -91,6 +92,8 @@ class EnvSpec:
     """Likewise, for a single-player task on a grid."""
     table: Table | None = field(default=None, compare=False)
     """Likewise, for a single-player task with a row for each entity."""
+    custom_layout: CustomLayout | None = field(default=None, compare=False)
+    """Likewise, for the layout of a custom network."""
     notes: tuple[str, ...] = field(default=(), compare=False)
     """Non-obvious decisions about how the environment is interpreted, for the user to check."""
     warnings: tuple[str, ...] = field(default=(), compare=False)
@@ -123,9 +126,9 @@ class EnvSpec:
             )
 
     @property
-    def entities(self) -> Grid | Table | None:
+    def entities(self) -> Grid | Table | CustomLayout | None:
         """The cells or rows of a single-player task, if its network reads them."""
-        return self.grid or self.table
+        return self.grid or self.table or self.custom_layout
 
     @property
     def observation_shape(self) -> tuple[int, ...]:

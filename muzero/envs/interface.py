@@ -20,6 +20,7 @@ from muzero.envs.base import EnvSpec
 from muzero.envs.symmetry import Symmetries
 from muzero.envs.task.board import Board, from_plain
 from muzero.envs.task.counts import Counts
+from muzero.envs.task.custom import CustomLayout
 from muzero.envs.task.grid import Grid
 from muzero.envs.task.table import Table
 from muzero.envs.task.tiles import TiledGrid
@@ -38,7 +39,9 @@ SUPPORT_SETTINGS = (
     *("network.reward_support_max", "network.reward_support_size", "network.support_transform"),
 )
 DERIVED = "board_game"
-"""What a new run derived from random play; see `muzero.envs.task`."""
+"""The layout: how the network reads observations and actions; see `muzero.envs.task`."""
+TASK = "task"
+"""The `Properties` of the task, from which a new run chose its settings."""
 RANDOM_SCORE = "random_score"
 """The mean score of random play and its standard error, for the run's verdict."""
 FOUND_HISTORY = "found_history"
@@ -169,6 +172,8 @@ def with_derived(spec: EnvSpec, derived: dict[str, Any]) -> EnvSpec:
             spec = replace(spec, grid=kind(**from_plain(derived["grid"])))
         if "table" in derived:
             spec = replace(spec, table=Table(**from_plain(derived["table"])))
+        if "custom" in derived:
+            spec = replace(spec, custom_layout=CustomLayout(**derived["custom"]))
         if "symmetries" in derived:
             spec = replace(spec, symmetries=Symmetries(**from_plain(derived["symmetries"])))
     return spec

@@ -1,6 +1,7 @@
 """Creates environments from their settings, importing only the adapter that is needed."""
 
 import importlib
+from contextlib import closing
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, overload
 
@@ -74,6 +75,19 @@ def why_seats(config: EnvConfig) -> str | None:
 
         return pettingzoo_seats.why_seats(config)
     return None
+
+
+def has_two_players(env: EnvConfig) -> bool:
+    """Decides without the checks of `describe_env`, which a single-player run would repeat."""
+    if not isinstance(env, GymConfig):
+        return isinstance(env, OpenSpielConfig) and make_spec(env).num_players == 2
+    if env.num_players == 2 or (env.factory is None and ":" not in env.id):
+        return env.num_players == 2
+    from muzero.envs.gym.creation import make_gym  # other environments need no Gymnasium
+    from muzero.envs.gym.pettingzoo import AECAdapter
+
+    with closing(make_gym(env)) as made:
+        return isinstance(made.unwrapped, AECAdapter)
 
 
 def describe_env(config: AnyConfig) -> AnyConfig:

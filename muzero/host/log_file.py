@@ -4,6 +4,9 @@ import contextlib
 import logging
 import sys
 
+DETAIL = {"is_detail": True}
+"""As the `extra` of a log record: it goes to the log file, but not to the terminal."""
+
 
 class LogFile(logging.FileHandler):
     """Log handler that reports a write error, such as a full disk, once and never raises it."""

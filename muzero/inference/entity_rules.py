@@ -31,8 +31,9 @@ class EntityRulesModel(NetworkRulesModel):
     def read_nodes(self, rows: NodeArray, nodes: NodeArray) -> FloatArray:
         """Returns the states `[n, S]`, which are also the start of the learned model's latents."""
         spec = self.rules.spec
-        assert spec.entities is not None and self._stacks is not None
-        return spec.entities.states(self._stacks[rows, nodes], spec.layout).astype(np.float32)
+        entities = spec.grid or spec.table
+        assert entities is not None and self._stacks is not None
+        return entities.states(self._stacks[rows, nodes], spec.layout).astype(np.float32)
 
     def state_at(self, row: int, node: int) -> State | None:
         """Returns the simulator state of a node, or None after the end of the episode."""

@@ -14,6 +14,7 @@ from mcts.base import Selection
 from muzero.inference.local import LocalModel
 from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.chance import StochasticNetwork
+from muzero.network.changes.scalar import ScalarNetwork
 from muzero.network.step_norm import StepNorm1d, StepNorm2d, shared_statistics
 from muzero.network.structured import StructuredSpec
 
@@ -153,7 +154,8 @@ def _wrong_outputs(network: MuZeroNetwork, observation: Tensor, action: Tensor) 
     if not torch.equal(latent, before):
         yield "step modifies its input latent in place; clone it first"
     yield from wrong("latent of step", stepped[0], *network.latent_shape)
-    yield from wrong("reward logits of step", stepped[1], network.reward_support.size)
+    if not isinstance(network, ScalarNetwork):  # its base class makes them
+        yield from wrong("reward logits of step", stepped[1], network.reward_support.size)
     if network.spec.has_turn_head:
         yield from wrong("turn logit of step (spec.has_turn_head is true)", stepped[2])
     elif stepped[2] is not None:

@@ -15,6 +15,7 @@ from rich.table import Table
 from rich.text import Text
 
 from muzero.config.schema import LoggerConfig
+from muzero.host.log_file import DETAIL
 
 MODES = ("auto", "live", "plain", "none")
 _FRAMES_PER_SECOND = 4.0
@@ -35,7 +36,11 @@ def rich_handler(level: int | str = 0) -> RichHandler:
     In a Hydra `job_logging` config: `handlers: {console: {():
     muzero.metrics.progress.rich_handler}}`.
     """
-    return RichHandler(level, console=shared_console(), show_path=False, omit_repeated_times=False)
+    handler = RichHandler(
+        level, console=shared_console(), show_path=False, omit_repeated_times=False
+    )
+    handler.addFilter(lambda record: DETAIL.keys().isdisjoint(vars(record)))
+    return handler
 
 
 class Progress:

@@ -7,6 +7,7 @@ from outside.
 """
 
 from muzero.network.base import Edge, MuZeroNetwork, NetworkOutput, NetworkSpec, Unrolled
+from muzero.network.changes.scalar import Prediction, ScalarNetwork
 from muzero.network.encoder import EncoderNetwork
 from muzero.network.factory import make_network
 from muzero.network.layers import scale_latent, zero_init
@@ -14,6 +15,7 @@ from muzero.network.row_actions import read_policy
 from muzero.network.step_norm import StepNorm1d, StepNorm2d
 from muzero.network.structured import StructuredSpec
 from muzero.network.support import Support
+from muzero.network.transition import Outcome
 
 __all__ = [
     "Edge",
@@ -21,6 +23,9 @@ __all__ = [
     "MuZeroNetwork",
     "NetworkOutput",
     "NetworkSpec",
+    "Outcome",
+    "Prediction",
+    "ScalarNetwork",
     "StepNorm1d",
     "StepNorm2d",
     "StructuredSpec",

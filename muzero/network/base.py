@@ -16,6 +16,7 @@ from muzero.envs.actions import PLAIN, ActionSpec
 from muzero.envs.symmetry import Symmetries
 from muzero.envs.task.board import Board
 from muzero.envs.task.counts import Counts
+from muzero.envs.task.custom import CustomLayout
 from muzero.envs.task.grid import Grid
 from muzero.envs.task.table import Table
 from muzero.network.auxiliary import SimSiam
@@ -62,6 +63,8 @@ class NetworkSpec:
     """What it needs on a single-player grid."""
     table: Table | None = field(default=None, compare=False, repr=False)
     """Likewise, for a single-player task with a row for each entity."""
+    custom_layout: CustomLayout | None = field(default=None, compare=False, repr=False)
+    """Likewise, for the layout of a custom network."""
     is_binary: bool = False
     """Whether all entries of an observation are 0 or 1."""
     discount: float = 1.0
@@ -80,9 +83,9 @@ class NetworkSpec:
     """Lowest and highest return, in training units. Supports without a set range fit them."""
 
     @property
-    def entities(self) -> Grid | Table | None:
+    def entities(self) -> Grid | Table | CustomLayout | None:
         """The cells or rows of a single-player task, if its network reads them."""
-        return self.grid or self.table
+        return self.grid or self.table or self.custom_layout
 
 
 class NetworkOutput(NamedTuple):

@@ -3,10 +3,11 @@
 import inspect
 from copy import deepcopy
 
-from muzero.config.networks import CustomNetworkConfig
+from muzero.config.networks import CustomNetworkConfig, NetworkConfig
 from muzero.envs.named_objects import load_named
 from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.chance import StochasticNetwork
+from muzero.network.changes.scalar import ScalarNetwork
 from muzero.network.encoder import CustomEncoder, EncoderNetwork
 from muzero.network.support import Support
 
@@ -30,6 +31,11 @@ def build(
         )
     if issubclass(target, StochasticNetwork):
         raise ValueError(f"{setting}: custom networks with chance codes are not supported")
+    if issubclass(target, ScalarNetwork) != config.has_entities:
+        raise ValueError(
+            f"{setting}: a subclass of muzero.network.ScalarNetwork, and no other class, trains "
+            "with algorithm=muzero and network.transition=changes, for one player"
+        )
     if inspect.isabstract(target):
         raise ValueError(f"{setting} must define {', '.join(sorted(target.__abstractmethods__))}")
     supports = {"value_support": value_support, "reward_support": reward_support}
@@ -48,8 +54,18 @@ def build(
         )
     network.latent_shape = tuple(network.latent_shape)
     network.spec = spec
-    network.value_support, network.reward_support = value_support, reward_support
+    network.reward_support = reward_support
+    if not isinstance(network, ScalarNetwork):
+        network.value_support = value_support
     return network
+
+
+def is_layout(config: NetworkConfig) -> bool:
+    """Returns whether the config names a custom layout of `algorithm=muzero`."""
+    if not isinstance(config, CustomNetworkConfig):
+        return False
+    target = load_named(config.target, "network.target")
+    return isinstance(target, type) and issubclass(target, ScalarNetwork)
 
 
 def build_encoder(

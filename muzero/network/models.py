@@ -100,6 +100,7 @@ MODELS = (
     Model("GridNetwork", "resnet", "changes", ("grid",), grids.build, (PARTS,), grids.problems),
     Model("TableNetwork", "table", "changes", ("auto",), tables.build, (PARTS,), tables.problems),
     Model("network.target", "custom", "latent", ("auto",), custom.build, (PARTS,)),
+    Model("network.target", "custom", "changes", ("auto",), custom.build, (PARTS,)),
     Model(
         "ActionValueNetwork",
         "custom",

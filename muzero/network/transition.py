@@ -10,6 +10,8 @@ from torch import Tensor, nn
 
 Prediction = TypeVar("Prediction")
 """The raw outputs of a transition: a tensor, or a `NamedTuple` of them."""
+TRANSITION_LOSSES = ("next_frame", "reward", "frame_end")
+"""The names that the losses of a layout's transition may have."""
 
 
 class Outcome(NamedTuple):

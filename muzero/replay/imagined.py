@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
+from muzero.envs.task.custom import CustomLayout
 from muzero.envs.task.grid import Grid
 from muzero.envs.task.table import Table
 
@@ -21,7 +22,7 @@ _FIRST_FIELDS = ("state", "legal", "policy", "value", "weight")
 """The fields of a checkpoint that does not list them."""
 
 
-def imagined_dtype(entities: Grid | Table, num_actions: int) -> np.dtype[np.void]:
+def imagined_dtype(entities: Grid | Table | CustomLayout, num_actions: int) -> np.dtype[np.void]:
     """Returns the record of one position: its state, legal actions and targets."""
     return np.dtype(
         [

@@ -18,18 +18,19 @@ class DryRun:
     """Makes the automatic choices of a new run, and notes which of them set each setting."""
 
     def __init__(self) -> None:
+        self._resolver = order.Resolver(self._observe)
         self._values: Settings = {}
         self._choices: list[Choice] = []
         self._set_by: dict[str, Choice] = {}
 
     def adapt(self, config: Config, overrides: Sequence[str], recompose: Recompose) -> Config:
-        """Calls `order.adapt`."""
+        """Calls `Resolver.adapt`."""
         self._values = {name: value for name, value, _ in settings(config)}
-        return order.adapt(config, overrides, recompose, self._observe)
+        return self._resolver.adapt(config, overrides, recompose)
 
     def complete(self, config: Config) -> Config:
-        """Calls `order.complete`."""
-        return order.complete(config, self._observe)
+        """Calls `Resolver.complete`."""
+        return self._resolver.complete(config)
 
     def _observe(self, config: Config, choice: Choice) -> None:
         if choice not in self._choices:
@@ -47,6 +48,7 @@ class DryRun:
             ValueError: The settings do not suit the environment.
         """
         from muzero.runtime.assembly.components import Builder  # slow to import
+        from muzero.train.summary import aligned, summary
 
         builder = Builder.of(config)
         spec = builder.spec
@@ -54,13 +56,9 @@ class DryRun:
         network = builder.network()
         saved = Choice({}, "a resumed run keeps its saved settings", algorithm_of(config).name)
         chosen = next((each for each in self._choices if each.algorithm), saved)
-        lines = [
-            f"task:      {spec.name}: {spec.actions.described(spec.num_actions)}, observation "
-            f"{list(spec.observation_shape)}",
-            f"algorithm: {chosen.algorithm} ({chosen.reason})",
-            f"network:   {type(network).__name__} with {network.num_parameters():,} parameters on "
-            f"{builder.device}",
-        ]
+        described = summary(builder, network)
+        described["algorithm"] += f" ({chosen.reason})"
+        lines = [aligned(described)]
         for choice in self._choices:
             own = {k: x for k, x in self._values.items() if self._set_by.get(k) == choice}
             reason = "the algorithm's preset sets them" if choice.algorithm else choice.reason

@@ -28,7 +28,7 @@ from muzero.storage.lock import RunLock
 from muzero.storage.runs import run_folder
 from muzero.train.env_argument import check_env_argument, reject_environment
 from muzero.train.preparation import prepare
-from muzero.train.resolve.order import adapt, complete
+from muzero.train.resolve.order import Resolver
 
 logger = logging.getLogger(__name__)
 
@@ -60,12 +60,13 @@ def train(
     run_dir.mkdir(parents=True, exist_ok=True)
     try:
         with RunLock(run_dir), _log(run_dir):
-            config = adapt(
+            resolver = Resolver()
+            config = resolver.adapt(
                 config, settings, lambda further: compose_unchecked([*further, *settings])
             )
             check(config)
             config.run_dir = str(run_dir)
-            config = complete(config)
+            config = resolver.complete(config)
             start.clear()
             save_config(config, run_dir, header=shlex.join(["muzero-train", *settings]))
             return _train(config, settings, listeners)

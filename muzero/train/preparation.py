@@ -11,6 +11,7 @@ from muzero.config.validate import check
 from muzero.host.engine_command import PREFIX as ENGINE_PREFIX
 from muzero.host.engine_command import is_gnubg
 from muzero.host.literal import command_line
+from muzero.host.log_file import DETAIL
 from muzero.host.machine import usable_cores
 from muzero.train.resolve.order import adapt, complete
 
@@ -45,6 +46,7 @@ def prepare(config: Config) -> "Runtime":
         step_limit,
         unfit_settings,
     )
+    from muzero.train.summary import aligned, summary
     from muzero.train.whole_simulators import with_whole_simulators
 
     run_dir = Path(config.run_dir)
@@ -69,19 +71,11 @@ def prepare(config: Config) -> "Runtime":
     network = builder.network()
     if warning := _unused_frame_differences(config, network):
         logger.warning(warning)
-    logger.info(
-        "%s: %s, observation %s; %s network with %s parameters on %s; run directory %s",
-        spec.name,
-        spec.actions.described(spec.num_actions),
-        list(spec.observation_shape),
-        config.network.kind,
-        f"{network.num_parameters():,}",
-        builder.device,
-        run_dir,
-    )
+    files = {"run": str(run_dir), "settings": "config.yaml; train.log has their reasons"}
+    logger.info("%s", aligned(summary(builder, network) | files))
     check_device(builder)
     for note in spec.notes:
-        logger.info("%s: %s", spec.name, note)
+        logger.info("%s: %s", spec.name, note, extra=DETAIL)
     if config.evaluation.games > 0 and (limit := step_limit(builder)) is not None:
         logger.info(
             "%s has no known time limit: evaluation episodes are truncated after %s moves "
@@ -97,13 +91,13 @@ def prepare(config: Config) -> "Runtime":
         f"{config.replay.capacity:,}",
         need.replay / GIGABYTE,
         need.latents / GIGABYTE,
+        extra=DETAIL,
     )
-    logger.info("preparing")
+    logger.info("preparing", extra=DETAIL)
     start = time.monotonic()
     runtime = make_runtime(config, run_dir, checkpoint)
     logger.info(
-        "ready after %.1f s; kernels that are not cached yet are compiled at their first use, "
-        "which adds up to half a minute to the first run on a machine",
+        "ready after %.1f s; the first run on a machine also compiles kernels",
         time.monotonic() - start,
     )
     if checkpoint is not None:

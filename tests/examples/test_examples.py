@@ -56,6 +56,19 @@ def test_training_example_plots_its_curves(tmp_path: Path) -> None:
 
 
 @pytest.mark.medium
+def test_custom_layout_trains_with_muzero(tmp_path: Path) -> None:
+    run("custom_layout.py", *SMALL, "learner.num_steps=8", "run_dir=run", folder=tmp_path)
+    last = json.loads((tmp_path / "run" / "metrics.jsonl").read_text().splitlines()[-1])
+    assert last["reanalyze/refreshed_returns"] > 0
+
+
+@pytest.mark.slow
+def test_custom_layout_solves_its_puzzles(tmp_path: Path) -> None:
+    printed = run("custom_layout.py", folder=tmp_path)
+    assert int(re.findall(r"solved (\d+)% of the puzzles", printed)[0]) >= 90
+
+
+@pytest.mark.medium
 def test_batched_simulator_is_trained_and_played(tmp_path: Path) -> None:
     printed = run("batched_simulator.py", *SMALL, "learner.num_steps=4", folder=tmp_path)
     assert re.fullmatch(r"docked \d+ of 20", printed.splitlines()[-1])

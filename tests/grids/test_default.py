@@ -12,7 +12,7 @@ from muzero.train.resolve.order import adapt, complete
 
 WALK = ("env=gym", "env.id=tests.grids.games:GridWalk-v0")
 IMAGE = "env.kwargs.form=image"
-GRIDS = "muzero on grids"
+GRIDS = "muzero"
 
 
 def odd(kind):
@@ -33,7 +33,10 @@ def adapted(*given):
         ((*odd("slippery"), "replay.max_env_steps=50000"), GRIDS),
         ((*odd("slippery"), "search.dynamics=rules"), GRIDS),
         ((*WALK, "algorithm=action_values"), "action_values"),
-        ((*WALK, "reanalyze=sampled"), "latent"),
+        ((*WALK, "reanalyze=sampled"), GRIDS),
+        ((*WALK, "targets.td_steps=5"), GRIDS),
+        ((*odd("slippery"), "replay.max_env_steps=50001"), GRIDS),
+        ((*WALK, "learner.num_unroll_steps=5"), "latent"),
     ],
 )
 def test_the_algorithm_of_a_command(command, algorithm):
@@ -43,13 +46,12 @@ def test_the_algorithm_of_a_command(command, algorithm):
 @pytest.mark.parametrize(
     ("command", "reason"),
     [
-        ((*odd("slippery"), "replay.max_env_steps=50001"), "hidden state or chance decides"),
         ((*odd("slippery"), IMAGE, "replay.max_env_steps=20000"), "moves between its tiles"),
         ((*odd("noisy"), IMAGE), "not made of at most 32 different square tiles"),
         ((*WALK, IMAGE, "network.encoder=conv"), "the command sets network.encoder"),
         (odd("real"), "need over 64 binary planes"),
         ((*WALK, "network.hidden_sizes=[32]"), "the command sets network.hidden_sizes"),
-        ((*WALK, "targets.td_steps=5"), "the command sets targets.td_steps"),
+        ((*WALK, "learner.novelty_bonus=2"), "the command sets learner.novelty_bonus"),
         ((*WALK, "search.pipelined=true"), "search.pipelined is True"),
     ],
 )

@@ -44,15 +44,16 @@ def test_each_form_of_observation_is_read_as_a_grid(form, tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("dynamics", "form"), [("learned", "planes"), ("rules", "planes"), ("learned", "image")]
+    ("dynamics", "form", "min_trust"),
+    [("learned", "planes", 0), ("rules", "planes", 0), ("learned", "image", "null")],
 )
-def test_a_resumed_run_equals_an_uninterrupted_one(dynamics, form, tmp_path):
+def test_a_resumed_run_equals_an_uninterrupted_one(dynamics, form, min_trust, tmp_path):
     class Stop(muzero.Callback):
         def on_log(self, step, metrics):
             return False
 
     command = *SMALL, f"search.dynamics={dynamics}", "replay.samples_per_insert=1"
-    command += (f"env.kwargs.form={form}",)
+    command += f"env.kwargs.form={form}", f"reanalyze.min_trust={min_trust}"
     run = muzero.train(*command, f"run_dir={tmp_path / 'whole'}")
     stopped = muzero.train(*command, f"run_dir={tmp_path / 'run'}", callbacks=[Stop()])
     assert stopped.metrics["learner_step"][-1] < 8
@@ -75,6 +76,16 @@ def test_an_untrained_agent_leaves_a_loop(algorithm, num_simulations, tmp_path):
     assert {agent.act([observation], info["action_mask"][None])[0] for _ in range(32)} == {first}
     agent.reset()
     assert agent.choose(observation, info).action == first
+
+
+@pytest.mark.parametrize("task", [(), ("env.id=tests.tables.tasks:Pick-v0",)])
+def test_bfloat16_keeps_the_states_in_float32(task, tmp_path):
+    settings = "learner.bfloat16=true", "search.bfloat16=true", "reanalyze.min_trust=null"
+    run = muzero.train(
+        *SMALL, *task, *settings, "evaluation.games=0", f"run_dir={tmp_path / 'run'}"
+    )
+    assert run.metrics["learner/skipped_steps"][-1] == 0
+    assert run.agent().model.slab.dtype == torch.float32
 
 
 def test_the_report_shows_imagined_states(run):
@@ -114,7 +125,7 @@ def test_a_warm_start_keeps_the_grid_and_the_weights(run, tmp_path):
     "settings",
     [
         ("search.dynamics=rules", "env.stochastic=true"),
-        ("search.bfloat16=true", "selfplay.reuse_subtree=true"),
+        ("search.num_sampled_actions=2", "selfplay.reuse_subtree=true"),
         ("algorithm=latent", "reanalyze=on", "reanalyze.positions=imagined"),
     ],
 )

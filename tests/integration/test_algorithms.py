@@ -10,7 +10,7 @@ from muzero.config.compose import compose, compose_unchecked
 from muzero.config.store import config_groups
 from muzero.config.validate import problems
 from muzero.inference.rules import RulesModel
-from tests.cells import train, use
+from tests.cells import EXAMPLES, row_of, train, use
 from tests.runtime.fleet.chaos import FLEET
 
 SLOW, RAY = [pytest.mark.slow], [pytest.mark.slow, *FLEET]
@@ -47,11 +47,14 @@ CHECKS = {
     "onnx": ("to=exported", writes("policy.onnx"), [*SLOW, ONNX]),
     "diagnosis": ("games=2 steps=6", writes("diagnosis.json"), SLOW),
 }
-CELLS = [(name, feature) for feature in FEATURES for name in ALGORITHMS]
+CELLS = [(name, feature) for feature in FEATURES for name in EXAMPLES]
 
 
 def is_offered(name, feature):
-    return ALGORITHMS[name].supports(feature) or feature in ALGORITHMS[name].borrows
+    row = row_of(name)
+    if name not in ALGORITHMS:  # one player
+        return row.supports(feature) and feature != "league"
+    return row.supports(feature) or feature in row.borrows
 
 
 @pytest.fixture(scope="module")
@@ -71,9 +74,7 @@ def test_every_preset_has_a_row():
 @pytest.mark.parametrize(
     ("name", "feature"),
     [
-        pytest.param(
-            name, feature, marks=CHECKS[feature][2] + SLOW * bool(ALGORITHMS[name].variant)
-        )
+        pytest.param(name, feature, marks=CHECKS[feature][2] + SLOW * (name not in ALGORITHMS))
         for name, feature in CELLS
         if is_offered(name, feature) and feature != "gpu"  # tests/device has those
     ],

@@ -61,6 +61,12 @@ ELSEWHERE = {
     "ReanalyzeConfig.max_lag",
     "ReanalyzeConfig.horizon",  # on grids: tests/grids
     "ReanalyzeConfig.imagined_per_sample",
+    "ReanalyzeConfig.min_trust",
+    "ReanalyzeConfig.max_depth",
+    "ReanalyzeConfig.temperature",
+    "ReanalyzeConfig.imagined_lambda",
+    "ReanalyzeConfig.imagined_epsilon",
+    "ReanalyzeConfig.imagined_revisit_cost",
     "RuntimeConfig.replica_timeout_seconds",
     "LearnerConfig.max_nonfinite_steps",  # after a non-finite step: test_learner
     "LoggerConfig.wandb_project",  # where wandb is on: test_metrics

@@ -77,8 +77,8 @@ def test_choices_are_logged_in_order_with_their_reasons(caplog):
     with caplog.at_level("INFO"):
         complete(compose([*settings, "replay.min_size=100"]))
     logged = [
-        "a memory also reads actions: env.previous_action=true",
-        "episodes last up to 500 moves: targets.discount=0.99",
+        "env.previous_action=true: only a memory reads actions",
+        "targets.discount=0.99: episodes last up to 500 moves",
         "random moves gave rewards of up to 1 ",
     ]
     assert sorted(logged, key=caplog.text.index) == logged

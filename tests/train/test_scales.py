@@ -1,5 +1,7 @@
 """The discount, reward scale and supports that a new run derives from random play."""
 
+import re
+
 import gymnasium
 import pytest
 import torch
@@ -10,14 +12,28 @@ from muzero.config.discount import fit_discount
 from muzero.config.environments import GymConfig
 from muzero.config.validate import problems
 from muzero.envs.registry import make_env
+from muzero.envs.task import allowance
+from muzero.envs.task.probe import Probe
 from muzero.envs.task.random_play import play_randomly
 from muzero.network import Support
 from muzero.runtime.assembly.components import Builder
-from muzero.train.resolve import probe
-from muzero.train.resolve.scales import fit_action_repeat, fit_scales
+from muzero.train.resolve import scales
+from muzero.train.resolve.command import with_values
+from muzero.train.resolve.order import complete
 from tests.envs.scripted_envs import config, register
 
 register()
+
+
+def fit_scales(config):
+    """Returns the config after the rules for chance and scales, and their choices as text."""
+    task = Probe().describe(config)
+    text = ""
+    for rule in (scales.choose_chance, scales.choose_scales):
+        settings, reason, *_ = rule(config, task)
+        config = with_values(config, settings)
+        text = " ".join([reason, *(f"{name}={x:g}" for name, x in settings.items()), text])
+    return config, text
 
 
 def fitted(reward, *overrides, length=6):
@@ -64,8 +80,9 @@ def test_known_bounds_keep_the_support_small():
 
 
 def test_explicit_settings_are_kept():
-    run, reason = fitted(5.0, "env.reward_scale=0.1", "search.min_value_range=0.05")
-    assert (run.env.reward_scale, reason) == (0.1, None)
+    run, reason = fitted(5.0, "env.reward_scale=0.2", "search.min_value_range=0.05")
+    assert run.env.reward_scale == 0.2
+    assert re.findall(r"\S+=", reason) == ["env.stochastic="]
     run, _ = fitted(5.0, "network.value_support_max=3", "network.value_support_size=7")
     assert (run.network.value_support_max, run.network.value_support_size) == (3, 7)
 
@@ -131,11 +148,11 @@ def test_min_value_range_follows_the_reward_size(reward, length, smallest):
 def test_actions_are_repeated_if_single_actions_find_nothing():
     """Acrobot needs sustained pushes and MountainCar longer ones; CartPole ends without them."""
     for name, expected in (("Acrobot-v1", 4), ("MountainCar-v0", 32), ("CartPole-v1", 1)):
-        run, reason = fit_action_repeat(compose(["env=gym", f"env.id={name}"]))
-        assert run.env.action_repeat == expected
-        assert (reason is None) == (expected == 1)
+        times, reason = Probe().action_repeat(compose(["env=gym", f"env.id={name}"]))
+        assert times == expected
+        assert ("not needed" in reason) == (expected == 1)
     set_config = compose(["env=gym", "env.id=Acrobot-v1", "env.action_repeat=3"])
-    assert fit_action_repeat(set_config)[0].env.action_repeat == 3
+    assert complete(set_config).env.action_repeat == 3
 
 
 def test_repeat_search_is_announced_and_has_a_control_of_equal_length(caplog, monkeypatch):
@@ -149,11 +166,10 @@ def test_repeat_search_is_announced_and_has_a_control_of_equal_length(caplog, mo
             played.append((env.action_repeat, result.num_steps * env.action_repeat))
         return result
 
-    monkeypatch.setattr(probe, "play_randomly", play)
+    monkeypatch.setattr(allowance, "play_randomly", play)
     composed = compose(["env=gym", "env.id=Scripted-v0", "replay.min_size=32"])
     composed.env.kwargs = {"reward": 0.0, "length": 1_000_000}
-    run, _ = fit_action_repeat(composed)
-    assert run.env.action_repeat == 1
+    assert Probe().action_repeat(composed)[0] == 1
     assert played == [(repeat, 1_024) for repeat in (1, 2, 4, 8, 16, 32)]
     assert "6,144 steps (env.action_repeat=1 skips this)" in caplog.messages[0]
 

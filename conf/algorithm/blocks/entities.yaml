@@ -45,6 +45,7 @@ learner:
 
 reanalyze:
   positions: imagined
+  min_trust: 0.25
   batch_size: 1_024
 
 runtime:

@@ -1,10 +1,13 @@
 """Checks of a run with `network.action_values`."""
 
 from collections.abc import Iterator
+from dataclasses import fields
 
 from muzero.config.checks.model import Unused
+from muzero.config.dependent import SUPPORTS
 from muzero.config.legacy import encoder_of
 from muzero.config.networks import MLPConfig
+from muzero.config.replay import ReanalyzeConfig
 from muzero.config.schema import Config
 
 LATENT_ONLY = (
@@ -12,6 +15,9 @@ LATENT_ONLY = (
     *("learner.value_loss", "learner.root_loss_weight", "learner.next_observations"),
     *("targets.bootstrap", "targets.td_lambda", "targets.correction", "targets.td_step_age"),
     *("targets.search_value_age", "targets.imitation_weight", "search.root_value"),
+    "env.stochastic",
+    *(f"network.{name}" for name in SUPPORTS),
+    *(f"reanalyze.{each.name}" for each in fields(ReanalyzeConfig)),
 )
 """Settings that action values ignore."""
 
@@ -36,6 +42,8 @@ def unused(config: Config) -> Unused:
     if getattr(network, "embedding_size", 0) > 0 and config.learner.novelty_bonus > 0.0:
         yield ("learner.novelty_bonus",), "network.embedding_size is above 0"
     if isinstance(network, MLPConfig):
+        if network.memory == "none":
+            yield ("network.latent_size",), "action values use it only for network.memory"
         possible = {encoder_of(network, default) for default in ("flat", "conv")}
         if network.memory != "none" or possible.isdisjoint(("conv", "motion")):
             yield (

@@ -77,15 +77,15 @@ def warnings(
         max_episode_steps=max_episode_steps,
         turn_order=turn_order,
     )
-    idle = [
-        f"{name}={_value(config, name)} has no effect: {reason}"
+    idle = {
+        name: f"{name}={_value(config, name)} has no effect: {reason}"
         for names, reason in _unused(config, facts)
         for name in names
-        if name not in algorithm_of(config).also_reads
+        if name not in algorithm_of(config).also_reads(config)
         and _is_changed(config, name)
         and _is_from_user(config, overrides, name)
-    ]
-    return idle + list(_likely_mistakes(config, facts))
+    }
+    return [*idle.values(), *_likely_mistakes(config, facts)]
 
 
 def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str]]:
@@ -234,6 +234,12 @@ def _likely_mistakes(config: Config, facts: Facts) -> Iterator[str]:
             f"gatekeeping.interval={config.gatekeeping.interval} is above "
             f"learner.num_steps={config.learner.num_steps}: no match is ever played, and self-play "
             "keeps the initial weights"
+        )
+    is_central = getattr(config.runtime, "inference", None) == "central"
+    if is_central and config.network.has_grid and search.revisit_cost:
+        yield (
+            "runtime.inference=central keeps the states of self-play's trees on the server, so "
+            "search.revisit_cost applies only to evaluation and play"
         )
     yield from _stale_targets(config)
     if config.targets.search_value_age is not None and config.reanalyze.fresh_fraction == 0:

@@ -1,5 +1,6 @@
-"""Describes a two-player game as a board: its planes, action layout and symmetries.
+"""Describes a task: what its environment declares, and what random play shows.
 
-`derive.py` finds the description from random games when a run starts. `board.py` is the result,
-which the run saves, so a resumed or loaded run never derives it again.
+`probe.py` plays and calls the detectors, and `description.py` is its result. A run saves that, so a
+resumed or loaded run never derives it again. The layouts are `board.py`, `counts.py`, `grid.py`,
+`tiles.py` and `table.py`.
 """

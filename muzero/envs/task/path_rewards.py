@@ -25,8 +25,8 @@ class _Ending(NamedTuple):
     """Of its last move."""
 
 
-def path_reward_warning(config: GymConfig, max_moves: int, num_trials: int) -> str | None:
-    """Returns a warning if swapping two moves changes the last reward, but not its observation.
+def find_path_rewards(config: GymConfig, max_moves: int, num_trials: int) -> str | None:
+    """Returns the evidence if swapping two moves changes the last reward, but not its frame.
 
     Each trial plays up to `EPISODES_PER_TRIAL` episodes of `max_moves` discrete moves.
     """
@@ -44,12 +44,8 @@ def path_reward_warning(config: GymConfig, max_moves: int, num_trials: int) -> s
             differs = not np.isclose(first.reward, second.reward, atol=0.0)
             if differs and _play(env, seed, first.actions, max_moves) == first:  # not by chance
                 return (
-                    f"{config.name}: the last reward depends on the path, which the observation "
-                    f"does not show. The same action at the same observation earned "
-                    f"{first.reward:g}, and {second.reward:g} after two earlier moves were "
-                    "swapped. The agent cannot predict that, and will learn poorly. Pay each "
-                    "move's part of the total in that move, or add the total so far to the "
-                    "observation"
+                    f"the same action at the same observation earned {first.reward:g}, and "
+                    f"{second.reward:g} after two earlier moves were swapped"
                 )
     return None
 

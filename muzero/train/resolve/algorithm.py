@@ -1,25 +1,82 @@
-"""Maps a task to its algorithm."""
+"""Chooses the first of a task's algorithms that has a use for every setting of the command."""
 
 import logging
-from contextlib import closing
+from collections.abc import Sequence
+from dataclasses import replace
+from pathlib import Path
+from pkgutil import resolve_name
+from typing import NamedTuple
 
-from muzero.config.environments import GymConfig, OpenSpielConfig
+from muzero.config.algorithms import ALGORITHMS, algorithm_of, unused_by_algorithm
+from muzero.config.checks.model import unused_by_model
+from muzero.config.overrides import missing_settings
 from muzero.config.schema import Config
-from muzero.envs.registry import make_spec, why_seats
-from muzero.train.resolve import legacy
-from muzero.train.resolve.command import Command
+from muzero.config.store import config_dir
+from muzero.config.validate import problems
+from muzero.envs.interface import DERIVED, saved_interface, with_derived
+from muzero.envs.registry import describe_env, has_two_players, make_spec, why_seats
+from muzero.envs.task.entities import why_no_layout
+from muzero.network.checks import network_problems
+from muzero.network.custom import is_layout
+from muzero.runtime.assembly.networks import network_spec
+from muzero.train.resolve.command import (
+    Choice,
+    Command,
+    Unsuitable,
+    as_overrides,
+    given_settings,
+    group_settings,
+    source_config,
+    value_of,
+)
 
 logger = logging.getLogger(__name__)
 
+OPEN_HEADER = "# @algorithm auto"
+"""Marks a built-in `env` or `experiment` file that states a task, but not how to train."""
+_LENGTHS = ("replay.max_env_steps", "learner.num_steps", "evaluation.interval")
+"""What such a recipe may state about its training."""
 
-def choose_algorithm(command: Command) -> tuple[str, str]:
-    """Returns the name of a new run's algorithm, and the reason for it."""
-    config, given = command.config, command.given
+
+class Candidate(NamedTuple):
+    """An algorithm that may train a task."""
+
+    name: str
+    reason: str
+    borrows: bool = False
+    """Whether it keeps its settings, but learns a latent model."""
+
+
+class Attempt(NamedTuple):
+    """A command that has been fitted to a candidate, and what speaks against the result."""
+
+    command: Command
+    invalid: list[str]
+    ignored: list[str]
+
+
+def without_task_recipe(config: Config, overrides: Sequence[str]) -> Sequence[str]:
+    """Replaces a recipe with the `OPEN_HEADER` by the equivalent command."""
+    recipe = given_settings(overrides).get("experiment", "")
+    if not _is_open("experiment", recipe):
+        return overrides
+    others = [each for each in overrides if "experiment" not in given_settings([each])]
+    stated = group_settings("experiment", recipe)
+    lengths = as_overrides({name: value_of(config, name) for name in _LENGTHS if name in stated})
+    if "replay.max_env_steps" in stated:  # a preset in `others` then selects the latent model
+        return [f"env={config.env.kind}", *lengths, *others]
+    return [*lengths, *others, f"env={config.env.kind}"]
+
+
+def candidates(command: Command) -> list[Candidate]:
+    """Returns the algorithms that a command may get, in the order of preference."""
+    config = command.config
+    given = command.given
     if config.env.seats:
-        return "seats", "env.seats is true"
+        return [Candidate("seats", "env.seats is true")]
     if reason := why_seats(config.env):
         if not given.keys() & {"env.seats", "algorithm"}:
-            return "seats", f"{reason} (see docs/seats.md)"
+            return [Candidate("seats", f"{reason} (see docs/seats.md)")]
         logger.warning(
             "%s: %s, which needs algorithm=seats (env.seats=true); as a board game, the agent is "
             "exploitable, and a search with the rules sees hidden moves",
@@ -27,43 +84,143 @@ def choose_algorithm(command: Command) -> tuple[str, str]:
             reason,
         )
     if config.network.has_action_values:
-        return "action_values", "network.action_values is true"
-    if "algorithm" in given:
-        return "muzero" if given["algorithm"] == "muzero" else "latent", "the command names it"
-    if reason := legacy.why_latent(command):
-        return "latent", reason
-    name, reason = algorithm_for(config)
-    if exception := legacy.why_not(name, command):
-        return "latent", f"{exception} (the task alone would get algorithm={name})"
-    return name, reason
+        return [Candidate("action_values", "network.action_values is true")]
+    if given.get("algorithm", "muzero") != "muzero":
+        return [Candidate("latent", "the command names it")]
+    if "algorithm" in given or is_layout(config.network):
+        reason = "the command names it" if "algorithm" in given else "the network is a layout"
+        named = Candidate("muzero", reason)
+        return [named, named._replace(borrows=True)] if has_two_players(config.env) else [named]
+    if reason := _states_training(command):
+        return [Candidate("latent", reason)]
+    return _for_task(config)
 
 
-def leaves_choice_to_task(command: Command) -> bool:
-    """Returns whether a command has one player, and states neither an algorithm nor a recipe."""
-    is_stated = "algorithm" in command.given or command.config.network.has_action_values
-    return not (is_stated or legacy.why_latent(command) or has_two_players(command.config))
+def fit_algorithm(command: Command, options: Sequence[Candidate], own: Sequence[str]) -> Command:
+    """Fits the command to each of the `options` in turn, until one supports all of it.
+
+    If none does, the first with the fewest objections is used, and validation reports those.
+
+    Args:
+        own: The user's settings, without those of `init_from`.
+    """
+    attempts = []
+    passed_over: dict[str, str] = {}
+    for candidate in options:
+        if len(options) > 1 and (reason := _why_excluded(command, candidate)):
+            passed_over.setdefault(candidate.name, reason)
+            continue
+        try:
+            fitted = _fitted(command, candidate)
+        except Unsuitable as error:
+            if len(options) == 1:
+                other = next(x for x in _for_task(command.config) if x.name != candidate.name)
+                raise ValueError(
+                    f"algorithm={candidate.name} cannot train {command.config.env.name}: {error}; "
+                    f"use algorithm={other.name}"
+                ) from error
+            command = command.note(f"algorithm={candidate.name} is not used, because {error}")
+            continue
+        if len(options) == 1:
+            return fitted
+        attempt = _judged(fitted, "latent" if candidate.borrows else candidate.name, own)
+        attempts.append((attempt, dict(passed_over)))
+        if not (objections := attempt.invalid + attempt.ignored):
+            break
+        passed_over.setdefault(candidate.name, objections[0].partition(";")[0])
+
+    best, passed_over = min(attempts, key=lambda x: (len(x[0].invalid), len(x[0].ignored)))
+    for name, reason in passed_over.items():
+        used = algorithm_of(best.command.config).name
+        logger.warning("Using algorithm=%s instead of %s, because %s", used, name, reason)
+    return best.command
 
 
-def algorithm_for(config: Config) -> tuple[str, str]:
-    """Returns the algorithm for a task that needs no seats and uses no grid, and the reason."""
-    if has_two_players(config):
-        if make_spec(config.env).actions.is_row:
-            return "latent", "the game has two players, and vectors as actions"
-        return "muzero", "the game has two players and perfect information"
-    if isinstance(config.env, OpenSpielConfig):
-        return "latent", "the task is an OpenSpiel game for one player"
-    return "action_values", "the task has one player"
+def _is_open(group: str, option: str) -> bool:
+    path = Path(config_dir(), group, f"{option}.yaml")
+    return path.is_file() and OPEN_HEADER in path.read_text(encoding="utf-8").splitlines()
 
 
-def has_two_players(config: Config) -> bool:
-    """Decides without the checks of `describe_env`, which a single-player run would repeat."""
-    env = config.env
-    if not isinstance(env, GymConfig):
-        return isinstance(env, OpenSpielConfig) and make_spec(env).num_players == 2
-    if env.num_players == 2 or (env.factory is None and ":" not in env.id):
-        return env.num_players == 2
-    from muzero.envs.gym.creation import make_gym  # other environments need no Gymnasium
-    from muzero.envs.gym.pettingzoo import AECAdapter
+def _states_training(command: Command) -> str | None:
+    """Returns why the command keeps the settings that it has, whatever its task."""
+    given = command.given
+    if "experiment" in given:
+        return f"the recipe experiment={given['experiment']} states how to train"
+    if not _is_open("env", given.get("env", "")):
+        return f"the preset env={given.get('env', 'tictactoe')} states how to train"
+    if given.get("data_efficient", "off") != "off":
+        return f"the preset data_efficient={given['data_efficient']} states how to train"
+    return "the command has recorded data (data.paths)" if command.composed.data.paths else None
 
-    with closing(make_gym(env)) as made:
-        return isinstance(made.unwrapped, AECAdapter)
+
+def _for_task(config: Config) -> list[Candidate]:
+    last = Candidate("latent", "no other algorithm supports the task and the command")
+    if has_two_players(config.env):
+        own = Candidate("muzero", "the game has two players and perfect information")
+        is_discrete = not make_spec(config.env).actions.is_row
+        return [own, own._replace(borrows=True), last] if is_discrete else [last]
+    if config.env.kind == "open_spiel":
+        return [last]
+    others = [Candidate("action_values", "the task has one player"), last]
+    if config.env.kind != "gym" or why_no_layout(config, make_spec(config.env)):
+        return others
+    return [Candidate("muzero", "the task has one player, and a grid or a table"), *others]
+
+
+def _why_excluded(command: Command, candidate: Candidate) -> str | None:
+    """Returns what rules a candidate out before its settings are composed."""
+    name = candidate.name
+    if name in ("latent", command.given.get("algorithm")):
+        return None
+    if (source := source_config(command.composed)) is not None:
+        is_derived = DERIVED in saved_interface(source.env)
+        if name != ("muzero" if is_derived else algorithm_of(source).name):
+            return f"init_from={command.composed.init_from} has another algorithm"
+    if name == "muzero" and command.custom_file:
+        return f"the custom file {command.custom_file} may state how to train"
+    for group, option in ALGORITHMS[name].options.items():
+        if command.given.get(group, option) != option:
+            return command.quoted(group)
+    return None
+
+
+def _fitted(command: Command, candidate: Candidate) -> Command:
+    """Adds an algorithm's preset, and its settings for the task and the budget."""
+    config = command.composed
+    name = candidate.name
+    # The latent model has the settings of the other groups, and a file may describe any model.
+    has_own = config.network.has_action_values and (
+        _states_training(command) or command.custom_file
+    )
+    needs_preset = name != "latent" and not has_own and "algorithm" not in command.given
+    label = algorithm_of(config).name if name == "latent" else name
+    preset = Choice({"algorithm": name} if needs_preset else {}, candidate.reason, label)
+    fit = resolve_name(ALGORITHMS[name].fit)
+    command = replace(command, choices=(preset, *command.choices))
+    fitted: Command = fit(command, borrows=True) if candidate.borrows else fit(command)
+    return fitted
+
+
+def _judged(command: Command, name: str, own: Sequence[str]) -> Attempt:
+    """Finds the user's settings that the algorithm `name` rejects or ignores."""
+    config = command.config
+    of_network = [each for each in own if each.startswith("network")]
+    foreign = missing_settings(config, own)
+    if algorithm_of(config).name != name:
+        foreign += command.changes(*of_network)
+    invalid = list(map(command.quoted, foreign))
+    invalid += command.conflicts
+    for problem in problems(config):
+        setting = problem.split()[0]
+        invalid.append(f"{command.quoted(setting)}: {problem}" if setting in own else problem)
+    if not invalid and (of_network or "env.num_stacked_frames" in own):
+        layout = saved_interface(config.env).get(DERIVED, {})
+        spec = with_derived(make_spec(describe_env(config.env)), layout)
+        invalid += network_problems(config.network, network_spec(config, spec))
+
+    unused = {
+        x for names, _ in (*unused_by_algorithm(config), *unused_by_model(config)) for x in names
+    }
+    unused -= set(algorithm_of(config).also_reads(config))
+    ignored = command.changes(*(each for each in own if each in unused))
+    return Attempt(command, invalid, list(map(command.quoted, ignored)))

@@ -26,18 +26,19 @@ class Effort(NamedTuple):
     """Extra learner steps after the last data arrive, as a fraction of those before."""
 
 
-MUZERO_EFFORT, MUZERO_BUDGET = Effort(0.5, 8.0, 2_200), 20_000
+MUZERO_EFFORT = Effort(0.5, 8.0, 2_200)
+MUZERO_BUDGET = 20_000
 """Above that budget, the learner steps of `algorithm=muzero` grow with its square root."""
 
 
-def fit_muzero_budget(command: Command) -> Command:
+def fit_muzero_budget(command: Command, effort: Effort = MUZERO_EFFORT) -> Command:
     """Adds the schedule of `algorithm=muzero`, if the command has a budget of steps."""
     config, given = command.config, command.given
     budget = config.replay.max_env_steps
     if budget is None or budget < 1 or "debug" in given:
         return command
-    steps = round(MUZERO_EFFORT.learner_steps * max(budget / MUZERO_BUDGET, 1.0) ** 0.5)
-    settings = schedule(config, budget, given, MUZERO_EFFORT._replace(learner_steps=steps))
+    steps = round(effort.learner_steps * max(budget / MUZERO_BUDGET, 1.0) ** 0.5)
+    settings = schedule(config, budget, given, effort._replace(learner_steps=steps))
     return command.insist(settings, f"the budget is {budget:,} steps")
 
 

@@ -9,14 +9,30 @@ from typing import Any, NamedTuple
 
 import yaml
 
+from muzero.config.checks import single
+from muzero.config.compose import compose_unchecked
 from muzero.config.schema import Config
 from muzero.config.store import CONFIG_FILE, config_dir, config_groups, load_config
 from muzero.envs.interface import DERIVED, with_interface
+from muzero.envs.registry import describe_env
+from muzero.envs.task.description import TaskDescription
+from muzero.envs.task.probe import Probe
 from muzero.storage.runs import run_folder
 
 Settings = dict[str, Any]
 Recompose = Callable[[list[str]], Config]
 """Composes the config from additional overrides, followed by those of the command."""
+SEARCH_SIZE = (
+    *("search", "search.num_simulations", "search.max_depth", "search.max_num_considered_actions"),
+    *("selfplay.num_simulations", "selfplay.max_depth", "selfplay.progressive_simulations"),
+)
+"""A command that changes one of these has its own search, which no automatic limit may narrow."""
+_REQUIRED = ("env.id", "env.game", "network.target")
+"""The settings without a default."""
+
+
+class Unsuitable(ValueError):
+    """An algorithm cannot train a task. The message is a clause that says why."""
 
 
 class Choice(NamedTuple):
@@ -39,7 +55,13 @@ class Command:
     given: Mapping[str, str]
     """The text of each override's value, by group or setting."""
     recompose: Recompose
+    probe: Probe
     choices: tuple[Choice, ...] = ()
+    overridden: tuple[Settings, ...] = ()
+    """The automatic settings that the command has replaced with its own."""
+    conflicts: tuple[str, ...] = ()
+    """Its settings that the algorithm does not support in this task."""
+    warnings: tuple[str, ...] = ()
 
     @property
     def chosen(self) -> Settings:
@@ -59,6 +81,38 @@ class Command:
             stated |= group_settings(group, self.given[group]).keys()
         return stated
 
+    def changes(self, *names: str) -> list[str]:
+        """Returns those of the settings that are `stated`, with another value than the usual."""
+        return [
+            name
+            for name in names
+            if name in self.stated
+            and not (name in self.given and "." in name and self._restates(name))
+        ]
+
+    def _restates(self, name: str) -> bool:
+        groups = config_groups()
+        options = {group: x for group, x in self.given.items() if group in groups}
+        if any(option.strip("'") not in groups[group] for group, option in options.items()):
+            return False  # a file of the user's, which only Hydra can find
+        automatic = {key: x for each in (*self.overridden, self.chosen) for key, x in each.items()}
+        required = {key: self.given[key] for key in _REQUIRED if key in self.given}
+        usual = compose_unchecked(as_overrides(automatic | options | required))
+        return bool(value_of(usual, name) == value_of(self.config, name))
+
+    def quoted(self, name: str) -> str:
+        """Returns a clause that names one of its overrides."""
+        return f"the command sets {name}={self.given[name]}"
+
+    def reject(self, *names: str) -> "Command":
+        """Adds those of the settings that the command `changes` to its `conflicts`."""
+        changed = [name for name in self.changes(*names) if name in self.given]
+        return replace(self, conflicts=(*self.conflicts, *map(self.quoted, changed)))
+
+    def describe(self, layout: str) -> TaskDescription:
+        """Returns the description of the task, as the settings so far present it."""
+        return self.probe.describe(replace(self.config, env=describe_env(self.config.env)), layout)
+
     @property
     def turns_reanalyze_off(self) -> bool:
         """Whether the command itself states that reanalyze is off."""
@@ -75,18 +129,25 @@ class Command:
 
     def choose(self, settings: Settings, reason: str) -> "Command":
         """Adds those of the settings that are not `stated`."""
-        return self.insist({k: v for k, v in settings.items() if k not in self.stated}, reason)
+        of_groups = self.stated - self.given.keys()
+        return self.insist({k: v for k, v in settings.items() if k not in of_groups}, reason)
 
     def insist(self, settings: Settings, reason: str) -> "Command":
         """Adds settings even if a group states them. The command's own overrides still win."""
-        settings = {k: v for k, v in settings.items() if k not in self.given}
-        if not settings:
-            return self
-        return replace(self, choices=(*self.choices, Choice(settings, reason)))
+        command = self
+        if overridden := {k: v for k, v in settings.items() if k in self.given}:
+            command = replace(command, overridden=(*self.overridden, overridden))
+        if added := {k: v for k, v in settings.items() if k not in self.given}:
+            command = replace(command, choices=(*self.choices, Choice(added, reason)))
+        return command
 
     def note(self, text: str) -> "Command":
         """Adds a remark to the log and the dry run."""
         return replace(self, choices=(*self.choices, Choice({}, text, is_note=True)))
+
+    def warn(self, text: str) -> "Command":
+        """Adds a warning, which is logged if the run uses these choices."""
+        return replace(self, warnings=(*self.warnings, text))
 
     def with_derived(self, derived: Mapping[str, Any]) -> "Command":
         """Saves what random play showed about a board or a grid in the environment's interface."""
@@ -107,6 +168,26 @@ class Command:
             settings = {name: x for name, x in own.items() if name in replaced}
             command = command.insist(settings, f"the command has {group}={self.given[group]}")
         return command
+
+
+def value_of(config: Config, name: str) -> Any:
+    """Returns a setting such as `env.id`, or None if the section has no such setting."""
+    section, _, leaf = name.partition(".")
+    return getattr(getattr(config, section), leaf, None)
+
+
+def with_values(config: Config, settings: Settings) -> Config:
+    """Returns a copy of `config` with the settings."""
+    for name, value in settings.items():
+        section, _, leaf = name.partition(".")
+        config = replace(config, **{section: replace(getattr(config, section), **{leaf: value})})
+    return config
+
+
+def unset(config: Config, settings: Settings) -> Settings:
+    """Returns those of the settings that exist in `config`, and are null there."""
+    nulls = {name for name, value, _ in single.settings(config) if value is None}
+    return {name: value for name, value in settings.items() if name in nulls}
 
 
 def given_settings(overrides: Sequence[str]) -> dict[str, str]:

@@ -1,7 +1,6 @@
 """Resolves `network.encoder=auto` for the environment's observations."""
 
 import logging
-from dataclasses import replace
 
 from muzero.config.legacy import encoder_of, transition_of
 from muzero.config.networks import MLPConfig
@@ -9,29 +8,29 @@ from muzero.config.schema import Config
 from muzero.envs.registry import make_spec
 from muzero.network.encoders.choice import choose_encoder, reads_parts
 from muzero.runtime.assembly.networks import network_spec
+from muzero.train.resolve.command import Choice
 
 logger = logging.getLogger(__name__)
 
 
-def fit_encoder(config: Config) -> tuple[Config, str | None]:
-    """Returns `config` with `network.encoder=auto` resolved, and a log message if that matters.
+def choose(config: Config) -> Choice:
+    """Chooses the encoder that suits the observations.
 
     Call it before chance is detected: a detected chance event must not cost an image its encoder.
     """
     network = config.network
     if not isinstance(network, MLPConfig) or network.encoder != "auto":
-        return config, None
+        return Choice({}, "")
     spec = network_spec(config, make_spec(config.env))
     name = choose_encoder(network, spec)
-    shape, reason = list(spec.observation_shape), None
+    shape = list(spec.observation_shape)
     if name != encoder_of(network, "flat"):
-        reason = f"observations of shape {shape} hold an image: network.encoder={name}"
         wants_codes = getattr(config.env, "stochastic", False) and network.transition is None
         has_codes = transition_of(network) == "codes" or (
             wants_codes and config.search.dynamics == "learned"
         )
         if has_codes and not reads_parts(network, spec):
-            name, reason = "flat", None
+            name = "flat"
             logger.warning(
                 "%s: images of shape %s are flattened, because network=mlp has no convolutions "
                 "with chance codes. For convolutions, use network=resnet_atari, or "
@@ -39,4 +38,4 @@ def fit_encoder(config: Config) -> tuple[Config, str | None]:
                 config.env.name,
                 shape,
             )
-    return replace(config, network=replace(network, encoder=name)), reason
+    return Choice({"network.encoder": name}, f"observations have the shape {shape}")

@@ -1,138 +1,155 @@
-"""Fits `algorithm=muzero` to a single-player task on a grid or a table."""
+"""Fits `algorithm=muzero` to a single-player task on a grid, a table or a custom layout."""
 
-from collections.abc import Mapping
 from dataclasses import replace
+from typing import Any
 
-from muzero.config.environments import GymConfig
-from muzero.config.validate import problems
-from muzero.envs.registry import make_spec
+from muzero.config.schema import Config
+from muzero.envs.interface import DERIVED, saved_interface, with_derived
+from muzero.envs.registry import describe_env, make_spec
+from muzero.envs.resizing import resized
 from muzero.envs.task.board import to_plain
-from muzero.envs.task.grid import Grid
-from muzero.envs.task.random_play import RandomPlay
-from muzero.envs.task.surprises import surprise_rate
-from muzero.envs.task.table import Table
+from muzero.envs.task.description import DECLARED, TaskDescription
+from muzero.envs.task.entities import why_no_layout
 from muzero.envs.task.tiles import TiledGrid
-from muzero.train.resolve import legacy
-from muzero.train.resolve.algorithm import algorithm_for
-from muzero.train.resolve.budget import fit_muzero_budget, reanalyze_share
-from muzero.train.resolve.command import Choice, Command, Settings, block
-from muzero.train.resolve.layouts import (
-    declared_table,
-    entity_source,
-    kind_of,
-    look,
-    unreadable,
-    why_no_layout,
-)
+from muzero.network.custom import is_layout
+from muzero.network.factory import make_network
+from muzero.runtime.assembly.networks import network_spec
+from muzero.train.resolve.budget import MUZERO_EFFORT, Effort, fit_muzero_budget, reanalyze_share
+from muzero.train.resolve.command import Command, Settings, Unsuitable, block, source_config
 from muzero.train.resolve.observations import capacity_limit
 
-SEARCHES_PER_SAMPLE = 2.0
-"""Positions that reanalyze searches for each real one that the learner samples."""
-CANDIDATES = {"grid": (8, 8), "table": (2, 4)}
+USES_PER_TARGET = 2.0
+"""Times that the learner samples each position that reanalyze has given targets."""
+CANDIDATES = {"grid": (8, 8), "table": (2, 4), "custom": (8, 8)}
 """Most actions that self-play and reanalyze try in each position."""
 HELD_ACTION_RATE = 0.03
-SMALL_BUDGET, MOST_SURPRISES = 50_000, 0.01
-"""With more steps and a higher `surprise_rate`, action values learn more in the same time."""
+RARE_REWARD = 1 / 512
+"""Below this many rewards per random move, self-play also holds random actions."""
+MOST_SURPRISES = 0.03
+"""With a higher `surprise_rate`, the model cannot be exact."""
+INEXACT_EFFORT = Effort(0.2, 2.0, MUZERO_EFFORT.learner_steps)
+"""Its batches have fewer real samples."""
 _WIDTHS = ("num_channels", "num_blocks", "head_hidden_size")
 
 
-def by_default(command: Command, given: Mapping[str, str]) -> Command | str | None:
-    """Tries `algorithm=muzero` for a single-player command that names no algorithm.
-
-    Args:
-        given: The overrides of the user, without those that `init_from` added.
-
-    Returns:
-        The fitted command. Otherwise the reason against it, or None if the spaces rule it out.
-    """
-    config = command.config
-    if not isinstance(config.env, GymConfig) or why_no_layout(config, make_spec(config.env)):
-        return None
-    if reason := legacy.why_not_entities(replace(command, given=given)):
-        return reason
-    declared = declared_table(config)  # a mistake in it is an error, unlike the following ones
-    try:
-        found, played = look(command, declared)
-    except ValueError as error:
-        if declared is not None or "network" in given:
-            raise unreadable(config, error) from error
-        return str(error)
-    is_free = config.search.dynamics == "learned" and "network" not in given
-    if is_free and (reason := _why_action_values_win(found, played, config.replay.max_env_steps)):
-        return reason
-    reason = f"the task has one player and a {kind_of(found)}"
-    preset = Choice({"algorithm": "muzero"}, reason, "muzero")
-    command = _fit(replace(command, choices=(preset,)), found, played)
-    conflicts = problems(command.config)
-    return conflicts[0].partition(";")[0] if conflicts else command
-
-
 def fit(command: Command) -> Command:
-    """Adds the network, and the settings that suit the number of actions and the budget.
+    """Adds the network, and the settings that suit the task and the budget.
 
     Raises:
-        ValueError: The task has neither a grid nor a table.
+        Unsuitable: The task has no layout.
     """
+    if is_layout(command.config.network):
+        command = command.choose({"network.transition": "changes"}, "the network has a layout")
+    task, layout = _describe(command)
+    (kind,) = layout
     config = command.config
-    if reason := why_no_layout(config, make_spec(config.env)):
-        raise ValueError(
-            f"algorithm=muzero needs two players, a grid or a table, but {reason}; "
-            f"use algorithm={algorithm_for(command.composed)[0]}"
+    spec = make_spec(config.env)
+
+    command = command.restate("muzero", "search", "targets", "evaluation")
+    command = command.choose(_settings(command, kind, task), f"the layout is: {kind}")
+    can_refresh = command.config.reanalyze.imagines and config.search.dynamics == "learned"
+    refreshes = can_refresh and task.surprise_rate > MOST_SURPRISES
+    if refreshes:
+        reason = f"hidden state or chance decides {task.surprise_rate:.0%} of random moves"
+        command = command.choose(block("inexact"), reason)
+    if can_refresh and task.has_path_rewards:
+        length = max(task.longest_episode, 1)
+        whole = {"targets.td_steps": length, "selfplay.segment_length": length + 1}
+        reason = "only the returns of whole episodes include a reward that depends on the path"
+        command = command.choose(block("path_rewards") | whole, reason)
+    command = command.choose(_inherited(command.composed), "init_from has them")
+    if kind != "table" and task.mean_reward <= RARE_REWARD * task.largest_reward:
+        reason = "random moves hardly find rewards, and held ones get further"
+        command = command.choose({"selfplay.held_action_rate": HELD_ACTION_RATE}, reason)
+    command = command.choose(capacity_limit(command.config, spec), "the observations are large")
+    command = fit_muzero_budget(command, INEXACT_EFFORT if refreshes else MUZERO_EFFORT)
+
+    acting, imagining = (min(spec.num_actions, most) for most in CANDIDATES[kind])
+    settings: Settings = {"selfplay.num_simulations": acting}
+    if command.config.reanalyze.imagines:
+        settings["reanalyze.num_simulations"] = imagining
+        per_sample = command.config.reanalyze.imagined_per_sample / USES_PER_TARGET
+        settings["reanalyze.max_share"] = reanalyze_share(command.config, per_sample)
+    command = command.choose(settings, "training tries actions once each, in many positions")
+    return command.reject("network.encoder", "env.normalize_observations").with_derived(layout)
+
+
+def _describe(command: Command) -> tuple[TaskDescription, dict[str, Any]]:
+    """Returns the description and `saved_layout`, or raises `Unsuitable`."""
+    config = command.config
+    named = command.given.get("network")
+    is_custom = is_layout(config.network)
+    spec = make_spec(config.env)
+    if is_custom and (spec.actions.is_row or config.env.kind != "gym"):
+        raise Unsuitable("a custom layout needs a Gymnasium environment with discrete actions")
+    if not is_custom and (reason := why_no_layout(config, spec)):
+        raise Unsuitable(f"it needs two players, a grid or a table, but {reason}")
+
+    reading = command.choose({"env.action_repeat": 1, "env.stochastic": False}, "")
+    task = reading.describe(named if named in ("grid", "table") else "any")
+    layout = saved_layout(replace(command.config, env=describe_env(reading.config.env)), task)
+
+    is_free = config.search.dynamics == "learned" and not (named or "algorithm" in command.given)
+    is_inexact = task.surprise_rate > MOST_SURPRISES
+    if is_free and is_inexact and isinstance(task.entities, TiledGrid) and not config.init_from:
+        raise Unsuitable(
+            f"hidden state or chance decides {task.surprise_rate:.0%} of random moves between "
+            "its tiles"
         )
-    declared = declared_table(config)
-    try:
-        found, played = look(command, declared)
-    except ValueError as error:
-        raise unreadable(command.composed, error) from error
-    return _fit(command, found, played)
+    if is_free and task.num_frames > 1 and task.evidence["num_frames"] == DECLARED:
+        raise Unsuitable(f"the environment declares that its state needs {task.num_frames} frames")
+    return task, layout
 
 
-def _why_action_values_win(
-    found: Grid | Table, played: RandomPlay | None, budget: int | None
-) -> str | None:
-    is_image = isinstance(found, TiledGrid)
-    is_small = budget is not None and budget <= SMALL_BUDGET and not is_image
-    if is_small or not isinstance(found, Grid) or played is None or played.steps is None:
-        return None
-    before, action, after = played.steps
-    rate = surprise_rate(found, found.bits(before), action, found.bits(after))
-    if rate <= MOST_SURPRISES:
-        return None
-    reason = f"hidden state or chance decides {rate:.0%} of random moves"
-    if is_image:
-        return f"{reason} between its tiles"
-    return (
-        f"{reason}, and a model then pays only with replay.max_env_steps of at most "
-        f"{SMALL_BUDGET:,}"
-    )
+def saved_layout(config: Config, task: TaskDescription) -> dict[str, Any]:
+    """Returns the entry `DERIVED`: the network's own layout, that of `init_from`, or the task's.
+
+    Raises:
+        Unsuitable: There is none.
+    """
+    spec = make_spec(config.env)
+    if is_layout(config.network):
+        network = make_network(config.network, network_spec(config, spec), 0)
+        return {"custom": {"size": network.state_size}}
+    if (source := _source(config)) is not None:
+        saved = saved_interface(source.env)
+        theirs = with_derived(spec, saved[DERIVED])
+        if theirs.table is not None:
+            try:
+                return {"table": to_plain(resized(theirs.table, config.env))}
+            except ValueError as error:
+                raise Unsuitable(str(error)) from error
+        if theirs.grid is not None and saved["spec"] == saved_interface(config.env)["spec"]:
+            return {"grid": to_plain(theirs.grid)}
+    if task.entities is None:
+        raise Unsuitable(f"{task.evidence['layout']} (see docs/grids.md and docs/tables.md)")
+    return {task.layout: to_plain(task.entities)}
 
 
-def _fit(command: Command, found: Grid | Table, played: RandomPlay | None) -> Command:
-    command, kind = command.restate("muzero", "search", "targets", "evaluation"), kind_of(found)
+def _source(config: Config) -> Config | None:
+    """Returns the config of `init_from`, if it has a single-player layout."""
+    source = source_config(config)
+    has_entities = source and source.network.has_entities and DERIVED in saved_interface(source.env)
+    return source if has_entities else None
+
+
+def _settings(command: Command, kind: str, task: TaskDescription) -> Settings:
     settings: Settings = {"network": kind} | block("muon", "reanalyze", "entities")
     if kind == "table":
         settings |= block("table")
-    if (source := entity_source(command.composed)) and command.composed.network.size is None:
-        widths = (name for name in _WIDTHS if hasattr(source.network, name))
-        settings |= {f"network.{name}": getattr(source.network, name) for name in widths}
-    if source is not None:
-        settings["targets.discount"] = source.targets.discount
-    elif kind == "table" and played and played.num_ends == (played.onward == 0.0).sum() > 0:
-        settings["targets.discount"] = 1.0  # every episode ends, and its total is the objective
+        if task.always_terminates:  # the total of an episode is then the objective
+            settings["targets.discount"] = 1.0
     if command.turns_reanalyze_off:
-        settings = {name: x for name, x in settings.items() if not name.startswith("reanalyze.")}
-    command = command.choose(settings, f"the task has one player and a {kind}")
-    if kind == "grid" and played and played.largest_reward == 0.0:
-        reason = "random moves found no reward, and held ones get further"
-        command = command.choose({"selfplay.held_action_rate": HELD_ACTION_RATE}, reason)
-    if limit := capacity_limit(command.config, make_spec(command.config.env)):
-        command = command.choose(limit, "the observations take much memory")
-    config, command = command.config, fit_muzero_budget(command)
-    num_actions = len(found.cells) if isinstance(found, Grid) else found.num_actions
-    acting, count = (min(num_actions, most) for most in CANDIDATES[kind])
-    settings = {"selfplay.num_simulations": acting}
-    if config.reanalyze.imagines:
-        settings["reanalyze.num_simulations"] = count
-        settings["reanalyze.max_share"] = reanalyze_share(command.config, SEARCHES_PER_SAMPLE)
-    command = command.choose(settings, "training tries actions once each, in many positions")
-    return command.with_derived({kind: to_plain(found)})
+        return {name: x for name, x in settings.items() if not name.startswith("reanalyze.")}
+    return settings
+
+
+def _inherited(config: Config) -> Settings:
+    """Returns the discount of `init_from`, and its widths unless the command has a size."""
+    if (source := _source(config)) is None:
+        return {}
+    settings: Settings = {"targets.discount": source.targets.discount}
+    for name in _WIDTHS if config.network.size is None else ():
+        if hasattr(source.network, name):
+            settings[f"network.{name}"] = getattr(source.network, name)
+    return settings

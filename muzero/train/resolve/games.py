@@ -6,7 +6,7 @@ from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.envs.task.derive import Derived
 from muzero.train.resolve.budget import fit_muzero_budget, reanalyze_share
-from muzero.train.resolve.command import Command, Settings, block
+from muzero.train.resolve.command import SEARCH_SIZE, Command, Settings, block
 
 MOST_CANDIDATES = 64
 """Actions that the root considers in a game with more legal moves than this."""
@@ -23,11 +23,6 @@ MAX_POLICY_ENTRIES = 100_000_000
 """Limits the replay capacity of games with thousands of actions, to 400 MB of policy targets."""
 ROUNDS_PER_BUDGET, FEWEST_GAMES = 500, 16
 """With a budget, few games run at once, so that most are played with trained weights."""
-_OF_THE_SEARCH = {
-    *("search", "search.kind", "search.max_num_considered_actions", "search.num_sampled_actions"),
-    *("search.num_simulations", "search.max_depth", "selfplay.num_simulations"),
-    *("selfplay.max_depth", "selfplay.progressive_simulations", "selfplay.fast_simulations"),
-}
 
 
 def has_board_network(config: Config) -> bool:
@@ -123,18 +118,22 @@ def _fit_search(command: Command, spec: EnvSpec, derived: Derived, has_chance: b
         if isinstance(command.config.env, GymConfig):
             one_move["env.stochastic"] = False  # it would ask for chance codes
         command = command.choose(one_move, "the model predicts afterstates")
-    if "search.num_simulations" in command.stated:
+        if "network.transition" not in command.given and command.given.get("network") != "board":
+            # Only chance codes let a search or an unroll continue after an afterstate.
+            deeper = "selfplay.max_depth", "selfplay.reuse_subtree", "learner.num_unroll_steps"
+            command = command.reject("search.max_depth", "env.stochastic", *deeper)
+    if command.changes("search.num_simulations"):
         reason = "the command's simulations also apply to evaluation"
         return command.choose({"evaluation.num_simulations": None}, reason)
-    if command.stated & _OF_THE_SEARCH:
-        return command
+
+    broad = command
     if has_afterstates or (has_chance and has_rules):
         count = min(spec.num_actions, command.config.search.num_simulations)
         settings = {"selfplay.num_simulations": count, "search.max_num_considered_actions": count}
         if has_rules:
             settings = {"selfplay.max_depth": 1} | settings
-        return command.choose(settings, "each action averages over its chance outcomes")
-    if derived.branching_factor > MOST_CANDIDATES:
+        broad = command.choose(settings, "each action averages over its chance outcomes")
+    elif derived.branching_factor > MOST_CANDIDATES:
         reason = f"a few of {derived.branching_factor:.0f} legal moves would miss most wins"
-        return command.choose({"search.max_num_considered_actions": MOST_CANDIDATES}, reason)
-    return command
+        broad = command.choose({"search.max_num_considered_actions": MOST_CANDIDATES}, reason)
+    return command if broad.changes(*SEARCH_SIZE, "search.kind") else broad

@@ -22,9 +22,9 @@ from muzero.envs.interface import (
 )
 from muzero.envs.registry import describe_env, make_spec
 from muzero.envs.seats import STANDARDIZES, standardizes
+from muzero.envs.task.description import TaskDescription
 from muzero.storage.runs import run_folder
-from muzero.train.resolve.command import Recompose, given_settings
-from muzero.train.resolve.probe import Probe
+from muzero.train.resolve.command import Recompose, given_settings, value_of
 
 logger = logging.getLogger(__name__)
 
@@ -88,7 +88,7 @@ def inherit(
     return [*added, *overrides], with_source
 
 
-def report_differences(config: Config, probe: Probe | None = None) -> None:
+def report_differences(config: Config, task: TaskDescription | None) -> None:
     """Warns of each way in which a completed config's interface differs from the source's."""
     assert config.init_from is not None
     source = _source_config(source_folder(config.init_from))
@@ -103,9 +103,8 @@ def report_differences(config: Config, probe: Probe | None = None) -> None:
         logger.warning("init_from: the agent may not play as its source does:%s", listed)
     for warning in make_spec(config.env).warnings:
         logger.warning("init_from: %s (%s)", warning, _OPT_OUT)
-    if probe is not None and isinstance(config.env, GymConfig) and not config.data.offline:
-        largest = probe.result(config.env, config.targets.gamma).largest_return
-        largest *= config.env.reward_scale or 1.0
+    if task is not None and isinstance(config.env, GymConfig) and not config.data.offline:
+        largest = task.largest_return * (config.env.reward_scale or 1.0)
         reach = fit_supports(config.network, _return_bounds(config))[0].reach
         if largest > reach:
             logger.warning(
@@ -128,7 +127,9 @@ def _is_related(source: Config, config: Config) -> bool:
     if isinstance(theirs, GymConfig) and isinstance(ours, GymConfig):
         is_same = (theirs.id, theirs.factory) == (ours.id, ours.factory)
         return is_same or len(_fitting_spaces(source, ours)) == 2
-    return isinstance(ours, AtariConfig) or _get(source, "env.game") == _get(config, "env.game")
+    return isinstance(ours, AtariConfig) or value_of(source, "env.game") == value_of(
+        config, "env.game"
+    )
 
 
 def _fitting_spaces(source: Config, env: GymConfig) -> list[str]:
@@ -159,15 +160,19 @@ def _settings_to_take(source: Config, config: Config, given: set[str]) -> dict[s
     """Returns the source's settings that differ, and that neither command nor recipe states."""
     settings = _settings(source)
     skipped = set(given)
-    if "env.reward_scale" in given and _get(config, "env.reward_scale") is None:
+    if "env.reward_scale" in given and value_of(config, "env.reward_scale") is None:
         skipped.update(SUPPORT_SETTINGS)  # they are chosen together with the scale
-    if _get(source, "env.parameters") != _get(config, "env.parameters"):
+    if value_of(source, "env.parameters") != value_of(config, "env.parameters"):
         skipped.add("env.frame_shape")
-    if (_get(source, "network.memory") or "none") != (_get(config, "network.memory") or "none"):
+    if (value_of(source, "network.memory") or "none") != (
+        value_of(config, "network.memory") or "none"
+    ):
         skipped.add("env.previous_action")
     if "experiment" in given:
         skipped.update(key for key in settings if not _is_default(config, key))
-    settings |= {key: _get(source, key) for key in _PROBED_SETTINGS if _get(config, key) is None}
+    settings |= {
+        key: value_of(source, key) for key in _PROBED_SETTINGS if value_of(config, key) is None
+    }
     if not isinstance(config.env, GymConfig):  # its supports follow from the game
         ours = _settings(config)
         if all(ours[key] == settings[key] for key in SUPPORT_SETTINGS):
@@ -175,7 +180,7 @@ def _settings_to_take(source: Config, config: Config, given: set[str]) -> dict[s
     return {
         key: value
         for key, value in settings.items()
-        if key not in skipped and value != _get(config, key)
+        if key not in skipped and value != value_of(config, key)
     }
 
 
@@ -244,15 +249,10 @@ def _return_bounds(config: Config) -> tuple[float, float] | None:
     return min(env.return_bounds) * scale, max(env.return_bounds) * scale
 
 
-def _get(config: Config, key: str) -> Any:
-    section, _, name = key.partition(".")
-    return getattr(getattr(config, section), name, None)
-
-
 def _is_default(config: Config, key: str) -> bool:
     section, _, name = key.partition(".")
     defaults = {each.name: each.default for each in fields(getattr(config, section))}
-    return _get(config, key) in (None, defaults[name])
+    return value_of(config, key) in (None, defaults[name])
 
 
 def _as_overrides(settings: Mapping[str, Any]) -> list[str]:

@@ -2,12 +2,12 @@
 
 import re
 from collections.abc import Sequence
-from typing import Any
 
 from muzero.config.compose import compose_unchecked
 from muzero.config.dependent import SUPPORTS
 from muzero.config.schema import Config
 from muzero.config.store import config_groups
+from muzero.train.resolve.command import given_settings, value_of
 
 _FITTED = (
     "env.reward_scale",
@@ -25,10 +25,10 @@ def inherited_scales(config: Config, overrides: Sequence[str]) -> str | None:
     Args:
         overrides: Those that `config` was composed from. What they set is not inherited.
     """
-    given = {key.lstrip("+"): value for key, _, value in (o.partition("=") for o in overrides)}
+    given = given_settings(overrides)
     if given.keys().isdisjoint(("env", "env.id", "env.game", "env.factory")):
         return None
-    pending = [name for name in _FITTED if name not in given and _value(config, name) is not None]
+    pending = [name for name in _FITTED if name not in given and value_of(config, name) is not None]
     clauses, inherited = [], []
     # The environment's preset comes first: what it has fitted to this task is not inherited.
     for group in ("env", "experiment"):
@@ -36,10 +36,10 @@ def inherited_scales(config: Config, overrides: Sequence[str]) -> str | None:
         if not pending or option == config.env.kind or option not in config_groups()[group]:
             continue
         origin = compose_unchecked([f"{group}={option}"])
-        shared = [name for name in pending if _value(origin, name) == _value(config, name)]
+        shared = [name for name in pending if value_of(origin, name) == value_of(config, name)]
         pending = [name for name in pending if name not in shared]
         if shared and _family(origin) != _family(config):
-            values = " ".join(f"{name}={_value(config, name)}" for name in shared)
+            values = " ".join(f"{name}={value_of(config, name)}" for name in shared)
             clauses.append(f"{group}={option} sets {values} for {_task(origin)}")
             inherited += shared
     if not inherited:
@@ -50,13 +50,8 @@ def inherited_scales(config: Config, overrides: Sequence[str]) -> str | None:
     )
 
 
-def _value(config: Config, name: str) -> Any:
-    section, _, leaf = name.partition(".")
-    return getattr(getattr(config, section), leaf, None)
-
-
 def _task(config: Config) -> str:
-    return str(_value(config, "env.id") or _value(config, "env.game"))
+    return str(value_of(config, "env.id") or value_of(config, "env.game"))
 
 
 def _family(config: Config) -> str:

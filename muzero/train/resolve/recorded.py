@@ -24,8 +24,8 @@ from muzero.envs.registry import describe_env, make_spec
 from muzero.runtime.assembly.samples import with_samples
 from muzero.train.resolve import scales
 from muzero.train.resolve.budget import NUM_EVALUATIONS, OPT_OUTS, preset_groups
-from muzero.train.resolve.command import given_settings
-from muzero.train.resolve.rescaling import fit_rescaling, with_statistics
+from muzero.train.resolve.command import given_settings, with_values
+from muzero.train.resolve.rescaling import with_statistics
 
 logger = logging.getLogger(__name__)
 
@@ -65,9 +65,9 @@ def fit_to_data(
     if any("${" in path for path in paths):
         raise ValueError(f"data.paths={paths}: a config cannot hold '${{'; rename the directory")
     config = _with_recorded_frames(replace(config, data=replace(config.data, paths=paths)))
-    config = scales.fit_previous_action(config)
+    config = with_values(config, scales.choose_previous_action(config).settings)
     described = replace(config, env=describe_env(config.env))
-    described = _with_source_statistics(described) or described
+    described = with_source_statistics(described) or described
     spec = _spec(described)
     described = fit_discount(described, spec.max_episode_steps)
     dataset = Dataset(described, spec, reports=True)
@@ -81,60 +81,28 @@ def fit_to_data(
     if chosen:
         listed = " ".join(f"{name}={value}" for name, value in chosen.items())
         logger.info("recorded data: using %s", listed)
-    for name, value in chosen.items():
-        section, _, key = name.partition(".")
-        config = replace(config, **{section: replace(getattr(config, section), **{key: value})})
-    return config
-
-
-def fit_normalization(config: Config) -> Config | None:
-    """Returns `config` with statistics for `env.normalize_observations` that come from its data.
-
-    Another run's frames are stored normalized, so its statistics are adopted. Otherwise an offline
-    run measures the data, and any other returns None to measure random play.
-    """
-    env = config.env
-    if not config.data.paths or not isinstance(env, GymConfig):
-        return None
-    if env.normalize_observations is False:
-        return None
-    if adopted := _with_source_statistics(config):
-        return adopted
-    if not config.data.offline:
-        return None
-    if env.normalize_observations is None:
-        config, reason = fit_rescaling(config, _data_moments)
-        if reason is not None:
-            logger.info("recorded data: %s", reason)
-        return config
-    from muzero.envs.gym.adapter import make_row  # other environments need no Gymnasium
-
-    with make_row(env) as row:
-        frames = row.frames
-    if not frames.normalizable.any():
-        return config
-    logger.info("observations are normalized with fixed statistics from the recorded data")
-    return with_statistics(config, frames.normalization(_data_moments(config)))
+    return with_values(config, chosen)
 
 
 def has_illegal_actions(config: Config) -> bool:
     """Returns whether a mask in the recorded data excludes an action."""
-    config = _with_source_statistics(config) or config
+    config = with_source_statistics(config) or config
     episodes = Dataset(config, _spec(config)).episodes("measuring")
     return any(not each.segment.legal[each.segment.has_action].all() for each in episodes)
 
 
-def _with_source_statistics(config: Config) -> Config | None:
+def with_source_statistics(config: Config) -> Config | None:
     """Returns `config` with the normalization of a run among its data, if it needs one."""
     is_normalized = getattr(config.env, "normalize_observations", False)
-    if is_normalized and "normalization" not in saved_interface(config.env):
+    if config.data.paths and is_normalized and "normalization" not in saved_interface(config.env):
         for source in _source_runs(config):
             if (statistics := saved_interface(source.env).get("normalization")) is not None:
                 return with_statistics(config, statistics)
     return None
 
 
-def _data_moments(config: Config) -> Moments:
+def data_moments(config: Config) -> Moments:
+    """Returns the statistics of the recorded frames."""
     spec, moments = _spec(config), None
     for episode in Dataset(config, spec).episodes("measuring"):
         values = frame_values(spec.layout, episode.segment.frame)

@@ -1,4 +1,4 @@
-"""Resolves `env.normalize_observations=null`, so that learning does not depend on units.
+"""Resolves `env.normalize_observations`, so that learning does not depend on units.
 
 Declared bounds often only stand for "no bound", so the measured range of each feature decides.
 """
@@ -32,10 +32,10 @@ COARSE = 1e-5
 """A float32 frame resolves a range below this fraction of its values into at most 100 steps."""
 
 
-def fit_rescaling(
+def fit_normalization(
     config: Config, measure: Callable[[Config], Moments]
 ) -> tuple[Config, str | None]:
-    """Rescales the observations if the network could not learn from them as they are.
+    """Normalizes the observations if the config asks, or if the network needs it.
 
     Args:
         measure: Returns the moments of a config's frames.
@@ -43,9 +43,18 @@ def fit_rescaling(
     Returns:
         The config with `env.normalize_observations` set, and a log message if it is true.
     """
-    assert isinstance(config.env, GymConfig)
-    unchanged = replace(config, env=replace(config.env, normalize_observations=False))
+    if not isinstance(config.env, GymConfig) or config.env.normalize_observations is False:
+        return config, None
     frames = _frames(config)
+    if config.env.normalize_observations:
+        if not frames.normalizable.any():
+            reason = "all observations are discrete, bool or uint8"
+            return config, f"env.normalize_observations has no effect: {reason}"
+        moments = measure(config)
+        reason = f"observations are normalized with fixed statistics from {moments.count:,} steps"
+        return with_statistics(config, frames.normalization(moments)), reason
+
+    unchanged = replace(config, env=replace(config.env, normalize_observations=False))
     if config.env.preprocessing == "dtype" or not frames.rescalable.any():
         return unchanged, None
     if (tolerance := tolerance_of(config)) is None:

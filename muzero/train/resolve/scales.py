@@ -1,4 +1,4 @@
-"""Chooses unset action repeat, reward scale, supports and chance codes automatically.
+"""Chooses the unset discount, chance codes, reward scale, supports and cost of loops.
 
 A network learns values best when they are of order 1 and the support's atoms are finer than the
 value differences between moves.
@@ -6,24 +6,21 @@ value differences between moves.
 
 import logging
 import math
-from collections.abc import Callable
-from dataclasses import replace
 
+from muzero.config.discount import fit_discount
 from muzero.config.environments import GymConfig
 from muzero.config.legacy import transition_of
 from muzero.config.networks import NUM_CHANCE_CODES
 from muzero.config.schema import Config
 from muzero.config.supports import LARGEST_PLAIN, transform
 from muzero.config.validate import problems
-from muzero.envs.interface import saved_interface, with_interface
-from muzero.envs.normalization import Moments
+from muzero.envs.interface import SUPPORT_SETTINGS
 from muzero.envs.registry import make_spec
-from muzero.envs.task.random_play import RandomPlay
+from muzero.envs.task.description import TaskDescription
 from muzero.network.action_values.network import SMALLEST_UNIT
 from muzero.network.checks import network_problems
 from muzero.runtime.assembly.networks import network_spec
-from muzero.train.resolve.probe import Probe
-from muzero.train.resolve.rescaling import fit_rescaling
+from muzero.train.resolve.command import Choice, Settings, unset, with_values
 
 logger = logging.getLogger(__name__)
 
@@ -35,176 +32,90 @@ UNSEEN_REACH = 100.0
 """Value range if random play earns no reward."""
 FINEST_PLAIN = 4.0
 """Values up to this size are not transformed. With chance codes the limit is `LARGEST_PLAIN`."""
-REPEATS = (1, 2, 4, 8, 16, 32)
-"""Action repeats to compare if single actions find nothing; 1 is the control."""
-ENOUGH_ENDS = 0.5
-"""A smaller repeat, which gives finer control, needs this fraction of the best's terminations."""
-FINEST_RANGE, WIDEST_RANGE = 0.02, 0.2
+FINEST_RANGE = 0.02
+WIDEST_RANGE = 0.2
 """Limits of `search.min_value_range`. Between them it is a fraction of the largest reward."""
 RANGE_SHARE = 0.25
 ATOMS_PER_UNIT = 8
 TRANSFORMED_ATOMS_PER_UNIT = 16
+REVISIT_COST = 0.1
 
 
-def fit_previous_action(config: Config) -> Config:
-    """Returns `config` with `env.previous_action` chosen: a memory encoder also reads actions."""
-    env = config.env
-    if not isinstance(env, GymConfig) or env.previous_action is not None:
-        return config
+def choose_previous_action(config: Config) -> Choice:
+    """Chooses whether a frame includes the action that led to it."""
     has_memory = getattr(config.network, "memory", "none") != "none"
-    return replace(config, env=replace(env, previous_action=has_memory))
+    return Choice(unset(config, {"env.previous_action": has_memory}), "only a memory reads actions")
 
 
-def fit_action_repeat(config: Config, probe: Probe | None = None) -> tuple[Config, str | None]:
-    """Returns `config` with an action repeat, and the reason if it is above 1.
-
-    In a simulation with small time steps, random actions cancel out. So if all of them have the
-    same cost and no episode terminates, repeats are compared over equally many simulator steps.
-    The smallest one that terminates about as often as any other is chosen, which may be 1.
-    """
-    env = config.env
-    if not isinstance(env, GymConfig) or env.action_repeat is not None:
-        return config, None
-    probe = probe or Probe(config)
-    times, reason = 1, None
-    if env.num_players == 1 and probe.result(replace(env, action_repeat=1)).found_nothing:
-        ends = probe.count_ends(env, REPEATS)
-        most = max(ends.values(), default=0)
-        if most > 1:
-            times = next(number for number in REPEATS if ends[number] >= ENOUGH_ENDS * most)
-        if times > 1:
-            reason = (
-                f"random moves ended {ends[1]} episodes, and {ends[times]} in as many steps when "
-                f"each was played {times} times in a row: env.action_repeat={times}"
-            )
-    return replace(config, env=replace(env, action_repeat=times)), reason
-
-
-def fit_normalization(config: Config, probe: Probe | None = None) -> tuple[Config, str | None]:
-    """Returns `config` with the statistics for `env.normalize_observations`, and a log message."""
-    env = config.env
-    if not isinstance(env, GymConfig) or env.normalize_observations is False:
-        return config, None
-    if env.normalize_observations is None:
-        return fit_rescaling(config, _random_moments(probe or Probe(config)))
-    from muzero.envs.gym.adapter import make_row  # Gymnasium is imported only here
-
-    with make_row(env) as row:
-        frames = row.frames
-    if not frames.normalizable.any():
-        return (
-            config,
-            "env.normalize_observations has no effect: all observations are discrete, bool or "
-            "uint8",
-        )
-    moments = (probe or Probe(config)).result(env).moments
-    assert moments is not None
-    env = with_interface(env, normalization=frames.normalization(moments))
-    return replace(config, env=env), (
-        f"observations are normalized with fixed statistics from {moments.count:,} random moves"
+def choose_discount(config: Config) -> Choice:
+    """Chooses an effective horizon that suits the time limit."""
+    if config.targets.discount is not None:
+        return Choice({}, "")
+    limit = make_spec(config.env).max_episode_steps
+    length = "have no known time limit" if limit is None else f"last up to {limit:,} moves"
+    return Choice(
+        {"targets.discount": fit_discount(config, limit).targets.gamma}, f"episodes {length}"
     )
 
 
-def _random_moments(probe: Probe) -> Callable[[Config], Moments]:
-    def measure(config: Config) -> Moments:
-        if "normalization" in saved_interface(config.env):  # the probe's results lack it
-            again = Probe(config)
-            moments = again.result(config.env).moments
-            probe.num_steps += again.num_steps
-        else:
-            moments = probe.result(config.env).moments
-        assert moments is not None
-        return moments
+def choose_chance(config: Config, task: TaskDescription) -> Choice:
+    """Chooses `env.stochastic`, and the chance codes with which a latent model learns that."""
+    stated = getattr(config.env, "stochastic", False)
+    if not (task.has_chance if stated is None else stated):
+        return Choice(unset(config, {"env.stochastic": False}), "an action has one outcome")
+    settings: Settings = {"env.stochastic": True}
+    if config.search.dynamics == "rules":
+        return Choice(settings, "the search samples chance outcomes")
+    if config.network.transition is None:
+        settings["network.num_chance_codes"] = config.network.num_chance_codes or NUM_CHANCE_CODES
+    if stated is None and (obstacles := _obstacles(with_values(config, settings))):
+        return Choice(
+            {"env.stochastic": False}, f"chance outcomes are not learned, since {obstacles[0]}"
+        )
+    return Choice(settings, "chance outcomes are learned")
 
-    return measure
 
-
-def fit_scales(config: Config, probe: Probe | None = None) -> tuple[Config, str | None]:
-    """Chooses unset chance codes, reward scale, supports and `search.min_value_range`.
-
-    Returns:
-        The completed config, and a message that explains the choices (None if there were none).
-    """
+def choose_scales(config: Config, task: TaskDescription) -> Choice:
+    """Chooses the reward scale, the supports and `search.min_value_range`."""
     env = config.env
     if not isinstance(env, GymConfig):
-        return config, None
-    learns_model = config.search.dynamics == "learned"
-    if env.stochastic and learns_model:
-        config = _with_codes(config)
-    if None not in (env.reward_scale, env.stochastic, config.search.min_value_range):
-        return config, None
-    scale = env.reward_scale
-    played = (probe or Probe(config)).result(env, config.targets.discount or 1.0)
-    chosen = []
-    if env.stochastic is None and not learns_model:
-        env = replace(env, stochastic=_has_random_steps(env, played))
-        config = replace(config, env=env)
-    elif env.stochastic is None:
-        learned = _with_codes(config)
-        obstacles = _obstacles(learned) if played.stochastic else []
-        if obstacles:
-            chosen.append(f"chance outcomes are not learned, since {obstacles[0]}")
-        env = replace(env, stochastic=played.stochastic and not obstacles)
-        config = replace(learned if env.stochastic else config, env=env)
-    if env.stochastic and not learns_model:
-        chosen.append("the search samples chance outcomes (env.stochastic=true)")
-    elif env.stochastic and transition_of(config.network) == "codes":
-        number = config.network.num_chance_codes
-        chosen.append(f"chance outcomes are learned as network.num_chance_codes={number}")
-    if scale is None and config.network.has_action_values:
+        return Choice({}, "")
+    if config.network.has_action_values:
         # Running statistics follow the returns, so their scale only has to start out reasonable.
-        scale = _round(1.0 / max(played.largest_return or 1.0, SMALLEST_UNIT))
-        config = replace(config, env=replace(env, reward_scale=scale))
-        chosen.append(f"rewards are multiplied by env.reward_scale={scale:g}")
-    elif scale is None:
-        if played.finished == 0.0:
-            logger.warning(
-                "%s: no episode ended within %s random moves, so the reward scale and the "
-                "supports do not account for rewards that come later. If there are any, set "
-                "env.return_bounds=[lowest,highest] or env.reward_scale",
-                env.name,
-                f"{played.longest:,}",
-            )
-        config, scale, reach = _scaled(config, env, played)
-        chosen.append(f"rewards are multiplied by env.reward_scale={scale:g}")
-        chosen.append(f"values may reach {reach:.3g}")
-    if config.search.min_value_range is None:
-        # The network's value noise is small compared with a rare large reward, but not with the
-        # many small rewards of a long episode.
-        part = RANGE_SHARE * played.largest_reward * scale
-        smallest = _round(min(max(part, FINEST_RANGE), WIDEST_RANGE))
-        config = replace(config, search=replace(config.search, min_value_range=smallest))
-        chosen.append(f"values are normalized with search.min_value_range={smallest:g}")
-    if not chosen:
-        return config, None
-    return config, (
-        f"{played.num_steps:,} random moves gave rewards of up to {played.largest_reward:g} and "
-        f"returns of up to {played.largest_return:.3g}: {'; '.join(chosen)}"
+        unit = max(task.largest_return or 1.0, SMALLEST_UNIT)
+        settings: Settings = {"env.reward_scale": _round(1.0 / unit)}
+    else:
+        settings = _scale_and_supports(config, env, task)
+
+    # The network's value noise is small compared with a rare large reward, but not with the many
+    # small rewards of a long episode.
+    part = RANGE_SHARE * task.largest_reward * (env.reward_scale or settings["env.reward_scale"])
+    settings["search.min_value_range"] = _round(min(max(part, FINEST_RANGE), WIDEST_RANGE))
+    reason = (
+        f"{task.num_steps:,} random moves gave rewards of up to {task.largest_reward:g} and "
+        f"returns of up to {task.largest_return:.3g}"
     )
+    return Choice(unset(config, settings), reason)
 
 
-def _has_random_steps(env: GymConfig, played: RandomPlay) -> bool:
-    """Returns whether copies of the environment differ, and warns if they know too much."""
-    from muzero.envs.gym.check_copies import check_copies  # needs gymnasium
+def choose_revisit_cost(config: Config, task: TaskDescription) -> Choice:
+    """Decides whether an agent should avoid returning to a state.
 
-    is_random = check_copies(env)
-    if played.stochastic and not is_random:
-        logger.warning(
-            "%s: an action had different outcomes at the same observation, but all copies of a "
-            "position have the same outcome. The search therefore sees state that is hidden from "
-            "the agent, such as a deck that was shuffled in advance. To hide it, make each random "
-            "draw from self.np_random in the step that reveals it",
-            env.name,
-        )
-    return is_random
-
-
-def _with_codes(config: Config) -> Config:
-    """Returns `config` with the default number of chance codes, unless it chooses otherwise."""
-    if config.network.transition is not None:
-        return config
-    number = config.network.num_chance_codes or NUM_CHANCE_CODES
-    return replace(config, network=replace(config.network, num_chance_codes=number))
+    Random play can only suggest that loops are useless. So the choice comes with
+    `search.idle_reward`, which limits the cost and lets self-play refute it.
+    """
+    env = config.env
+    if config.search.revisit_cost is not None:
+        return Choice({}, "")
+    if env.kind == "atari":
+        # The screen shows the score, and a game such as Breakout waits forever for FIRE.
+        return Choice({"search.revisit_cost": REVISIT_COST}, "loops gain nothing")
+    reason = task.evidence.get("idle_reward", "no useless loops are known")
+    if task.idle_reward is None or not isinstance(env, GymConfig):
+        return Choice({"search.revisit_cost": 0.0}, reason)
+    idle_reward = task.idle_reward * (env.reward_scale or 1.0)
+    settings = {"search.revisit_cost": REVISIT_COST, "search.idle_reward": idle_reward}
+    return Choice(unset(config, settings), reason)
 
 
 def _obstacles(config: Config) -> list[str]:
@@ -215,48 +126,45 @@ def _obstacles(config: Config) -> list[str]:
     return [*problems(config), *network_problems(config.network, spec)]
 
 
-def _scaled(config: Config, env: GymConfig, played: RandomPlay) -> tuple[Config, float, float]:
-    """Chooses the reward scale and any unset supports.
-
-    Returns:
-        The config, the scale, and the largest return that the supports must cover.
-    """
+def _scale_and_supports(config: Config, env: GymConfig, task: TaskDescription) -> Settings:
+    if env.reward_scale is None and not task.has_finished:
+        logger.warning(
+            "%s: no episode ended within %s random moves, so the reward scale and the "
+            "supports do not account for rewards that come later. If there are any, set "
+            "env.return_bounds=[lowest,highest] or env.reward_scale",
+            env.name,
+            f"{task.longest_episode:,}",
+        )
     furthest = max(map(abs, env.return_bounds or [math.inf]))
     is_known = 0.0 < furthest < math.inf
-    unit = played.largest_return or (furthest if is_known else 1.0)
-    scale = _round(1.0 / unit)
-    reach = furthest * scale if is_known else _largest_return(played, config.targets.gamma)
-    config = replace(config, env=replace(env, reward_scale=scale))
+    scale = _round(1.0 / (task.largest_return or (furthest if is_known else 1.0)))
+    reach = furthest * scale if is_known else _largest_return(task, config.targets.gamma)
+
     network = config.network
-    if network.value_support_max is None and network.reward_support_max is None:
-        is_transformed = network.support_transform
-        if is_transformed is None:
-            # Values are expectations over chance, and the mean of transformed returns is too low.
-            has_chance = config.network.num_chance_codes > 0 or env.stochastic
-            is_transformed = reach > (LARGEST_PLAIN if has_chance else FINEST_PLAIN)
-        # Rounded up, since the scale is rounded too.
-        top = math.ceil(transform(reach) * 4) / 4 if is_transformed else math.ceil(reach * 2) / 2
-        top = max(top, 2.0)
-        size = (
-            2 * round(top * (TRANSFORMED_ATOMS_PER_UNIT if is_transformed else ATOMS_PER_UNIT)) + 1
-        )
-        config.network = replace(
-            network,
-            support_transform=is_transformed,
-            value_support_max=top,
-            value_support_size=network.value_support_size or size,
-            reward_support_max=top,
-            reward_support_size=network.reward_support_size or size,
-        )
-    return config, scale, reach * unit
+    is_transformed = network.support_transform
+    if is_transformed is None:
+        # Values are expectations over chance, and the mean of transformed returns is too low.
+        has_chance = network.num_chance_codes > 0 or env.stochastic
+        is_transformed = reach > (LARGEST_PLAIN if has_chance else FINEST_PLAIN)
+    # Rounded up, since the scale is rounded too.
+    top = math.ceil(transform(reach) * 4) / 4 if is_transformed else math.ceil(reach * 2) / 2
+    top = max(top, 2.0)
+    size = 2 * round(top * (TRANSFORMED_ATOMS_PER_UNIT if is_transformed else ATOMS_PER_UNIT)) + 1
+
+    # The supports suit only this scale and this range.
+    has_own_range = not {network.value_support_max, network.reward_support_max} <= {None, top}
+    if has_own_range or env.reward_scale not in (None, scale) or task.num_steps == 0:
+        return {"env.reward_scale": scale}
+    supports = zip(SUPPORT_SETTINGS, (top, size, top, size, is_transformed), strict=True)
+    return {"env.reward_scale": scale, **dict(supports)}
 
 
-def _largest_return(played: RandomPlay, discount: float) -> float:
+def _largest_return(task: TaskDescription, discount: float) -> float:
     """Estimates the largest return, in random-play returns, if its rewards lasted much longer."""
-    if played.largest_return == 0.0:
+    if task.largest_return == 0.0:
         return UNSEEN_REACH
-    horizon = min(1.0 / max(1.0 - discount, 1e-3), LONGER * played.longest)
-    return max(played.mean_reward * horizon / played.largest_return, LEAST_REACH)
+    horizon = min(1.0 / max(1.0 - discount, 1e-3), LONGER * task.longest_episode)
+    return max(task.mean_reward * horizon / task.largest_return, LEAST_REACH)
 
 
 def _round(scale: float) -> float:

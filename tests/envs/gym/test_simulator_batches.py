@@ -19,10 +19,10 @@ from muzero.config.store import load_config
 from muzero.envs.check import check_env
 from muzero.envs.interface import saved_interface
 from muzero.envs.registry import describe_env, make_env, make_spec
+from muzero.envs.task.probe import Probe
 from muzero.envs.task.random_play import play_randomly
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator
-from muzero.train.resolve.probe import Probe
 from muzero.train.whole_simulators import with_whole_simulators
 
 NUM_LEVELS = 5
@@ -147,11 +147,12 @@ def test_run_keeps_its_budget_and_saves_the_number_of_games(tmp_path):
 @pytest.mark.parametrize("budget", ["null", 1_000])
 def test_probe_sees_and_counts_every_environment(budget):
     config = run_config("counted", f"replay.max_env_steps={budget}")
-    probe = Probe(config)
+    probe = Probe()
     calls.clear()
-    assert probe.result(config.env).largest_reward == NUM_LEVELS - 1
-    probe.report(config.env)
-    assert calls["steps"] <= probe.num_steps < 1.25 * calls["steps"]
+    task = probe.describe(config)
+    assert task.largest_reward == NUM_LEVELS - 1
+    probe.warnings(config, task)
+    assert calls["steps"] <= probe.steps(config).num_steps < 1.25 * calls["steps"]
 
 
 def test_evaluation_scores_every_environment_equally_often():

@@ -6,12 +6,12 @@ from functools import cache
 import numpy as np
 import pyspiel
 import pytest
-from tests.envs.task.pawns import COLUMNS, LAYOUT, ROWS, STEPS
 
 from muzero.config.environments import GymConfig, OpenSpielConfig
 from muzero.envs.task.action_layouts import declared_layout
 from muzero.envs.task.board import Board, from_plain, to_plain
 from muzero.envs.task.derive import derive
+from tests.envs.task.pawns import COLUMNS, LAYOUT, ROWS, STEPS
 
 
 @cache

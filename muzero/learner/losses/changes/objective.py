@@ -23,7 +23,7 @@ from muzero.learner.objective import Loss, Objective
 from muzero.network.base import MuZeroNetwork
 from muzero.network.changes.base import ChangesNetwork
 from muzero.network.changes.scalar import ScalarNetwork
-from muzero.network.transition import Outcome
+from muzero.network.transition import TRANSITION_LOSSES, Outcome
 
 EXACT = 0.1
 """An entry of a state that is predicted within this counts as exact."""
@@ -73,6 +73,11 @@ class ChangesObjective(Objective[Any]):
     def model_terms(self, unrolled: Any, inputs: Inputs, scale: Tensor) -> dict[str, Part]:
         """Returns the losses of the transition."""
         losses = self.network.transition.losses(unrolled.change, self._real)
+        if not losses or any(name not in TRANSITION_LOSSES for name in losses):
+            raise ValueError(
+                f"the transition returns the losses {list(losses)}; return at least one, and only "
+                f"{', '.join(TRANSITION_LOSSES)}"
+            )
         weight, mask = self._head.step_weights(inputs, scale)
         return {name: Part(*scaled_sum(each[None], weight), mask) for name, each in losses.items()}
 

@@ -28,7 +28,7 @@ from muzero.learner.losses.cross_entropy import Part, masked_mean
 from muzero.learner.objective import Loss, Objective
 from muzero.network.base import ILLEGAL_PENALTY
 from muzero.network.changes.scalar import Reading, ScalarNetwork
-from muzero.network.transition import Outcome
+from muzero.network.transition import TRANSITION_LOSSES, Outcome
 
 logger = logging.getLogger(__name__)
 
@@ -225,7 +225,7 @@ class ScalarTerms(Objective[Predictions]):
 
     def priorities(self, loss: Loss, inputs: Inputs) -> Tensor:
         """Returns the transition's losses, since rare rules are the ones left to learn."""
-        each = sum(loss.parts[name].each[0] for name in ("next_frame", "reward", "frame_end"))
+        each = sum(loss.parts[name].each[0] for name in TRANSITION_LOSSES if name in loss.parts)
         assert isinstance(each, Tensor)
         each = each.clamp(0.0, HIGHEST_PRIORITY)
         return each + 0.5 * each @ _normalized(inputs.weight)

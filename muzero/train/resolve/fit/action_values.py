@@ -2,18 +2,27 @@
 
 from dataclasses import replace
 
-from muzero.config.environments import AtariConfig
-from muzero.config.networks import CustomNetworkConfig, MLPConfig
+from muzero.config.algorithms import ALGORITHMS
+from muzero.config.networks import MLPConfig
 from muzero.config.schema import Config
+from muzero.config.validate import problems
 from muzero.envs.base import EnvSpec
-from muzero.envs.registry import make_spec
+from muzero.envs.registry import has_two_players, make_spec
+from muzero.envs.task.description import TaskDescription
+from muzero.envs.task.probe import HISTORIES
 from muzero.train.resolve import observations, recorded
-from muzero.train.resolve.algorithm import algorithm_for, has_two_players
 from muzero.train.resolve.budget import Effort, schedule
-from muzero.train.resolve.command import Command, Settings, source_config
-from muzero.train.resolve.history import HISTORIES, leaves_history_open
-from muzero.train.resolve.legacy import OPTIONS_OF_ACTION_VALUES
-from muzero.train.resolve.probe import Probe
+from muzero.train.resolve.command import (
+    SEARCH_SIZE,
+    Choice,
+    Command,
+    Settings,
+    Unsuitable,
+    source_config,
+    unset,
+    value_of,
+    with_values,
+)
 
 STEPS_PER_GAME, MIN_GAMES = 3_000, 2
 """A small budget gets few environments, so that each finishes several episodes."""
@@ -22,10 +31,6 @@ IMAGINATION_INTERVAL = 4
 CAUTIOUS_RATE = 0.03
 BOLD_RATE = 0.1
 """Rates of held random actions, in tasks with and without terminations."""
-_SEARCH_SIZE = (
-    *("search", "search.num_simulations", "search.max_depth", "search.max_num_considered_actions"),
-    *("selfplay.num_simulations", "selfplay.max_depth", "selfplay.progressive_simulations"),
-)
 _ARCHITECTURE = (
     *("hidden_sizes", "embedding_size", "encoder", "num_channels", "downsample", "view_radius"),
     "norm",
@@ -37,17 +42,14 @@ def fit(command: Command) -> Command:
     """Adds the settings that follow from the environment, the budget and other settings.
 
     Raises:
-        ValueError: The command names this algorithm for a game of two players.
+        Unsuitable: The command names this algorithm for a game of two players.
     """
-    if command.given.get("algorithm") == "action_values" and has_two_players(command.config):
-        name, reason = algorithm_for(command.config)
-        raise ValueError(
-            f"algorithm=action_values needs one player, but {reason}; use algorithm={name}"
-        )
-    given = {
-        name: x for name, x in command.given.items() if OPTIONS_OF_ACTION_VALUES.get(name) != x
-    }
-    command, effort = replace(command, given=given), observations.VECTOR_EFFORT
+    if command.given.get("algorithm") == "action_values" and has_two_players(command.config.env):
+        raise Unsuitable("it needs one player, but the game has two players")
+    own_options = ALGORITHMS["action_values"].options
+    given = {name: x for name, x in command.given.items() if own_options.get(name) != x}
+    command = replace(command, given=given)
+    effort = observations.VECTOR_EFFORT
     if command.custom_file or {**command.chosen, **given}.get("algorithm") != "action_values":
         command = command.note(
             "Keeping the encoder and embedding size, which your config file may have set"
@@ -58,16 +60,16 @@ def fit(command: Command) -> Command:
     budget = config.replay.max_env_steps
     if budget is not None and budget > 0 and "debug" not in given:
         num_games = min(max(budget // STEPS_PER_GAME, MIN_GAMES), config.selfplay.num_games)
-        history = max(HISTORIES) if leaves_history_open(config) else 1
+        history = max(HISTORIES) if config.env.kind == "gym" else 1
         settings = schedule(config, budget, given, effort, history=history)
         settings["selfplay.num_games"] = num_games
         command = command.insist(settings, f"the budget is {budget:,} steps")
-    for name, value, reason in (
-        ("action_repeat", 1, "held random actions replace an action repeat"),
-        ("stochastic", False, "action values average over chance"),
-    ):
-        if getattr(config.env, name, value) is None:
-            command = command.insist({f"env.{name}": value}, reason)
+    if config.env.kind == "gym":
+        plain = {"env.action_repeat": 1, "env.stochastic": False}
+        plain = unset(config, plain) | {name: plain[name] for name in plain.keys() & given}
+        command = command.insist(
+            plain, "action values hold random actions, and average over chance"
+        )
     has_memory = getattr(config.network, "memory", "none") != "none"
     is_open = getattr(config.env, "previous_action", False) is None and not has_memory
     if is_open and ("env.num_stacked_frames" in command.stated or command.custom_file):
@@ -79,7 +81,7 @@ def fit(command: Command) -> Command:
     elif budget is None and _saves_time_without_model(command):
         reason = "on a CPU, that saves time while the model has little weight"
         command = command.choose({"learner.imagination_interval": IMAGINATION_INTERVAL}, reason)
-    if given.keys() & _SEARCH_SIZE:
+    if command.changes(*SEARCH_SIZE):
         settings = {"selfplay.num_simulations": None, "selfplay.max_depth": None}
         command = command.insist(settings, "the command's search also applies to self-play")
     if (size := config.network.size) is not None:
@@ -143,55 +145,47 @@ def _inherited(config: Config) -> Settings:
     return {f"network.{name}": getattr(source.network, name) for name in names}
 
 
-def complete_network(config: Config, probe: Probe) -> tuple[Config, str | None]:
+def choose_history(config: Config, task: TaskDescription) -> Choice:
+    """Gives a new agent its earlier observations and actions, if they reveal hidden state."""
+    network = config.network
+    is_plain = network.has_action_values and getattr(network, "memory", None) == "none"
+    is_new = config.init_from is None and not config.data.paths
+    if not (is_plain and is_new and config.env.num_stacked_frames == 1 < task.num_frames):
+        return Choice({}, "")
+    settings = {"env.num_stacked_frames": task.num_frames, "env.previous_action": True}
+    reason = f"observations omit part of the state: {task.evidence['num_frames']}"
+    if conflicts := problems(with_values(config, settings)):
+        return Choice(
+            {}, f"{reason}. The agent gets no history, since then {conflicts[0]}", is_note=True
+        )
+    return Choice(settings, f"{reason} (env.num_stacked_frames=1 turns the history off)")
+
+
+def choose_inputs(config: Config, task: TaskDescription) -> Choice:
     """Chooses `network.observes_mask` and `network.relative_scales`.
 
     Both add tensors to the network, so a warm start takes them from its source.
-
-    Returns:
-        The config, and a log message if the network observes masks.
     """
-    network = config.network
-    if not isinstance(network, MLPConfig | CustomNetworkConfig) or not network.action_values:
-        return config, None
-    observes, relative, reason = network.observes_mask, network.relative_scales, None
+    settings = unset(config, {"network.observes_mask": False, "network.relative_scales": True})
+    if not config.network.has_action_values:
+        return Choice({}, "")
     source = source_config(config)
     if source is not None and source is not config and source.network.has_action_values:
-        assert isinstance(source.network, MLPConfig | CustomNetworkConfig)
-        observes = bool(source.network.observes_mask) if observes is None else observes
-        relative = bool(source.network.relative_scales) if relative is None else relative
-    if observes is None and (observes := _has_illegal_actions(config, probe)):
-        reason = "some actions are illegal, so the network sees which: network.observes_mask=true"
-    network = replace(network, observes_mask=observes, relative_scales=relative is not False)
-    return replace(config, network=network), reason
+        return Choice(
+            {name: bool(value_of(source, name)) for name in settings}, "init_from has them"
+        )
+    if "network.observes_mask" in settings:
+        reads_data = config.data.offline and not make_spec(config.env).actions.num_coordinates
+        is_masked = recorded.has_illegal_actions(config) if reads_data else task.has_illegal_actions
+        settings["network.observes_mask"] = is_masked
+    return Choice(settings, "the network sees the action mask if some actions are illegal")
 
 
-def complete_exploration(config: Config, probe: Probe) -> tuple[Config, str | None]:
-    """Chooses unset `learner.clipped_double_q` and `selfplay.held_action_rate`.
-
-    Caution pays where a mistake ends the episode. Elsewhere it keeps the first behavior that works.
-    """
-    learner = config.learner
-    selfplay = config.selfplay
-    if None not in (learner.clipped_double_q, selfplay.held_action_rate):
-        return config, None
-    can_fail = probe.result(config.env).num_ends > 0
-    if learner.clipped_double_q is None:
-        learner = replace(learner, clipped_double_q=can_fail)
-    if selfplay.held_action_rate is None:
-        selfplay = replace(selfplay, held_action_rate=CAUTIOUS_RATE if can_fail else BOLD_RATE)
-    reason = (
-        f"random episodes {'terminate' if can_fail else 'do not terminate'}: "
-        f"learner.clipped_double_q={str(learner.clipped_double_q).lower()} "
-        f"selfplay.held_action_rate={selfplay.held_action_rate:g}"
-    )
-    return replace(config, learner=learner, selfplay=selfplay), reason
-
-
-def _has_illegal_actions(config: Config, probe: Probe) -> bool:
-    spec = make_spec(config.env)
-    if spec.actions.num_coordinates or isinstance(config.env, AtariConfig):
-        return False
-    if config.data.offline:
-        return recorded.has_illegal_actions(config)
-    return probe.result(config.env).has_illegal_actions
+def choose_exploration(config: Config, task: TaskDescription) -> Choice:
+    """Chooses caution where a mistake ends the episode. Elsewhere it would stop exploration."""
+    settings = {
+        "learner.clipped_double_q": task.terminates,
+        "selfplay.held_action_rate": CAUTIOUS_RATE if task.terminates else BOLD_RATE,
+    }
+    reason = f"random episodes {'terminate' if task.terminates else 'do not terminate'}"
+    return Choice(unset(config, settings), reason)

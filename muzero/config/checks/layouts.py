@@ -1,0 +1,62 @@
+"""Checks of a run with `algorithm=muzero`, whose value head depends on the number of players."""
+
+from collections.abc import Iterator
+
+from muzero.config.checks.model import Unused
+from muzero.config.schema import Config
+
+IMAGINATION = (
+    *("reanalyze.min_trust", "reanalyze.horizon", "reanalyze.imagined_per_sample"),
+    *("reanalyze.max_depth", "reanalyze.temperature", "reanalyze.imagined_lambda"),
+    *("reanalyze.imagined_epsilon", "reanalyze.imagined_revisit_cost"),
+)
+"""The settings of `reanalyze.positions=imagined`."""
+_OF_STORED_TARGETS = (
+    *("targets.bootstrap", "targets.correction", "targets.td_step_age", "targets.td_lambda_warmup"),
+    *("targets.search_value_age", "targets.imitation_weight", "search.root_value"),
+)
+_OF_UNROLLS = (
+    *("learner.num_unroll_steps", "learner.value_loss", "learner.root_loss_weight"),
+    *("learner.next_observations", "learner.max_shift", "learner.intensity_noise"),
+    *("network.entropy_bonus", "network.norm", "env.info_keys", "env.stochastic"),
+)
+
+
+def problems(config: Config) -> Iterator[str]:
+    """Yields a message for each setting that a single-player layout does not support."""
+    if not config.network.has_entities:
+        return
+    for name, value, needed in (
+        ("network.transition", config.network.transition, "changes"),
+        ("search.pipelined", config.search.pipelined, False),
+        ("search.num_sampled_actions", config.search.num_sampled_actions, None),
+        ("selfplay.reuse_subtree", config.selfplay.reuse_subtree, False),
+        ("league.folder", config.league.folder, None),
+    ):
+        if value not in (None, needed):
+            fix = "null" if needed is None else str(needed).lower()
+            yield (
+                f"{name} is {value!r}, which algorithm=muzero does not support on a grid or table; "
+                f"set it to {fix}"
+            )
+    if config.network.kind == "custom" and config.search.dynamics == "rules":
+        yield (
+            "search.dynamics is 'rules', which a custom layout does not support; set it to learned"
+        )
+
+
+def unused(config: Config) -> Unused:
+    """Yields the settings that have no effect, with the reason."""
+    yield ("network.stem",), "network.transition is changes"
+    if config.network.has_entities:
+        yield _OF_UNROLLS, "a single-player layout learns from single steps of exact states"
+    if config.reanalyze.imagines:
+        yield _OF_STORED_TARGETS, "reanalyze.positions is imagined"
+    else:
+        yield IMAGINATION, "reanalyze imagines no episodes"
+
+
+def also_reads(config: Config) -> tuple[str, ...]:
+    """Returns the settings that it shares with action values."""
+    shared = "learner.imagination_weight", "learner.target_network_interval"
+    return shared if config.network.has_entities else ()

@@ -1,0 +1,109 @@
+"""The description of a task, from which a new run chooses its algorithm and settings."""
+
+import math
+from collections.abc import Mapping
+from dataclasses import dataclass, field, fields
+from typing import Any
+
+import numpy as np
+
+from muzero.config.checks.single import field_problems
+from muzero.config.limits import AT_LEAST_0, AT_LEAST_1, FRACTION, limited, one_of
+from muzero.envs.task.derive import Derived
+from muzero.envs.task.grid import Grid
+from muzero.envs.task.table import Table
+
+METADATA_KEY = "muzero"
+"""The entry of an environment's `metadata` that declares any of the `Properties`."""
+DECLARED = "declared by the environment"
+"""The evidence for such a property."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Properties:
+    """What the spaces do not say about a task. Rewards are in the environment's own units."""
+
+    layout: str = one_of("board", "counts", "grid", "table", "none", default="none")
+    """How `algorithm=muzero` reads an observation."""
+    has_chance: bool = False
+    """Whether an action can have different outcomes at one observation."""
+    surprise_rate: float = limited(0.0, FRACTION)
+    """Fraction of the moves in which hidden state or chance moves an object of a grid."""
+    num_frames: int = limited(1, AT_LEAST_1)
+    """Consecutive observations that reveal the state."""
+    has_path_rewards: bool = False
+    """Whether the last reward depends on earlier moves that the observation does not show."""
+    has_illegal_actions: bool = False
+    terminates: bool = False
+    """Whether an episode can end before its time limit."""
+    always_terminates: bool = False
+    longest_episode: int = limited(0, AT_LEAST_0)
+    largest_reward: float = limited(0.0, AT_LEAST_0)
+    mean_reward: float = limited(0.0, AT_LEAST_0)
+    largest_return: float = limited(0.0, AT_LEAST_0)
+    """These three are absolute values of random play. The return has the run's discount."""
+    idle_reward: float | None = None
+    """What every loop earns per move. None unless loops exist and waiting never pays."""
+    game_length: float = limited(1.0, AT_LEAST_1)
+    branching_factor: float = limited(0.0, AT_LEAST_0)
+    """These two are means over random games of two players."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class TaskDescription(Properties):
+    """The properties of a task, with their evidence and the conversion of its observations."""
+
+    evidence: Mapping[str, str] = field(default_factory=dict)
+    """Why a property has its value, where that is not obvious."""
+    num_steps: int = 0
+    """Random moves behind the properties."""
+    has_finished: bool = True
+    """Whether those included a whole episode."""
+    game: Derived | None = None
+    """The conversion for two players."""
+    entities: Grid | Table | None = None
+    """The conversion for one player."""
+
+    def properties(self) -> dict[str, Any]:
+        """Returns the `Properties` as JSON types."""
+        return {each.name: getattr(self, each.name) for each in fields(Properties)}
+
+    def lines(self) -> list[str]:
+        """Returns one line of text for each property."""
+        lines = []
+        for name, value in self.properties().items():
+            if self.game is None and name in ("game_length", "branching_factor"):
+                continue
+            text = f"{value:.3g}" if isinstance(value, float) else str(value)
+            source = f" ({self.evidence[name]})" if name in self.evidence else ""
+            lines.append(f"{name}: {text}{source}")
+        return lines
+
+
+def declared_properties(name: str, metadata: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the properties in the metadata of the environment `name`.
+
+    Raises:
+        ValueError: A property does not exist, or has an invalid value.
+    """
+    where = f'{name}: metadata["{METADATA_KEY}"]'
+    declared = metadata.get(METADATA_KEY, {})
+    types: dict[str, Any] = {each.name: each.type for each in fields(Properties)}
+    if not isinstance(declared, Mapping) or declared.keys() - types.keys():
+        raise ValueError(f"{where} is {declared!r}; make it a dict with any of {', '.join(types)}")
+
+    values = {}
+    for key, given in declared.items():
+        value = given.item() if isinstance(given, np.generic) else given
+        if type(value) is int and isinstance(0.0, types[key]):
+            value = float(value)
+        has_type = isinstance(value, types[key]) and isinstance(value, bool) == (types[key] is bool)
+        if not has_type or (isinstance(value, float) and not math.isfinite(value)):
+            wanted = getattr(types[key], "__name__", "float or None").replace(
+                "float", "finite float"
+            )
+            raise ValueError(f"{where}: {key} is {given!r}; give it the type {wanted}")
+        values[key] = value
+    if problems := list(field_problems(Properties(**values))):
+        raise ValueError(f"{where}: {problems[0]}")
+    return values

@@ -1,0 +1,303 @@
+"""Describes a task from its declarations and from one session of random play."""
+
+import logging
+from collections.abc import Callable, Mapping
+from contextlib import closing
+from dataclasses import replace
+from typing import Any, TypeVar
+
+import numpy as np
+
+from muzero.config.environments import EnvConfig, GymConfig
+from muzero.config.schema import Config
+from muzero.envs.check import state_across_resets
+from muzero.envs.interface import FOUND_HISTORY, saved_interface
+from muzero.envs.normalization import Moments
+from muzero.envs.registry import describe_env, make_rules, make_spec
+from muzero.envs.resizing import resized
+from muzero.envs.task.allowance import Allowance, repeat_of
+from muzero.envs.task.derive import derive
+from muzero.envs.task.description import DECLARED, TaskDescription, declared_properties
+from muzero.envs.task.entities import declared_table, find_entities, why_no_layout
+from muzero.envs.task.grid import Grid
+from muzero.envs.task.hidden_state import find_hidden_state
+from muzero.envs.task.path_rewards import EPISODES_PER_TRIAL, NUM_TRIALS, find_path_rewards
+from muzero.envs.task.random_play import RandomPlay, omitted_state
+from muzero.envs.task.surprises import surprise_rate
+from muzero.envs.whole_batches import simulator_size
+
+logger = logging.getLogger(__name__)
+
+T = TypeVar("T")
+
+HISTORIES = (4, 8)
+"""Numbers of frames. The shortest one that holds the revealing step is used."""
+REPEATS = (1, 2, 4, 8, 16, 32)
+"""Action repeats to compare if single actions find nothing; 1 is the control."""
+ENOUGH_ENDS = 0.5
+"""A smaller repeat, which gives finer control, needs this fraction of the best's terminations."""
+RESET_CHECK_MOVES = 8
+"""Moves beyond the longest episode in which to look for state that survives `reset()`."""
+LONGEST_RESET_CHECK = 1_000
+_READING = ("num_stacked_frames", "previous_action", "channels", "encoding")
+"""The settings that a run may choose, and that change what random play sees."""
+
+
+class Probe:
+    """Measures the task of one run. It plays again only if the frames or the moves have changed.
+
+    Every `config` must have the result of `describe_env`.
+    """
+
+    def __init__(self) -> None:
+        self._allowance: Allowance | None = None
+        self._results: dict[tuple[Any, ...], Any] = {}
+
+    def describe(self, config: Config, layout: str | None = None) -> TaskDescription:
+        """Returns the description of a task without seats.
+
+        Args:
+            layout: The one to look for: `grid`, `table` or `any`. None saves that time.
+
+        Raises:
+            ValueError: A declaration is invalid, or a declared layout does not fit.
+        """
+        env = config.env
+        metadata = self._once("metadata", env, lambda: _metadata(env))
+        declared = declared_properties(env.name, metadata)
+        task = self._once("play", env, lambda: self._measure(config))
+
+        wanted = declared.pop("layout", "any")
+        if layout == "any" and wanted == "none":
+            task = _with(task, "layout", "none", "the environment declares no layout")
+        elif layout is not None:
+            kind = wanted if layout == "any" else layout
+            task = self._with_layout(task, config, kind, metadata)
+            if layout == "any" and kind not in ("any", task.layout):
+                raise ValueError(
+                    f"{env.name} declares the layout {kind!r}, but {task.evidence['layout']}; "
+                    "correct its metadata"
+                )
+
+        played = replace(self.played(config), discount=config.targets.discount or 1.0)
+        task = replace(_with_loops(task, played), largest_return=played.largest_return)
+        if config.search.dynamics == "rules" and getattr(env, "stochastic", False) is None:
+            differ = self._once("copies", env, lambda: _copies_differ(env, played))
+            task = replace(task, has_chance=differ)
+        for name, value in declared.items():
+            task = _with(task, name, value, DECLARED)
+        return task
+
+    def played(self, config: Config) -> RandomPlay:
+        """Returns the moves behind the description."""
+        return self._once("moves", config.env, lambda: self.steps(config).play(config.env))
+
+    def steps(self, config: Config) -> Allowance:
+        """Returns the budget of random steps, which the first caller's config decides."""
+        self._allowance = self._allowance or Allowance(config)
+        return self._allowance
+
+    def action_repeat(self, config: Config) -> tuple[int, str]:
+        """Returns how often to repeat each action, and the evidence.
+
+        In a simulation with small time steps, random actions cancel out. So if all of them have the
+        same cost and no episode terminates, repeats are compared over equally many simulator steps.
+        """
+        env = config.env
+        assert isinstance(env, GymConfig)
+        ends: dict[int, int] = {}
+        if env.num_players == 1 and self.played(config).found_nothing:
+            ends = self.steps(config).count_ends(env, REPEATS)
+        most = max(ends.values(), default=0)
+        if most <= 1:
+            return 1, "repeated actions are not needed"
+        times = next(number for number in REPEATS if ends[number] >= ENOUGH_ENDS * most)
+        return times, (
+            f"random moves ended {ends[1]} episodes, and {ends[times]} in as many steps when each "
+            f"was played {times} times in a row"
+        )
+
+    def moments(self, config: Config) -> Moments:
+        """Returns the statistics of the frames, after any normalization that they already have."""
+        if "normalization" in saved_interface(config.env):
+            again = Allowance(config)
+            played = again.play(config.env)
+            self.steps(config).num_steps += again.num_steps
+        else:
+            played = self.played(config)
+        assert played.moments is not None
+        return played.moments
+
+    def random_score(self, config: Config) -> list[float] | None:
+        """Returns the mean score of a single player's random episodes, and its standard error."""
+        scores = self.played(config).scores
+        if len(scores) < 2 or getattr(config.env, "num_players", None) != 1:
+            return None
+        measured = scores.mean(), scores.std(ddof=1) / len(scores) ** 0.5
+        return [float(f"{each:.6g}") for each in measured]
+
+    def warnings(self, config: Config, task: TaskDescription) -> list[str]:
+        """Returns the warnings of state that the observations omit or that survives a reset."""
+        env = config.env
+        played = self.played(config)
+        warnings = [omitted_state(env, played)]
+        if task.has_path_rewards:
+            warnings.append(
+                f"{env.name}: the last reward depends on the path, which the observation does not "
+                f"show: {task.evidence['has_path_rewards']}. No model can predict that, and only "
+                "the returns of whole episodes can teach it, as algorithm=muzero uses them. To "
+                "learn faster, pay each move's part of the total in that move, or add the total so "
+                "far to the observation"
+            )
+        if isinstance(env, GymConfig):
+            # Some state changes only when an episode ends. The check plays three times.
+            wanted = min(played.longest, LONGEST_RESET_CHECK) + RESET_CHECK_MOVES
+            cost = 3 * repeat_of(env) * simulator_size(env, make_spec(env))
+            if num_moves := self.steps(config).take(wanted, cost, least=RESET_CHECK_MOVES):
+                warnings.append(state_across_resets(env, num_moves))
+        return [warning for warning in warnings if warning]
+
+    def _once(self, name: str, env: EnvConfig, compute: Callable[[], T]) -> T:
+        key = name, repeat_of(env), *(getattr(env, each, None) or None for each in _READING)
+        if key not in self._results:
+            self._results[key] = compute()
+        result: T = self._results[key]
+        return result
+
+    def _measure(self, config: Config) -> TaskDescription:
+        """Returns the properties that need no layout."""
+        played = self.played(config)
+        is_gym = isinstance(config.env, GymConfig)
+        task = TaskDescription(
+            has_chance=played.stochastic if is_gym else make_rules(config.env).num_outcomes > 0,
+            has_illegal_actions=played.has_illegal_actions,
+            terminates=played.num_ends > 0,
+            always_terminates=played.num_ends == int((played.onward == 0.0).sum()) > 0,
+            longest_episode=played.longest,
+            largest_reward=played.largest_reward,
+            mean_reward=played.mean_reward,
+            num_steps=played.num_steps,
+            has_finished=played.finished > 0.0,
+        )
+        env = config.env
+        if not isinstance(env, GymConfig) or env.num_players > 1:
+            return task
+        if FOUND_HISTORY in saved_interface(env):
+            return replace(task, num_frames=env.num_stacked_frames)
+        if env.num_stacked_frames > 1:
+            return task
+        if evidence := self._path_rewards(config, env, played):
+            task = _with(task, "has_path_rewards", True, evidence)
+        return _with_history(task, played)
+
+    def _path_rewards(self, config: Config, env: GymConfig, played: RandomPlay) -> str | None:
+        """Looks for a total that is paid at the end, if the last rewards vary more than others."""
+        is_last = played.onward == 0.0
+        varies = len(set(played.rewards[is_last])) > len(set(played.rewards[~is_last]))
+        if not (varies and played.num_ends):
+            return None
+        spec = make_spec(env)
+        if spec.is_batched or spec.actions.is_row:
+            return None
+        cost = EPISODES_PER_TRIAL * played.longest * repeat_of(env)
+        return find_path_rewards(env, played.longest, self.steps(config).take(NUM_TRIALS, cost))
+
+    def _with_layout(
+        self, task: TaskDescription, config: Config, kind: str, metadata: Mapping[str, Any]
+    ) -> TaskDescription:
+        spec = make_spec(config.env)
+        if spec.num_players == 2 and not spec.actions.is_row:
+            return self._with_game(task, config)
+        if reason := why_no_layout(config, spec):
+            return _with(task, "layout", "none", reason)
+
+        played = self.played(config)
+        table = declared_table(spec, metadata)
+        try:
+            found = find_entities(spec, played, kind, table)
+        except ValueError as error:
+            if table is not None:
+                raise ValueError(f"algorithm=muzero cannot read {spec.name}: {error}") from error
+            return _with(task, "layout", "none", str(error))
+        if not isinstance(found, Grid):
+            task = replace(task, entities=resized(found, config.env))
+            return _with(task, "layout", "table", found.summary)
+
+        assert played.steps is not None
+        before, action, after = played.steps
+        rate = surprise_rate(found, found.bits(before), action, found.bits(after))
+        task = replace(task, entities=found, surprise_rate=rate)
+        return _with(task, "layout", "grid", found.summary)
+
+    def _with_game(self, task: TaskDescription, config: Config) -> TaskDescription:
+        env = config.env
+        game = self._once("game", replace(env, num_stacked_frames=1), lambda: derive(env))
+        if isinstance(env, GymConfig) and env.num_stacked_frames < game.num_frames:
+            # In one frame, the end after a pass looks random.
+            stacked = describe_env(replace(env, num_stacked_frames=game.num_frames))
+            task = replace(task, has_chance=self.played(replace(config, env=stacked)).stochastic)
+        task = replace(
+            task,
+            game=game,
+            game_length=float(game.game_length),
+            branching_factor=game.branching_factor,
+            num_frames=game.num_frames,
+        )
+        layout = "board" if game.board else "counts" if game.counts else "none"
+        return _with(task, "layout", layout, game.summary)
+
+
+def _with(task: TaskDescription, name: str, value: Any, evidence: str) -> TaskDescription:
+    return replace(task, **{name: value}, evidence={**task.evidence, name: evidence})
+
+
+def _metadata(env: EnvConfig) -> Mapping[str, Any]:
+    if not isinstance(env, GymConfig):
+        return {}
+    from muzero.envs.gym.creation import make_gym  # other environments need no Gymnasium
+
+    with closing(make_gym(env)) as made:
+        return dict(getattr(made, "metadata", None) or {})
+
+
+def _with_history(task: TaskDescription, played: RandomPlay) -> TaskDescription:
+    trace = played.trace
+    if trace is None or (found := find_hidden_state(trace)) is None:
+        return task
+    is_reward = found.target == trace.frames.shape[2]
+    evidence = (
+        f"the step {found.lag} earlier explains {1.0 - found.after / found.before:.0%} of what the "
+        "latest one does not, about "
+        f"{'the reward' if is_reward else f'the change of feature {found.target}'}"
+    )
+    return _with(task, "num_frames", next(x for x in HISTORIES if x > found.lag), evidence)
+
+
+def _with_loops(task: TaskDescription, played: RandomPlay) -> TaskDescription:
+    loops = played.loops
+    if loops is None or (played.onward < 0.0).any():  # an opponent can leave any loop
+        return task
+    # The search of a grid compares the states that its moves reach, so chance does not mislead it.
+    if task.layout != "grid" and (played.stochastic or len(loops.rates) == 0):
+        return task
+    idle_reward = float(np.median(loops.rates if len(loops.rates) else played.rewards))
+    if evidence := loops.why_waiting_pays(idle_reward):
+        return _with(task, "idle_reward", None, evidence)
+    return _with(task, "idle_reward", idle_reward, "loops gain nothing")
+
+
+def _copies_differ(env: EnvConfig, played: RandomPlay) -> bool:
+    """Returns whether copies of the environment differ, and warns if they know too much."""
+    from muzero.envs.gym.check_copies import check_copies  # needs gymnasium
+
+    assert isinstance(env, GymConfig)
+    is_random = check_copies(env)
+    if played.stochastic and not is_random:
+        logger.warning(
+            "%s: an action had different outcomes at the same observation, but all copies of a "
+            "position have the same outcome. The search therefore sees state that is hidden from "
+            "the agent, such as a deck that was shuffled in advance. To hide it, make each random "
+            "draw from self.np_random in the step that reveals it",
+            env.name,
+        )
+    return is_random

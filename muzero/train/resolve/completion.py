@@ -1,0 +1,166 @@
+"""Fills in the settings that are still null, from the description of the task."""
+
+import logging
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any
+
+from muzero.config.legacy import transition_of
+from muzero.config.schema import Config
+from muzero.envs.check import copy_problem
+from muzero.envs.interface import (
+    DERIVED,
+    FOUND_HISTORY,
+    RANDOM_SCORE,
+    TASK,
+    saved_interface,
+    with_interface,
+    with_settings,
+)
+from muzero.envs.registry import describe_env, make_spec
+from muzero.envs.task.description import TaskDescription
+from muzero.envs.task.probe import Probe
+from muzero.host.log_file import DETAIL
+from muzero.train.resolve import encoder, recorded, scales
+from muzero.train.resolve.command import Choice, unset, with_values
+from muzero.train.resolve.fit import action_values
+from muzero.train.resolve.fit.muzero import saved_layout
+from muzero.train.resolve.fit.seats import complete_seats
+from muzero.train.resolve.game_units import unit_warnings
+from muzero.train.resolve.inheritance import report_differences
+from muzero.train.resolve.rescaling import fit_normalization
+from muzero.train.warm_start import read_initial_weights
+
+logger = logging.getLogger(__name__)
+
+RULES: tuple[Callable[[Config, TaskDescription], Choice], ...] = (
+    scales.choose_chance,
+    scales.choose_scales,
+    scales.choose_revisit_cost,
+    action_values.choose_inputs,
+    action_values.choose_exploration,
+)
+"""Each sees the choices of those before it."""
+_PROBED = (
+    *("env.action_repeat", "env.reward_scale", "env.stochastic", "env.normalize_observations"),
+    *("search.min_value_range", "selfplay.held_action_rate"),
+)
+
+
+class Completion:
+    """The steps of `Resolver.complete`. Each replaces `config`, and reports its choice."""
+
+    def __init__(
+        self, config: Config, probe: Probe, report: Callable[[Config, Choice], None]
+    ) -> None:
+        self.config = config
+        self._probe = probe
+        self._report = report
+
+    def run(self) -> Config:
+        """Returns the complete config. A game with seats is not probed."""
+        task = None
+        if self.config.env.seats:
+            self.config = complete_seats(self.config)
+            self.config.env = describe_env(self.config.env)
+            self._apply(Choice({}, "the task asks for no other value"))
+        else:
+            task = self._describe()
+            for rule in RULES:
+                self._apply(rule(self.config, task or TaskDescription()))
+            self._normalize()
+        if task is not None:
+            self._record(task)
+
+        config = with_settings(self.config, make_spec(self.config.env))
+        if config.init_from is None:
+            return config
+        report_differences(config, task)
+        # Before the config is saved, so that `init_from=latest` does not find this run.
+        return read_initial_weights(config)
+
+    def _apply(self, choice: Choice) -> None:
+        self.config = with_values(self.config, choice.settings)
+        self._report(self.config, choice)
+
+    def _save(self, name: str, entry: Any) -> None:
+        if entry is not None:
+            self.config.env = with_interface(self.config.env, **{name: entry})
+
+    def _describe(self) -> TaskDescription | None:
+        """Fixes the frames, the moves and the discount, and describes the task in those terms."""
+        given = self.config
+        probe = self._probe
+        layout = saved_interface(given.env).get(DERIVED)
+        self._apply(scales.choose_previous_action(given))
+        self.config = replace(self.config, env=describe_env(self.config.env))
+        self._save(DERIVED, layout)
+        # An unset `env.stochastic` has the probe check the copies.
+        has_copies = given.search.dynamics == "rules" and not given.data.offline
+        has_copies &= getattr(given.env, "stochastic", None) is not None
+        if has_copies and (problem := copy_problem(self.config.env)):
+            raise ValueError(problem)
+
+        is_probed = _needs_probe(given)
+        if unset(given, {"env.action_repeat": None}):
+            times, reason = probe.action_repeat(self.config)
+            self._apply(Choice({"env.action_repeat": times}, reason))
+        if is_probed and unset(given, {"env.previous_action": None}):
+            self._apply(action_values.choose_history(self.config, probe.describe(self.config)))
+        if self.config.env.num_stacked_frames != given.env.num_stacked_frames:
+            self.config.env = describe_env(self.config.env)
+            self._save(FOUND_HISTORY, True)
+        self._apply(encoder.choose(self.config))
+        self._apply(scales.choose_discount(self.config))
+        if not is_probed:
+            return None
+
+        network = given.network
+        kind = "any" if layout is not None or transition_of(network) == "changes" else None
+        kind = "grid" if network.has_grid else "table" if network.kind == "table" else kind
+        task = probe.describe(self.config, kind)
+        if layout is None and kind is not None:
+            self._save(DERIVED, saved_layout(self.config, task))
+        return task
+
+    def _normalize(self) -> None:
+        """Takes the statistics of `init_from`, of recorded data or of random play."""
+        config = recorded.with_source_statistics(self.config) or self.config
+        reason: str | None = "observations are normalized with the source's statistics"
+        if "normalization" not in saved_interface(config.env):
+            measure = recorded.data_moments if config.data.offline else self._probe.moments
+            config, reason = fit_normalization(config, measure)
+        self.config = config
+        self._apply(
+            Choice({}, reason or "the observations need no rescaling", is_note=bool(reason))
+        )
+
+    def _record(self, task: TaskDescription) -> None:
+        """Saves and logs the description, with the problems that random play revealed."""
+        config = self.config
+        self._save(TASK, task.properties())
+        self._save(RANDOM_SCORE, self._probe.random_score(config))
+        warnings = [] if config.data.offline else self._probe.warnings(config, task)
+        if config.env.kind == "open_spiel":
+            warnings += unit_warnings(config, self._probe.played(config).moments)
+        for warning in warnings:
+            logger.warning("%s", warning)
+        logger.info(
+            "%s: the random-policy probe used up to %s environment steps%s\n%s",
+            config.env.name,
+            f"{self._probe.steps(config).num_steps:,}",
+            "" if config.replay.max_env_steps is None else ", in addition to replay.max_env_steps",
+            "\n".join(task.lines()),
+            extra=DETAIL,
+        )
+
+
+def _needs_probe(config: Config) -> bool:
+    """Returns False for Atari, for offline runs, and for recipes that state all of their scales."""
+    if config.env.kind == "atari":
+        return False
+    if config.data.offline:
+        return transition_of(config.network) == "changes"
+    is_derived = transition_of(config.network) == "changes" or config.network.has_action_values
+    has_nulls = bool(unset(config, dict.fromkeys(_PROBED)))
+    return is_derived or has_nulls or config.env.kind == "open_spiel" or bool(config.init_from)

@@ -1,0 +1,54 @@
+"""The few lines with which a run, or a dry run, describes itself."""
+
+from muzero.config.algorithms import algorithm_of
+from muzero.config.schema import Config
+from muzero.network.base import MuZeroNetwork
+from muzero.runtime.assembly.components import Builder
+
+
+def summary(builder: Builder, network: MuZeroNetwork) -> dict[str, str]:
+    """Returns the task, the algorithm, the network, the budget and the hardware of a run."""
+    config = builder.config
+    spec = builder.spec
+    actions = spec.actions.described(spec.num_actions)
+    lines = {"task": f"{spec.name}: {actions}, observation {list(spec.observation_shape)}"}
+    if entities := spec.grid or spec.table:
+        lines["layout"] = entities.summary
+    elif spec.board is not None:
+        lines["layout"] = f"a board of {spec.board.height}x{spec.board.width} squares"
+    return lines | {
+        "algorithm": _algorithm(config),
+        "network": f"{type(network).__name__} with {network.num_parameters():,} parameters",
+        "budget": _budget(config),
+        "hardware": f"learner on {builder.device}, {_actors(config)}",
+    }
+
+
+def aligned(lines: dict[str, str]) -> str:
+    """Formats labelled lines."""
+    return "\n".join(f"{label + ':':<11}{text}" for label, text in lines.items())
+
+
+def _algorithm(config: Config) -> str:
+    parts = [algorithm_of(config).name]
+    if config.search.dynamics == "rules":
+        parts.append("with the rules")
+    if config.reanalyze.fresh_fraction > 0.0:
+        parts.append("with reanalyze")
+    return ", ".join(parts)
+
+
+def _budget(config: Config) -> str:
+    minutes = config.runtime.minutes
+    steps = config.replay.max_env_steps
+    learning = f"{minutes:g} minutes" if minutes else f"{config.learner.num_steps:,} learner steps"
+    return learning if steps is None else f"{learning}, {steps:,} environment steps"
+
+
+def _actors(config: Config) -> str:
+    if config.data.offline:
+        return "no self-play"
+    games = f"{config.selfplay.num_games} games"
+    if config.runtime.kind == "ray":
+        return f"{games} in each Ray worker"
+    return f"{games} in {'a second' if config.runtime.overlap else 'its'} process"
