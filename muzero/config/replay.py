@@ -119,8 +119,8 @@ class ReanalyzeConfig:
     """Which positions to search again. `stalest`: those with the oldest targets, alongside
     self-play and within `max_share`. `sampled`: those of each batch before the learner gets it, so
     that their targets are no older than the target network (EfficientZero). `imagined`, for
-    grids: random ones, and those that [follow them in the model](grids.md#reanalyze), within
-    `max_share`.
+    one player: random ones, and those that [follow them](grids.md#reanalyze) in the model or in
+    their episodes, within `max_share`.
     """
     min_trust: float | None = limited(None, FRACTION)
     """With `positions=imagined` and a learned model: up to this trust, all work goes to

@@ -35,7 +35,6 @@ def adapted(*given):
         ((*WALK, "algorithm=action_values"), "action_values"),
         ((*WALK, "reanalyze=sampled"), GRIDS),
         ((*WALK, "targets.td_steps=5"), GRIDS),
-        ((*odd("slippery"), "replay.max_env_steps=50001"), GRIDS),
         ((*WALK, "learner.num_unroll_steps=5"), "latent"),
     ],
 )
@@ -49,6 +48,7 @@ def test_the_algorithm_of_a_command(command, algorithm):
         ((*odd("slippery"), IMAGE, "replay.max_env_steps=20000"), "moves between its tiles"),
         ((*odd("noisy"), IMAGE), "not made of at most 32 different square tiles"),
         ((*WALK, IMAGE, "network.encoder=conv"), "the command sets network.encoder"),
+        ((*odd("slippery"), "replay.max_env_steps=50001"), "hidden state or chance decides"),
         (odd("real"), "need over 64 binary planes"),
         ((*WALK, "network.hidden_sizes=[32]"), "the command sets network.hidden_sizes"),
         ((*WALK, "learner.novelty_bonus=2"), "the command sets learner.novelty_bonus"),

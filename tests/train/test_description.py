@@ -65,7 +65,7 @@ def test_run_plays_once_saves_the_description_and_starts_briefly(tmp_path, monke
 )
 def test_declared_property_replaces_the_measured_one(declare, declared, check):
     declare(declared)
-    config = resolved(f"{WALK} replay.min_size=64")
+    config = resolved(f"{WALK} replay.min_size=64 replay.max_env_steps=20000")
     assert check(config)
     assert saved_interface(config.env)[TASK].items() >= declared.items()
 

@@ -27,6 +27,8 @@ RARE_REWARD = 1 / 512
 """Below this many rewards per random move, self-play also holds random actions."""
 MOST_SURPRISES = 0.03
 """With a higher `surprise_rate`, the model cannot be exact."""
+SMALL_BUDGET = 50_000
+"""With more steps and such a model, action values learn more in the same time."""
 INEXACT_EFFORT = Effort(0.2, 2.0, MUZERO_EFFORT.learner_steps)
 """Its batches have fewer real samples."""
 _WIDTHS = ("num_channels", "num_blocks", "head_hidden_size")
@@ -95,6 +97,12 @@ def _describe(command: Command) -> tuple[TaskDescription, dict[str, Any]]:
         raise Unsuitable(
             f"hidden state or chance decides {task.surprise_rate:.0%} of random moves between "
             "its tiles"
+        )
+    budget = config.replay.max_env_steps
+    if is_free and is_inexact and not config.init_from and not (budget and budget <= SMALL_BUDGET):
+        raise Unsuitable(
+            f"hidden state or chance decides {task.surprise_rate:.0%} of random moves, and it then "
+            f"pays only with replay.max_env_steps of at most {SMALL_BUDGET:,}"
         )
     if is_free and task.num_frames > 1 and task.evidence["num_frames"] == DECLARED:
         raise Unsuitable(f"the environment declares that its state needs {task.num_frames} frames")
