@@ -117,7 +117,6 @@ class ScalarTerms(Objective[Predictions]):
             "policy": config.policy_loss_weight,
             "value": config.value_loss_weight,
             "advantage": config.value_loss_weight,
-            "return": config.value_loss_weight,
             "frame_legal": 1.0,
             "next_frame": MODEL_WEIGHT,
             "frame_end": MODEL_WEIGHT,
@@ -175,13 +174,14 @@ class ScalarTerms(Objective[Predictions]):
         one_step = self._huber(q_value, returns.real)
         refreshed_fraction = searched.is_real.mean()
         distrust = (1.0 - self.network.model_weight()).clamp(min=LEAST_REAL_WEIGHT)
+        short = _part(one_step, inputs.weight, distrust * (1.0 - refreshed_fraction))
+        long = _part(refreshed, searched.is_real, refreshed_fraction)
 
         legal = F.binary_cross_entropy_with_logits(real.legal, inputs.legal, reduction="none")
         return {
             "policy": _part(policy, searched.weight),
             "value": _part(value, searched.weight),
-            "advantage": _part(one_step, inputs.weight, distrust * (1.0 - refreshed_fraction)),
-            "return": _part(refreshed, searched.is_real, refreshed_fraction),
+            "advantage": short._replace(total=short.total + long.total),
             "frame_legal": _part(legal.mean(1), inputs.weight),
         }
 
