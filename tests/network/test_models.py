@@ -7,7 +7,6 @@ from itertools import product
 import numpy as np
 import pytest
 import torch
-from tests.envs.task.test_derive import of_game
 
 from muzero.config.compose import compose
 from muzero.config.limits import choices_of
@@ -19,6 +18,7 @@ from muzero.network.checks import network_problems
 from muzero.network.encoders.choice import choose_encoder, suited_encoder
 from muzero.network.encoders.observation import make_encoder
 from muzero.network.models import MODELS, Choice, num_chance_codes, unsupported
+from tests.envs.task.test_derive import of_game
 
 ENCODERS, TRANSITIONS = (
     next(choices_of(field) for field in fields(NetworkConfig) if field.name == name)
