@@ -94,5 +94,5 @@ def test_device_is_logged_at_startup(tmp_path, caplog, monkeypatch):
     config = compose(["experiment=tictactoe", *SMOKE, *asked], run_dir=str(tmp_path))
     with caplog.at_level("INFO", logger="muzero"):
         train(config)
-    (line,) = (r.getMessage() for r in caplog.records if "parameters on" in r.getMessage())
-    assert "parameters on cpu" in line and "tictactoe" in line.replace("_", "").lower()
+    (line,) = (r.getMessage() for r in caplog.records if "learner on" in r.getMessage())
+    assert "learner on cpu" in line and "tictactoe" in line.replace("_", "").lower()

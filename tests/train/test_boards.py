@@ -17,7 +17,6 @@ from muzero.envs.task.games import play_games
 from muzero.network.transition import Outcome
 from muzero.runtime.assembly.components import Builder
 from muzero.train.resolve import board_size
-from muzero.train.resolve.fit import muzero as boards
 from muzero.train.resolve.order import complete
 from tests.learner.small import assert_equal
 from tests.train.test_algorithm import adapted
@@ -248,7 +247,7 @@ def test_resumed_run_is_exact_and_derives_nothing_again(tmp_path, monkeypatch, c
     settings += ["learner.schedule=constant", "logger.tensorboard=false"]
     whole = muzero.train(*settings, f"run_dir={tmp_path / 'whole'}")
     part = muzero.train(*settings, "learner.num_steps=10", f"run_dir={tmp_path / 'part'}")
-    monkeypatch.setattr(boards, "derive", None)
+    monkeypatch.setattr("muzero.envs.task.probe.derive", None)
     muzero.train(f"resume={part.folder}", "learner.num_steps=20")
     spec = make_spec(load_config(part.folder).env)
     assert spec.board.height == 5 if command == PAWNS else len(spec.counts.factors) == 16

@@ -56,6 +56,8 @@ class Command:
     """The text of each override's value, by group or setting."""
     recompose: Recompose
     probe: Probe
+    recipe: str | None = None
+    """Its `experiment`, even if `given` has the equivalent command instead."""
     choices: tuple[Choice, ...] = ()
     overridden: tuple[Settings, ...] = ()
     """The automatic settings that the command has replaced with its own."""
@@ -93,6 +95,9 @@ class Command:
     def _restates(self, name: str) -> bool:
         groups = config_groups()
         options = {group: x for group, x in self.given.items() if group in groups}
+        if self.recipe is not None and "experiment" not in options:
+            options = {group: x for group, x in options.items() if group != "env"}
+            options["experiment"] = self.recipe
         if any(option.strip("'") not in groups[group] for group, option in options.items()):
             return False  # a file of the user's, which only Hydra can find
         automatic = {key: x for each in (*self.overridden, self.chosen) for key, x in each.items()}

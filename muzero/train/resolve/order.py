@@ -64,8 +64,9 @@ class Resolver:
         if warning := inherited_scales(config, overrides):
             logger.warning(warning)
 
+        recipe = given_settings(overrides).get("experiment")
         overrides = algorithm.without_task_recipe(config, overrides)
-        plain = Command(config, given_settings(overrides), recompose, self._probe)
+        plain = Command(config, given_settings(overrides), recompose, self._probe, recipe)
         command = algorithm.fit_algorithm(plain, options, list(own))
         check_backbone(command.config, overrides)
         for warning in command.warnings:
