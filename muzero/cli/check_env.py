@@ -55,11 +55,9 @@ def _check(settings: Sequence[str]) -> None:
         print(f"- {problem}")
     if problems:
         fail(f"{env.kind}: {len(problems)} problem(s) found")
-    if env.kind != "atari":
-        task = Probe().describe(
-            fit_discount(replace(config, env=env), spec.max_episode_steps), "any"
-        )
-        print(f"{spec.name} has {spec.num_players} player(s), and:", *task.lines(), sep="\n  ")
+    task = Probe().describe(fit_discount(replace(config, env=env), spec.max_episode_steps), "any")
+    lines = task.lines()[:1] if env.kind == "atari" else task.lines()  # only its layout is probed
+    print(f"{spec.name} has {spec.num_players} player(s), and:", *lines, sep="\n  ")
     warnings = observation_warnings(env)
     if reason:
         warnings.append(f"{reason}, which needs env.seats=true")

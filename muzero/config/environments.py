@@ -38,6 +38,11 @@ class EnvConfig:
     command has `env.interface=null`. Null in older runs, which derive them from the environment.
     """
 
+    @property
+    def has_sprites(self) -> bool:
+        """Whether the adapter has `env.sprites`, and it is set."""
+        return isinstance(self, GymConfig | AtariConfig) and self.sprites
+
 
 @dataclass(kw_only=True, slots=True)
 class OpenSpielConfig(EnvConfig):
@@ -138,6 +143,10 @@ class GymConfig(EnvConfig):
     its range in random play, and only if a feature or channel is too small, too large or too far
     from 0 for the network.
     """
+    sprites: bool = False
+    """Read an image as a table of [moving objects](sprites.md). A new run sets this if random play
+    finds flat colours, unless the command sets it to false.
+    """
     mask_layout: str | None = field(default=None, metadata={"choices": ("per_choice", "joint")})
     """Flat action masks of an action with several choices: `per_choice` has one entry per value of
     each choice (sb3-contrib), `joint` one per combination. Null decides by the length, and warns
@@ -187,6 +196,10 @@ class AtariConfig(EnvConfig):
     """Probability that the emulator repeats the last action (sticky actions: 0.25)."""
     noop_max: int = limited(30, AT_LEAST_0)
     """Maximum number of no-ops at the start of an episode."""
+    sprites: bool = False
+    """Read the full screen as a table of [moving objects](sprites.md), instead of resized pixels.
+    `env=atari` sets this, unless the command sets it to false or has settings for pixels.
+    """
     screen_size: int = limited(84, Range(16))
     """Height and width of a frame after resizing."""
     grayscale: bool = True

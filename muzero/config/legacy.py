@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 
 from muzero.config.networks import MLPConfig, NetworkConfig
 
-LISTED_NETWORKS = ("mlp", "resnet", "resnet_atari", "board", "grid", "table", "custom")
+LISTED_NETWORKS = ("mlp", "resnet", "resnet_atari", "board", "grid", "table", "sprites", "custom")
 """The presets that the help and the manual list. Recipes and older commands use the others."""
 FRAMES_SETTINGS = ("network.transition_size", "network.scan_size", "network.region_planes")
 """The settings that only `network.transition=frames` uses."""

@@ -24,16 +24,19 @@ SIZES: dict[str, dict[str, dict[str, Any]]] = {
         "mlp": {"latent_size": 64, "hidden_sizes": [128]},
         "resnet": {"num_channels": 32, "num_blocks": 2, "num_dynamics_blocks": 1},
         "table": {"num_channels": 32, "num_blocks": 2},
+        "sprites": {"num_channels": 64, "head_hidden_size": 128},
     },
     "medium": {
         "mlp": {"latent_size": 64, "hidden_sizes": [256]},
         "resnet": {"num_channels": 48, "num_blocks": 3, "num_dynamics_blocks": 1},
         "table": {"num_channels": 64, "num_blocks": 3},
+        "sprites": {"num_channels": 96, "head_hidden_size": 256},
     },
     "large": {
         "mlp": {"latent_size": 128, "hidden_sizes": [256]},
         "resnet": {"num_channels": 64, "num_blocks": 4, "num_dynamics_blocks": None},
         "table": {"num_channels": 128, "num_blocks": 4},
+        "sprites": {"num_channels": 128, "head_hidden_size": 512},
     },
 }
 """The widths that `network.size` stands for, by backbone."""
@@ -109,9 +112,9 @@ class NetworkConfig:
 
     @property
     def has_entities(self) -> bool:
-        """Whether it is the network of a single-player grid, table or custom layout."""
+        """Whether it is the network of a single-player layout."""
         is_custom_layout = (self.kind, self.transition) == ("custom", "changes")
-        return self.has_grid or self.kind == "table" or is_custom_layout
+        return self.has_grid or self.kind in ("table", "sprites") or is_custom_layout
 
     @property
     def has_action_values(self) -> bool:
@@ -256,6 +259,17 @@ class TableConfig(NetworkConfig):
     """Width of each row's features. It must be even."""
     num_blocks: int = limited(2, AT_LEAST_0)
     """Transformer blocks of the prediction."""
+
+
+@dataclass(kw_only=True, slots=True)
+class SpritesConfig(NetworkConfig):
+    """One MLP for all [sprites](sprites.md) of a screen, and another for their sum."""
+
+    kind: str = "sprites"
+    num_channels: int = limited(64, AT_LEAST_1)
+    """Width of each sprite's features."""
+    head_hidden_size: int = limited(128, AT_LEAST_1)
+    """Width of the layers after the sum."""
 
 
 @dataclass(kw_only=True, slots=True)

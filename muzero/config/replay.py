@@ -126,6 +126,9 @@ class ReanalyzeConfig:
     """With `positions=imagined` and a learned model: up to this trust, all work goes to
     [refreshing the returns](grids.md#reanalyze) of stored episodes. Imagination takes over
     gradually, and completely halfway from there to 1. Null always imagines."""
+    recent_fraction: float = limited(0.0, Range(0, 1, high_open=True))
+    """Fraction of the refreshed returns that come from the newest 15 % of the buffer. The others
+    come from all of it."""
     horizon: int = limited(8, AT_LEAST_1)
     """With `positions=imagined`: the most moves of an imagined episode."""
     imagined_per_sample: int = limited(4, AT_LEAST_1)

@@ -29,6 +29,7 @@ from muzero.config.networks import (
     MLPConfig,
     NetworkConfig,
     ResNetConfig,
+    SpritesConfig,
     TableConfig,
 )
 from muzero.config.replay import ReanalyzeConfig, ReplayConfig, TargetsConfig
@@ -354,6 +355,7 @@ NETWORKS: dict[str, type[NetworkConfig]] = {
     "mlp": MLPConfig,
     "resnet": ResNetConfig,
     "table": TableConfig,
+    "sprites": SpritesConfig,
     "custom": CustomNetworkConfig,
 }
 RUNTIMES: dict[str, type[RuntimeConfig]] = {"local": RuntimeConfig, "ray": RayRuntimeConfig}

@@ -8,6 +8,7 @@ import math
 from collections.abc import Iterator
 
 from muzero.config.algorithms import algorithm_problems
+from muzero.config.checks import layouts
 from muzero.config.checks.data import data_problems
 from muzero.config.checks.evaluation import evaluation_problems, gatekeeping_problems
 from muzero.config.checks.facts import Facts
@@ -186,6 +187,8 @@ def _search(config: Config, facts: Facts) -> Iterator[str]:
                 "search.pipelined is true with search.dynamics='rules', whose moves are made by "
                 "one thread at a time; set pipelined to false"
             )
+    if config.env.has_sprites:
+        yield from layouts.sprite_problems(config)
     if search.dynamics == "rules":
         if config.env.kind == "atari":
             yield (

@@ -94,6 +94,8 @@ def search_files(
             if module is policy:
                 _compare_with_agent(policy, outputs, played, latent)
         texts = meanings(name, own_meanings)
+        if builder.spec.sprites is not None:
+            texts["observation"] = "The table of sprites; see frame.description."
         models[name] = {
             "file": f"{name}.onnx",
             "inputs": _signature(texts, _arrays(module.inputs, inputs)),

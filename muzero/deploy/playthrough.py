@@ -64,7 +64,8 @@ def play_through(agent: Agent, env: Any, steps: Preprocessing) -> Playthrough:
         action, recent = None, list[Arrays]()
         for _ in range(min(LONGEST_EPISODE, NUM_POSITIONS - len(inputs))):
             choice = agent.choose(observation, info, previous_action=action)
-            frame = _frame_inputs(steps, observation, info, action)
+            seen = observation if steps.spec.sprites is None else frames.newest[0]
+            frame = _frame_inputs(steps, seen, info, action)
             recent = [*recent[1:], frame] if recent else [frame] * num_frames
             inputs.append(frame if num_frames == 1 else _stacked(recent))
             masks.append(_mask(steps, observation, info))

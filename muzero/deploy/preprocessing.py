@@ -5,7 +5,7 @@ verifies their description. They are read from the converters that the agent its
 """
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
 import numpy as np
@@ -83,8 +83,12 @@ class Preprocessing:
     @classmethod
     def of(cls, config: EnvConfig, spec: EnvSpec, env: Any) -> "Preprocessing":
         """Returns the steps of an agent whose `make_env` returned `env`."""
+        space = env.observation_space
+        if config.has_sprites:  # tracking keeps state, so it cannot be a part of a model
+            space = spaces.Box(-np.inf, np.inf, spec.frame_shape, np.float32)
         if isinstance(config, GymConfig):
-            return _of_gym(config, spec)
+            steps = _of_gym(config, spec)
+            return replace(steps, blocks=(_unchanged(space, spec),)) if config.sprites else steps
         mirror = None
         if isinstance(config, OpenSpielConfig):
             from muzero.envs.open_spiel.games.features import (
@@ -92,20 +96,22 @@ class Preprocessing:
             )
 
             mirror = numbering_of(config).mirror
-        space = env.observation_space
-        block = Block(
-            fields=(Field("observation", (), space),),
-            input_shape=space.shape,
-            shape=space.shape,
-            dtype="uint8" if spec.frame_dtype == np.uint8 else "float32",
-        )
         return cls(
             spec=spec,
-            blocks=(block,),
+            blocks=(_unchanged(space, spec),),
             actions=GymActions(spec.name, env.action_space),
             action_fields=(Field("action", (), env.action_space),),
             player_1_actions=None if mirror is None else mirror.tolist(),
         )
+
+
+def _unchanged(space: spaces.Box, spec: EnvSpec) -> Block:
+    return Block(
+        fields=(Field("observation", (), space),),
+        input_shape=space.shape,
+        shape=space.shape,
+        dtype="uint8" if spec.frame_dtype == np.uint8 else "float32",
+    )
 
 
 def _of_gym(config: GymConfig, spec: EnvSpec) -> Preprocessing:

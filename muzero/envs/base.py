@@ -12,6 +12,7 @@ import numpy.typing as npt
 
 from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
 from muzero.envs.layout import FrameLayout
+from muzero.envs.sprites.table import Sprites
 from muzero.envs.symmetry import Symmetries
 from muzero.envs.task.board import Board
 from muzero.envs.task.counts import Counts
@@ -92,6 +93,8 @@ class EnvSpec:
     """Likewise, for a single-player task on a grid."""
     table: Table | None = field(default=None, compare=False)
     """Likewise, for a single-player task with a row for each entity."""
+    sprites: Sprites | None = field(default=None, compare=False)
+    """Likewise, for a screen of flat colours."""
     custom_layout: CustomLayout | None = field(default=None, compare=False)
     """Likewise, for the layout of a custom network."""
     notes: tuple[str, ...] = field(default=(), compare=False)
@@ -126,9 +129,9 @@ class EnvSpec:
             )
 
     @property
-    def entities(self) -> Grid | Table | CustomLayout | None:
+    def entities(self) -> Grid | Table | Sprites | CustomLayout | None:
         """The cells or rows of a single-player task, if its network reads them."""
-        return self.grid or self.table or self.custom_layout
+        return self.grid or self.table or self.sprites or self.custom_layout
 
     @property
     def observation_shape(self) -> tuple[int, ...]:

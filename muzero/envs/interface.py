@@ -17,6 +17,7 @@ from muzero.config.environments import EnvConfig, GymConfig
 from muzero.config.schema import Config
 from muzero.config.supports import fit_supports
 from muzero.envs.base import EnvSpec
+from muzero.envs.sprites.table import Sprites
 from muzero.envs.symmetry import Symmetries
 from muzero.envs.task.board import Board, from_plain
 from muzero.envs.task.counts import Counts
@@ -46,6 +47,8 @@ RANDOM_SCORE = "random_score"
 """The mean score of random play and its standard error, for the run's verdict."""
 FOUND_HISTORY = "found_history"
 """Present if the run, and not its command, decided that the agent sees its history."""
+PROBE_STEPS = "probe_steps"
+"""The steps of random play that count against `replay.max_env_steps`."""
 INHERITED = "inherited"
 """Until a new run's config is complete: the entries that it takes from `init_from`."""
 
@@ -54,6 +57,12 @@ def saved_interface(config: EnvConfig) -> dict[str, Any]:
     """Returns the description, which must not be modified. Empty for runs saved without one."""
     with reading_interface():
         return {} if config.interface is None else _parse(config.interface)
+
+
+def selfplay_budget(config: Config) -> int | None:
+    """Returns the part of `replay.max_env_steps` that the probe has left for self-play."""
+    budget = config.replay.max_env_steps
+    return budget and budget - int(saved_interface(config.env).get(PROBE_STEPS, 0))
 
 
 def with_interface(config: AnyConfig, **entries: Any) -> AnyConfig:
@@ -172,6 +181,8 @@ def with_derived(spec: EnvSpec, derived: dict[str, Any]) -> EnvSpec:
             spec = replace(spec, grid=kind(**from_plain(derived["grid"])))
         if "table" in derived:
             spec = replace(spec, table=Table(**from_plain(derived["table"])))
+        if "sprites" in derived:
+            spec = replace(spec, sprites=Sprites(**from_plain(derived["sprites"])))
         if "custom" in derived:
             spec = replace(spec, custom_layout=CustomLayout(**derived["custom"]))
         if "symmetries" in derived:

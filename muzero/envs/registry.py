@@ -16,6 +16,7 @@ from muzero.envs.interface import (
     saved_interface,
     with_interface,
 )
+from muzero.envs.sprites.spec import with_sprites
 from muzero.envs.states import ChanceRules
 from muzero.host.extras import install_extra
 
@@ -51,16 +52,31 @@ def make_env(config: EnvConfig, batch_size: int, *, pausable: bool = False) -> B
     """
     if batch_size < 1:
         raise ValueError(f"batch_size={batch_size} must be at least 1")
+    if config.has_sprites:
+        from muzero.envs.sprites.batched import SpriteEnv  # imports Numba, which is slow
+
+        spec = make_spec(config)
+        return SpriteEnv(make_screens(config, batch_size), spec)
     module, class_name = _adapter(config)
     options = {"pausable": pausable} if isinstance(config, AtariConfig) else {}
     env: BatchedEnv = getattr(module, class_name)(config, batch_size, **options)
     return env
 
 
+def make_screens(config: EnvConfig, batch_size: int) -> BatchedEnv:
+    """Creates environments whose frames are the screens that `env.sprites` reads."""
+    if isinstance(config, GymConfig):
+        return make_env(replace(config, sprites=False), batch_size)
+    from muzero.envs.atari_screens import AtariScreens
+
+    assert isinstance(config, AtariConfig)
+    return AtariScreens(config, batch_size)
+
+
 def make_spec(config: EnvConfig) -> EnvSpec:
     """Returns the environment's spec without keeping it open. Raises as `make_env` does."""
     module, _ = _adapter(config)
-    return as_trained(config, module.make_spec(config))
+    return as_trained(config, with_sprites(config, module.make_spec(config)))
 
 
 def why_seats(config: EnvConfig) -> str | None:
@@ -105,7 +121,9 @@ def describe_env(config: AnyConfig) -> AnyConfig:
         config = module.describe_env(config)
     if inherited:
         config = with_interface(config, **inherited, **{INHERITED: inherited})
-    return with_interface(config, spec=describe_spec(config, module.make_spec(config)))
+    return with_interface(
+        config, spec=describe_spec(config, with_sprites(config, module.make_spec(config)))
+    )
 
 
 @overload

@@ -54,7 +54,7 @@ class Stage(Protocol):
     steps_per_second: float
     """Real-time playback speed."""
     remark: str
-    """The reason why there is no image; otherwise empty."""
+    """The reason why there is no image, or the legend of its marks; otherwise empty."""
 
     def reset(self, seed: int) -> Scene:
         """Starts an episode."""
@@ -253,6 +253,10 @@ def _format_action(action: Any) -> str:
 
 def make_stage(config: EnvConfig, spec: EnvSpec) -> Stage:
     """Creates the rendering environment. Raises ValueError if that is not possible."""
+    if config.has_sprites:
+        from muzero.envs.sprites.stage import SpriteStage  # imports Numba, which is slow
+
+        return SpriteStage(config, spec)
     if isinstance(config, GymConfig):
         return GymStage(config, spec)
     assert isinstance(config, AtariConfig), f"{config.kind} is played, not watched"

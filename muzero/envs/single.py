@@ -14,7 +14,7 @@ from muzero.envs.base import EnvSpec
 from muzero.envs.gym.creation import make_gym
 from muzero.envs.gym.wrappers import AnyEnv, with_masks
 from muzero.envs.registry import make_env, make_spec
-from muzero.envs.rendering import AtariStage, Scene
+from muzero.envs.rendering import AtariStage, Scene, Stage
 from muzero.envs.single_seats import SeatEnv
 
 logger = logging.getLogger(__name__)
@@ -41,6 +41,11 @@ def make_single(config: EnvConfig, render_mode: str | None = None) -> AnyEnv:
         from muzero.envs.open_spiel.single import GameEnv  # OpenSpiel is imported only here
 
         return GameEnv(config)
+    if isinstance(config, AtariConfig) and config.sprites:
+        from muzero.envs.sprites.stage import ScreenStage  # imports Numba, which is slow
+
+        stage = ScreenStage(config)
+        return AtariGame(stage.spec, stage)
     if isinstance(config, AtariConfig):
         return AtariGame(spec, AtariStage(config, spec))
     assert isinstance(config, GymConfig), f"no single-environment adapter for {config.kind}"
@@ -59,7 +64,7 @@ class AtariGame(gymnasium.Env[npt.NDArray[np.uint8], Any]):
     metadata = {"render_modes": ["rgb_array"]}  # noqa: RUF012  (Gymnasium's own form)
     render_mode = "rgb_array"
 
-    def __init__(self, spec: EnvSpec, stage: AtariStage):
+    def __init__(self, spec: EnvSpec, stage: Stage):
         self._stage, self._limit, self._num_steps = stage, spec.max_episode_steps, 0
         self.observation_space = spaces.Box(0, 255, spec.frame_shape, np.uint8)
         self.action_space = spaces.Discrete(len(stage.actions))

@@ -1,4 +1,4 @@
-"""Draws the states that the model of a grid imagines along a line of moves, above the real ones.
+"""Draws the states that the model of a grid or of sprites imagines along a line of moves.
 
 Shapes: `T` moves, `H, W` grid size, `P` planes, `S` bits of a state, `*F` shape of a frame.
 """
@@ -10,7 +10,7 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from mcts.base import ROOT_INDEX, BoolArray, Selection
+from mcts.base import ROOT_INDEX, BoolArray, FloatArray, Selection
 from muzero.envs.rendering import Image
 from muzero.envs.task.grid import Grid
 from muzero.inference.local import LocalModel
@@ -25,6 +25,23 @@ def grid_model(model: object) -> LocalModel | None:
     return model if isinstance(model, LocalModel) and model.spec.grid is not None else None
 
 
+def sprite_model(model: object) -> LocalModel | None:
+    """Returns a search model if it predicts the motion of sprites, and otherwise None."""
+    return model if isinstance(model, LocalModel) and model.spec.sprites is not None else None
+
+
+def imagine_line(model: LocalModel, frame: npt.NDArray[Any], actions: Sequence[int]) -> FloatArray:
+    """Returns the states `[T, S]` after each action. It overwrites the root of the first tree."""
+    assert model.spec.entities is not None
+    root = np.array([ROOT_INDEX], np.int32)
+    states = np.zeros((len(actions), model.spec.entities.size), np.float32)
+    model.roots(frame[None])
+    for state, action in zip(states, actions, strict=True):
+        model.recurrent(Selection(root, root, np.array([action], np.int32), root))
+        state[:] = model.read_nodes(root, root)[0, : len(state)]
+    return states
+
+
 def draw_line(
     model: LocalModel, frames: Sequence[npt.NDArray[Any]], actions: Sequence[int]
 ) -> Image:
@@ -37,14 +54,10 @@ def draw_line(
         frames: The real frames `[*F]` before the first move and after each, as far as they exist.
         actions: `[T]`.
     """
-    grid, root = model.spec.grid, np.array([ROOT_INDEX], np.int32)
+    grid = model.spec.grid
     assert grid is not None
     real = grid.states(np.stack(frames), getattr(model.spec, "layout", None))
-    model.roots(frames[0][None])
-    imagined = [real[0]]
-    for action in actions:
-        model.recurrent(Selection(root, root, np.array([action], np.int32), root))
-        imagined.append(model.read_nodes(root, root)[0, : grid.size] > 0.5)
+    imagined = [real[0], *(imagine_line(model, frames[0], actions) > 0.5)]
     columns = []
     for number, state in enumerate(imagined):
         truth = real[number] if number < len(real) else None

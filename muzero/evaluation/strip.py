@@ -4,6 +4,7 @@ import json
 import logging
 import time
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -12,9 +13,10 @@ import numpy as np
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.base import EnvSpec
 from muzero.envs.rendering import Scene, Stage, make_stage
+from muzero.envs.sprites.drawing import LEGEND, draw_paths
 from muzero.envs.stacking import FrameStack
 from muzero.evaluation.agent import BatchedAgent
-from muzero.evaluation.imagined_line import draw_line, grid_model
+from muzero.evaluation.imagined_line import draw_line, grid_model, imagine_line, sprite_model
 from muzero.host.durable import replace_file
 from muzero.inference.local import LocalModel
 from muzero.metrics.png import png_url
@@ -53,7 +55,7 @@ def keep_strip(
         seed: Seed with which the batch of environments was reset.
         actions: Actions of the first episode of the first environment.
         step: Learner step of the agent.
-        agent: The evaluated agent, for a batched simulator and for the model of a grid.
+        agent: The evaluated agent, for a batched simulator and for its model's predictions.
     """
     try:
         title = f"the first evaluated episode of learner step {step}"
@@ -64,7 +66,11 @@ def keep_strip(
                 title, choose = f"an episode of learner step {step}", _live(spec, agent)
             else:
                 choose = _recorded(spec, actions)
-            stage, model = make_stage(config, spec), grid_model(getattr(agent, "model", None))
+            if spec.sprites is not None:
+                title += f". {LEGEND}"
+            stage = make_stage(config, spec)
+            model = getattr(agent, "model", None)
+            model = grid_model(model) or sprite_model(model)
             positions = _play(stage, _stage_seed(config, seed), choose, len(actions), model)
         path.parent.mkdir(parents=True, exist_ok=True)
         # Write atomically, because the run's report reads this file.
@@ -112,12 +118,14 @@ def _play(
     shown, end = _shown(length), time.monotonic() + _MAX_SECONDS
     score, frames, actions = 0.0, [], []
     positions: dict[int, dict[str, Any]] = {}
+    scenes: dict[int, Scene] = {}
     try:
         scene = stage.reset(seed)
         for number in range(length):
             action = choose(number, scene)
             if number in shown:
                 positions[number] = _picture(scene) | _caption(number, score, stage.named(action))
+                scenes[number] = scene
             if model is not None:
                 frames.append(scene.frame.copy())
                 actions.append(action)
@@ -131,7 +139,13 @@ def _play(
         stage.close()
     # The model does not learn the state after an end, so the last move is left out.
     for number, position in positions.items():
-        if model is not None and (line := actions[:-1][number : number + IMAGINED_MOVES]):
+        if model is None or not (line := actions[:-1][number : number + IMAGINED_MOVES]):
+            continue
+        scene = scenes[number]
+        if model.spec.sprites is not None and not isinstance(scene.picture, str):
+            marked = draw_paths(scene.picture, imagine_line(model, scene.frame, line))
+            position |= _picture(replace(scene, picture=marked))
+        else:
             position["imagined"] = png_url(draw_line(model, frames[number:][: len(line) + 1], line))
     return [*positions.values(), last]
 

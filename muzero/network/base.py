@@ -13,6 +13,7 @@ import torch
 from torch import Tensor, nn
 
 from muzero.envs.actions import PLAIN, ActionSpec
+from muzero.envs.sprites.table import Sprites
 from muzero.envs.symmetry import Symmetries
 from muzero.envs.task.board import Board
 from muzero.envs.task.counts import Counts
@@ -63,6 +64,8 @@ class NetworkSpec:
     """What it needs on a single-player grid."""
     table: Table | None = field(default=None, compare=False, repr=False)
     """Likewise, for a single-player task with a row for each entity."""
+    sprites: Sprites | None = field(default=None, compare=False, repr=False)
+    """Likewise, for a screen of flat colours."""
     custom_layout: CustomLayout | None = field(default=None, compare=False, repr=False)
     """Likewise, for the layout of a custom network."""
     is_binary: bool = False
@@ -83,9 +86,9 @@ class NetworkSpec:
     """Lowest and highest return, in training units. Supports without a set range fit them."""
 
     @property
-    def entities(self) -> Grid | Table | CustomLayout | None:
+    def entities(self) -> Grid | Table | Sprites | CustomLayout | None:
         """The cells or rows of a single-player task, if its network reads them."""
-        return self.grid or self.table or self.custom_layout
+        return self.grid or self.table or self.sprites or self.custom_layout
 
 
 class NetworkOutput(NamedTuple):

@@ -15,6 +15,7 @@ from muzero.network.boards import network as boards
 from muzero.network.encoders.choice import choose_encoder, is_packed
 from muzero.network.encoders.images import IMAGE_ENCODERS
 from muzero.network.grids import network as grids
+from muzero.network.sprites import network as sprites
 from muzero.network.tables import network as tables
 
 
@@ -99,6 +100,7 @@ MODELS = (
     Model("BoardNetwork", "resnet", "changes", ("conv",), boards.build, (), boards.problems),
     Model("GridNetwork", "resnet", "changes", ("grid",), grids.build, (PARTS,), grids.problems),
     Model("TableNetwork", "table", "changes", ("auto",), tables.build, (PARTS,), tables.problems),
+    Model("SpriteNetwork", "sprites", "changes", ("auto",), sprites.build, (), sprites.problems),
     Model("network.target", "custom", "latent", ("auto",), custom.build, (PARTS,)),
     Model("network.target", "custom", "changes", ("auto",), custom.build, (PARTS,)),
     Model(
@@ -164,7 +166,7 @@ def unsupported(choice: Choice, spec: NetworkSpec) -> str:
         choice.changes_for(model)
         for model in MODELS
         # Do not advise what needs code, another kind of observation or a rare kind of game.
-        if (model.backbone == choice.backbone or model.backbone not in ("table", "custom"))
+        if (model.backbone == choice.backbone or model.backbone in ("mlp", "resnet"))
         and (model.backbone != "resnet" or has_image)
         and (model.transition not in ("frames", "changes") or model.transition == choice.transition)
     ]

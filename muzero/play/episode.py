@@ -1,6 +1,7 @@
 """An episode that the agent plays step by step while the user watches."""
 
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -96,6 +97,12 @@ class Episode(Versioned):
             self.actions.append(analysis.move)
             self.values.append(analysis.value)
             self.scores[player] += self.scene.score
+            if not isinstance(self.scene.picture, str):
+                held = [analysis.move] * PLANNED_MOVES
+                marked = self.analyst.draw_motion(
+                    self.scene.picture, self.scene.frame, held, self.step
+                )
+                self.scene = replace(self.scene, picture=marked)
             if self._frames:
                 self._frames = [*self._frames[-MEMORY:], self.scene.frame.copy()]
                 self._imagined = self._imagine(analysis)

@@ -342,7 +342,8 @@ class ReplayBuffer:
 
     def episodes(self, count: int) -> tuple[IndexArray, RootPositions]:
         """Return the indices and the moves of random whole segments, of about `count` positions."""
-        rows, is_last = self.storage.random_segments(count, self._generator)
+        recent = self.imagined.recent_fraction if self.imagined else 0.0
+        rows, is_last = self.storage.random_segments(count, self._generator, recent)
         columns = self.storage.columns
         moves = StoredMoves(
             action=columns["action"][rows],

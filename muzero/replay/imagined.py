@@ -10,6 +10,7 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
+from muzero.envs.sprites.table import Sprites
 from muzero.envs.task.custom import CustomLayout
 from muzero.envs.task.grid import Grid
 from muzero.envs.task.table import Table
@@ -22,7 +23,9 @@ _FIRST_FIELDS = ("state", "legal", "policy", "value", "weight")
 """The fields of a checkpoint that does not list them."""
 
 
-def imagined_dtype(entities: Grid | Table | CustomLayout, num_actions: int) -> np.dtype[np.void]:
+def imagined_dtype(
+    entities: Grid | Table | Sprites | CustomLayout, num_actions: int
+) -> np.dtype[np.void]:
     """Returns the record of one position: its state, legal actions and targets."""
     return np.dtype(
         [
@@ -61,7 +64,10 @@ class ImaginedPool:
         batch_size: int,
         per_sample: int,
         min_trust: float | None = None,
+        recent_fraction: float = 0.0,
     ) -> None:
+        self.recent_fraction = recent_fraction
+        """See `ReanalyzeConfig.recent_fraction`."""
         self.trust = 0.0
         """That of the weights which made the latest targets."""
         self._records = np.zeros(BATCHES_KEPT * batch_size * per_sample, dtype)

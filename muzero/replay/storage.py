@@ -25,6 +25,8 @@ IndexArray = npt.NDArray[np.int64]
 Span = tuple[slice, slice]  # buffer rows, and the matching slice of the requested rows
 
 NO_GENERATION = -1
+RECENT = 0.15
+"""The newest segments, as a fraction of all. Uniform sampling would train least on those."""
 
 
 class StoredSegment(NamedTuple):
@@ -320,15 +322,18 @@ class Storage:
         )
 
     def random_segments(
-        self, count: int, rng: np.random.Generator
+        self, count: int, rng: np.random.Generator, recent_fraction: float
     ) -> tuple[IndexArray, npt.NDArray[np.bool_]]:
         """Return `count` or more rows of whole segments, and which are the last of theirs.
 
-        Segments are sampled uniformly, so that positions are too. At least one must be sampleable.
+        Segments are sampled uniformly, except that `recent_fraction` (below 1) of them come from
+        the `RECENT` ones. At least one must be sampleable.
         """
         rows = []
         while count > 0:
-            segment = self.segments[rng.integers(len(self.segments))]
+            is_recent = recent_fraction > 0.0 and rng.random() < recent_fraction
+            first = int((1.0 - RECENT) * len(self.segments)) if is_recent else 0
+            segment = self.segments[rng.integers(first, len(self.segments))]
             own = (segment.row + np.arange(segment.first, segment.length)) % self.capacity
             if self.columns["sampleable"][own].any():
                 rows.append(own)

@@ -7,7 +7,7 @@ from muzero.checkpoint import Checkpoint
 from muzero.config.checks.facts import Facts
 from muzero.config.checks.learning import steps_to_fill
 from muzero.config.networks import CustomNetworkConfig
-from muzero.envs.interface import check_settings
+from muzero.envs.interface import PROBE_STEPS, check_settings, saved_interface
 from muzero.runtime.assembly.components import Builder
 
 logger = logging.getLogger(__name__)
@@ -66,7 +66,7 @@ def check_data(checkpoint: Checkpoint, builder: Builder) -> None:
         return
     leasing = checkpoint.json("state").get("leasing")  # a fleet's totals over all actors
     selfplay = leasing or checkpoint.json("selfplay_state")
-    played = selfplay["totals"]["env_steps"]
+    played = selfplay["totals"]["env_steps"] + saved_interface(config.env).get(PROBE_STEPS, 0)
     facts = Facts(num_players=spec.num_players, max_episode_steps=spec.max_episode_steps)
     needed = played + steps_to_fill(config, facts)
     if needed > limit:

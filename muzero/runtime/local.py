@@ -11,6 +11,7 @@ from torch import Tensor
 from muzero.checkpoint import Checkpoint, CheckpointError
 from muzero.config.schema import Config
 from muzero.data.dataset import Dataset
+from muzero.envs.interface import selfplay_budget
 from muzero.metrics import Stopwatch
 from muzero.runtime import snapshot
 from muzero.runtime.assembly.components import Builder
@@ -224,7 +225,8 @@ class LocalRuntime(Runtime):
         Over several steps, variations in speed average out, so neither side waits. With reanalyze
         the result is 1, because there is at most one lease per tick.
         """
-        num_games, limit = self.config.selfplay.num_games, self.config.replay.max_env_steps
+        num_games = self.config.selfplay.num_games
+        limit = selfplay_budget(self.config)
         if self.reanalyze is not None:
             return 1
         num_moves = math.ceil(STEPS_PER_TICK / (num_games * self._steps_per_position))
@@ -254,15 +256,16 @@ class LocalRuntime(Runtime):
 
     def _note_end_of_data(self) -> None:
         """Ends self-play if another step of all environments would exceed the step budget."""
-        limit, limiter = self.config.replay.max_env_steps, self.replay.limiter
+        limit = selfplay_budget(self.config)
+        limiter = self.replay.limiter
         played = self.totals.env_steps
         if limit is None or limiter.ended or played + self.config.selfplay.num_games <= limit:
             return
         limiter.ended = True
         self._log(
             f"Self-play has ended after {played} environment steps "
-            f"(replay.max_env_steps={limit}); learning continues on the {self.replay.size} "
-            "positions in the replay buffer."
+            f"(replay.max_env_steps={self.config.replay.max_env_steps}); learning continues on "
+            f"the {self.replay.size} positions in the replay buffer."
         )
 
     def _begin_collection(self, num_moves: int = 1) -> Lease | None:

@@ -182,7 +182,12 @@ def make_agent(
 def add_translator(builder: Builder, agent: Agent) -> None:
     """Lets an agent that searches take its environment's own observations."""
     config = builder.config
-    if isinstance(config.env, GymConfig):
+    if config.env.has_sprites:
+        from muzero.evaluation.sprite_translator import SpriteTranslator  # needs Gymnasium
+
+        agent.translator = sprites = SpriteTranslator(config.env, builder.spec)
+        agent.histories = sprites.histories
+    elif isinstance(config.env, GymConfig):
         from muzero.evaluation.gym_translator import GymTranslator  # other games need no Gymnasium
 
         agent.translator = translator = GymTranslator(config.env)

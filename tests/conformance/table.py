@@ -37,7 +37,11 @@ ADAPTERS = {
 }
 OTHER_CLASSES = {
     **dict.fromkeys(("Tour", "Knapsack", "Jobs"), "it is an example problem, not an adapter"),
-    "AtariEnv": "it runs only the ROMs of ale-py, so it cannot present the task",
+    **dict.fromkeys(
+        ("AtariEnv", "AtariScreens"),
+        "it runs only the ROMs of ale-py, so it cannot present the task",
+    ),
+    "SpriteEnv": "it only converts the screens of another adapter",
     "SeatBatch": "it only batches the games of the adapters with seats",
     **dict.fromkeys(
         ("AtariGame", "FirstOfBatch", "GameEnv", "SeatEnv"),
@@ -89,7 +93,7 @@ REJECTED = (
     Exemption("parallel-(?!seats).*", r"move simultaneously, which needs (\S+)"),
     Exemption("aec-(?!seats).*-1", r"has 1 player, which needs (\S+)"),
     Exemption(".*-action_values-2", r"needs one player.*; use (\S+)"),
-    Exemption("open_spiel-muzero-1", r"needs two players, a grid or a table.*; use (\S+)"),
+    Exemption("open_spiel-muzero-1", r"needs two players, a grid, a table or sprites.*; use (\S+)"),
 )
 """The cells whose runs cannot start. The first row that matches applies."""
 

@@ -77,7 +77,10 @@ def test_random_play_keeps_many_images_only_if_they_have_tiles(command, has_tile
         ((*WALK, "algorithm=action_values"), 0.1),
         ((*odd("slippery"), "algorithm=action_values"), 0.0),
         (("env=gym", "env.id=CartPole-v1"), 0.0),
-        pytest.param(("env=atari", "env.game=breakout"), 0.1, marks=pytest.mark.atari),
+        pytest.param(("env=atari", "env.game=breakout"), 0.5, marks=pytest.mark.atari),
+        pytest.param(
+            ("env=atari", "env.game=breakout", "env.sprites=false"), 0.1, marks=pytest.mark.atari
+        ),
     ],
 )
 def test_loops_have_a_cost_unless_they_earn_rewards_or_chance_ends_them(command, cost):

@@ -62,6 +62,7 @@ ELSEWHERE = {
     "ReanalyzeConfig.horizon",  # on grids: tests/grids
     "ReanalyzeConfig.imagined_per_sample",
     "ReanalyzeConfig.min_trust",
+    "ReanalyzeConfig.recent_fraction",
     "ReanalyzeConfig.max_depth",
     "ReanalyzeConfig.temperature",
     "ReanalyzeConfig.imagined_lambda",

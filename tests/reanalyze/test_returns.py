@@ -122,3 +122,12 @@ def test_pool_of_a_release_without_returns_is_restored():
     records = pool.sample(50, np.random.default_rng(0))
     assert set(records["value"].ravel()) == {1, 2, 3}
     assert records["state"].all() and not records["is_real"].any() and pool.imagines_next()
+
+
+@pytest.mark.parametrize("fraction", [0.0, 0.6])
+def test_recent_segments_are_refreshed_more_often(replay, fraction):
+    replay.imagined.recent_fraction = fraction
+    starts = [(each.row + each.first) % 300 for each in replay.storage.segments]
+    counts = np.bincount(replay.episodes(20_000)[0], minlength=300)[starts]
+    newer = counts[len(starts) // 2 :].sum() / counts.sum()
+    assert newer == pytest.approx(fraction + (1 - fraction) / 2, abs=0.04)

@@ -128,11 +128,11 @@ def test_network_follows_from_the_observations_and_the_device(command, expected)
 
 
 @pytest.mark.atari
-def test_atari_gets_action_values_and_keeps_explicit_settings():
+def test_atari_pixels_get_action_values_and_keep_explicit_settings():
     config = adapted("env=atari env.game=pong runtime.device=cpu env.screen_size=100")
     assert (config.network.action_values, config.network.encoder) == (True, "glimpse")
     assert (config.env.num_stacked_frames, config.replay.capacity) == (2, 100_000)
-    large = adapted("env=atari env.game=pong network.size=large")
+    large = adapted("env=atari env.game=pong env.sprites=false network.size=large")
     assert (large.env.screen_size, large.network.embedding_size) == (84, 128)
     assert adapted("env=atari env.game=pong network.num_blocks=1").network.kind == "resnet"
 
@@ -148,14 +148,15 @@ def test_atari_gets_action_values_and_keeps_explicit_settings():
     ],
 )
 def test_short_atari_runs_get_long_returns(settings, td_steps):
-    config = adapted(f"env=atari env.game=pong runtime.device=cpu {settings}")
+    config = adapted(f"env=atari env.game=pong runtime.device=cpu env.sprites=false {settings}")
     assert config.targets.td_steps == config.learner.num_unroll_steps == td_steps
 
 
 @pytest.mark.atari
 @pytest.mark.parametrize(("budget", "ratio"), [(100_000, 12.2), (500_000, 3.1)])
 def test_atari_keeps_the_replay_ratios_of_the_recorded_results(budget, ratio):
-    config = adapted(f"env=atari env.game=pong runtime.device=cpu replay.max_env_steps={budget}")
+    pixels = "env=atari env.game=pong runtime.device=cpu env.sprites=false"
+    config = adapted(f"{pixels} replay.max_env_steps={budget}")
     assert config.replay.samples_per_insert == ratio
 
 

@@ -8,7 +8,7 @@ from muzero.config.schema import Config
 IMAGINATION = (
     *("reanalyze.min_trust", "reanalyze.horizon", "reanalyze.imagined_per_sample"),
     *("reanalyze.max_depth", "reanalyze.temperature", "reanalyze.imagined_lambda"),
-    *("reanalyze.imagined_epsilon", "reanalyze.imagined_revisit_cost"),
+    *("reanalyze.imagined_epsilon", "reanalyze.imagined_revisit_cost", "reanalyze.recent_fraction"),
 )
 """The settings of `reanalyze.positions=imagined`."""
 _OF_STORED_TARGETS = (
@@ -43,6 +43,18 @@ def problems(config: Config) -> Iterator[str]:
         yield (
             "search.dynamics is 'rules', which a custom layout does not support; set it to learned"
         )
+
+
+def sprite_problems(config: Config) -> Iterator[str]:
+    """Yields a message for each setting that conflicts with `env.sprites`."""
+    for name, value, needed in (
+        ("network", config.network.kind, "sprites"),
+        ("search.dynamics", config.search.dynamics, "learned"),
+        ("env.num_stacked_frames", config.env.num_stacked_frames, 1),
+        ("data.paths", config.data.paths, []),
+    ):
+        if value != needed:
+            yield f"env.sprites is true, which needs {name}={needed}; set it, or env.sprites=false"
 
 
 def unused(config: Config) -> Unused:

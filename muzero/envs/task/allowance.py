@@ -30,7 +30,8 @@ class Allowance:
         """Simulator steps so far; a repeated action counts each time."""
         budget = config.replay.max_env_steps
         self._budget = None if budget is None else int(BUDGET_FRACTION * budget)
-        self._num_moves = min(NUM_MOVES, MOVES_PER_WARMUP_MOVE * config.replay.min_size)
+        self.num_moves = min(NUM_MOVES, MOVES_PER_WARMUP_MOVE * config.replay.min_size)
+        """The usual length of a session of random play."""
         self._num_rows = min(NUM_ROWS, config.selfplay.num_games)
 
     def take(self, count: int, cost: int, least: int = 1) -> int:
@@ -46,27 +47,27 @@ class Allowance:
         """Plays whole episodes, if the budget allows."""
         if not isinstance(env, GymConfig):  # its scales follow from its rules
             if self._budget is None:
-                return self._play(env, self._num_moves, self._num_rows)
-            return self._play(env, max(min(self._num_moves, self._budget), 1), 1)
+                return self._play(env, self.num_moves, self._num_rows)
+            return self._play(env, max(min(self.num_moves, self._budget), 1), 1)
 
         spec = make_spec(env)
         size = simulator_size(env, spec)
-        most = LONG_PROBE * self._num_moves
+        most = LONG_PROBE * self.num_moves
         limit = min(spec.max_episode_steps or most, LONGEST_EPISODE)
         if self._budget is not None:
             left = max(self._left // repeat_of(env), 1)
-            num_moves = min(self._num_moves, max(left // 2, 1))
+            num_moves = min(self.num_moves, max(left // 2, 1))
             # One game at a time leaves the fewest episodes unfinished, but the environments of a
             # simulator may differ.
             rows = max(min(self._num_rows, num_moves // limit), 1) if spec.is_batched else 1
             rows = whole_batch(rows, size)
             return self._play(env, num_moves, rows, min(left, rows * limit))
 
-        played = self._play(env, self._num_moves, whole_batch(self._num_rows, size))
+        played = self._play(env, self.num_moves, whole_batch(self._num_rows, size))
         if played.finished >= 0.5:
             return played
         rows = whole_batch(max(1, min(self._num_rows, most // limit)), size)
-        return self._play(env, self._num_moves, rows, rows * limit)
+        return self._play(env, self.num_moves, rows, rows * limit)
 
     def count_ends(self, env: GymConfig, repeats: Sequence[int]) -> dict[int, int]:
         """Counts terminated episodes for each action repeat, all with the same simulator steps.
@@ -76,7 +77,7 @@ class Allowance:
         limit = min(
             make_spec(replace(env, action_repeat=1)).max_episode_steps or 0, LONGEST_EPISODE
         )
-        each = LONG_PROBE * self._num_moves
+        each = LONG_PROBE * self.num_moves
         rows = self._num_rows
         unit = max(repeats)
         if self._budget is not None:

@@ -11,6 +11,7 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
+from muzero.envs.sprites.table import Sprites
 from muzero.envs.symmetry import IndexArray, Symmetries
 from muzero.envs.task.counts import Counts
 from muzero.envs.task.grid import Grid
@@ -62,7 +63,7 @@ class Board:
         return int(self.options[self.squares[..., 0] < self.height * self.width].max()) + 1
 
 
-def to_plain(described: Board | Counts | Grid | Table | Symmetries) -> dict[str, Any]:
+def to_plain(described: Board | Counts | Grid | Table | Sprites | Symmetries) -> dict[str, Any]:
     """Converts a description to JSON types. Tables are compressed, since chess has large ones."""
     values = {each.name: getattr(described, each.name) for each in fields(described)}
     return {name: _packed(x) if isinstance(x, np.ndarray) else x for name, x in values.items()}

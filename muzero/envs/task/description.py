@@ -9,6 +9,7 @@ import numpy as np
 
 from muzero.config.checks.single import field_problems
 from muzero.config.limits import AT_LEAST_0, AT_LEAST_1, FRACTION, limited, one_of
+from muzero.envs.sprites.table import Sprites
 from muzero.envs.task.derive import Derived
 from muzero.envs.task.grid import Grid
 from muzero.envs.task.table import Table
@@ -23,7 +24,7 @@ DECLARED = "declared by the environment"
 class Properties:
     """What the spaces do not say about a task. Rewards are in the environment's own units."""
 
-    layout: str = one_of("board", "counts", "grid", "table", "none", default="none")
+    layout: str = one_of("board", "counts", "grid", "table", "sprites", "none", default="none")
     """How `algorithm=muzero` reads an observation."""
     has_chance: bool = False
     """Whether an action can have different outcomes at one observation."""
@@ -56,12 +57,12 @@ class TaskDescription(Properties):
     evidence: Mapping[str, str] = field(default_factory=dict)
     """Why a property has its value, where that is not obvious."""
     num_steps: int = 0
-    """Random moves behind the properties."""
+    """Random moves from which the properties were measured."""
     has_finished: bool = True
     """Whether those included a whole episode."""
     game: Derived | None = None
     """The conversion for two players."""
-    entities: Grid | Table | None = None
+    entities: Grid | Table | Sprites | None = None
     """The conversion for one player."""
 
     def properties(self) -> dict[str, Any]:

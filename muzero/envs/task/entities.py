@@ -6,6 +6,7 @@ from typing import Any
 from muzero.config.environments import GymConfig
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
+from muzero.envs.sprites.spec import why_no_screen
 from muzero.envs.task.grid import MAX_SIDE, Grid, find_grid, grid_channels
 from muzero.envs.task.random_play import RandomPlay
 from muzero.envs.task.table import (
@@ -22,6 +23,20 @@ DECLARABLE = {"num_rows": int, "first_action": int, "is_row_major": bool}
 
 
 def why_no_layout(config: Config, spec: EnvSpec) -> str | None:
+    """Returns why a single-player task has no layout, as far as its spaces show."""
+    return None if may_have_sprites(config, spec) else why_no_grid_or_table(config, spec)
+
+
+def may_have_sprites(config: Config, spec: EnvSpec) -> bool:
+    """Returns whether the observation is a screen, which the settings allow to read as sprites."""
+    env = config.env
+    if env.has_sprites or env.kind == "atari":
+        return True
+    is_plain = env.kind == "gym" and spec.num_stacked_frames == 1
+    return is_plain and config.search.dynamics == "learned" and not why_no_screen(env, spec)
+
+
+def why_no_grid_or_table(config: Config, spec: EnvSpec) -> str | None:
     """Returns why a single-player task has no grid or table, as far as its spaces show."""
     if not isinstance(config.env, GymConfig):
         return "the task is not a Gymnasium environment"

@@ -10,15 +10,22 @@ import numpy as np
 
 from muzero.config.environments import EnvConfig, GymConfig
 from muzero.config.schema import Config
+from muzero.envs.base import EnvSpec
 from muzero.envs.check import state_across_resets
 from muzero.envs.interface import FOUND_HISTORY, saved_interface
 from muzero.envs.normalization import Moments
 from muzero.envs.registry import describe_env, make_rules, make_spec
 from muzero.envs.resizing import resized
+from muzero.envs.sprites.table import Sprites
 from muzero.envs.task.allowance import Allowance, repeat_of
 from muzero.envs.task.derive import derive
 from muzero.envs.task.description import DECLARED, TaskDescription, declared_properties
-from muzero.envs.task.entities import declared_table, find_entities, why_no_layout
+from muzero.envs.task.entities import (
+    declared_table,
+    find_entities,
+    may_have_sprites,
+    why_no_grid_or_table,
+)
 from muzero.envs.task.grid import Grid
 from muzero.envs.task.hidden_state import find_hidden_state
 from muzero.envs.task.path_rewards import EPISODES_PER_TRIAL, NUM_TRIALS, find_path_rewards
@@ -57,12 +64,14 @@ class Probe:
         """Returns the description of a task without seats.
 
         Args:
-            layout: The one to look for: `grid`, `table` or `any`. None saves that time.
+            layout: The one to look for: `grid`, `table`, `sprites` or `any`. None saves that time.
 
         Raises:
             ValueError: A declaration is invalid, or a declared layout does not fit.
         """
         env = config.env
+        if env.kind == "atari":  # its rewards are clipped, and its loops gain nothing
+            return self._with_sprites(TaskDescription(terminates=True), config, is_stated=True)
         metadata = self._once("metadata", env, lambda: _metadata(env))
         declared = declared_properties(env.name, metadata)
         task = self._once("play", env, lambda: self._measure(config))
@@ -89,7 +98,7 @@ class Probe:
         return task
 
     def played(self, config: Config) -> RandomPlay:
-        """Returns the moves behind the description."""
+        """Returns the moves from which the description is measured."""
         return self._once("moves", config.env, lambda: self.steps(config).play(config.env))
 
     def steps(self, config: Config) -> Allowance:
@@ -130,8 +139,10 @@ class Probe:
 
     def random_score(self, config: Config) -> list[float] | None:
         """Returns the mean score of a single player's random episodes, and its standard error."""
+        if getattr(config.env, "num_players", None) != 1:
+            return None
         scores = self.played(config).scores
-        if len(scores) < 2 or getattr(config.env, "num_players", None) != 1:
+        if len(scores) < 2:
             return None
         measured = scores.mean(), scores.std(ddof=1) / len(scores) ** 0.5
         return [float(f"{each:.6g}") for each in measured]
@@ -139,6 +150,8 @@ class Probe:
     def warnings(self, config: Config, task: TaskDescription) -> list[str]:
         """Returns the warnings of state that the observations omit or that survives a reset."""
         env = config.env
+        if env.kind == "atari":
+            return []
         played = self.played(config)
         warnings = [omitted_state(env, played)]
         if task.has_path_rewards:
@@ -208,7 +221,45 @@ class Probe:
         spec = make_spec(config.env)
         if spec.num_players == 2 and not spec.actions.is_row:
             return self._with_game(task, config)
-        if reason := why_no_layout(config, spec):
+        is_stated = kind == "sprites" or config.env.has_sprites
+        may_have = may_have_sprites(config, spec)
+        if not (is_stated and may_have):
+            task = self._with_grid_or_table(task, config, spec, kind, metadata)
+        if may_have and task.entities is None and (is_stated or kind == "any"):
+            return self._with_sprites(task, config, is_stated=is_stated)
+        return task
+
+    def _with_sprites(
+        self, task: TaskDescription, config: Config, *, is_stated: bool
+    ) -> TaskDescription:
+        from muzero.envs.task import sprites  # imports Numba, which is slow
+
+        env = config.env
+        steps = self.steps(config)
+        cost = repeat_of(env) * simulator_size(env, make_spec(env))
+
+        def check() -> str | None:
+            return sprites.why_not_flat(env, steps.take(sprites.NUM_FLATNESS_STEPS, cost))
+
+        def find() -> tuple[Sprites, bool]:
+            return sprites.find_sprites(env, steps.take(steps.num_moves, cost))
+
+        if is_stated or not (reason := self._once("flatness", env, check)):
+            found, has_moved = self._once("sprites", env, find)
+            if has_moved or is_stated:
+                return _with(replace(task, entities=found), "layout", "sprites", found.summary)
+            reason = "no sprite moves in random play"
+        return _with(task, "layout", "none", f"{task.evidence['layout']}, and {reason}")
+
+    def _with_grid_or_table(
+        self,
+        task: TaskDescription,
+        config: Config,
+        spec: EnvSpec,
+        kind: str,
+        metadata: Mapping[str, Any],
+    ) -> TaskDescription:
+        if reason := why_no_grid_or_table(config, spec):
             return _with(task, "layout", "none", reason)
 
         played = self.played(config)

@@ -43,6 +43,9 @@ class Prediction(nn.Module):
     Those are the policy's logit, the logit that the action is legal, and its advantage.
     """
 
+    is_dueling = False
+    """Whether the value is the policy's mean of the Q-values, so that their loss trains both."""
+
     @abstractmethod
     def outputs(self) -> tuple[list[nn.Module | None], list[nn.Module | None]]:
         """Returns the last layers of the value, and those of the actions, which PopArt rescales."""

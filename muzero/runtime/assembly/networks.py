@@ -28,6 +28,7 @@ def network_spec(config: Config, spec: EnvSpec) -> NetworkSpec:
         counts=spec.counts,
         grid=spec.grid,
         table=spec.table,
+        sprites=spec.sprites,
         custom_layout=spec.custom_layout,
         is_binary=spec.frame_dtype.kind == "b",
         discount=config.targets.discount or 1.0,

@@ -28,7 +28,13 @@ def make_replay(
         dtype = imagined_dtype(spec.entities, spec.num_actions)
         min_trust = config.reanalyze.min_trust if config.search.dynamics == "learned" else None
         per_sample = config.reanalyze.imagined_per_sample
-        pool = ImaginedPool(dtype, config.learner.batch_size, per_sample, min_trust)
+        pool = ImaginedPool(
+            dtype,
+            config.learner.batch_size,
+            per_sample,
+            min_trust,
+            config.reanalyze.recent_fraction,
+        )
     return ReplayBuffer(
         spec,
         config.replay,

@@ -7,6 +7,7 @@ from dataclasses import asdict, dataclass, fields
 from typing import Any
 
 from muzero.config.schema import Config
+from muzero.envs.interface import selfplay_budget
 from muzero.envs.task.conversion import MAX_WARNINGS
 from muzero.runtime.fleet.leases import Lease, LeaseReport
 from muzero.runtime.fleet.limiter import FleetLimiter
@@ -55,7 +56,7 @@ class Scheduler:
     ) -> None:
         self.limiter = limiter
         self._num_games = config.selfplay.num_games
-        self._max_env_steps = 0 if config.data.offline else config.replay.max_env_steps
+        self._max_env_steps = 0 if config.data.offline else selfplay_budget(config)
         if config.data.offline:
             limiter.ended = True
         self._batch_size = config.reanalyze.batch_size
@@ -261,7 +262,7 @@ class Scheduler:
             return
         self.limiter.ended = True
         logger.info(
-            "Self-play has ended after %d environment steps (replay.max_env_steps=%d); "
+            "Self-play has ended after %d environment steps (replay.max_env_steps allows %d); "
             "learning continues on the positions in the replay buffer.",
             played,
             limit,

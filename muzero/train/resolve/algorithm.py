@@ -162,9 +162,9 @@ def _for_task(config: Config) -> list[Candidate]:
     if config.env.kind == "open_spiel":
         return [last]
     others = [Candidate("action_values", "the task has one player"), last]
-    if config.env.kind != "gym" or why_no_layout(config, make_spec(config.env)):
+    if why_no_layout(config, make_spec(config.env)):
         return others
-    return [Candidate("muzero", "the task has one player, and a grid or a table"), *others]
+    return [Candidate("muzero", "the task has one player, and a grid, a table or sprites"), *others]
 
 
 def _why_excluded(command: Command, candidate: Candidate) -> str | None:

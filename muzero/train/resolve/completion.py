@@ -11,6 +11,7 @@ from muzero.envs.check import copy_problem
 from muzero.envs.interface import (
     DERIVED,
     FOUND_HISTORY,
+    PROBE_STEPS,
     RANDOM_SCORE,
     TASK,
     saved_interface,
@@ -145,20 +146,25 @@ class Completion:
             warnings += unit_warnings(config, self._probe.played(config).moments)
         for warning in warnings:
             logger.warning("%s", warning)
+        num_steps = self._probe.steps(config).num_steps
+        budget = ", in addition to replay.max_env_steps"
+        if config.env.has_sprites:  # its probe learns something that the agent needs
+            self._save(PROBE_STEPS, num_steps)
+            budget = " of replay.max_env_steps"
         logger.info(
             "%s: the random-policy probe used up to %s environment steps%s\n%s",
             config.env.name,
-            f"{self._probe.steps(config).num_steps:,}",
-            "" if config.replay.max_env_steps is None else ", in addition to replay.max_env_steps",
+            f"{num_steps:,}",
+            "" if config.replay.max_env_steps is None else budget,
             "\n".join(task.lines()),
             extra=DETAIL,
         )
 
 
 def _needs_probe(config: Config) -> bool:
-    """Returns False for Atari, for offline runs, and for recipes that state all of their scales."""
+    """Returns False for Atari's pixels, offline runs, and recipes that state all their scales."""
     if config.env.kind == "atari":
-        return False
+        return config.env.has_sprites
     if config.data.offline:
         return transition_of(config.network) == "changes"
     is_derived = transition_of(config.network) == "changes" or config.network.has_action_values

@@ -1,4 +1,4 @@
-"""Fits `algorithm=muzero` to a single-player task on a grid, a table or a custom layout."""
+"""Fits `algorithm=muzero` to one player on a grid, a table, sprites or a custom layout."""
 
 from dataclasses import replace
 from typing import Any
@@ -16,11 +16,11 @@ from muzero.network.factory import make_network
 from muzero.runtime.assembly.networks import network_spec
 from muzero.train.resolve.budget import MUZERO_EFFORT, Effort, fit_muzero_budget, reanalyze_share
 from muzero.train.resolve.command import Command, Settings, Unsuitable, block, source_config
-from muzero.train.resolve.observations import capacity_limit
+from muzero.train.resolve.observations import atari_episodes, capacity_limit
 
 USES_PER_TARGET = 2.0
 """Times that the learner samples each position that reanalyze has given targets."""
-CANDIDATES = {"grid": (8, 8), "table": (2, 4), "custom": (8, 8)}
+CANDIDATES = {"grid": (8, 8), "table": (2, 4), "sprites": (6, 6), "custom": (8, 8)}
 """Most actions that self-play and reanalyze try in each position."""
 HELD_ACTION_RATE = 0.03
 RARE_REWARD = 1 / 512
@@ -31,6 +31,8 @@ SMALL_BUDGET = 50_000
 """With more steps and such a model, action values learn more in the same time."""
 INEXACT_EFFORT = Effort(0.2, 2.0, MUZERO_EFFORT.learner_steps)
 """Its batches have fewer real samples."""
+SPRITES_EFFORT = Effort(0.5, 4.0, 1_500, final_phase=0.08)
+_OF_PIXELS = ("env.screen_size", "env.grayscale")
 _WIDTHS = ("num_channels", "num_blocks", "head_hidden_size")
 
 
@@ -44,6 +46,10 @@ def fit(command: Command) -> Command:
         command = command.choose({"network.transition": "changes"}, "the network has a layout")
     task, layout = _describe(command)
     (kind,) = layout
+    has_sprites = kind == "sprites"
+    if has_sprites:
+        screens = {"env.sprites": True, "env.num_stacked_frames": 1}
+        command = command.choose(screens | atari_episodes(command.config), task.evidence["layout"])
     config = command.config
     spec = make_spec(config.env)
 
@@ -60,11 +66,12 @@ def fit(command: Command) -> Command:
         reason = "only the returns of whole episodes include a reward that depends on the path"
         command = command.choose(block("path_rewards") | whole, reason)
     command = command.choose(_inherited(command.composed), "init_from has them")
-    if kind != "table" and task.mean_reward <= RARE_REWARD * task.largest_reward:
+    if kind in ("grid", "custom") and task.mean_reward <= RARE_REWARD * task.largest_reward:
         reason = "random moves hardly find rewards, and held ones get further"
         command = command.choose({"selfplay.held_action_rate": HELD_ACTION_RATE}, reason)
     command = command.choose(capacity_limit(command.config, spec), "the observations are large")
-    command = fit_muzero_budget(command, INEXACT_EFFORT if refreshes else MUZERO_EFFORT)
+    effort = SPRITES_EFFORT if has_sprites else INEXACT_EFFORT if refreshes else MUZERO_EFFORT
+    command = fit_muzero_budget(command, effort)
 
     acting, imagining = (min(spec.num_actions, most) for most in CANDIDATES[kind])
     settings: Settings = {"selfplay.num_simulations": acting}
@@ -85,11 +92,17 @@ def _describe(command: Command) -> tuple[TaskDescription, dict[str, Any]]:
     if is_custom and (spec.actions.is_row or config.env.kind != "gym"):
         raise Unsuitable("a custom layout needs a Gymnasium environment with discrete actions")
     if not is_custom and (reason := why_no_layout(config, spec)):
-        raise Unsuitable(f"it needs two players, a grid or a table, but {reason}")
+        raise Unsuitable(f"it needs two players, a grid, a table or sprites, but {reason}")
 
-    reading = command.choose({"env.action_repeat": 1, "env.stochastic": False}, "")
-    task = reading.describe(named if named in ("grid", "table") else "any")
+    if config.env.kind == "atari":
+        _check_no_pixels(command)
+        reading = command.choose({"env.num_stacked_frames": 1}, "")
+    else:
+        reading = command.choose({"env.action_repeat": 1, "env.stochastic": False}, "")
+    task = reading.describe(named if named in ("grid", "table", "sprites") else "any")
     layout = saved_layout(replace(command.config, env=describe_env(reading.config.env)), task)
+    if "sprites" in layout:
+        _check_no_pixels(command)
 
     is_free = config.search.dynamics == "learned" and not (named or "algorithm" in command.given)
     is_inexact = task.surprise_rate > MOST_SURPRISES
@@ -107,6 +120,18 @@ def _describe(command: Command) -> tuple[TaskDescription, dict[str, Any]]:
     if is_free and task.num_frames > 1 and task.evidence["num_frames"] == DECLARED:
         raise Unsuitable(f"the environment declares that its state needs {task.num_frames} frames")
     return task, layout
+
+
+def _check_no_pixels(command: Command) -> None:
+    """Raises `Unsuitable` if the command has a setting that only pixels can follow."""
+    env = command.config.env
+    stated = [
+        *_OF_PIXELS,
+        *["env.sprites"] * (not env.has_sprites),
+        *["env.num_stacked_frames"] * (env.num_stacked_frames > 1),
+    ]
+    for name in filter(command.given.__contains__, stated):
+        raise Unsuitable(f"{command.quoted(name)}, which asks for pixels instead of sprites")
 
 
 def saved_layout(config: Config, task: TaskDescription) -> dict[str, Any]:
@@ -127,6 +152,8 @@ def saved_layout(config: Config, task: TaskDescription) -> dict[str, Any]:
                 return {"table": to_plain(resized(theirs.table, config.env))}
             except ValueError as error:
                 raise Unsuitable(str(error)) from error
+        if "sprites" in saved[DERIVED] and source.env.name == config.env.name:
+            return dict(saved[DERIVED])
         if theirs.grid is not None and saved["spec"] == saved_interface(config.env)["spec"]:
             return {"grid": to_plain(theirs.grid)}
     if task.entities is None:
@@ -147,6 +174,10 @@ def _settings(command: Command, kind: str, task: TaskDescription) -> Settings:
         settings |= block("table")
         if task.always_terminates:  # the total of an episode is then the objective
             settings["targets.discount"] = 1.0
+    if kind == "sprites":
+        settings |= block("inexact", "sprites")
+    if command.config.env.kind == "atari":
+        settings = {name: x for name, x in settings.items() if not name.startswith("env.")}
     if command.turns_reanalyze_off:
         return {name: x for name, x in settings.items() if not name.startswith("reanalyze.")}
     return settings

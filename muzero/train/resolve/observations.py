@@ -58,17 +58,20 @@ def network_size(config: Config, spec: EnvSpec) -> str:
     return config.network.size or ("large" if is_large else "small")
 
 
-def preprocessing(config: Config, size: str) -> Settings:
-    """Returns the settings of the environment, which come first because they change its spec."""
+def atari_episodes(config: Config) -> Settings:
+    """Returns where the training episodes of an Atari game end."""
     if not isinstance(config.env, AtariConfig):
         return {}
     # Losing a life costs little score, and would be learned late.
     settings: Settings = {"env.episodic_life": "true"}
-    if config.env.max_episode_steps is None:
-        settings |= ATARI_LIMITS
-    if size == "small" and config.init_from is None:  # a warm start needs its source's frames
-        settings |= SMALL_ATARI
-    return settings
+    return settings | ATARI_LIMITS if config.env.max_episode_steps is None else settings
+
+
+def preprocessing(config: Config, size: str) -> Settings:
+    """Returns the settings of the environment, which come first because they change its spec."""
+    # A warm start needs its source's frames.
+    is_small = config.env.kind == "atari" and size == "small" and config.init_from is None
+    return atari_episodes(config) | (SMALL_ATARI if is_small else {})
 
 
 def hidden_layers(size: str) -> Settings:

@@ -39,6 +39,8 @@ RANGE_SHARE = 0.25
 ATOMS_PER_UNIT = 8
 TRANSFORMED_ATOMS_PER_UNIT = 16
 REVISIT_COST = 0.1
+SPRITE_REVISIT_COST = 0.5
+"""Higher, because frames with velocities and the previous action repeat less often."""
 
 
 def choose_previous_action(config: Config) -> Choice:
@@ -109,7 +111,8 @@ def choose_revisit_cost(config: Config, task: TaskDescription) -> Choice:
         return Choice({}, "")
     if env.kind == "atari":
         # The screen shows the score, and a game such as Breakout waits forever for FIRE.
-        return Choice({"search.revisit_cost": REVISIT_COST}, "loops gain nothing")
+        cost = SPRITE_REVISIT_COST if env.has_sprites else REVISIT_COST
+        return Choice({"search.revisit_cost": cost}, "loops gain nothing")
     reason = task.evidence.get("idle_reward", "no useless loops are known")
     if task.idle_reward is None or not isinstance(env, GymConfig):
         return Choice({"search.revisit_cost": 0.0}, reason)

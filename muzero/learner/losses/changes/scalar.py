@@ -38,6 +38,8 @@ UNIT_RATE = 0.005
 UNITS_PER_VALUE = 4.0
 SMALLEST_UNIT = 0.02
 """A typical value is this many of the network's units, unless those would be too small."""
+DUELING_LIMIT = 16.0
+"""In units. A dueling head's loss is quadratic up to it, so that rare rewards count in full."""
 LEAST_REAL_WEIGHT = 0.1
 """Weight of the advantage loss with a fully trusted model, which keeps the comparison fair."""
 MODEL_WEIGHT = 0.5
@@ -165,7 +167,13 @@ class ScalarTerms(Objective[Predictions]):
         logits = reading.policy - ILLEGAL_PENALTY * (1.0 - searched.legal)
         policy = -(searched.policy * logits.log_softmax(1)).sum(1)
         value = self._huber(reading.value[:, 0], searched.value, 1.0)
-        refreshed = self._huber(_q_value(reading, searched.action), searched.action_return)
+        taken = _q_value(reading, searched.action)
+        limit = UNITS_PER_VALUE
+        if self.network.prediction.is_dueling:
+            value = value * (1.0 - searched.is_real)
+            taken = taken + (reading.value - reading.value.detach())[:, 0]
+            limit = DUELING_LIMIT
+        refreshed = self._huber(taken, searched.action_return, limit)
 
         # One-step returns train the Q-values as far as refreshed ones do not.
         q_value = _q_value(real, inputs.action[0])

@@ -1,0 +1,31 @@
+# Added to entities.yaml and inexact.yaml for sprites. See docs/sprites.md.
+search:
+  max_num_considered_actions: 6
+
+selfplay:
+  # Few, so that each plays several long games within a small budget.
+  num_games: 8
+  held_action_rate: 0.06
+  epsilon: 0.0
+
+learner:
+  batch_size: 32
+  learning_rate: 3e-3
+  # The last data are the best.
+  final_learning_rate_fraction: 0.3
+  weight_decay: 0.2
+  average_decay: 0.95
+  imagination_weight: 1.0
+
+reanalyze:
+  # Imagined episodes lack new sprites, so only evaluation and play search the model.
+  min_trust: 1.0
+  recent_fraction: 0.3
+  imagined_per_sample: 12
+  batch_size: 512
+
+replay:
+  samples_per_insert: 1.0
+
+evaluation:
+  num_simulations: 8

@@ -1,0 +1,61 @@
+"""Which screens are read as sprites, and which sprite is the avatar."""
+
+import pytest
+
+from muzero.config.algorithms import algorithm_of
+from muzero.config.environments import GymConfig
+from muzero.envs.task.sprites import find_sprites
+from tests.sprites.games import TASK
+from tests.train.test_algorithm import adapted
+
+RAIN = " ".join([*TASK, "replay.min_size=100"])
+PONG = "env=atari env.game=pong replay.min_size=32 runtime.device=cpu"
+
+
+@pytest.mark.parametrize(
+    ("name", "arguments", "colour"),
+    [("Rain", {}, 0x00C800), ("Road", {}, 0x00C800), ("Rain", {"look": "no_avatar"}, -1)],
+)
+def test_the_avatar_is_what_the_actions_move(name, arguments, colour):
+    config = GymConfig(id=f"tests.sprites.games:{name}-v0", name=name, kwargs=arguments)
+    sprites, has_moved = find_sprites(config, 600)
+    assert has_moved and sprites.avatar_colour == colour
+
+
+@pytest.mark.parametrize("command", [RAIN, pytest.param(PONG, marks=pytest.mark.atari)])
+def test_flat_screens_get_sprites_and_refreshed_returns(command):
+    config = adapted(command)
+    assert (algorithm_of(config).name, config.network.kind) == ("muzero", "sprites")
+    assert config.env.sprites and config.reanalyze.imagines
+
+
+@pytest.mark.parametrize(
+    ("look", "reason"),
+    [("noisy", "has flat colours"), ("blurred", "or blurred"), ("enlarged_photo", "64 colours")],
+)
+def test_other_images_get_action_values_with_the_reason(look, reason, caplog):
+    with caplog.at_level("INFO", logger="muzero"):
+        config = adapted(f"{RAIN} env.kwargs.look={look}")
+    assert algorithm_of(config).name == "action_values" and not config.env.sprites
+    assert reason in caplog.text
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        *(f"{RAIN} {x}" for x in ("env.sprites=false", "env.num_stacked_frames=2")),
+        *(f"{RAIN} {x}" for x in ("learner.max_shift=2", "network.encoder=conv")),
+        *(
+            pytest.param(f"{PONG} env.{x}", marks=pytest.mark.atari)
+            for x in ("screen_size=84", "grayscale=false", "num_stacked_frames=4")
+        ),
+    ],
+)
+def test_settings_for_pixels_keep_their_effect(command):
+    config = adapted(command)
+    assert algorithm_of(config).name == "action_values" and not config.env.sprites
+
+
+def test_sprites_without_a_screen_are_rejected():
+    with pytest.raises(ValueError, match=r"env\.sprites is true, but .* not one uint8 image"):
+        adapted("env=gym env.id=CartPole-v1 env.sprites=true")

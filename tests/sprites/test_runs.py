@@ -1,0 +1,117 @@
+"""Runs on sprites: the budget, resuming, agents that take screens, and what a viewer sees."""
+
+import base64
+import io
+import json
+from contextlib import closing
+
+import numpy as np
+import pytest
+import torch
+
+import muzero
+from muzero.config.store import load_config
+from muzero.envs.gym.batched import episode_seed
+from muzero.envs.registry import make_env, make_spec
+from muzero.envs.sprites.drawing import AVATAR, MOVING, PATH
+from muzero.envs.sprites.tracker import SpriteTracker
+from muzero.play.analyst import Analyst
+from muzero.play.episode import Episode
+from muzero.runtime.assembly.components import Builder
+from tests.grids.test_runs import weights
+from tests.play.games import TwoCheckpoints
+from tests.sprites.games import TASK, Rain
+
+pytestmark = pytest.mark.medium
+SMALL = (*TASK, "debug=smoke", "learner.num_steps=8", "replay.samples_per_insert=1")
+
+
+@pytest.fixture(scope="module")
+def run(tmp_path_factory):
+    return muzero.train(*SMALL, f"run_dir={tmp_path_factory.mktemp('rain') / 'run'}")
+
+
+def test_a_resumed_run_equals_an_uninterrupted_one(run, tmp_path):
+    class Stop(muzero.Callback):
+        def on_log(self, step, metrics):
+            return False
+
+    stopped = muzero.train(*SMALL, f"run_dir={tmp_path / 'run'}", callbacks=[Stop()])
+    assert stopped.metrics["learner_step"][-1] < 8
+    resumed = muzero.train(f"resume={stopped.folder}")
+    torch.testing.assert_close(weights(resumed), weights(run), rtol=0, atol=0)
+    assert np.nanmax(run.metrics["reanalyze/refreshed_returns"]) > 0
+
+
+def test_a_warm_start_keeps_the_weights_and_the_avatar(run, tmp_path):
+    settings = "learner.learning_rate=1e-9", "env.kwargs.look=no_avatar", "evaluation.games=0"
+    warm = muzero.train(*SMALL, *settings, f"init_from={run.folder}", f"run_dir={tmp_path / 'run'}")
+    name = "prediction.encoder.first.weight"
+    torch.testing.assert_close(weights(warm)[f"network/{name}"], weights(run)[f"average/{name}"])
+    assert make_spec(load_config(warm.folder).env).sprites.avatar_colour == 0x00C800
+
+
+def test_the_probe_counts_against_the_budget(tmp_path, monkeypatch):
+    steps, step = [], Rain.step
+    monkeypatch.setattr(Rain, "step", lambda env, action: steps.append(1) or step(env, action))
+    settings = "replay.max_env_steps=3000", "replay.samples_per_insert=0.2", "evaluation.games=0"
+    run = muzero.train(*TASK, *settings, f"run_dir={tmp_path / 'run'}")
+    assert load_config(run.folder).env.sprites
+    assert run.metrics["env_steps"][-1] + 200 < len(steps) and 2_950 < len(steps) <= 3_000
+
+
+def test_an_agent_computes_the_frames_of_training_from_screens(run):
+    single, batched = run.agent(num_simulations=0), run.agent(num_simulations=0)
+    seen = []
+    single.check_observation = batched.check_observation = seen.append
+    env = single.make_env()
+    with closing(make_env(single.env_config, 1)) as training:
+        for seed in range(2):
+            single.reset()
+            image, step = env.reset(seed=episode_seed(seed, 0, 0))[0], training.reset(seed)
+            for _ in range(6):
+                action = single.choose(image).action
+                assert batched.act([image], episodes=[seed]) == [action]
+                np.testing.assert_array_equal(seen[-2:], [step.frame] * 2)
+                image, step = env.step(action)[0], training.step(np.array([action + 1]))
+    with pytest.warns(UserWarning, match="sees no motion"):
+        batched.act([image])
+
+
+def test_the_report_and_the_play_page_draw_boxes_and_paths(run):
+    open_image = pytest.importorskip("PIL.Image").open
+    builder = Builder.of(load_config(run.folder))
+    analyst = Analyst(builder, TwoCheckpoints(builder))
+    with closing(Episode(analyst, step=0, num_simulations=2)) as episode:
+        episode.advance(episode.version)
+        view = episode.view()
+    strip = json.loads((run.folder / "evaluation" / "episode.json").read_text())
+    for url in (view["picture"], strip["positions"][3]["picture"]):
+        image = open_image(io.BytesIO(base64.b64decode(url.partition(",")[2]))).convert("RGB")
+        assert {AVATAR, MOVING, PATH} <= {colour for _, colour in image.getcolors()}
+
+
+@pytest.mark.slow
+def test_an_export_says_how_to_compute_its_inputs(run, tmp_path):
+    runtime = pytest.importorskip("onnxruntime")
+    folder = run.export(tmp_path / "onnx", format="onnx").folder
+    tracker = SpriteTracker.from_export(json.loads((folder / "agent.json").read_text()))
+    session = runtime.InferenceSession(folder / "policy.onnx")
+    agent = run.agent(num_simulations=0)
+    env = agent.make_env()
+    image, previous = env.reset(seed=0)[0], None
+    for _ in range(8):
+        inputs = {"observation": tracker.see(image[None], previous)[None]}
+        (action,), (value,) = session.run(["action", "expected_return"], inputs)
+        choice = agent.choose(image)
+        assert (action, value) == (choice.action, pytest.approx(choice.value, abs=1e-5))
+        image, previous = env.step(action)[0], action + 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("runtime", ["local", "ray"])
+def test_an_untuned_run_catches_most_drops(runtime, tmp_path):
+    """Random play catches about one of the five."""
+    settings = "replay.max_env_steps=8000", "replay.samples_per_insert=2", f"runtime={runtime}"
+    run = muzero.train(*TASK, *settings, f"run_dir={tmp_path / 'run'}")
+    assert run.metrics["evaluation/score_mean"][-1] >= 4.0
