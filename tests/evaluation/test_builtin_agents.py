@@ -24,7 +24,7 @@ def player() -> AgentPlayer:
 
 
 def test_builtin_agents_are_small_and_load() -> None:
-    assert builtin_agents() == ["connect_four", "othello", "pong"]
+    assert builtin_agents() == ["breakout", "connect_four", "othello", "pong"]
     for name in builtin_agents():
         folder = run_folder(f"builtin:{name}")
         assert open_checkpoint(folder).parts == ["acting"]
@@ -79,6 +79,21 @@ def test_pong_agent_wins_points() -> None:
         score += step.score.sum()
     env.close()
     assert score >= 6  # random moves lose about 60 points
+
+
+@pytest.mark.medium
+@pytest.mark.atari
+@pytest.mark.parametrize("screens", [slice(None), -1], ids=["two", "one"])
+def test_breakout_agent_breaks_bricks_from_screens(screens) -> None:
+    agent = load_agent("builtin:breakout", num_simulations=0)
+    with agent.make_env() as env:
+        observation, score = env.reset(seed=1)[0], 0.0
+        for _ in range(500):
+            observation, reward, *_ = env.step(agent.choose(observation[screens]).action)
+            score += reward
+    assert score >= 8  # random moves lose all lives sooner, with 2 points
+    with pytest.raises(ValueError, match="an observation is a full screen"):
+        agent.choose(np.zeros((1, 84, 84), np.uint8))
 
 
 def test_atari_agent_accepts_only_sequences_of_frame_stacks() -> None:
