@@ -54,7 +54,7 @@ class Emulator:
         stickiness = self._config.repeat_action_probability
         score = 0.0
         for frames_left in range(self._config.frame_skip, 0, -1):
-            if frames_left == 1 and self._config.frame_skip == 1:
+            if self._config.frame_skip == 1:
                 self.screens[0] = self.screens[1]
             if not stickiness or self._rng.random() >= stickiness:
                 self.held_action = action
@@ -67,7 +67,7 @@ class Emulator:
 
     def state(self) -> dict[str, Any]:
         """Returns the JSON for `restore`."""
-        console = self.ale.cloneState(include_rng=True).__getstate__()
+        console: Any = self.ale.cloneState(include_rng=True).serialize()  # bytes, despite its stub
         return {
             "console": _to_text(console),
             "screens": _to_text(self.screens.tobytes()),
@@ -77,10 +77,9 @@ class Emulator:
 
     def restore(self, state: dict[str, Any]) -> None:
         """Restores the result of `state`."""
-        console = ALEState.__new__(ALEState)
-        console.__setstate__(_from_text(state["console"]))
-        self.ale.restoreState(console)
-        self.screens.flat = np.frombuffer(_from_text(state["screens"]), np.uint8)
+        console: Any = _from_text(state["console"])
+        self.ale.restoreState(ALEState(console))
+        self.screens.flat[:] = np.frombuffer(_from_text(state["screens"]), np.uint8)
         self._rng.bit_generator.state = state["rng"]
         for name in _COUNTERS:
             setattr(self, name, state[name])

@@ -44,7 +44,7 @@ def sprite_rows(
     _write(rows[0], avatar[0])
     rows[0, table.SOURCE] = 0
     for row in range(1, min(NUM_ROWS, len(regions) + 1)):
-        index = ranks.argmin()
+        index = int(ranks.argmin())
         if ranks[index] == np.inf:
             break
         ranks[index] = np.inf

@@ -62,16 +62,16 @@ def _match(
 
     pairs = []
     remaining = np.flatnonzero(is_free)
-    for index in np.flatnonzero(matches < 0):
-        for other in remaining:
-            distance = _distance(regions[index], earlier[other])
-            is_near = distance < (limit if earlier[other].activity else limit_at_rest)
-            if is_near and earlier[other].colour == regions[index].colour:
-                pairs.append((distance, index, other))
-    for _, index, other in sorted(pairs):
-        if matches[index] < 0 and is_free[other]:
-            matches[index] = other
-            is_free[other] = False
+    for new in np.flatnonzero(matches < 0):
+        for old in remaining:
+            distance = _distance(regions[new], earlier[old])
+            is_near = distance < (limit if earlier[old].activity else limit_at_rest)
+            if is_near and earlier[old].colour == regions[new].colour:
+                pairs.append((distance, new, old))
+    for _, new, old in sorted(pairs):
+        if matches[new] < 0 and is_free[old]:
+            matches[new] = old
+            is_free[old] = False
     return matches
 
 
@@ -184,6 +184,7 @@ def follow_avatar(regions: Regions, colour: int, box: FloatArray, avatar: Region
         # A skilled player gets to places that random play never reached.
         if distance < FASTEST / 2 and region.activity:
             place = min(place, 2.0)
+        # Jumps, rest and another colour all count against it. A spare life rests far away.
         cost = min(place, 25.0) + size + min(distance / 8, 3.0) + 4.0 * (region.activity == 0)
         cost += 12.0 * (region.colour != colour) + 12.0 * (place > 25.0 and region.activity == 0)
         if cost < lowest:

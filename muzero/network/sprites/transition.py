@@ -19,12 +19,14 @@ from muzero.network.transition import Outcome
 PREDICTED = slice(table.VX, table.LEAN + 1)
 """The velocity, the size and the lean. The position follows from the velocity."""
 NUM_PREDICTED = PREDICTED.stop - PREDICTED.start
+REWARD_UNIT = 0.25
 NEAR_UNIT = 0.05
-"""The change of brightness that an output of 1 stands for."""
+"""The reward, and the change of brightness, that an output of 1 stands for."""
 OTHERS_WEIGHT = 0.15
 """Weight of each other row's loss against the avatar's, which tells the actions apart."""
 REWARD_WEIGHT = 10.0
 END_WEIGHT = 5.0
+"""Rewards and ends are rare, so the motion would otherwise take all of the features."""
 
 
 class Motion(NamedTuple):
@@ -80,7 +82,7 @@ class SpriteTransition(nn.Module):
             columns=parts.rows[..., PREDICTED] + change + bounce,
             stays=stays[..., 0] + COPY_LOGIT,
             near=parts.near + NEAR_UNIT * near,
-            reward=0.25 * reward[:, 0],
+            reward=REWARD_UNIT * reward[:, 0],
             continues=continues[:, 0] + COPY_LOGIT,
         )
 
