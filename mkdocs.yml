@@ -77,6 +77,7 @@ nav:
           - Puzzles and grids: grids.md
           - Routing and scheduling: tables.md
           - Sample efficiency: sample_efficiency.md
+          - Screens of sprites: sprites.md
           - Atari: atari.md
       - Games:
           - Board games: board_games.md

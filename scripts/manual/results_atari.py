@@ -39,11 +39,14 @@ def _games(runs: list[Run]) -> list[list[str]]:
     assert spr is not None
     seconds = _by_game(runs, name="seconds")
     constant = _by_game(runs, "random", "score_of_constant")
-    rows = [["Game", "Trainer", "SPR", "Human", "CPU minutes", "Constant"]]
+    rows = [["Game", "Trainer", "SPR", "Human", "CPU minutes", "Constant", "Action values"]]
+    pixels = _by_game(runs, "action_values")
     for game, scores in _by_game(runs).items():
         name = f"`{game}`" + " (tuning)" * (game in TUNING_GAMES)
         cells = scores, [spr[game]], [reference_scores(game)["human"]], [max(seconds[game]) / 60]
-        rows.append([name, *map(_cell, cells), _cell(constant.get(game, []))])
+        rows.append(
+            [name, *map(_cell, cells), *(_cell(x.get(game, [])) for x in (constant, pixels))]
+        )
     return rows
 
 
@@ -73,6 +76,8 @@ def _ablation(runs: list[Run]) -> list[list[str]]:
         "Trainer": _by_game(runs),
         "Without search": _by_game(runs, name="score_without_search"),
         "Without the model": _by_game(runs, "no_model"),
+        "Without reanalyze": _by_game(runs, "no_reanalyze"),
+        "Sticky actions": _by_game(runs, "sticky"),
     }
     columns = {title: scores for title, scores in columns.items() if scores}
     rows = [["Game", *columns]]

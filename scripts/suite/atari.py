@@ -17,7 +17,7 @@ from suite.task import Agent, Good, Job, Result, Task
 
 TUNING_GAMES = ("assault", "boxing", "breakout", "ms_pacman", "pong", "qbert")
 """The only games on which settings of the benchmark may be chosen."""
-SEED = 2
+SEED = 3
 """The benchmark's seed. Settings were chosen with seeds 0 and 1."""
 STEPS, EPISODES, RESAMPLES = 100_000, 20, 10_000
 MOST_IDLE_STEPS = 1_000
@@ -26,11 +26,11 @@ GAMES = {f"{game.title().replace('_', '')}100k": game for game in benchmark_game
 """The benchmark's games by the names of their tasks."""
 
 
-def game_task(game: str, agents: Mapping[str, Agent]) -> Task:
-    """Returns a task that is scored on whole games, after 500,000 steps."""
+def game_task(game: str, agents: Mapping[str, Agent], settings: str = "env.sprites=false") -> Task:
+    """Returns a task that is scored on whole games after 500,000 steps, by default from pixels."""
     scores = reference_scores(game)
     return Task(
-        f"env=atari env.game={game} evaluation.games=0",  # whole games take minutes
+        f"env=atari env.game={game} evaluation.games=0 {settings}",  # whole games take minutes
         scoring.atari,
         agents,
         steps=500_000,
@@ -59,7 +59,7 @@ def constant_score(game: str) -> float:
 def benchmark_task(game: str, agents: Mapping[str, Agent]) -> Task:
     """Returns a game of Atari 100k. Only a tuning game is also scored without search."""
     score = partial(scoring.atari, also_without_search=game in TUNING_GAMES)
-    task = game_task(game, agents)
+    task = game_task(game, agents, "")
     return replace(task, score=score, steps=STEPS, minutes=None, episodes=EPISODES, seeds=(SEED,))
 
 
