@@ -4,6 +4,9 @@ from dataclasses import dataclass, replace
 
 from muzero.config.limits import AT_LEAST_0, AT_LEAST_1, FRACTION, POSITIVE, Range, limited, one_of
 
+PROBE_FRACTION = 0.1
+"""Fraction of `replay.max_env_steps` that the random play of a new run may use."""
+
 
 @dataclass(kw_only=True, slots=True)
 class ReplayConfig:

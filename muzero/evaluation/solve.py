@@ -4,13 +4,15 @@ import math
 import time
 from collections.abc import Callable, Mapping
 from contextlib import closing
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING, Any, cast
 
 import numpy as np
+import numpy.typing as npt
 
+from mcts.base import BoolArray, RootOutput
 from muzero.config.environments import GymConfig
-from muzero.envs.registry import make_rules
+from muzero.envs.registry import describe_env, make_rules
 from muzero.envs.states import RunningEnv, start_key
 from muzero.evaluation.agent import Agent
 from muzero.evaluation.beam import LONGEST_EPISODE, BeamSearch
@@ -93,7 +95,14 @@ def solve(
     if env is None:
         with closing(agent.make_env()) as own:
             return solve(agent, own, seconds=seconds, seed=seed, options=options, clock=clock)
-    deadline, translator, rules = clock() + seconds, agent.translator, make_rules(config)
+    deadline = clock() + seconds
+    translator = agent.translator
+    if config.sprites:  # the search steps and compares images
+        from muzero.evaluation.gym_translator import GymTranslator
+
+        translator = GymTranslator(config)
+        config = describe_env(replace(config, sprites=False))
+    rules = make_rules(config)
     assert translator is not None
     instance = Instance(seed, options)
     seen = translator.position(*instance.checked_reset(env))
@@ -105,7 +114,7 @@ def solve(
     max_moves = time_limit or LONGEST_EPISODE
     search = BeamSearch(
         rules,
-        lambda observation, legal: network.predict(model_input(network, observation, legal)),
+        lambda observation, legal: _predict(network, observation, legal),
         start._replace(frame=frame),
         network.discount,
         max_moves,
@@ -131,6 +140,17 @@ def solve(
     actions = translator.named(np.array(search.best.actions)).tolist()
     score, terminated = _replay(env, instance, actions, search.best.total * translator.unit)
     return Solution(actions, score, terminated, is_optimal, search.num_steps + exhaustive.num_steps)
+
+
+def _predict(network: LocalModel, observation: npt.NDArray[Any], legal: BoolArray) -> RootOutput:
+    """Evaluates frames. Lines that reach one image are merged, so its sprites have no motion."""
+    if (sprites := network.spec.sprites) is not None:
+        from muzero.envs.sprites.tracker import SpriteTracker, as_screens  # imports Numba
+
+        observation = np.stack(
+            [SpriteTracker(sprites).see(as_screens(x), None) for x in observation]
+        )
+    return network.predict(model_input(network, observation, legal))
 
 
 def _time_limit(env: "gymnasium.Env[Any, Any]", config: GymConfig) -> int | None:

@@ -4,6 +4,7 @@ import base64
 import io
 import json
 from contextlib import closing
+from itertools import count
 
 import numpy as np
 import pytest
@@ -21,6 +22,7 @@ from muzero.runtime.assembly.components import Builder
 from tests.grids.test_runs import weights
 from tests.play.games import TwoCheckpoints
 from tests.sprites.games import TASK, Rain
+from tests.typed import type_command
 
 pytestmark = pytest.mark.medium
 SMALL = (*TASK, "debug=smoke", "learner.num_steps=8", "replay.samples_per_insert=1")
@@ -58,6 +60,22 @@ def test_the_probe_counts_against_the_budget(tmp_path, monkeypatch):
     run = muzero.train(*TASK, *settings, f"run_dir={tmp_path / 'run'}")
     assert load_config(run.folder).env.sprites
     assert run.metrics["env_steps"][-1] + 200 < len(steps) and 2_950 < len(steps) <= 3_000
+
+
+def test_a_budget_that_the_probe_leaves_too_little_of_is_rejected(tmp_path):
+    settings = "algorithm=muzero", "replay.max_env_steps=1400", "replay.min_size=1000"
+    with pytest.raises(ValueError, match="set it to at least 1476"):
+        muzero.train(*TASK, *settings, "env.sprites=true", f"run_dir={tmp_path / 'run'}")
+
+
+def test_solve_finds_the_catch(run):
+    agent = run.agent(overrides=["env.max_episode_steps=18"])
+    assert muzero.solve(agent, seconds=20_000, clock=count().__next__).score == 1.0
+
+
+def test_the_model_is_diagnosed(run, tmp_path):
+    type_command("muzero-inspect", f"run={run.folder}", "show=model", "games=2", folder=tmp_path)
+    assert any(run.folder.rglob("diagnosis.json"))
 
 
 def test_an_agent_computes_the_frames_of_training_from_screens(run):

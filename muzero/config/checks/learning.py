@@ -1,9 +1,11 @@
 """Validation of the `replay`, `targets` and `reanalyze` sections, and of data augmentation."""
 
+import math
 from collections.abc import Iterator
 
 from muzero.config.checks.facts import Facts
 from muzero.config.environments import OpenSpielConfig
+from muzero.config.replay import PROBE_FRACTION
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 
@@ -108,11 +110,14 @@ def _end_of_data(config: Config, facts: Facts) -> Iterator[str]:
     if replay.max_env_steps is None:
         return
     needed = steps_to_fill(config, facts)
+    held_back = needed - replay.min_size
+    if config.env.has_sprites:  # its probe counts against the budget
+        needed = math.ceil(needed / (1.0 - PROBE_FRACTION))
     if replay.max_env_steps < needed:
         yield (
             f"replay.max_env_steps is {replay.max_env_steps}, but learning begins with "
             f"replay.min_size={replay.min_size} positions, and the {num_games} games may hold "
-            f"back {needed - replay.min_size} until their segments are complete; set it to at "
+            f"back {held_back} until their segments are complete; set it to at "
             f"least {needed}, or lower selfplay.num_games or segment_length"
         )
     for name in ("max_times_sampled", "max_behaviour_age"):

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from muzero.config.environments import EnvConfig, GymConfig
+from muzero.config.replay import PROBE_FRACTION
 from muzero.config.schema import Config
 from muzero.envs.registry import make_spec
 from muzero.envs.task.random_play import NUM_MOVES, NUM_ROWS, RandomPlay, play_randomly
@@ -18,8 +19,6 @@ LONG_PROBE = 8
 """Factor by which the probe grows to finish long episodes, and for each action repeat tried."""
 LONGEST_EPISODE = 50_000
 """Steps after which the probe gives up on an episode, whatever its time limit."""
-BUDGET_FRACTION = 0.1
-"""Fraction of `replay.max_env_steps` that all probing together may use."""
 
 
 class Allowance:
@@ -29,7 +28,7 @@ class Allowance:
         self.num_steps = 0
         """Simulator steps so far; a repeated action counts each time."""
         budget = config.replay.max_env_steps
-        self._budget = None if budget is None else int(BUDGET_FRACTION * budget)
+        self._budget = None if budget is None else int(PROBE_FRACTION * budget)
         self.num_moves = min(NUM_MOVES, MOVES_PER_WARMUP_MOVE * config.replay.min_size)
         """The usual length of a session of random play."""
         self._num_rows = min(NUM_ROWS, config.selfplay.num_games)
