@@ -14,7 +14,7 @@ from muzero.envs.base import EnvSpec
 from muzero.envs.gym.creation import make_gym
 from muzero.envs.gym.wrappers import AnyEnv, with_masks
 from muzero.envs.registry import make_env, make_spec
-from muzero.envs.rendering import AtariStage, Scene, Stage
+from muzero.envs.rendering import AtariStage, Scene, ScreenStage, Stage
 from muzero.envs.single_seats import SeatEnv
 
 logger = logging.getLogger(__name__)
@@ -42,8 +42,6 @@ def make_single(config: EnvConfig, render_mode: str | None = None) -> AnyEnv:
 
         return GameEnv(config)
     if isinstance(config, AtariConfig) and config.sprites:
-        from muzero.envs.sprites.stage import ScreenStage  # imports Numba, which is slow
-
         stage = ScreenStage(config)
         return AtariGame(stage.spec, stage)
     if isinstance(config, AtariConfig):

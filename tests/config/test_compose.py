@@ -62,12 +62,14 @@ def test_every_option_composes(number: int) -> None:
         chosen["search"] = "gumbel"  # chance codes do not support sampled actions
     if chosen["reanalyze"] == "sampled":
         chosen["runtime"] = "local"  # a fleet builds batches in a process without a network
-    if chosen["network"] == "table":  # it is for one player, in this process
+    if chosen["network"] in ("table", "sprites"):  # they are for one player, in this process
         chosen |= {"env": "gym", "league": "off", "search": "gumbel"}
     config = compose([part for group, option in chosen.items() for part in choose(group, option)])
     assert isinstance(config, Config)
     kind = chosen["network"].partition("_")[0]
-    assert config.network.kind == (kind if kind in ("mlp", "table", "custom") else "resnet")
+    assert config.network.kind == (
+        kind if kind in ("mlp", "table", "sprites", "custom") else "resnet"
+    )
     is_sampled = chosen["search"] == "sampled"
     assert config.search.kind == ("gumbel" if is_sampled else chosen["search"])
     assert (config.search.num_sampled_actions is not None) == is_sampled

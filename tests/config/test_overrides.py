@@ -49,7 +49,10 @@ def test_the_adapter_may_be_left_out() -> None:
             "experiment=go",
             "the environment without a recipe is env=go, and there are recipes for 2048, ",
         ),
-        ("network=big", "there are mlp, resnet, resnet_atari, board, grid, table, custom$"),
+        (
+            "network=big",
+            "there are mlp, resnet, resnet_atari, board, grid, table, sprites, custom$",
+        ),
         ("hex", "'hex' is neither a choice nor a setting; write experiment=hex"),
         (
             "my_games:Nim-v0",

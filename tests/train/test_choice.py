@@ -78,7 +78,7 @@ def test_named_algorithm_replaces_the_network_of_a_preset():
 
 @pytest.mark.parametrize("task", [CARTPOLE, "env=open_spiel env.game=catch"])
 def test_muzero_rejects_one_player_with_advice_that_works(task):
-    with pytest.raises(ValueError, match="needs two players, a grid or a table") as error:
+    with pytest.raises(ValueError, match="needs two players, a grid, a table or sprites") as error:
         adapted(f"{task} algorithm=muzero")
     advice = str(error.value).rpartition("use ")[2]
     assert values(f"{task} {advice}") == values(task)

@@ -8,8 +8,8 @@ Shapes: `H, W` screen size, `n` regions.
 
 import numpy as np
 import numpy.typing as npt
-from numba import njit
 
+from mcts.jit import compiled
 from muzero.envs.sprites.table import SCREEN_UNITS, FloatArray
 
 Pixels = npt.NDArray[np.int32]
@@ -37,7 +37,7 @@ _RUN = np.dtype(
 )
 
 
-@njit(cache=True)
+@compiled()
 def pack_colours(screen: npt.NDArray[np.uint8]) -> Pixels:
     """Converts a contiguous screen `[H, W, 3]`."""
     values = screen.ravel()
@@ -50,7 +50,7 @@ def pack_colours(screen: npt.NDArray[np.uint8]) -> Pixels:
     return pixels.reshape(screen.shape[0], screen.shape[1])
 
 
-@njit(cache=True)
+@compiled()
 def find_regions(pixels: Pixels) -> Regions:
     """Returns the small regions `[n]`. One may have gaps of a pixel, as a striped sprite does."""
     runs = _joined_runs(pixels)
@@ -92,7 +92,7 @@ def find_regions(pixels: Pixels) -> Regions:
     return regions[:count]
 
 
-@njit(cache=True)
+@compiled()
 def _joined_runs(pixels: Pixels) -> Regions:
     """Splits each line into runs of one colour, and joins neighbors in a union-find forest."""
     height, width = pixels.shape
@@ -134,7 +134,7 @@ def _joined_runs(pixels: Pixels) -> Regions:
     return runs[: first[height]]
 
 
-@njit(cache=True, inline="always")
+@compiled(inline="always")
 def _join(runs: Regions, one: int, other: int) -> None:
     """Unites two trees under the lower root, with Rem's algorithm."""
     while runs[one].parent != runs[other].parent:
@@ -145,7 +145,7 @@ def _join(runs: Regions, one: int, other: int) -> None:
         one = following
 
 
-@njit(cache=True)
+@compiled()
 def coarse_view(
     pixels: Pixels, left: float, top: float, width: float, height: float, side: int
 ) -> FloatArray:
@@ -166,7 +166,7 @@ def coarse_view(
     return view.ravel()
 
 
-@njit(cache=True, inline="always")
+@compiled(inline="always")
 def _cell(origin: float, size: float, index: int) -> tuple[int, int]:
     """Returns the range of a cell's pixels along one axis, which is never empty."""
     start = int(np.floor(origin + index * size))

@@ -7,8 +7,8 @@ from typing import Any
 
 import numpy as np
 import numpy.typing as npt
-from numba import njit
 
+from mcts.jit import compiled
 from muzero.envs.sprites import table
 from muzero.envs.sprites.regions import Regions
 from muzero.envs.sprites.table import NUM_COLOURS, NUM_COLUMNS, NUM_ROWS, FloatArray
@@ -22,7 +22,7 @@ STATIC_REACH = 56.0
 """Regions at rest are listed up to this distance from the avatar."""
 
 
-@njit(cache=True)
+@compiled()
 def sprite_rows(
     regions: Regions, avatar: Regions, avatar_index: int, scroll: tuple[float, float]
 ) -> FloatArray:
@@ -53,7 +53,7 @@ def sprite_rows(
     return rows
 
 
-@njit(cache=True)
+@compiled()
 def _leaders(regions: Regions, avatar_index: int) -> npt.NDArray[np.int64]:
     """Returns `[n]` the main region of each one's sprite, whose parts touch and move alike."""
     leaders = np.arange(len(regions))
@@ -86,14 +86,14 @@ def _leaders(regions: Regions, avatar_index: int) -> npt.NDArray[np.int64]:
     return leaders
 
 
-@njit(cache=True, inline="always")
+@compiled(inline="always")
 def _touch(one: Any, other: Any) -> bool:
     gap_x = abs(one.x - other.x) - (one.width + other.width) / 2
     gap_y = abs(one.y - other.y) - (one.height + other.height) / 2
     return bool(max(gap_x, gap_y) <= 1.0)
 
 
-@njit(cache=True)
+@compiled()
 def _absorb(sprite: Any, part: Any) -> None:
     """Extends a sprite by one of its parts."""
     left = min(sprite.x - sprite.width / 2, part.x - part.width / 2)
@@ -108,7 +108,7 @@ def _absorb(sprite: Any, part: Any) -> None:
     sprite.row = sprite.row if sprite.row >= 0 else part.row
 
 
-@njit(cache=True)
+@compiled()
 def _rank(sprite: Any, avatar: Any, scroll: tuple[float, float]) -> float:
     """Orders sprites by distance, with steady motion first and rest last."""
     distance = float(abs(sprite.x - avatar.x) + abs(sprite.y - avatar.y))
@@ -119,7 +119,7 @@ def _rank(sprite: Any, avatar: Any, scroll: tuple[float, float]) -> float:
     return 3.0 * distance if is_minor else distance
 
 
-@njit(cache=True)
+@compiled()
 def _write(row: FloatArray, sprite: Any) -> None:
     row[table.X] = sprite.x
     row[table.Y] = sprite.y

@@ -2,6 +2,8 @@
 
 A frame is a float32 vector: `NUM_ROWS` sprites, the scroll, the previous action and two views.
 Lengths are in units of which the longer side of a screen has `SCREEN_UNITS`.
+
+Kernels include these constants. Naming `mcts.jit` here makes their cache depend on this file.
 """
 
 from dataclasses import dataclass

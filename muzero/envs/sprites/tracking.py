@@ -7,8 +7,8 @@ from typing import Any
 
 import numpy as np
 import numpy.typing as npt
-from numba import njit
 
+from mcts.jit import compiled
 from muzero.envs.sprites.regions import MOST_REGIONS, Regions
 from muzero.envs.sprites.table import SCREEN_UNITS, FloatArray
 
@@ -33,7 +33,7 @@ RECOLOURED = 8.0
 """Most distance from the avatar's last box at which a region of another colour replaces it."""
 
 
-@njit(cache=True, inline="always")
+@compiled(inline="always")
 def _distance(region: Any, earlier: Any) -> float:
     # Half of the velocity suits both a region that continues and one that stops or turns.
     moved = abs(region.x - earlier.x - earlier.vx / 2) + abs(region.y - earlier.y - earlier.vy / 2)
@@ -41,7 +41,7 @@ def _distance(region: Any, earlier: Any) -> float:
     return float(moved + resized / 2)
 
 
-@njit(cache=True)
+@compiled()
 def _match(
     regions: Regions, earlier: Regions, limit: float, limit_at_rest: float
 ) -> npt.NDArray[np.int64]:
@@ -75,7 +75,7 @@ def _match(
     return matches
 
 
-@njit(cache=True)
+@compiled()
 def _appended(regions: Regions, more: Regions, is_kept: npt.NDArray[np.bool_]) -> Regions:
     joined = np.empty(len(regions) + is_kept.sum(), regions.dtype)
     for index, region in enumerate(regions):
@@ -85,7 +85,7 @@ def _appended(regions: Regions, more: Regions, is_kept: npt.NDArray[np.bool_]) -
     return joined[: 2 * MOST_REGIONS]
 
 
-@njit(cache=True)
+@compiled()
 def with_flickering(regions: Regions, earlier: Regions) -> Regions:
     """Adds the regions that only an earlier screen of the same step shows."""
     return _appended(
@@ -93,7 +93,7 @@ def with_flickering(regions: Regions, earlier: Regions) -> Regions:
     )
 
 
-@njit(cache=True)
+@compiled()
 def track(regions: Regions, before: Regions) -> Regions:
     """Returns the regions with their motion since `before`, and those that may only be hidden."""
     is_hidden = np.array(
@@ -120,7 +120,7 @@ def track(regions: Regions, before: Regions) -> Regions:
     return tracked
 
 
-@njit(cache=True)
+@compiled()
 def _activity(region: Any, earlier: Any) -> int:
     # If only one edge moves, something may just have covered a part of it.
     shift_x = abs(region.vx) - abs(region.width - earlier.width) / 2
@@ -130,7 +130,7 @@ def _activity(region: Any, earlier: Any) -> int:
     return int(max(earlier.activity - 1, RESIZE_ACTIVITY if region.vx or region.vy else 0))
 
 
-@njit(cache=True)
+@compiled()
 def find_scroll(regions: Regions) -> tuple[float, float]:
     """Returns the velocity that a third of the moving regions share, if they are far apart."""
     is_moving = np.array([(x.vx != 0.0 or x.vy != 0.0) and x.missed == 0 for x in regions])
@@ -158,7 +158,7 @@ def find_scroll(regions: Regions) -> tuple[float, float]:
     return scroll
 
 
-@njit(cache=True)
+@compiled()
 def follow_avatar(regions: Regions, colour: int, box: FloatArray, avatar: Regions) -> int:
     """Updates `avatar` `[1]`, and returns its index in `regions`, or -1 if it is not visible.
 
