@@ -61,12 +61,17 @@ def test_report_names_the_missing_games(command, tmp_path, capsys):
 
 @pytest.mark.medium
 @pytest.mark.atari
-def test_training_takes_no_step_beyond_its_budget(command, tmp_path, monkeypatch):
+@pytest.mark.parametrize("more", [[], ["env.sprites=false"]])
+def test_training_takes_no_step_beyond_its_budget(command, tmp_path, monkeypatch, more):
     from muzero.envs.atari import AtariEnv
+    from muzero.envs.atari_screens import AtariScreens
 
-    steps, step = [], AtariEnv.step
-    monkeypatch.setattr(AtariEnv, "step", lambda env, x: steps.append(len(x)) or step(env, x))
-    settings = command.TASKS["Qbert100k"].settings.split()
+    steps = []
+    for adapter in (AtariEnv, AtariScreens):
+        monkeypatch.setattr(
+            adapter, "step", lambda env, x, step=adapter.step: steps.append(len(x)) or step(env, x)
+        )
+    settings = command.TASKS["Qbert100k"].settings.split() + more
     budget = "replay.max_env_steps=300", "replay.samples_per_insert=0.05", "learner.num_steps=4"
     muzero.train(*settings, *SMALL.split()[1:], *budget, f"run_dir={tmp_path}/run")
     assert sum(steps) == 300

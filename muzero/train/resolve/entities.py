@@ -3,6 +3,7 @@
 from dataclasses import replace
 from typing import Any
 
+from muzero.config.replay import PROBE_FRACTION
 from muzero.config.schema import Config
 from muzero.envs.interface import DERIVED, saved_interface, with_derived
 from muzero.envs.registry import describe_env, make_spec
@@ -72,6 +73,8 @@ def fit(command: Command) -> Command:
     command = command.choose(capacity_limit(command.config, spec), "the observations are large")
     effort = SPRITES_EFFORT if has_sprites else INEXACT_EFFORT if refreshes else MUZERO_EFFORT
     command = fit_muzero_budget(command, effort)
+    if has_sprites or refreshes or task.has_path_rewards:
+        command = command.choose(_fewer_games(command.config), "long segments hold back steps")
 
     acting, imagining = (min(spec.num_actions, most) for most in CANDIDATES[kind])
     settings: Settings = {"selfplay.num_simulations": acting}
@@ -81,6 +84,15 @@ def fit(command: Command) -> Command:
         settings["reanalyze.max_share"] = reanalyze_share(command.config, per_sample)
     command = command.choose(settings, "training tries actions once each, in many positions")
     return command.reject("network.encoder", "env.normalize_observations").with_derived(layout)
+
+
+def _fewer_games(config: Config) -> Settings:
+    """Returns fewer games, if a tiny budget would otherwise end before learning begins."""
+    if (budget := config.replay.max_env_steps) is None:
+        return {}
+    spare = (1.0 - PROBE_FRACTION) * budget - config.replay.min_size
+    most = max(int(spare / (config.selfplay.segment_length + config.segment_tail + 1)), 1)
+    return {"selfplay.num_games": most} if most < config.selfplay.num_games else {}
 
 
 def _describe(command: Command) -> tuple[TaskDescription, dict[str, Any]]:
