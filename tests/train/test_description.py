@@ -57,10 +57,6 @@ def test_run_plays_once_saves_the_description_and_starts_briefly(tmp_path, monke
         ({"largest_return": 50}, lambda config: config.env.reward_scale == 0.02),
         ({"idle_reward": None}, lambda config: config.search.revisit_cost == 0.0),
         ({"has_path_rewards": True}, lambda config: config.targets.td_lambda == 1.0),
-        (
-            {"surprise_rate": 0.5},
-            lambda config: config.learner.imagination_weight < config.reanalyze.min_trust,
-        ),
     ],
 )
 def test_declared_property_replaces_the_measured_one(declare, declared, check):
@@ -95,3 +91,11 @@ def test_checker_prints_the_description(declare, capsys):
     printed = capsys.readouterr().out
     assert "layout: grid (a 4x4 grid" in printed
     assert "has_chance: True (declared by the environment)" in printed
+
+
+@pytest.mark.parametrize(("budget", "imagines"), [(50_000, True), (50_001, False)])
+def test_inexact_grid_imagines_only_with_a_small_budget(declare, budget, imagines):
+    declare({"surprise_rate": 0.5})
+    config = resolved(f"{WALK} algorithm=muzero replay.min_size=64 replay.max_env_steps={budget}")
+    assert (config.learner.imagination_weight > config.reanalyze.min_trust) == imagines
+    assert saved_interface(config.env)[TASK]["surprise_rate"] == 0.5

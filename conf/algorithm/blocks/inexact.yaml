@@ -1,5 +1,5 @@
-# Added to entities.yaml if hidden state or chance moves the objects of a grid. Refreshed returns then
-# teach as much as imagined episodes, in less time.
+# Added to entities.yaml if hidden state or chance moves the objects of a grid, and real steps are
+# plentiful. With a small budget, imagined episodes teach more than refreshed returns.
 learner:
   # A search follows the median outcome, and with full trust it would ignore rare dangers.
   imagination_weight: 0.4

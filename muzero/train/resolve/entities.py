@@ -29,7 +29,7 @@ RARE_REWARD = 1 / 512
 MOST_SURPRISES = 0.03
 """With a higher `surprise_rate`, the model cannot be exact."""
 SMALL_BUDGET = 50_000
-"""With more steps and such a model, action values learn more in the same time."""
+"""Up to it, even such a model is worth imagining in. Above it, real returns teach faster."""
 INEXACT_EFFORT = Effort(0.2, 2.0, MUZERO_EFFORT.learner_steps)
 """Its batches have fewer real samples."""
 SPRITES_EFFORT = Effort(0.5, 4.0, 1_500, final_phase=0.08)
@@ -57,7 +57,7 @@ def fit(command: Command) -> Command:
     command = command.restate("muzero", "search", "targets", "evaluation")
     command = command.choose(_settings(command, kind, task), f"the layout is: {kind}")
     can_refresh = command.config.reanalyze.imagines and config.search.dynamics == "learned"
-    refreshes = can_refresh and task.surprise_rate > MOST_SURPRISES
+    refreshes = can_refresh and task.surprise_rate > MOST_SURPRISES and not _is_short(config)
     if refreshes:
         reason = f"hidden state or chance decides {task.surprise_rate:.0%} of random moves"
         command = command.choose(block("inexact"), reason)
@@ -84,6 +84,10 @@ def fit(command: Command) -> Command:
         settings["reanalyze.max_share"] = reanalyze_share(command.config, per_sample)
     command = command.choose(settings, "training tries actions once each, in many positions")
     return command.reject("network.encoder", "env.normalize_observations").with_derived(layout)
+
+
+def _is_short(config: Config) -> bool:
+    return 0 < (config.replay.max_env_steps or 0) <= SMALL_BUDGET
 
 
 def _fewer_games(config: Config) -> Settings:
@@ -123,8 +127,7 @@ def _describe(command: Command) -> tuple[TaskDescription, dict[str, Any]]:
             f"hidden state or chance decides {task.surprise_rate:.0%} of random moves between "
             "its tiles"
         )
-    budget = config.replay.max_env_steps
-    if is_free and is_inexact and not config.init_from and not (budget and budget <= SMALL_BUDGET):
+    if is_free and is_inexact and not config.init_from and not _is_short(config):
         raise Unsuitable(
             f"hidden state or chance decides {task.surprise_rate:.0%} of random moves, and it then "
             f"pays only with replay.max_env_steps of at most {SMALL_BUDGET:,}"
