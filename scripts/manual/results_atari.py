@@ -41,9 +41,11 @@ def _games(runs: list[Run]) -> list[list[str]]:
     constant = _by_game(runs, "random", "score_of_constant")
     rows = [["Game", "Trainer", "SPR", "Human", "CPU minutes", "Constant", "Action values"]]
     pixels = _by_game(runs, "action_values")
-    for game, scores in _by_game(runs).items():
+    scores = _by_game(runs)
+    for game in sorted(scores | pixels):
         name = f"`{game}`" + " (tuning)" * (game in TUNING_GAMES)
-        cells = scores, [spr[game]], [reference_scores(game)["human"]], [max(seconds[game]) / 60]
+        minutes = [max(seconds[game]) / 60] if game in seconds else []
+        cells = scores.get(game, []), [spr[game]], [reference_scores(game)["human"]], minutes
         rows.append(
             [name, *map(_cell, cells), *(_cell(x.get(game, [])) for x in (constant, pixels))]
         )
@@ -52,6 +54,7 @@ def _games(runs: list[Run]) -> list[list[str]]:
 
 def _aggregates(runs: list[Run]) -> list[list[str]]:
     scores = _by_game(runs)
+    pixels = _by_game(runs, "action_values")
     unseen = [game for game in scores if game not in TUNING_GAMES]
     rows = [["Games", "Agent", *AGGREGATES.values()]]
     for games, title in (
@@ -66,6 +69,11 @@ def _aggregates(runs: list[Run]) -> list[list[str]]:
             statistic, rng = STATISTICS[name], np.random.default_rng(0)
             low, high = interval_over_games(own, statistic, rng, num_resamples=RESAMPLES)
             rows[-1].append(f"{statistic(own):z.2f} ({low:z.2f} to {high:z.2f})")
+        if pixels.keys() >= set(games):
+            theirs = [np.array([human_normalised(game, x) for x in pixels[game]]) for game in games]
+            rows.append(
+                ["", "Action values", *(f"{STATISTICS[x](theirs):z.2f}" for x in AGGREGATES)]
+            )
         published = published_figures(games)
         rows += [["", x, *(f"{published[x][name]:z.2f}" for name in AGGREGATES)] for x in COMPARED]
     return rows
