@@ -248,7 +248,7 @@ class Probe:
             found, has_moved = self._once("sprites", env, find)
             if has_moved or is_stated:
                 return _with(replace(task, entities=found), "layout", "sprites", found.summary)
-            reason = "no sprite moves in random play"
+            reason = "no sprite moves in the random steps that the budget allows"
         return _with(task, "layout", "none", f"{task.evidence['layout']}, and {reason}")
 
     def _with_grid_or_table(

@@ -170,7 +170,7 @@ class ScalarTerms(Objective[Predictions]):
         taken = _q_value(reading, searched.action)
         limit = UNITS_PER_VALUE
         if self.network.prediction.is_dueling:
-            value = value * (1.0 - searched.is_real)
+            value = torch.where(searched.is_real > 0.0, value.detach(), value)  # only logged
             taken = taken + (reading.value - reading.value.detach())[:, 0]
             limit = DUELING_LIMIT
         refreshed = self._huber(taken, searched.action_return, limit)
