@@ -23,7 +23,7 @@ REWARD_UNIT = 0.25
 NEAR_UNIT = 0.05
 """The reward, and the change of brightness, that an output of 1 stands for."""
 OTHERS_WEIGHT = 0.15
-"""Weight of each other row's loss against the avatar's, which tells the actions apart."""
+"""Weight of each other row's loss against the avatar's, which distinguishes the actions."""
 REWARD_WEIGHT = 10.0
 END_WEIGHT = 5.0
 """Rewards and ends are rare, so the motion would otherwise take all of the features."""
