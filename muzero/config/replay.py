@@ -14,6 +14,12 @@ class ReplayConfig:
 
     capacity: int = limited(100_000, AT_LEAST_1)
     """Maximum number of positions in the buffer."""
+    min_window: int | None = limited(None, AT_LEAST_1)
+    """Keep only this many of the newest positions at first, and [more as the run goes
+    on](scaling.md#the-replay-window), up to `capacity`. null always keeps as many as fit."""
+    max_policy_actions: int | None = limited(None, AT_LEAST_1)
+    """Store only this many of the most likely actions of each policy target, which saves memory if
+    few of many actions are legal. null stores all."""
     min_size: int = limited(2_000, AT_LEAST_1)
     """Positions inserted before learning starts."""
     samples_per_insert: float = limited(4.0, POSITIVE)

@@ -18,6 +18,7 @@ from muzero.data.episode import Episode, imitation_targets
 from muzero.envs.base import EnvSpec
 from muzero.envs.interface import saved_interface
 from muzero.replay.episode import COLUMNS, UNKNOWN, Segment, with_newer_columns
+from muzero.replay.policies import PolicyFormat
 from muzero.replay.segments import head_length
 
 Arrays = dict[str, npt.NDArray[Any]]
@@ -214,7 +215,10 @@ def _joined(
     columns["reward"] *= scale
     columns["root_value"] *= scale
     columns["behaviour"][:] = UNKNOWN
-    if columns["policy"].shape[1] != spec.actions.target_size(spec.num_actions):
+    width = columns["policy"].shape[1]
+    if not spec.actions.is_row and width < spec.num_actions:
+        columns["policy"] = PolicyFormat(spec.num_actions, width // 2).unpack(columns["policy"])
+    elif width != spec.actions.target_size(spec.num_actions):
         columns["policy"] = imitation_targets(spec, columns["action"])  # other sample count
         columns["policy"][~columns["has_policy"]] = 0.0
         changes.add(Change.POLICY_REPLACED)

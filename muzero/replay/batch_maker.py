@@ -156,6 +156,8 @@ class BatchMaker:
             self._moves,
             td_steps,
         )
+        if storage.policies.is_sparse:
+            unrolled = unrolled._replace(policy=storage.policies.unpack(unrolled.policy))
         if is_searched is not None:
             self._take_searched_values(unrolled, is_searched)
         if targets.imitation_weight > 0.0:

@@ -29,6 +29,7 @@ from muzero.replay.resizing import resized
 from muzero.replay.retirement import Retirement
 from muzero.replay.segments import check_segment, head_length, tail_length
 from muzero.replay.storage import RootPositions, Storage, StoredMoves, stack_rows
+from muzero.replay.window import window_size
 
 IndexArray = npt.NDArray[np.int64]
 FloatArray = npt.NDArray[np.float32]
@@ -112,10 +113,11 @@ class ReplayBuffer:
         self._head = head_length(spec.num_stacked_frames)
         self._tail = tail_length(num_unroll_steps, targets.td_steps)
         self._spec = spec
+        self._min_window = config.min_window
         self._generator = generator
         self.imagined = imagined
         """The imagined positions that every batch also gets, if reanalyze provides any."""
-        self.storage = Storage(spec, config.capacity)
+        self.storage = Storage(spec, config.capacity, config.max_policy_actions)
         """The stored positions."""
         self._maker = BatchMaker(
             self.storage,
@@ -167,8 +169,9 @@ class ReplayBuffer:
         Raises:
             ValueError: If the segment is invalid or does not fit this buffer.
         """
-        check_segment(segment, self._spec, head=self._head, tail=self._tail)
         storage = self.storage
+        width = storage.policies.width
+        check_segment(segment, self._spec, head=self._head, tail=self._tail, stored_width=width)
         if len(segment) > storage.capacity:
             raise ValueError(
                 f"a segment of {len(segment)} positions does not fit "
@@ -186,7 +189,15 @@ class ReplayBuffer:
         else:
             self._counts["inserted"] += len(rows)
             self.limiter.record_insert(len(rows))
+            self._evict_beyond_window()
         self._update_starved()
+
+    def _evict_beyond_window(self) -> None:
+        if self._min_window is None:
+            return
+        window = window_size(self._min_window, self._counts["inserted"])
+        while self._size - self.storage.segments[0].num_sampled >= window:
+            self._evict_oldest()
 
     def _evict_oldest(self) -> None:
         rows, num_sampleable = self.storage.evict_oldest()
@@ -383,7 +394,8 @@ class ReplayBuffer:
 
     def stored_targets(self, slots: IndexArray) -> StoredTargets:
         """Return the current search targets of `slots` `[n]`."""
-        return StoredTargets(*(self.storage.columns[name][slots] for name in StoredTargets._fields))
+        stored = StoredTargets(*(self.storage.columns[x][slots] for x in StoredTargets._fields))
+        return stored._replace(policy=self.storage.policies.unpack(stored.policy))
 
     def write_back(
         self,
@@ -418,7 +430,7 @@ class ReplayBuffer:
                 self._in_flight,
                 slot,
                 generation,
-                (policy, root_value, move_value, version),
+                (self.storage.policies.pack(policy), root_value, move_value, version),
             )
         )
         dropped = len(slot) - written

@@ -45,7 +45,8 @@ class Segment:
     """`[L, T]` policy target; 0 where there is none.
 
     For discrete actions, it holds one probability per action. For continuous or multi-discrete
-    actions, it holds `K` weights followed by the `K` sampled actions `[K, D]`.
+    actions, it holds `K` weights followed by the `K` sampled actions `[K, D]`. With
+    `replay.max_policy_actions`, self-play sends it in the stored form of `PolicyFormat`.
     """
     has_policy: npt.NDArray[np.bool_]
     """`[L]` whether `policy` is a target. False after a truncation and for fast searches."""

@@ -17,6 +17,7 @@ from muzero.replay.episode import (
     Segment,
     with_newer_columns,
 )
+from muzero.replay.policies import PolicyFormat
 
 
 class Recorder:
@@ -34,6 +35,7 @@ class Recorder:
         actions: Action format, including the number of sampled actions if it is continuous or
             multi-discrete.
         info_size: Number of `info` values stored per move.
+        max_policy_actions: See `PolicyFormat`. With sparse policies, masks are held as bits.
     """
 
     def __init__(
@@ -49,9 +51,12 @@ class Recorder:
         max_skipped: int = 0,
         actions: ActionSpec = PLAIN,
         info_size: int = 0,
+        max_policy_actions: int | None = None,
     ) -> None:
         self.policy_size = actions.target_size(num_actions)
         """Size `T` of a policy target."""
+        self._policies = PolicyFormat(self.policy_size, max_policy_actions)
+        mask = self._stored_mask(np.zeros(num_actions, np.bool_))
         self.segment_length, self.head, self.tail = segment_length, head, tail
         self._most_before = max(head, max_skipped)  # context before the first pending position
         shape = (batch_size, self._most_before + segment_length + tail + 1)
@@ -61,8 +66,8 @@ class Recorder:
             "reward": np.zeros(shape, np.float32),
             "turn": np.zeros(shape, np.int8),
             "to_play": np.zeros(shape, np.int8),
-            "legal": np.zeros((*shape, num_actions), np.bool_),
-            "policy": np.zeros((*shape, self.policy_size), np.float32),
+            "legal": np.zeros((*shape, len(mask)), mask.dtype),
+            "policy": np.zeros((*shape, self._policies.width), np.float32),
             "has_policy": np.zeros(shape, np.bool_),
             "behaviour": np.zeros(shape, np.float32),
             "root_value": np.zeros(shape, np.float32),
@@ -76,6 +81,16 @@ class Recorder:
         self._start = np.zeros(batch_size, np.int64)  # first position not yet in a segment
         # Whether the episode's first position has been dropped from the buffer.
         self._shifted = np.zeros(batch_size, np.bool_)
+
+    @property
+    def bytes(self) -> int:
+        """Total size of the buffers."""
+        return sum(column.nbytes for column in self._columns.values())
+
+    @property
+    def num_unsent(self) -> int:
+        """Number of positions that will be sampled, but are not yet in a segment."""
+        return int((self._length - self._start).sum())
 
     def record(
         self,
@@ -101,10 +116,10 @@ class Recorder:
         at = (self._rows, self._length)
         columns = self._columns
         columns["frame"][at] = frame
-        columns["legal"][at] = legal
+        columns["legal"][at] = self._stored_mask(legal)
         columns["to_play"][at] = to_play
         columns["action"][at] = action
-        columns["policy"][at] = policy
+        columns["policy"][at] = self._policies.pack(policy)
         columns["has_policy"][at] = has_policy
         columns["behaviour"][at] = behaviour
         columns["root_value"][at] = root_value
@@ -160,7 +175,8 @@ class Recorder:
                     raise AssertionError("a truncated episode needs its final frame and value")
                 self._append_final_state(row, final_frame[row], next_to_play[row], final_value[row])
                 if final_legal is not None:
-                    columns["legal"][row, self._length[row] - 1] = final_legal[row]
+                    mask = self._stored_mask(final_legal[row])
+                    columns["legal"][row, self._length[row] - 1] = mask
             if count > 0:
                 segments.append(self._make_segment(row, count))
             self._length[row] = self._start[row] = 0
@@ -191,6 +207,8 @@ class Recorder:
                 f"the saved episodes have up to {held} positions waiting for their targets, but "
                 f"the current settings allow at most {most}"
             )
+        if self._policies.is_sparse != (arrays["legal"].dtype == np.uint8):
+            raise ValueError("they were saved with another replay.max_policy_actions")
         before = int(start.max(initial=0))
         if before > self._most_before:
             raise ValueError(
@@ -202,6 +220,9 @@ class Recorder:
         self._length[:] = arrays["recorder_length"]
         self._start[:] = arrays["recorder_start"]
         self._shifted[:] = arrays["recorder_shifted"]
+
+    def _stored_mask(self, legal: npt.NDArray[np.bool_]) -> npt.NDArray[Any]:
+        return np.packbits(legal, axis=-1) if self._policies.is_sparse else legal
 
     def _append_final_state(
         self, row: int, frame: npt.NDArray[Any], to_play: int, value: float
@@ -223,8 +244,12 @@ class Recorder:
         start = int(self._start[row])
         low = max(start - self.head, 0)
         high = min(start + count + self.tail, int(self._length[row]))
+        columns = {name: column[row, low:high].copy() for name, column in self._columns.items()}
+        if self._policies.is_sparse:
+            bits = np.unpackbits(columns["legal"], axis=1, count=self.policy_size)
+            columns["legal"] = bits.view(np.bool_)
         return Segment(
-            **{name: column[row, low:high].copy() for name, column in self._columns.items()},
+            **columns,
             first=start - low,
             count=count,
             starts_episode=low == 0 and not self._shifted[row],

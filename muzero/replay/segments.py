@@ -52,8 +52,14 @@ def cut(episode: Segment, start: int, stop: int, *, head: int, tail: int) -> Seg
     )
 
 
-def check_segment(segment: Segment, spec: EnvSpec, *, head: int, tail: int) -> None:
-    """Raise ValueError if `segment` is inconsistent, does not match `spec` or lacks context."""
+def check_segment(
+    segment: Segment, spec: EnvSpec, *, head: int, tail: int, stored_width: int | None = None
+) -> None:
+    """Raise ValueError if `segment` is inconsistent, does not match `spec` or lacks context.
+
+    Args:
+        stored_width: That of the buffer's `PolicyFormat`, which the policies may have.
+    """
     length, num_actions, form = len(segment), spec.num_actions, spec.actions
     shapes = {
         "frame": (length, *spec.frame_shape),
@@ -62,6 +68,8 @@ def check_segment(segment: Segment, spec: EnvSpec, *, head: int, tail: int) -> N
         "policy": (length, form.target_size(num_actions)),
         "info": (length, spec.info_size),
     }
+    if stored_width and segment.policy.shape == (length, stored_width):
+        shapes["policy"] = segment.policy.shape
     for name in COLUMNS:
         shape, expected = getattr(segment, name).shape, shapes.get(name, (length,))
         if shape != expected:

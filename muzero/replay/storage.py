@@ -18,6 +18,7 @@ from mcts.jit import compiled
 from muzero.envs.base import EnvSpec
 from muzero.replay.episode import AS_POLICY, UNKNOWN, Segment, with_newer_columns
 from muzero.replay.frames import FrameFormat, FrameStacks
+from muzero.replay.policies import PolicyFormat
 from muzero.replay.targets import Moves, Positions
 
 IndexArray = npt.NDArray[np.int64]
@@ -123,7 +124,14 @@ def _action_type(spec: EnvSpec) -> np.dtype[Any]:
     )
 
 
-def column_types(spec: EnvSpec) -> dict[str, tuple[tuple[int, ...], npt.DTypeLike]]:
+def policy_format(spec: EnvSpec, max_policy_actions: int | None) -> PolicyFormat:
+    """Return the format of the environment's stored policies."""
+    return PolicyFormat(spec.actions.target_size(spec.num_actions), max_policy_actions)
+
+
+def column_types(
+    spec: EnvSpec, max_policy_actions: int | None = None
+) -> dict[str, tuple[tuple[int, ...], npt.DTypeLike]]:
     """Return the per-row shape and dtype of each column."""
     columns: dict[str, tuple[tuple[int, ...], npt.DTypeLike]] = {
         "frame": (spec.frame_shape, spec.frame_dtype),
@@ -132,7 +140,7 @@ def column_types(spec: EnvSpec) -> dict[str, tuple[tuple[int, ...], npt.DTypeLik
         "turn": ((), np.int8),
         "to_play": ((), np.int8),
         "legal": (((spec.num_actions + 7) // 8,), np.uint8),
-        "policy": ((spec.actions.target_size(spec.num_actions),), np.float32),
+        "policy": ((policy_format(spec, max_policy_actions).width,), np.float32),
         "has_policy": ((), np.bool_),
         "behaviour": ((), np.float32),
         "root_value": ((), np.float32),
@@ -150,10 +158,11 @@ def column_types(spec: EnvSpec) -> dict[str, tuple[tuple[int, ...], npt.DTypeLik
     return columns
 
 
-def bytes_per_row(spec: EnvSpec) -> int:
+def bytes_per_row(spec: EnvSpec, max_policy_actions: int | None = None) -> int:
     """Return the bytes that one position occupies in the buffer."""
     return sum(
-        math.prod(shape) * np.dtype(dtype).itemsize for shape, dtype in column_types(spec).values()
+        math.prod(shape) * np.dtype(dtype).itemsize
+        for shape, dtype in column_types(spec, max_policy_actions).values()
     )
 
 
@@ -163,16 +172,17 @@ class Storage:
     The slot is the row's index. The generation changes whenever the slot is reused.
     """
 
-    def __init__(self, spec: EnvSpec, capacity: int) -> None:
+    def __init__(self, spec: EnvSpec, capacity: int, max_policy_actions: int | None = None) -> None:
         """Allocate all `capacity` rows up front."""
         self.capacity = capacity
+        self.policies = policy_format(spec, max_policy_actions)
         self.num_stacked_frames = spec.num_stacked_frames
         self.num_actions = spec.num_actions
         self._actions = spec.actions
         self._observation_shape = spec.observation_shape
         self._info_dtype = np.dtype([(key, np.float32, shape) for key, shape in spec.info_shapes])
         self.columns: dict[str, npt.NDArray[Any]] = {}
-        for name, (shape, dtype) in column_types(spec).items():
+        for name, (shape, dtype) in column_types(spec, max_policy_actions).items():
             column = np.empty((capacity, *shape), dtype)
             # Touch the pages now, so that a run that needs too much memory fails at startup.
             column.fill(NO_GENERATION if name == "generation" else 0)
@@ -208,7 +218,7 @@ class Storage:
             "turn": segment.turn,
             "to_play": segment.to_play,
             "legal": _packed(segment.legal),
-            "policy": segment.policy,
+            "policy": self.policies.pack(segment.policy),
             "has_policy": segment.has_policy,
             "behaviour": segment.behaviour,
             "root_value": segment.root_value,
@@ -297,6 +307,10 @@ class Storage:
         bits = np.unpackbits(self.columns["legal"][rows], axis=1, count=self.num_actions)
         return bits.view(np.bool_)
 
+    def policy(self, rows: IndexArray) -> npt.NDArray[np.float32]:
+        """Return the policy targets `[n, T]` of the positions `rows` `[n]`."""
+        return self.policies.unpack(self.columns["policy"][rows])
+
     def info(self, rows: IndexArray) -> tuple[npt.NDArray[np.void], npt.NDArray[np.bool_]]:
         """Return the `info` entries of `rows` as a structured array, and where they are known.
 
@@ -316,7 +330,7 @@ class Storage:
             to_play=columns["to_play"][rows],
             generation=columns["generation"][rows],
             target_version=columns["target_version"][rows],
-            policy=columns["policy"][rows],
+            policy=self.policy(rows),
             has_policy=columns["has_policy"][rows],
             root_value=columns["root_value"][rows],
         )
@@ -364,14 +378,16 @@ class Storage:
         if columns["action"].ndim > 1:
             return
         rows = rows[columns["behaviour"][rows] == AS_POLICY]
-        probability = columns["policy"][rows, columns["action"][rows]]
+        probability = self.policy(rows)[np.arange(len(rows)), columns["action"][rows]]
         columns["behaviour"][rows] = np.where(probability > 0.0, probability, UNKNOWN)
 
     def state(self) -> tuple[dict[str, npt.NDArray[Any]], dict[str, Any]]:
         """Return the arrays and JSON for `restore`. The arrays are views of all rows ever used."""
         arrays = {name: column[: self._high_water] for name, column in self.columns.items()}
         arrays["segments"] = self._table()
+        sparse = {"max_policy_actions": self.policies.width // 2} if self.policies.is_sparse else {}
         return arrays, {
+            **sparse,
             "capacity": self.capacity,
             "next_row": self._next_row,
             "next_generation": self._next_generation,
@@ -388,6 +404,10 @@ class Storage:
         arrays = with_newer_columns(arrays)
         if "move_value" not in arrays and "root_value" in arrays:  # checkpoint predates Retrace
             arrays = {**arrays, "move_value": arrays["root_value"]}
+        if "policy" in arrays and not self._actions.is_row:
+            saved_format = PolicyFormat(self.num_actions, meta.get("max_policy_actions"))
+            if saved_format.width != self.policies.width:
+                arrays["policy"] = self.policies.pack(saved_format.unpack(arrays["policy"]))
         high_water = len(arrays["generation"]) if "generation" in arrays else 0
         for name, column in self.columns.items():
             saved = arrays.get(name)

@@ -14,6 +14,7 @@ def learning_problems(config: Config, facts: Facts) -> Iterator[str]:
     """Yields one message for each problem that would prevent sampling or computing targets."""
     yield from _augmentation(config)
     yield from _replay(config, facts)
+    yield from _sparse_policies(config, facts)
     yield from _targets(config, facts)
     yield from _ownership(config, facts)
     yield from _reanalyze(config)
@@ -58,6 +59,11 @@ def _replay(config: Config, facts: Facts) -> Iterator[str]:
             f"replay.min_size is {replay.min_size}; it must be at most replay.capacity, "
             f"{replay.capacity}"
         )
+    if replay.min_window is not None and replay.min_window < replay.min_size:
+        yield (
+            f"replay.min_window is {replay.min_window}; it must be at least replay.min_size, "
+            f"{replay.min_size}"
+        )
     longest, num_shards = _longest_segment(config, facts), 1
     if isinstance(config.runtime, RayRuntimeConfig):
         num_shards = config.runtime.num_replay_shards
@@ -96,6 +102,16 @@ def _replay(config: Config, facts: Facts) -> Iterator[str]:
             "are played; raise it, or lower weights_interval"
         )
     yield from _end_of_data(config, facts)
+
+
+def _sparse_policies(config: Config, facts: Facts) -> Iterator[str]:
+    count = config.replay.max_policy_actions
+    needs_all = config.targets.correction != "none" or config.env.seats or facts.has_action_rows
+    if count is not None and needs_all:
+        yield (
+            f"replay.max_policy_actions is {count}, which needs discrete actions, "
+            "targets.correction=none and env.seats=false; set it to null"
+        )
 
 
 def _end_of_data(config: Config, facts: Facts) -> Iterator[str]:

@@ -53,9 +53,12 @@ class ReplayShard:
         with_next_observation: bool = False,
     ) -> None:
         capacity = config.replay.capacity // num_shards
+        window = config.replay.min_window and -(-config.replay.min_window // num_shards)
         config = replace(
             config,
-            replay=replace(config.replay, capacity=capacity, min_size=1, error_buffer=None),
+            replay=replace(
+                config.replay, capacity=capacity, min_window=window, min_size=1, error_buffer=None
+            ),
             targets=config.targets.shared_by(num_shards),
         )
         seed = role_seed(config, Role.SHARD, index, incarnation)
