@@ -1,6 +1,6 @@
 """The positions of imagined episodes: in the learned model, or in copies of the simulator.
 
-Shapes: `B` episodes that are played at once, `A` actions, `S` bits of a state.
+Shapes: `B` episodes that are played at once, `A` actions, `L` latent size.
 """
 
 from dataclasses import dataclass, field
@@ -11,8 +11,8 @@ import numpy as np
 from mcts import RootOutput
 from mcts.base import ROOT_INDEX, BoolArray, FloatArray, IntArray
 from muzero.envs.states import State
+from muzero.inference.entity_models import LearnedModel
 from muzero.inference.entity_rules import EntityRulesModel
-from muzero.inference.local import LocalModel
 from muzero.network.base import ILLEGAL_PENALTY
 from muzero.replay.storage import RootPositions
 from reanalyze.leases import Roots
@@ -21,12 +21,23 @@ LONGEST_EPISODE = 1_000
 """Moves of a simulated episode, if the environment has no time limit."""
 
 
+class Current(NamedTuple):
+    """The positions of `B` episodes."""
+
+    root: RootOutput
+    legal: BoolArray
+    latent: FloatArray
+    """`[B, L]`."""
+
+
 class Moves(NamedTuple):
     """The moves that `B` episodes have made from their roots."""
 
     action: IntArray
     node: IntArray
     """`[B]` the nodes that they reached."""
+    latent: FloatArray
+    """`[B, L]` of those nodes."""
     reached: RootOutput
     """The network's predictions for those."""
     has_ended: BoolArray
@@ -38,8 +49,8 @@ class Episodes(Protocol):
     def begin(self, starts: RootPositions | Roots, size: int) -> None:
         """Prepares `size` episodes for a lease of stored positions."""
 
-    def roots(self, rng: np.random.Generator) -> tuple[RootOutput, BoolArray]:
-        """Replaces the episodes that have ended; returns the roots and their legal actions."""
+    def roots(self, rng: np.random.Generator) -> Current:
+        """Replaces the episodes that have ended; returns the positions of all."""
 
     def advance(self, moves: Moves) -> None:
         """Makes the positions after `moves` the current ones."""
@@ -54,37 +65,56 @@ class Episodes(Protocol):
 class LearnedEpisodes:
     """Each episode starts from the next stored position of the lease, and samples chance."""
 
-    def __init__(self, model: LocalModel) -> None:
+    def __init__(self, model: LearnedModel) -> None:
         self.model = model
 
     def begin(self, starts: RootPositions | Roots, size: int) -> None:
         """Prepares `size` episodes for a lease of stored positions."""
-        self._starts, self._num_used = starts, 0
-        self._rows, self._roots = np.arange(size, dtype=np.int32), np.full(size, ROOT_INDEX, "i4")
-        logits = np.zeros((size, self.model.spec.num_actions), np.float32)
-        self._root = RootOutput(logits, np.zeros(size, np.float32))
-        self._has_ended = np.ones(size, np.bool_)
+        self._starts = starts
+        self._num_used = 0
+        self._encoded: list[FloatArray] = []
+        self._rows = np.arange(size, dtype=np.int32)
+        self._moves: Moves | None = None
 
-    def roots(self, rng: np.random.Generator) -> tuple[RootOutput, BoolArray]:
-        """Replaces the episodes that have ended; returns the roots and their legal actions."""
-        model, starts, ended = self.model, self._starts, self._has_ended
-        logits, value = self._root.prior_logits, self._root.value
-        legal = logits > logits.max(1, keepdims=True) - ILLEGAL_PENALTY / 2
-        if count := int(ended.sum()):
-            used = (self._num_used + np.arange(count)) % len(starts.legal)
-            self._num_used += count
-            root = model.roots(starts.observation[used], self._rows[ended])
-            logits[ended], value[ended] = root.prior_logits, root.value
-            legal[ended] = starts.legal[used]
-        latent = model.read_nodes(self._rows, self._roots)
+    def roots(self, rng: np.random.Generator) -> Current:
+        """Replaces the episodes that have ended; returns the positions of all."""
+        if self._moves is None:
+            root, legal, latent = self._next_starts(len(self._rows))
+        else:
+            root = self._moves.reached
+            latent = self._moves.latent
+            logits = root.prior_logits
+            legal = logits > logits.max(1, keepdims=True) - ILLEGAL_PENALTY / 2
+            ended = self._moves.has_ended
+            new = self._next_starts(int(ended.sum()))
+            logits[ended] = new.root.prior_logits
+            root.value[ended] = new.root.value
+            legal[ended] = new.legal
+            latent[ended] = new.latent
+
         latent[:, -1] = rng.random(len(latent))  # all actions of a position share their chance
-        model.write_nodes(self._rows, self._roots, latent)
-        return self._root, legal
+        self.model.write_nodes(self._rows, np.full_like(self._rows, ROOT_INDEX), latent)
+        return Current(root, legal, latent)
+
+    def _next_starts(self, count: int) -> Current:
+        """Returns stored positions. They are encoded in doubling blocks, to save round trips."""
+        used = (self._num_used + np.arange(count)) % len(self._starts.legal)
+        self._num_used += count
+        while (first := len(self._encoded[0]) if self._encoded else 0) <= used.max(initial=0):
+            size = min(max(first, 2 * len(self._rows)), self.model.batch_size)
+            root = self.model.roots(self._starts.observation[first : first + size])
+            rows = np.arange(len(root.value))
+            latent = self.model.read_nodes(rows, np.full_like(rows, ROOT_INDEX))
+            block = [root.prior_logits, root.value, latent]
+            if first:
+                block = [np.concatenate(each) for each in zip(self._encoded, block, strict=True)]
+            self._encoded = block
+        logits, value, latent = (each[used] for each in self._encoded)
+        return Current(RootOutput(logits, value), self._starts.legal[used], latent)
 
     def advance(self, moves: Moves) -> None:
         """Makes the positions after `moves` the current ones."""
-        self.model.copy_nodes(self._rows, moves.node, self._roots)
-        self._root, self._has_ended = moves.reached, moves.has_ended
+        self._moves = moves
 
     def state(self) -> list[Any]:
         """Returns nothing: no episode outlasts its lease."""
@@ -116,8 +146,8 @@ class SimulatedEpisodes:
         """Selects the first `size` episodes."""
         self._size = size
 
-    def roots(self, rng: np.random.Generator) -> tuple[RootOutput, BoolArray]:
-        """Replaces the episodes that have ended; returns the roots and their legal actions."""
+    def roots(self, rng: np.random.Generator) -> Current:
+        """Replaces the episodes that have ended; returns the positions of all."""
         rules, states = self.model.rules, []
         for row, seed in enumerate(rng.integers(2**32, size=self._size).tolist()):
             episode = self._episodes[row] = self._episodes[row] or _Simulated(
@@ -126,7 +156,9 @@ class SimulatedEpisodes:
             states.append(episode.state)
         root = self.model.roots(states, rules.frames(states))
         logits: FloatArray = np.nan_to_num(root.prior_logits, neginf=-ILLEGAL_PENALTY)
-        return RootOutput(logits, root.value), rules.legal(states)
+        rows = np.arange(self._size)
+        latent = self.model.read_nodes(rows, np.full_like(rows, ROOT_INDEX))
+        return Current(RootOutput(logits, root.value), rules.legal(states), latent)
 
     def advance(self, moves: Moves) -> None:
         """Makes the positions after `moves` the current ones."""

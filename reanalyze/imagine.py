@@ -8,13 +8,14 @@ from typing import NamedTuple
 
 import numpy as np
 
-from mcts import ModelOutput, RootOutput, Search, Selection, draw_noise, run
+from mcts import Model, ModelOutput, RootOutput, Search, Selection, draw_noise, run
 from mcts.base import ROOT_INDEX, BoolArray, FloatArray, IntArray
 from muzero.config.replay import ReanalyzeConfig
 from muzero.envs.seats import masked_softmax
 from muzero.envs.task.loops import Keys
-from muzero.inference.local import LocalModel
-from muzero.inference.revisits import EntityModel, StateKeys
+from muzero.inference.entity_models import EntityModel, LearnedModel
+from muzero.inference.revisits import StateKeys
+from muzero.inference.root_batch import RootBatch
 from muzero.replay.imagined import Records, imagined_dtype
 from muzero.replay.storage import RootPositions
 from reanalyze.episodes import Episodes, LearnedEpisodes, Moves, SimulatedEpisodes
@@ -43,14 +44,14 @@ class _RootEdges:
 
     def __init__(self, model: EntityModel, size: int) -> None:
         shape = size, model.spec.num_actions
-        self._model = model
+        self.model: Model = model
         self.node = np.zeros(shape, np.int32)
         self.discount = np.zeros(shape, np.float32)
         self.value = np.zeros(shape, np.float32)
         self._logits = np.zeros((size, model.num_nodes, shape[1]), np.float32)
 
     def recurrent(self, selection: Selection) -> ModelOutput:
-        output = self._model.recurrent(selection)
+        output = self.model.recurrent(selection)
         first = selection.parent == ROOT_INDEX
         edges = selection.row[first], selection.action[first]
         self.node[edges] = selection.node[first]
@@ -81,7 +82,7 @@ class Imagination:
         self.model = model
         self.search = search
         self.episodes: Episodes = (
-            LearnedEpisodes(model) if isinstance(model, LocalModel) else SimulatedEpisodes(model)
+            LearnedEpisodes(model) if isinstance(model, LearnedModel) else SimulatedEpisodes(model)
         )
         self._config = config
         self._entities = model.spec.entities
@@ -102,20 +103,26 @@ class Imagination:
 
     def _move(self, edges: _RootEdges, seen: list[Keys], rng: np.random.Generator) -> _Step:
         """Makes one move in every episode, and appends the keys of its states to `seen`."""
-        root, legal = self.episodes.roots(rng)
+        root, legal, latent = self.episodes.roots(rng)
         rows = np.arange(len(legal), dtype=np.int32)
-        latent = self.model.read_nodes(rows, np.full_like(rows, ROOT_INDEX))
         seen.append(self._keys.of(latent))
 
         qvalues, is_searched = self._search(edges, root, legal, rng)
         scores = Improvement.of(self._config, qvalues.max(1)).logits(root.prior_logits, qvalues)
-        action = self._choose(edges, scores, is_searched, np.stack(seen, 1), rng)
+        parents = np.nonzero(is_searched)[0]
+        children = self.model.read_nodes(parents, edges.node[is_searched])
+        revisits = np.zeros(scores.shape)
+        earlier = np.stack(seen, 1)[parents]
+        revisits[is_searched] = (self._keys.of(children)[:, None] == earlier).sum(1)
+        action = self._choose(edges, scores, is_searched, revisits, rng)
+        child = is_searched.cumsum().reshape(is_searched.shape)[rows, action] - 1
 
         # An edge's discount includes the trust and the probability of continuing.
         discount = edges.discount[rows, action]
         has_ended = self.model.discount * rng.random(len(rows)) >= discount
         reached = RootOutput(edges.logits(rows, action), edges.value[rows, action])
-        self.episodes.advance(Moves(action, edges.node[rows, action], reached, has_ended))
+        node = edges.node[rows, action]
+        self.episodes.advance(Moves(action, node, children[child], reached, has_ended))
         return _Step(
             state=latent[:, : self._entities.size],
             legal=legal,
@@ -128,7 +135,7 @@ class Imagination:
         )
 
     def _search(
-        self, model: _RootEdges, root: RootOutput, legal: BoolArray, rng: np.random.Generator
+        self, edges: _RootEdges, root: RootOutput, legal: BoolArray, rng: np.random.Generator
     ) -> tuple[FloatArray, BoolArray]:
         """Returns the Q-values `[B, A]`, and which actions the search has tried."""
         settings = self.search.settings
@@ -136,7 +143,10 @@ class Imagination:
         if settings.max_depth == 1:  # a second visit would repeat the first
             options["num_simulations"] = np.minimum(settings.num_simulations, legal.sum(1))
         root = RootOutput(self._config.prior_weight * root.prior_logits, root.value)
-        output = run(self.search, model, root, legal, draw_noise(settings, legal, rng), **options)
+        noise = draw_noise(settings, legal, rng)
+        if isinstance(self.episodes, LearnedEpisodes) and settings.kind == "gumbel":
+            edges.model = RootBatch(self.episodes.model, settings, root, legal, noise)
+        output = run(self.search, edges, root, legal, noise, **options)
         return output.qvalues.copy(), output.visits > 0
 
     def _choose(
@@ -144,15 +154,10 @@ class Imagination:
         edges: _RootEdges,
         scores: FloatArray,
         is_searched: BoolArray,
-        seen: Keys,
+        revisits: FloatArray,
         rng: np.random.Generator,
     ) -> IntArray:
-        """Returns the best or random actions `[B]`, avoiding the states `seen` `[B, t]`."""
-        rows = np.nonzero(is_searched)[0]
-        revisits = np.zeros(scores.shape)
-        reached = self._keys.at(rows, edges.node[is_searched])
-        revisits[is_searched] = (reached[:, None] == seen[rows]).sum(1)
-
+        """Returns the best or random actions `[B]`, avoiding those with `revisits` `[B, A]`."""
         # Random moves prefer to keep the episode alive.
         random = rng.random(scores.shape) * edges.discount - revisits
         is_random = rng.random((len(scores), 1)) < self._config.imagined_epsilon

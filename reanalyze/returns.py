@@ -13,7 +13,7 @@ import torch
 from mcts.base import ROOT_INDEX, FloatArray
 from muzero.config.replay import ReanalyzeConfig, TargetsConfig
 from muzero.envs.seats import masked_softmax
-from muzero.inference.local import LocalModel
+from muzero.inference.entity_models import LearnedModel
 from muzero.network.base import LEAST_LEGAL_LOGIT
 from muzero.network.changes.scalar import stored_reading
 from muzero.replay.imagined import Records, imagined_dtype
@@ -23,7 +23,7 @@ from reanalyze.improvement import Improvement
 
 
 def refresh_returns(
-    model: LocalModel, positions: RootPositions, config: ReanalyzeConfig, targets: TargetsConfig
+    model: LearnedModel, positions: RootPositions, config: ReanalyzeConfig, targets: TargetsConfig
 ) -> Records:
     """Returns the positions whose moves are complete, with the targets of Peng's Q(lambda)."""
     moves = positions.moves
@@ -61,7 +61,7 @@ def refresh_returns(
     return records
 
 
-def _latents(model: LocalModel, positions: RootPositions) -> FloatArray:
+def _latents(model: LearnedModel, positions: RootPositions) -> FloatArray:
     """Returns the latents `[n, L]`, which hold the states and the network's reading of them."""
     latents = []
     for first in range(0, len(positions.legal), model.batch_size):

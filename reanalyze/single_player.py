@@ -2,8 +2,7 @@
 
 from mcts import Search
 from muzero.config.replay import ReanalyzeConfig, TargetsConfig
-from muzero.inference.local import LocalModel
-from muzero.inference.revisits import EntityModel
+from muzero.inference.entity_models import EntityModel, LearnedModel
 from muzero.replay.storage import RootPositions
 from reanalyze.imagine import Imagination
 from reanalyze.leases import Refreshed, Roots
@@ -25,12 +24,12 @@ class PoolRefresher:
         """Returns positions with new targets."""
         model = self.model
         if isinstance(positions, RootPositions) and positions.moves is not None:
-            assert isinstance(model, LocalModel)
+            assert isinstance(model, LearnedModel)
             records = refresh_returns(model, positions, self._config, self._targets)
         else:
             records = self.imagination.play(positions)
 
-        trust = model.trust if isinstance(model, LocalModel) else 1.0  # the rules are exact
+        trust = model.trust if isinstance(model, LearnedModel) else 1.0  # the rules are exact
         assert trust is not None
         return Refreshed(
             records["policy"], records["value"], model.version, imagined=records, trust=trust

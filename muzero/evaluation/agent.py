@@ -24,7 +24,9 @@ from muzero.evaluation.histories import MOST_EPISODES, Histories
 from muzero.evaluation.noise import ChoiceNoise
 from muzero.evaluation.repeats import move_keys, with_moves, with_repeat_cost
 from muzero.evaluation.saved_tree import SavedTree
+from muzero.inference.local import LocalModel
 from muzero.inference.revisits import make_revisit_cost, no_memories
+from muzero.inference.root_batch import RootBatch
 from muzero.inference.rules import RulesModel, SearchModel, plant_roots
 from muzero.inference.slots import EveryAction, Slots
 
@@ -487,7 +489,15 @@ class Agent:
             )
         root, legal = self._slots.roots(root, legal, None)
         noise = self._noise.draw(search.settings, legal)
-        output = run(search, self._slots.model, root, legal, noise)
+        model = self._slots.model
+        # Long episodes, searched in small batches, spend most of their time on the calls.
+        if (
+            isinstance(model, LocalModel)
+            and model.spec.sprites
+            and search.settings.kind == "gumbel"
+        ):
+            model = RootBatch(model, search.settings, root, legal, noise)
+        output = run(search, model, root, legal, noise)
         output = self._noise.choose(search.settings, output, legal)
         self.effort.searches += len(legal)
         self.effort.simulations += int(output.num_simulations.sum())

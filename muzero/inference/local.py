@@ -167,7 +167,7 @@ class LocalModel(NetworkModel):
     @torch.inference_mode()
     def write_nodes(self, rows: NodeArray, nodes: NodeArray, latents: npt.NDArray[Any]) -> None:
         """Write latents in the format returned by `read_nodes`."""
-        tensor = torch.tensor(latents).to(self.device)
+        tensor = self._to_device(latents)
         if self.slab.dtype == torch.bfloat16:
             tensor = tensor.view(torch.bfloat16)
         self.slab.index_copy_(0, self._cache_indices(rows, nodes), tensor)
@@ -178,7 +178,7 @@ class LocalModel(NetworkModel):
 
     def _cache_indices(self, rows: NodeArray, nodes: NodeArray) -> Tensor:
         """Return the cache indices of `nodes` in the trees `rows`."""
-        return torch.from_numpy(self._first_node[rows] + nodes).to(self.device)
+        return torch.from_numpy(self._first_node[rows] + nodes).to(self.device, non_blocking=True)
 
     def _rows_of(self, num_rows: int) -> Rows:
         rows = self._rows.get(num_rows)
@@ -194,8 +194,9 @@ class LocalModel(NetworkModel):
 
     def _to_device(self, observation: npt.NDArray[Any]) -> Tensor:
         # Copy into torch-allocated memory: the summation order of a matrix multiplication depends
-        # on the alignment of its inputs.
-        return torch.tensor(observation).to(self.device)
+        # on the alignment of its inputs. CUDA stages pageable memory before an upload returns, so
+        # the copy may be freed without waiting for the device.
+        return torch.tensor(observation).to(self.device, non_blocking=True)
 
 
 def make_evaluator(

@@ -8,7 +8,7 @@ import torch
 
 from mcts import Model
 from mcts.base import ROOT_INDEX, ModelOutput, Selection
-from muzero.inference.local import LocalModel
+from muzero.inference.entity_models import LearnedModel
 from muzero.network.changes.scalar import stored_reading
 
 
@@ -20,7 +20,7 @@ class ModelFreeEdges:
         trusted: Answers the search above that trust.
     """
 
-    def __init__(self, model: LocalModel, trusted: Model, min_trust: float) -> None:
+    def __init__(self, model: LearnedModel, trusted: Model, min_trust: float) -> None:
         self._model = model
         self._trusted = trusted
         self._min_trust = min_trust

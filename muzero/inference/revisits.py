@@ -13,10 +13,7 @@ from mcts import SearchSettings
 from mcts.base import ROOT_INDEX, FloatArray, ModelOutput, Selection
 from muzero.envs.task.loops import MEMORY, NO_STATE, Keys
 from muzero.inference.base import NodeArray
-from muzero.inference.entity_rules import EntityRulesModel
-from muzero.inference.local import LocalModel
-
-EntityModel = LocalModel | EntityRulesModel
+from muzero.inference.entity_models import EntityModel
 
 SMALLEST_VALUE = 0.1
 """Keeps the cost above 0 where the values are 0, in the units of training."""

@@ -50,6 +50,10 @@ class BestEpisode:
             self._start = self._start or key
             self._is_on &= key == self._start
 
+    def record(self) -> dict[str, Any] | None:
+        """Returns `state` without the running episodes; None if there is no best one."""
+        return {"start": self._start, "best": self._best} if self._is_on and self._best else None
+
     def state(self) -> dict[str, Any] | None:
         """Returns the JSON for `restore`; None if the episodes differ."""
         running = [list(each) for each in self._actions]

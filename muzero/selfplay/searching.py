@@ -29,7 +29,7 @@ from muzero.envs.actions import ActionArray
 from muzero.envs.states import State
 from muzero.envs.task.loops import NO_STATE
 from muzero.inference import root_values
-from muzero.inference.local import LocalModel
+from muzero.inference.entity_models import LearnedModel
 from muzero.inference.model_free import ModelFreeEdges
 from muzero.inference.pair import ModelPair
 from muzero.inference.revisits import make_revisit_cost, no_memories
@@ -141,7 +141,7 @@ class MoveSearcher:
         self._revisits = make_revisit_cost(model, revisit_cost, settings, idle_reward)
         self._memories = no_memories(model.batch_size)
         searched: list[Model] = [self._revisits or half for half in halves]
-        if min_trust is not None and isinstance(model, LocalModel):
+        if min_trust is not None and isinstance(model, LearnedModel):
             searched = [ModelFreeEdges(model, searched[0], min_trust)]
         self._counted = [CountedModel(each) for each in searched]
         self._slots = make_slots(self._counted[0])

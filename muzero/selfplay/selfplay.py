@@ -56,6 +56,7 @@ class SelfPlay:
         revisit_cost: See `SearchConfig.revisit_cost`.
         idle_reward: See `SearchConfig.idle_reward`.
         min_trust: See `ReanalyzeConfig.min_trust`.
+        max_policy_actions: See `ReplayConfig.max_policy_actions`.
         check_observation: Receives each batch of observations; see `ConversionCheck`.
         keeps_best_episode: See `BestEpisode`. It needs one player and discrete actions.
     """
@@ -79,6 +80,7 @@ class SelfPlay:
         check_observation: Callable[[npt.NDArray[Any]], None] | None = None,
         keeps_best_episode: bool = False,
         min_trust: float | None = None,
+        max_policy_actions: int | None = None,
     ) -> None:
         self.env, self.search = env, search
         self._check_observation = check_observation
@@ -102,9 +104,10 @@ class SelfPlay:
         env_seed, own_seed = seed.spawn(2)
         self._rng = np.random.default_rng(own_seed)
         self._context = {"head": head, "tail": tail}
+        self._max_policy_actions = max_policy_actions
         self.totals = Totals()
         self._tally = Tally()
-        self._best = BestEpisode(is_on=keeps_best_episode and not env.spec.is_batched)
+        self.best_episode = BestEpisode(is_on=keeps_best_episode and not env.spec.is_batched)
         self._begin(int(env_seed.generate_state(1)[0]))
 
     def _begin(self, seed: int) -> None:
@@ -123,12 +126,13 @@ class SelfPlay:
             info_size=spec.info_size,
             segment_length=config.segment_length,
             max_skipped=Openings.most_moves(config),
+            max_policy_actions=self._max_policy_actions,
             **self._context,
         )
         self._stack = FrameStack(spec, env.batch_size)
         self._loops = LoopFinder(env.batch_size)
         self._time_step = env.reset(seed)
-        self._best.begin(self._time_step.frame)
+        self.best_episode.begin(self._time_step.frame)
         everyone = np.ones(env.batch_size, np.bool_)
         self._stack.reset_rows(everyone, self._time_step.frame)
         self.openings = Openings(env.batch_size, config)
@@ -291,7 +295,7 @@ class SelfPlay:
             "sums": self._tally.state(),
             "trees": tree_kind,
         }
-        if best := self._best.state():
+        if best := self.best_episode.state():
             meta["best_episode"] = best
         return arrays, meta | league
 
@@ -305,7 +309,7 @@ class SelfPlay:
         self.totals = Totals(**meta["totals"])
         self._tally.restore(meta["sums"])
         self._opponents.restore(meta)
-        self._best.restore(meta.get("best_episode"))
+        self.best_episode.restore(meta.get("best_episode"))
         try:
             self._restore_episodes(arrays, meta)
         except Exception as error:  # the user's environment may have changed in any way
@@ -365,13 +369,13 @@ class SelfPlay:
             segments = [with_final_ownership(segment) for segment in segments]
         self.openings.advance(action, self.moves, ended)
         self._held.release(before, after)
-        self._best.add(action, before.playing)
+        self.best_episode.add(action, before.playing)
         self.moves += 1
         self._scores += np.where(before.to_play == 0, after.score, -after.score)
         self._stack.push(after.frame)
         if ended.any():
             self._note_episodes(ended & before.playing)
-            self._best.end(ended, self._scores, after.frame)
+            self.best_episode.end(ended, self._scores, after.frame)
             self._stack.reset_rows(ended, after.frame)
             self.moves[ended] = 0
             self._scores[ended] = 0.0

@@ -171,9 +171,9 @@ class ScalarNetwork(ChangesNetwork[None, Reading]):
         return _parameters(layers)
 
 
-def trust_of(state: Mapping[str, Tensor]) -> float:
-    """Returns `model_weight` of the `ScalarNetwork` with this state dict."""
-    return float(state["evidence"].clamp(0.0, 1.0))
+def trust_of(state: Mapping[str, Any]) -> float:
+    """Returns `model_weight` of the `ScalarNetwork` with these tensors or arrays."""
+    return float(state["evidence"].clip(0.0, 1.0))
 
 
 def stored_reading(latent: Tensor, num_actions: int) -> Reading:

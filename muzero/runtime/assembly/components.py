@@ -19,11 +19,11 @@ from muzero.envs.registry import make_env, make_rules, make_spec
 from muzero.envs.task.conversion import ConversionCheck
 from muzero.evaluation.agent import Agent
 from muzero.inference.chance_rules import ChanceRulesModel
+from muzero.inference.entity_models import EntityModel
 from muzero.inference.entity_rules import EntityRulesModel
 from muzero.inference.local import LocalModel, choose_search_device
 from muzero.inference.pair import ModelPair
 from muzero.inference.precision import choose_bfloat16
-from muzero.inference.revisits import EntityModel
 from muzero.inference.rules import NetworkRulesModel, RulesModel, SearchModel
 from muzero.inference.slots import EveryAction, Slots
 from muzero.inference.stochastic import StochasticLocalModel
@@ -56,6 +56,9 @@ from reanalyze.single_player import PoolRefresher
 
 if TYPE_CHECKING:
     from muzero.envs.gym.rules import GymRules
+
+SPRITE_ROWS = 64
+"""Room for an agent's `RootBatch`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -212,6 +215,7 @@ class Builder:
             check_observation=self._conversion_check(),
             keeps_best_episode=config.network.has_entities,
             min_trust=config.reanalyze.min_trust if config.reanalyze.imagines else None,
+            max_policy_actions=config.replay.max_policy_actions,
         )
 
     def _conversion_check(self) -> ConversionCheck | None:
@@ -266,7 +270,7 @@ class Builder:
             return None
         settings = with_known_depth(self._search_settings(config.num_simulations), self.spec)
         if config.imagines:
-            return self._pool_refresher(settings)
+            return self._pool_refresher(settings, model)
         model = model or self.model(config.batch_size, settings.num_simulations)
         if isinstance(model, RulesModel):
             raise ValueError(
@@ -283,7 +287,7 @@ class Builder:
             prior_weight=config.prior_weight,
         )
 
-    def _pool_refresher(self, settings: SearchSettings) -> PoolRefresher:
+    def _pool_refresher(self, settings: SearchSettings, model: SearchModel | None) -> PoolRefresher:
         config = self.config.reanalyze
         size = -(-config.batch_size // config.horizon)
         is_broad = settings.num_simulations <= self.spec.num_actions
@@ -293,7 +297,9 @@ class Builder:
             )
         elif config.max_depth is not None:
             settings = replace(settings, max_depth=config.max_depth)
-        model = self.model(size, settings.num_simulations)
+        # A learned model evaluates several edges of each episode in one call.
+        rows = config.batch_size if self.config.search.dynamics == "learned" else size
+        model = model or self.model(rows, settings.num_simulations)
         assert isinstance(model, EntityModel)
         return PoolRefresher(model, self.search(size, settings), config, self.config.targets)
 
@@ -318,8 +324,9 @@ class Builder:
             settings = self._search_settings(
                 num_simulations, stop_early=self.config.evaluation.stop_early
             )
+        rows = max(batch_size, SPRITE_ROWS) if self.spec.sprites else batch_size
         return Agent(
-            self.model(batch_size, 0 if settings is None else settings.num_simulations),
+            self.model(rows, 0 if settings is None else settings.num_simulations),
             settings,
             num_actions=self.spec.num_actions,
             batch_size=batch_size,

@@ -6,12 +6,15 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
 import numpy.typing as npt
+from torch import Tensor
 
 from mcts.base import FloatArray, ModelOutput, RootOutput, Selection
 from mcts.pipeline import split_rows
 from muzero.config.schema import Config
 from muzero.inference import RemoteModel, ServerLost
+from muzero.inference.base import NodeArray
 from muzero.inference.local import LocalModel
+from muzero.network.changes.scalar import trust_of
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.fleet.messages import ServerAddress
 from muzero.weights import to_tensors
@@ -77,11 +80,17 @@ class SwitchedModel:
         self.remote: RemoteModel | None = None
         self.spec, self.batch_size = own.spec, own.batch_size
         self.num_nodes, self.discount = own.num_nodes, own.discount
+        self.trust = own.trust
+        """That of the latest weights that the worker has seen."""
 
     @property
     def version(self) -> int:
         """Version of the weights that served the latest `roots` call."""
         return self.own.version if self.remote is None else self.remote.version
+
+    def load(self, state: Mapping[str, Tensor], version: int) -> None:
+        """Loads weights into the worker's own network."""
+        self.own.load(state, version)
 
     def switch(self, remote: RemoteModel | None) -> None:
         """Switches to a server, or to the worker's own network if `remote` is None."""
@@ -104,6 +113,14 @@ class SwitchedModel:
     def recurrent(self, selection: Selection) -> ModelOutput:
         """Expands the selected edges. Raises `ServerLost`."""
         return (self.remote or self.own).recurrent(selection)
+
+    def read_nodes(self, rows: NodeArray, nodes: NodeArray) -> npt.NDArray[Any]:
+        """Returns the latents of nodes. Raises `ServerLost`."""
+        return (self.remote or self.own).read_nodes(rows, nodes)
+
+    def write_nodes(self, rows: NodeArray, nodes: NodeArray, latents: npt.NDArray[Any]) -> None:
+        """Replaces the latents of nodes. Raises `ServerLost`."""
+        (self.remote or self.own).write_nodes(rows, nodes, latents)
 
     def forget_server(self) -> None:
         """Drops the lost server, then uses the worker's own network or waits for another server."""
@@ -168,8 +185,7 @@ class CentralModels(OwnModels):
     def refreshing(self, builder: Builder) -> Any:
         """Returns the model for reanalyze; None is the default, local model."""
         config = builder.config
-        # Servers do not hold the target network, and do not return the states that they imagine.
-        if not config.reanalyze.takes_leases or config.reanalyze.imagines:
+        if not config.reanalyze.takes_leases:  # servers do not hold the target network
             return None
         simulations = config.reanalyze.num_simulations or config.search.num_simulations
         own = builder.network_model(config.reanalyze.batch_size, simulations + 1)
@@ -195,6 +211,8 @@ class CentralModels(OwnModels):
         ):
             self._attach(server)
         for model in self._models.values():
+            if model.trust is not None:
+                model.trust = trust_of(weights)
             if model.remote is None:
                 self._load_own(model)
 
@@ -229,7 +247,7 @@ class CentralModels(OwnModels):
         assert self._weights is not None
         version, weights = self._weights
         if model.own.version != version:
-            model.own.load(to_tensors(weights), version)
+            model.load(to_tensors(weights), version)
 
     def _await_server(self, model: SwitchedModel) -> None:
         name = next(name for name, other in self._models.items() if other is model)
