@@ -30,7 +30,8 @@ from muzero.envs.task.grid import Grid
 from muzero.envs.task.hidden_state import find_hidden_state
 from muzero.envs.task.path_rewards import EPISODES_PER_TRIAL, NUM_TRIALS, find_path_rewards
 from muzero.envs.task.random_play import RandomPlay, omitted_state
-from muzero.envs.task.surprises import surprise_rate
+from muzero.envs.task.surprises import MOST_SURPRISES, surprise_rate
+from muzero.envs.task.tiles import TiledGrid, tile_sides
 from muzero.envs.whole_batches import simulator_size
 
 logger = logging.getLogger(__name__)
@@ -225,6 +226,10 @@ class Probe:
         may_have = may_have_sprites(config, spec)
         if not (is_stated and may_have):
             task = self._with_grid_or_table(task, config, spec, kind, metadata)
+        if may_have and kind == "any" and _has_spurious_tiles(task, spec):
+            plain = replace(task, entities=None, surprise_rate=0.0)
+            found = self._with_sprites(plain, config, is_stated=False)
+            return task if found.entities is None else found
         if may_have and task.entities is None and (is_stated or kind == "any"):
             return self._with_sprites(task, config, is_stated=is_stated)
         return task
@@ -296,6 +301,14 @@ class Probe:
         )
         layout = "board" if game.board else "counts" if game.counts else "none"
         return _with(task, "layout", layout, game.summary)
+
+
+def _has_spurious_tiles(task: TaskDescription, spec: EnvSpec) -> bool:
+    """Any image of very few colours has few tiles of the smallest size, which explain nothing."""
+    grid = task.entities
+    if not isinstance(grid, TiledGrid) or task.surprise_rate <= MOST_SURPRISES:
+        return False
+    return bool(grid.tiles.shape[2] == tile_sides(spec.frame_shape, spec.layout)[-1])
 
 
 def _with(task: TaskDescription, name: str, value: Any, evidence: str) -> TaskDescription:

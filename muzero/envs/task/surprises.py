@@ -10,6 +10,9 @@ from muzero.envs.base import BoolArray
 from muzero.envs.symmetry import IndexArray
 from muzero.envs.task.grid import Grid
 
+MOST_SURPRISES = 0.03
+"""With a higher `surprise_rate`, the model cannot be exact."""
+
 
 def surprise_rate(grid: Grid, before: BoolArray, action: IndexArray, after: BoolArray) -> float:
     """Returns the fraction of the moves, between the states `[T, S]`, that hold a surprise.
