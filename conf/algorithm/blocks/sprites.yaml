@@ -21,8 +21,12 @@ reanalyze:
   # Imagined episodes lack new sprites, so only evaluation and play search the model.
   min_trust: 1.0
   recent_fraction: 0.3
-  imagined_per_sample: 12
+  imagined_per_sample: 24
   batch_size: 512
+
+targets:
+  discount: 0.99
+  td_steps: 12
 
 replay:
   samples_per_insert: 1.0
