@@ -26,7 +26,7 @@ def main() -> None:
         dry = DryRun()
         hydra_main(dry.show, arguments, dry.complete, dry.adapt, is_preview=True)
     else:
-        resolver = Resolver()
+        resolver = Resolver(joins_cluster=True)
         hydra_main(train, arguments, resolver.complete, resolver.adapt)
 
 

@@ -2,7 +2,7 @@
 
 from dataclasses import dataclass
 
-from muzero.config.limits import AT_LEAST_0, AT_LEAST_1, FRACTION, POSITIVE, limited, one_of
+from muzero.config.limits import AT_LEAST_0, AT_LEAST_1, FRACTION, POSITIVE, Range, limited, one_of
 
 
 @dataclass(kw_only=True, slots=True)
@@ -14,6 +14,11 @@ class RuntimeConfig:
     machine or on a cluster."""
     device: str = "auto"
     """`cpu`, `cuda` or `cuda:1`; `auto` uses CUDA if it is available, and logs the choice."""
+    cores: int | None = limited(None, AT_LEAST_1)
+    """Cores of all nodes that a new run [plans its sizes](scaling.md#sizes) for; null counts them.
+    """
+    gpus: int | None = limited(None, AT_LEAST_0)
+    """GPUs of all nodes that it plans for; null counts them."""
     learner_threads: int = limited(1, AT_LEAST_1)
     """Number of CPU threads that torch uses per process."""
     overlap: bool = False
@@ -25,6 +30,9 @@ class RuntimeConfig:
     Compiling kernels, time while the run is stopped and the final evaluation do not count."""
     checkpoint_interval: int = limited(1_000, AT_LEAST_1)
     """Learner steps between checkpoints."""
+    checkpoint_time_fraction: float | None = limited(None, Range(0, 1, low_open=True))
+    """Postpone checkpoints so that one is in progress for at most this fraction of the time; null
+    postpones none."""
     checkpoints_kept: int = limited(3, AT_LEAST_1)
     """Number of recent checkpoints to keep."""
     checkpoint_keep_interval: int = limited(0, AT_LEAST_0)
@@ -33,8 +41,8 @@ class RuntimeConfig:
     log_interval: int = limited(100, AT_LEAST_1)
     """Learner steps between log records."""
     memory_limit_gb: float | None = limited(None, POSITIVE)
-    """Reject a run at startup if its replay buffer and latent states need more memory than this;
-    null allows all free memory."""
+    """Reject a run at startup if its [arrays](scaling.md#memory) need more memory than this. With
+    null, they and its processes must fit in the free memory."""
     replica_timeout_seconds: float = limited(15.0, POSITIVE)
     """A learner replica that keeps the others waiting this long is replaced. In a fleet, at most a
     quarter of `watchdog_seconds` applies."""

@@ -245,6 +245,14 @@ class EvaluationConfig:
 
     interval: int = limited(1_000, AT_LEAST_0)
     """Learner steps between evaluations; 0 evaluates only at the end of the run."""
+    time_fraction: float | None = limited(None, Range(0, 1, low_open=True))
+    """Postpone evaluations so that one is in progress for at most this fraction of the time, and so
+    that a run with a time limit has at most 50. null postpones none.
+    """
+    elo: bool = False
+    """In a two-player OpenSpiel game: also [rate](evaluation.md#elo-during-training) the weights
+    against earlier ones, and choose the best checkpoint by that rating.
+    """
     games: int = limited(100, AT_LEAST_0)
     """Games per opponent, or episodes of a single-agent environment. 0 disables evaluation,
     including the final one.
@@ -344,6 +352,12 @@ class Config:
     def segment_tail(self) -> int:
         """Positions after a segment's last sampled one, for its unroll and that unroll's return."""
         return self.learner.num_unroll_steps + self.targets.td_steps
+
+    @property
+    def paces_reanalyze(self) -> bool:
+        """Whether `reanalyze.max_share` also divides a fleet's work, instead of its controller."""
+        is_never_fresh = self.reanalyze.takes_leases and self.reanalyze.max_target_age == 0
+        return self.reanalyze.imagines or (is_never_fresh and self.network.transition == "changes")
 
 
 ENVS: dict[str, type[EnvConfig]] = {

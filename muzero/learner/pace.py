@@ -39,6 +39,11 @@ class Pace:
         """Elapsed training time, including the time before any resume."""
         return self._earlier + max(0.0, self._clock() - self._start)
 
+    @property
+    def seconds_left(self) -> float | None:
+        """The rest of the time limit; None without one."""
+        return None if self._limit is None else max(0.0, self._limit - self.seconds)
+
     def add_elapsed(self, seconds: float) -> None:
         """Adds the time that the run had used before it was resumed."""
         self._earlier += seconds

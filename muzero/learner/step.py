@@ -78,6 +78,11 @@ class TrainingStep:
             self._kernels = TrainingKernels(network, *targets).applied
 
     @property
+    def seconds_left(self) -> float | None:
+        """The rest of the time limit; None without one."""
+        return self._pace.seconds_left
+
+    @property
     def last_step(self) -> int:
         """The current estimate of the learner step at which training ends."""
         return self._pace.last_step(self.num_steps_done)

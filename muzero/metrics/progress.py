@@ -74,6 +74,8 @@ class Progress:
         )
         self.total_steps = total_steps
         """Learner steps of the whole run; an estimate if the run has a time limit."""
+        self.seconds_left: float | None = None
+        """The rest of the run's time limit, if it has one."""
         self._title = title
         self._clock = clock
         self._values: Values = {}
@@ -118,7 +120,8 @@ class Progress:
             else:
                 self._values[name] = value
         now = self._clock()
-        if self._began is None and self._step is not None:
+        # The speed of learning is unknown while the replay buffer fills.
+        if self._step is not None and (self._began is None or self._began[1] == self._step):
             self._began = now, self._step
         self._unseen = True
         if force or self._shown_at is None or now - self._shown_at >= self._interval:
@@ -176,8 +179,8 @@ class Progress:
 
     def _remaining_seconds(self, step: float) -> float | None:
         """Extrapolates from this process's mean speed, including evaluations and checkpoints."""
-        if self._began is None:
-            return None
+        if self.seconds_left is not None or self._began is None:
+            return self.seconds_left
         began_at, first_step = self._began
         elapsed = self._clock() - began_at
         if step <= first_step or elapsed <= 0:
@@ -292,6 +295,7 @@ def _evaluation(values: Values) -> list[str | None]:
         against.append(f"{opponent}: {text}")
     return [
         *against,
+        _number(values, "evaluation/elo", "Elo {:,.0f}"),
         _number(values, "evaluation/score_mean", "score {:.4g}"),
         _number(values, "evaluation/nash_conv", "NashConv {:.4g}"),
         _number(values, "evaluation/random/mean_return", "return against random {:.4g}"),

@@ -65,6 +65,8 @@ def _evaluations(table: MetricsTable, x: str) -> Iterator[Curve]:
         mean = line_of(table, "evaluation/score_mean", x, "evaluation mean")
         spread = _aligned(table, table["evaluation/score_mean"], "evaluation/score_std")
         yield Curve(SCORE, replace(mean, low=mean.y - spread, high=mean.y + spread))
+    if "evaluation/elo" in table:
+        yield Curve("Elo above the initial weights", line_of(table, "evaluation/elo", x, "rating"))
     if "evaluation/optimal_move_rate" in table:
         yield Curve(OPTIMAL, line_of(table, "evaluation/optimal_move_rate", x, "fraction"))
 

@@ -180,6 +180,10 @@ def _of_matches(table: MetricsTable) -> _Findings | None:
     if only_random is None:  # then the returns against itself say nothing
         curves = {name: curve for name, curve in curves.items() if name != "self"} or curves
     hardest = min(curves.values(), key=lambda curve: curve[-1].mean)
+    if "evaluation/elo" in table:
+        ratings, errors = (table.measured(f"evaluation/{x}")[1] for x in ("elo", "elo_error"))
+        hardest = list(map(Estimate, ratings, errors))
+        result += f" Relative to its initial weights, it is rated {ratings[-1]:+,.0f} Elo."
     return _Findings(result, has_learned, hardest, hardest[-2:], hardest[-1].mean - hardest[0].mean)
 
 

@@ -14,6 +14,7 @@ from muzero.metrics.progress import Progress
 from muzero.report.history import History
 from muzero.report.verdict import verdict
 from muzero.runtime.callbacks import Callbacks
+from muzero.runtime.intervals import Intervals
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
 from muzero.runtime.periodic_evaluation.run_off import run_off
 from muzero.runtime.periodic_evaluation.worker import Evaluation
@@ -41,6 +42,7 @@ class Runtime(ABC):
             config.runtime.checkpoint_keep_interval,
         )
         self.metrics = MetricsLogger(run_dir, config.logger)
+        self._intervals = Intervals(config)
         self._progress: Progress | None = None
         self._stop_step: int | None = None
         self._callbacks = Callbacks()
@@ -91,6 +93,8 @@ class Runtime(ABC):
                 before = self.learner_step
                 self._advance()
                 self._allow_useful_loops()
+                self._update_intervals(before)
+                progress.seconds_left = self._seconds_left
                 if self.learner_step > before:
                     self._run_periodic_tasks(before)
                 progress.tick(self.learner_step, self.totals.env_steps)
@@ -120,6 +124,24 @@ class Runtime(ABC):
     @abstractmethod
     def _is_learning(self) -> bool:
         """Whether any learner steps remain."""
+
+    @property
+    @abstractmethod
+    def _seconds_left(self) -> float | None:
+        """What remains of `runtime.minutes`."""
+
+    @property
+    def _is_saving(self) -> bool:
+        return self.checkpoints.is_writing
+
+    def _update_intervals(self, before: int) -> None:
+        self._intervals.update(
+            before,
+            self.learner_step,
+            is_saving=self._is_saving,
+            # A fleet's evaluation begins when its checkpoint has been collected.
+            is_evaluating=self._is_saving or bool(self.evaluations.due),
+        )
 
     @abstractmethod
     def _begin(self) -> None:

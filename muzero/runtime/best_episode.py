@@ -5,6 +5,9 @@ from typing import Any
 from muzero.checkpoint import Checkpoint
 from muzero.evaluation.agent import KnownEpisode
 
+RECORD_PART = "selfplay_state_record"
+"""Holds the best episode of those workers of a fleet that have no part of their own."""
+
 
 def best_episode(checkpoint: Checkpoint) -> KnownEpisode | None:
     """Returns the best episode of all self-play workers; None if their episodes differ."""

@@ -184,6 +184,10 @@ class LocalRuntime(Runtime):
     def _is_learning(self) -> bool:
         return self.learner_step < self.last_step
 
+    @property
+    def _seconds_left(self) -> float | None:
+        return self.learner.seconds_left
+
     def _begin(self) -> None:
         """Finishes a match or an evaluation that a stop request interrupted before the resume."""
         self._run_gatekeeping()
@@ -332,14 +336,17 @@ class LocalRuntime(Runtime):
         if self.candidates is not None:
             self.candidates.note_steps(before, self.learner_step)
         self._run_gatekeeping()
-        if self._crossed(config.evaluation.interval, before) and not is_last:
+        evaluates, saves = self._intervals.take()
+        if evaluates and not is_last:
             self._begin_evaluation()
         # The last record is logged after the loop, with the final evaluation if there is one.
         logs = self._crossed(config.runtime.log_interval, before)
         logs = config.evaluation.games == 0 if is_last else logs
-        saves = self._crossed(config.runtime.checkpoint_interval, before)
         if saves and self._waits_for_evaluation:
             self._try_save()
+            # The time of the evaluation must not count as that of the checkpoint.
+            step = self.learner_step
+            self._intervals.update(step, step, is_saving=False, is_evaluating=True)
         self._conclude(logs=logs, saves=saves, takes=not is_last)
 
     def _conclude(self, *, logs: bool = False, saves: bool = False, takes: bool = True) -> None:

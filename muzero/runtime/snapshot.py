@@ -8,6 +8,7 @@ A checkpoint has these parts:
 - `selfplay` and `selfplay_state`: unfinished episodes.
 - `reanalyze_queue` and `reanalyze_queue_state`: batches searched ahead of the learner, if any.
 - `state`: counters, metrics, reanalyze and gatekeeping.
+- `ratings` and `rated_<n>`: the opponents of `evaluation.elo`.
 - `config`, so that the checkpoint can be used without its run directory.
 """
 
@@ -52,6 +53,7 @@ def take(run: LocalComponents) -> dict[str, Part]:
             "judges": gate is not None and gate["is_due"],
         },
         "config": asdict(run.config),
+        **run.evaluations.parts(),
     }
     if run.config.replay.save_with_checkpoint:
         parts["replay"] = {name: array.copy() for name, array in replay.items()}

@@ -2,6 +2,7 @@
 
 import textwrap
 from collections.abc import Sequence
+from dataclasses import replace
 
 from muzero.config.algorithms import algorithm_of
 from muzero.config.checks.single import settings
@@ -48,15 +49,17 @@ class DryRun:
             ValueError: The settings do not suit the environment.
         """
         from muzero.runtime.assembly.components import Builder  # slow to import
-        from muzero.train.summary import aligned, summary
+        from muzero.train.summary import aligned, plan, summary
 
-        builder = Builder.of(config)
+        # The plan may be for a GPU that this machine lacks.
+        builder = Builder.of(replace(config, runtime=replace(config.runtime, device="cpu")))
+        builder = replace(builder, config=replace(builder.config, runtime=config.runtime))
         spec = builder.spec
         check_for_task(config, spec)
         network = builder.network()
         saved = Choice({}, "a resumed run keeps its saved settings", algorithm_of(config).name)
         chosen = next((each for each in self._choices if each.algorithm), saved)
-        described = summary(builder, network)
+        described = summary(builder, network) | plan(builder)
         described["algorithm"] += f" ({chosen.reason})"
         lines = [aligned(described)]
         for choice in self._choices:

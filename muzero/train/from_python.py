@@ -60,7 +60,7 @@ def train(
     run_dir.mkdir(parents=True, exist_ok=True)
     try:
         with RunLock(run_dir), _log(run_dir):
-            resolver = Resolver()
+            resolver = Resolver(joins_cluster=True)
             config = resolver.adapt(
                 config, settings, lambda further: compose_unchecked([*further, *settings])
             )

@@ -40,7 +40,7 @@ def prepare(config: Config) -> "Runtime":
     from muzero.runtime.custom_network import check_custom_network
     from muzero.runtime.device_check import check_device
     from muzero.runtime.launch import make_runtime
-    from muzero.runtime.memory import GIGABYTE, check_memory
+    from muzero.runtime.memory import check_memory
     from muzero.runtime.periodic_evaluation.evaluator import (
         for_evaluation,
         step_limit,
@@ -85,14 +85,7 @@ def prepare(config: Config) -> "Runtime":
         )
     if checkpoint is not None and (warning := _further_targets(checkpoint, builder)):
         logger.warning(warning)
-    need = check_memory(builder)
-    logger.info(
-        "memory: replay of %s positions %.2f GB, latents of the searches %.2f GB",
-        f"{config.replay.capacity:,}",
-        need.replay / GIGABYTE,
-        need.latents / GIGABYTE,
-        extra=DETAIL,
-    )
+    logger.info("memory: %s", check_memory(builder), extra=DETAIL)
     logger.info("preparing", extra=DETAIL)
     start = time.monotonic()
     runtime = make_runtime(config, run_dir, checkpoint)

@@ -1,9 +1,13 @@
 """The few lines with which a run, or a dry run, describes itself."""
 
 from muzero.config.algorithms import algorithm_of
+from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.network.base import MuZeroNetwork
 from muzero.runtime.assembly.components import Builder
+from muzero.runtime.fleet.gpus import plan_gpus
+from muzero.runtime.hardware import hardware_of, num_workers
+from muzero.runtime.memory import memory_need
 
 
 def summary(builder: Builder, network: MuZeroNetwork) -> dict[str, str]:
@@ -22,6 +26,34 @@ def summary(builder: Builder, network: MuZeroNetwork) -> dict[str, str]:
         "budget": _budget(config),
         "hardware": f"learner on {builder.device}, {_actors(config)}",
     }
+
+
+def plan(builder: Builder) -> dict[str, str]:
+    """Returns the roles and the memory of a run on the hardware that it is planned for.
+
+    Raises:
+        ValueError: A fleet needs more GPUs.
+    """
+    config = builder.config
+    runtime = config.runtime
+    cores, gpus = hardware_of(config)
+    lines = {"hardware": f"learner on {'cuda' if gpus else 'cpu'}, {_actors(config)}"}
+    if isinstance(runtime, RayRuntimeConfig):
+        shares = plan_gpus(config, gpus)
+        servers = runtime.num_inference_servers * (runtime.inference == "central")
+        roles = [
+            f"{name} x{count}" + (f" ({share:g} GPU each)" if share else "")
+            for name, count, share in (
+                ("learner", config.learner.replicas, shares.learner),
+                ("search worker", num_workers(config), shares.worker),
+                ("inference server", servers, shares.server),
+                ("replay shard", runtime.num_replay_shards, 0.0),
+                ("evaluator", min(config.evaluation.games, 1), 0.0),
+            )
+            if count
+        ]
+        lines["roles"] = f"on {cores} cores and {gpus} GPUs: {', '.join(roles)}"
+    return lines | {"memory": str(memory_need(builder))}
 
 
 def aligned(lines: dict[str, str]) -> str:

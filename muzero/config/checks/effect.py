@@ -147,7 +147,7 @@ def _unused(config: Config, facts: Facts) -> Iterator[tuple[tuple[str, ...], str
             yield ("targets.correction",), reason
     elif config.reanalyze.searches_samples:
         yield ("reanalyze.max_share",), "reanalyze.positions is sampled"
-    elif is_fleet:
+    elif is_fleet and not config.paces_reanalyze:
         yield (
             ("reanalyze.max_share",),
             "runtime.kind is ray, where the controller allocates the work",
@@ -234,12 +234,6 @@ def _likely_mistakes(config: Config, facts: Facts) -> Iterator[str]:
             f"gatekeeping.interval={config.gatekeeping.interval} is above "
             f"learner.num_steps={config.learner.num_steps}: no match is ever played, and self-play "
             "keeps the initial weights"
-        )
-    is_central = getattr(config.runtime, "inference", None) == "central"
-    if is_central and config.network.has_grid and search.revisit_cost:
-        yield (
-            "runtime.inference=central keeps the states of self-play's trees on the server, so "
-            "search.revisit_cost applies only to evaluation and play"
         )
     yield from _stale_targets(config)
     if config.targets.search_value_age is not None and config.reanalyze.fresh_fraction == 0:

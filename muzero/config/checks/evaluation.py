@@ -57,11 +57,14 @@ def evaluation_problems(config: Config) -> Iterator[str]:
 
 
 def gatekeeping_problems(config: Config, num_players: int | None) -> Iterator[str]:
-    """Yields a message for each problem in the `gatekeeping` section.
+    """Yields a message for each problem with the matches between a run's own weights.
 
     Args:
         num_players: The environment's number of players; None if unknown.
     """
+    is_board = config.env.kind == "open_spiel" and num_players != 1 and not config.env.seats
+    if config.evaluation.elo and not is_board:
+        yield "evaluation.elo is true, which needs a two-player OpenSpiel game; set it to false"
     gate = config.gatekeeping
     if gate.interval == 0:
         return

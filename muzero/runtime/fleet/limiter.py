@@ -10,6 +10,8 @@ import time
 from collections.abc import Callable
 from typing import Any
 
+from muzero.config.runtime import RayRuntimeConfig
+from muzero.config.schema import Config
 from muzero.replay.limiter import RateLimiter, smallest_error_buffer
 
 # Fraction of the buffer's capacity. More would replace the training data in large bursts.
@@ -67,6 +69,23 @@ class FleetLimiter(RateLimiter):
         self.longest_lease = num_games
         """Maximum reservation of one lease, a multiple of `num_games`."""
         self.resize(num_leases)
+
+    @classmethod
+    def of(cls, config: Config, clock: Callable[[], float] = time.monotonic) -> "FleetLimiter":
+        """Returns the limiter of a run, for one lease until it is resized."""
+        assert isinstance(config.runtime, RayRuntimeConfig)
+        replay = config.replay
+        return cls(
+            samples_per_insert=replay.samples_per_insert,
+            min_size=replay.min_size,
+            batch_size=config.learner.batch_size,
+            capacity=min(replay.min_window or replay.capacity, replay.capacity),
+            num_games=config.selfplay.num_games,
+            num_leases=1,
+            num_batches=config.runtime.prefetch,
+            error_buffer=replay.error_buffer,
+            clock=clock,
+        )
 
     @property
     def allowance(self) -> int:

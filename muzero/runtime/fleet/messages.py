@@ -15,6 +15,8 @@ from muzero.replay.storage import RootPositions
 SELFPLAY, REANALYZE = "selfplay", "reanalyze"
 PriorityUpdate = tuple[npt.NDArray[np.int64], npt.NDArray[np.int64], npt.NDArray[np.float32]]
 """Slots, generations and value errors of a batch, `[B]` each."""
+SAVED_WORKERS = 2
+"""Workers whose unfinished episodes a checkpoint holds. The others start new ones on a resume."""
 
 
 class ShardLost(RuntimeError):
@@ -115,3 +117,5 @@ class LearnerStatus:
     """Resident memory."""
     target_age: float
     """Median age of the sampled targets, in learner steps."""
+    seconds_left: float | None = None
+    """Of `runtime.minutes`."""

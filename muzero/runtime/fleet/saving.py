@@ -2,7 +2,7 @@
 
 Shards and workers are saved before the learner, so no position in a checkpoint comes from weights
 newer than the checkpoint's. The parts are those of a local run. Further shards and workers get
-numbered parts, such as `replay_1` and `selfplay_1`.
+numbered parts, such as `replay_1` and `selfplay_1`, up to `SAVED_WORKERS`.
 """
 
 import time
@@ -13,7 +13,9 @@ from typing import Any
 
 from muzero.checkpoint import Checkpoint, CheckpointError, CheckpointManager, Part
 from muzero.config.schema import Config
+from muzero.runtime.best_episode import RECORD_PART
 from muzero.runtime.fleet.actor_manager import LEARNER, SHARD, WORKER, ActorManager, ManagedActor
+from muzero.runtime.fleet.messages import SAVED_WORKERS
 from muzero.runtime.fleet.tasks import ActorLost, Answer, begin
 from muzero.runtime.fleet.training import Snapshot
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
@@ -102,6 +104,9 @@ class Saver:
         self._outcomes: list[dict[str, float]] = []
         self._has_saved = False  # a checkpoint was taken since this was reset
         self._failure: CheckpointError | None = None  # of the newest save
+        self._record: list[
+            dict[str, Any]
+        ] = []  # the best episode of the workers that are not saved
         self.saved_step = -1
         self.evaluations = evaluations
 
@@ -164,6 +169,8 @@ class Saver:
     def restore(self, checkpoint: Checkpoint) -> None:
         """Restores the evaluations' state from a checkpoint."""
         self.evaluations.restore(checkpoint.json("state")["saver"], checkpoint)
+        if RECORD_PART in checkpoint.parts:
+            self._record = checkpoint.json(RECORD_PART)["groups"]
 
     async def _collect(self) -> None:
         """Collects the states of all roles, the learner's last, and saves them."""
@@ -198,8 +205,14 @@ class Saver:
         for index, answer in workers:
             with suppress(ActorLost):
                 arrays, state = await answer
-                parts[part_name("selfplay", index)] = arrays
-                parts[part_name("selfplay_state", index)] = state
+                if index < SAVED_WORKERS:
+                    parts[part_name("selfplay", index)] = arrays
+                    parts[part_name("selfplay_state", index)] = state
+                else:
+                    records = [*self._record, *state["groups"]]
+                    self._record = sorted(records, key=lambda x: x["best_episode"]["best"][0])[-1:]
+        if self._record:
+            parts[RECORD_PART] = {"groups": self._record}
         learner = self._actors.get(LEARNER)
         if self._has_lost or learner is None:
             raise ActorLost
@@ -230,6 +243,7 @@ class Saver:
                 "acting": to_tensors(snapshot.acting),
                 "state": {**state, "version_offset": snapshot.version_offset},
                 "config": asdict(self._config),
+                **evaluations.parts(),
             }
             self._wait()  # so that the previous save's failure is not blamed on this one
             self._checkpoints.save(step, parts, background=True)

@@ -12,6 +12,7 @@ from muzero.envs.task.conversion import MAX_WARNINGS
 from muzero.runtime.fleet.leases import Lease, LeaseReport
 from muzero.runtime.fleet.limiter import FleetLimiter
 from muzero.runtime.fleet.messages import REANALYZE, SELFPLAY, ServerAddress, ShardAddress
+from muzero.runtime.fleet.reanalyze_credit import ReanalyzeCredit
 from muzero.selfplay import Totals
 
 logger = logging.getLogger(__name__)
@@ -65,9 +66,10 @@ class Scheduler:
         self._target_freshness = math.inf if reanalyze.imagines else reanalyze.fresh_fraction
         self._lease_seconds, self._reanalyzes = lease_seconds, reanalyzes
         self._searches_samples = reanalyzes and config.reanalyze.searches_samples
+        self._credit = ReanalyzeCredit(config) if reanalyzes and config.paces_reanalyze else None
         # The learner needs both new positions and searched batches, and each kind of work stops
         # when it is far enough ahead. Self-play then simply comes first.
-        self.splits_time = reanalyzes and not self._searches_samples
+        self.splits_time = reanalyzes and not (self._searches_samples or config.paces_reanalyze)
         """Whether the controller divides the workers' time between self-play and reanalyze."""
         self.selfplay_share = 0.5 if self.splits_time else 1.0
         """Fraction of the workers' time for self-play, set by the controller."""
@@ -103,6 +105,9 @@ class Scheduler:
             # Self-play comes first, so it stays at the top of the band. A wide band would spend
             # the budget with older weights than a local run does.
             max_in_flight = int(_MAX_LEAD * self._max_env_steps)
+        if self._credit is not None:
+            # The learner may use up the whole band at once, which must not outlast its targets.
+            max_in_flight = self._credit.positions
         self.limiter.resize(LEASES_AHEAD * int(min(num_workers, self.max_players)), max_in_flight)
 
     def state(self) -> dict[str, Any]:
@@ -146,6 +151,12 @@ class Scheduler:
             can_reanalyze = self.limiter.ended or self.limiter.inserts >= self.limiter.min_size
         selfplay, reanalyze = (self._work(kind) for kind in (SELFPLAY, REANALYZE))
         wants_selfplay = selfplay * (1.0 - self.selfplay_share) <= reanalyze * self.selfplay_share
+        batches = max(1, round(self.reanalyze_rate * self._lease_seconds / self._batch_size))
+        if self._credit is not None:
+            # Due targets come first. The learner then waits for new positions, and so for them.
+            batches = min(batches, self._credit.batches(self.limiter.samples))
+            can_reanalyze &= batches > 0 and self.limiter.inserts >= self.limiter.min_size / 2
+            wants_selfplay = False
         moves = self._reserve_moves() if may_play and (wants_selfplay or not can_reanalyze) else 0
         if moves > 0:
             kind, amount, reserved = SELFPLAY, moves, moves * self._num_games
@@ -153,8 +164,9 @@ class Scheduler:
             index = min(shards, key=lambda index: (self._directed.get(index, 0), index))
             self._directed[index] = self._directed.get(index, 0) + reserved
         elif can_reanalyze:
-            batches = round(self.reanalyze_rate * self._lease_seconds / self._batch_size)
-            kind, amount, reserved = REANALYZE, max(1, batches), 0
+            kind, amount, reserved = REANALYZE, batches, 0
+            if self._credit is not None:
+                self._credit.spend(batches)
             self._turn += 1  # all shards take turns
             index = sorted(shards)[self._turn % len(shards)]
         else:

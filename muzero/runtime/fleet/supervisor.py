@@ -67,6 +67,7 @@ class FleetRuntime(Runtime):
         self._runtime = runtime
         self._learner_step = self._first_step = 0 if checkpoint is None else checkpoint.step
         self._last_step = config.learner.num_steps
+        self._reported_seconds_left: float | None = None
         self._has_learned = False  # the learner has finished or stopped
         self._sampled = 0  # by the learner's current incarnation, as last reported
         self._sampled_before = 0  # before that incarnation started
@@ -86,16 +87,7 @@ class FleetRuntime(Runtime):
     def _build(self, builder: Builder, checkpoint: Checkpoint | None) -> None:
         config, runtime = self.config, self._runtime
         reanalyzes = config.reanalyze.fresh_fraction > 0.0
-        self.limiter = FleetLimiter(
-            samples_per_insert=config.replay.samples_per_insert,
-            min_size=config.replay.min_size,
-            batch_size=config.learner.batch_size,
-            capacity=config.replay.capacity,
-            num_games=config.selfplay.num_games,
-            num_leases=1,
-            num_batches=runtime.prefetch,
-            error_buffer=config.replay.error_buffer,
-        )
+        self.limiter = FleetLimiter.of(config)
         # A resumed run replaces this with what its checkpoint still has due.
         self.limiter.grant_samples(config.data.pretrain_steps * config.learner.batch_size)
         self.scheduler = Scheduler(
@@ -187,6 +179,14 @@ class FleetRuntime(Runtime):
     @property
     def _is_learning(self) -> bool:
         return not self._has_learned
+
+    @property
+    def _seconds_left(self) -> float | None:
+        return self._reported_seconds_left
+
+    @property
+    def _is_saving(self) -> bool:
+        return self.saver.is_collecting or self.checkpoints.is_writing
 
     def _begin(self) -> None:
         self._roles.begin()
@@ -280,6 +280,7 @@ class FleetRuntime(Runtime):
         sampled, self._sampled = status.sampled - self._sampled, status.sampled
         self.limiter.record_sample(sampled)
         self._reporter.note_status(status)
+        self._reported_seconds_left = status.seconds_left
         self._learner_step, self._last_step = status.step, status.last_step
         self._roles.newest_version = max(self._roles.newest_version, status.version)
 
@@ -289,10 +290,8 @@ class FleetRuntime(Runtime):
         if self._crossed(config.runtime.log_interval, before):
             self._log_metrics()
         is_last = self.learner_step >= self.last_step
-        evaluates = config.evaluation.games > 0
-        evaluates = evaluates and self._crossed(config.evaluation.interval, before)
-        saves = evaluates or self._crossed(config.runtime.checkpoint_interval, before)
-        if saves and not is_last:
+        evaluates, saves = self._intervals.take()
+        if (evaluates or saves) and not is_last:
             self.saver.begin(evaluates=evaluates)
 
     def _log_metrics(self) -> None:

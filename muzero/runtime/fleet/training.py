@@ -188,6 +188,7 @@ class Training:
             status = LearnerStatus(
                 step=self._learner.num_steps_done,
                 last_step=self._learner.last_step,
+                seconds_left=self._learner.seconds_left,
                 version=self.version,
                 sampled=self._loader.sampled,
                 means=self._means,

@@ -25,6 +25,7 @@ from muzero.runtime.assembly.seeds import Role, role_seed
 from muzero.runtime.fleet.insert_log import Stamp
 from muzero.runtime.fleet.leases import Lease, LeaseReport
 from muzero.runtime.fleet.messages import (
+    SAVED_WORKERS,
     SELFPLAY,
     InsertAck,
     Positions,
@@ -161,7 +162,13 @@ class SearchWorker:
         return report
 
     def state(self) -> tuple[Arrays, dict[str, Any]]:
-        """Returns the unfinished episodes as arrays and JSON, for a checkpoint."""
+        """Returns the unfinished episodes as arrays and JSON, for a checkpoint.
+
+        A worker beyond the `SAVED_WORKERS` returns only its best episodes.
+        """
+        if self.index >= SAVED_WORKERS:
+            kept = [x.best_episode.record() for x in self._groups if isinstance(x, SelfPlay)]
+            return {}, {"groups": [{"best_episode": each} for each in kept if each]}
         arrays: Arrays = {}
         meta: dict[str, Any] = {"groups": []}
         for number, group in enumerate(self._groups):

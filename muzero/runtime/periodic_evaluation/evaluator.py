@@ -33,7 +33,7 @@ PICTURE = "policies/network_and_search"
 """TensorBoard tag of the policy images."""
 STEP_LIMIT = 2_000
 """Moves (rounds, with seats) after which an evaluation episode without a limit is truncated."""
-_MAX_ROWS = 256
+MAX_ROWS = 256
 _PICTURE_BRANCH = 2**31 + 1  # of the evaluation seed; the ladder uses 2**31
 _RATES = {"wins": "win_rate", "draws": "draw_rate", "losses": "loss_rate"}
 _EXACT, _RETURNS = ("nash_conv", "exploitability"), ("mean_return", "standard_error")
@@ -58,7 +58,7 @@ class RunEvaluator:
     def __init__(self, builder: Builder) -> None:
         builder = for_evaluation(builder)
         config, self._builder = builder.config, builder
-        rows = _MAX_ROWS if _is_board(builder) else min(max(config.evaluation.games, 1), _MAX_ROWS)
+        rows = MAX_ROWS if _is_board(builder) else min(max(config.evaluation.games, 1), MAX_ROWS)
         self._agent = builder.agent(whole_batch(rows, simulator_size(config.env, builder.spec)))
         self._reports: Reports = builder.algorithm.make(
             "evaluator", builder, self._agent, limited_env(builder)

@@ -5,7 +5,7 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
-from muzero.checkpoint import Checkpoint, CheckpointError, CheckpointManager
+from muzero.checkpoint import Checkpoint, CheckpointError, CheckpointManager, Part
 from muzero.config.schema import EvaluationConfig
 from muzero.metrics import MetricsLogger
 from muzero.runtime.assembly.components import Builder
@@ -17,6 +17,7 @@ from muzero.runtime.periodic_evaluation.evaluator import (
     objective,
     too_few_distinct,
 )
+from muzero.runtime.periodic_evaluation.rating import ELO, ELO_ERROR, Rated, RatedWeights
 from muzero.runtime.periodic_evaluation.worker import (
     BackgroundEvaluation,
     BlockingEvaluation,
@@ -65,12 +66,14 @@ class Evaluations:
         self._config, self._run_dir, self._log = config, run_dir, log
         self._checkpoints, self._metrics = checkpoints, metrics
         self._evaluation = evaluation
+        self._rated = RatedWeights()
+        self._pending: dict[int, Arrays] = {}
         self.newest_step = -1
         """Learner step of the newest result."""
         self.newest: dict[str, float] = {}
         """Metrics of the newest result."""
         self.best: float | None = None
-        """Objective of the best result."""
+        """Objective of the best result, or its rating with `evaluation.elo`."""
         self.is_best = False
         """Whether the learner's current weights are the best and have not been saved yet."""
         self.has_news = False
@@ -95,6 +98,9 @@ class Evaluations:
         self._log(f"evaluating learner step {step}", logging.INFO)
         folder = self._run_dir / "evaluation" / f"step_{step:08d}"
         task = Task(step, weights, folder, self._metrics.shows_images, self.allows_loops)
+        if self._config.elo:
+            task = task._replace(opponents=self._rated.opponents)
+            self._pending = {each: self._pending[each] for each in self.due} | {step: weights}
         try:
             lost = self._evaluation.begin(task)
             if lost is not None:
@@ -149,11 +155,21 @@ class Evaluations:
             "evaluations_due": self.due,
         }
 
+    def parts(self) -> dict[str, Part]:
+        """Returns its other parts of a checkpoint."""
+        return self._rated.parts()
+
     def restore(self, state: Mapping[str, Any], checkpoint: Checkpoint) -> None:
         """Restores `state` and restarts the pending evaluations from their saved weights."""
         self.newest_step, self.newest = state["evaluated_step"], state["evaluation"]
         # Older fleet checkpoints call it `best`, and still older ones lack it.
         self.best = state.get("best_objective", state.get("best"))
+        if (
+            self.newest.keys() > {"evaluation/learner_step"}
+            and (ELO in self.newest) != self._config.elo
+        ):
+            self.best = None  # the resumed run has another measure
+        self._rated.restore(checkpoint)
         due = state.get("evaluations_due")
         if due is None:
             # Older fleet checkpoints lack the result of their own weights, which may be marked
@@ -182,6 +198,10 @@ class Evaluations:
             if problem is not None:
                 self._log(problem, logging.WARNING)
         reached = objective(self.newest)
+        if (rating := evaluated.rating) is not None:
+            self.newest |= {ELO: rating.elo, ELO_ERROR: rating.error}
+            self._rated.add(Rated(step, rating.elo, self._pending[step]))
+            reached = rating.elo
         if reached is None or (self.best is not None and reached <= self.best):
             return False
         self.best = reached

@@ -15,7 +15,9 @@ from muzero.host.engine_command import EngineError
 from muzero.report.verdict import Comparison
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, as_metrics, objective
+from muzero.runtime.periodic_evaluation.gatekeeping import Candidate, Match
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
+from muzero.runtime.periodic_evaluation.rating import ELO, ELO_ERROR, make_judge
 
 logger = logging.getLogger(__name__)
 
@@ -38,20 +40,16 @@ def run_off(
     if best is None or best == final or evaluations.newest_step != final or config.env.seats:
         return None
     games = config.evaluation.games
-    if (
-        peak is None
-        or last is None
-        or games == 0
-        or peak - last <= _error(evaluations.newest, games)
-    ):
+    noise = _error(evaluations.newest, max(games, 1))
+    if config.evaluation.elo:
+        last = evaluations.newest.get(ELO)
+        noise = evaluations.newest.get(ELO_ERROR, 0.0)
+    if peak is None or last is None or games == 0 or peak - last <= noise:
         return None
-    evaluator = RunEvaluator(
-        Builder.of(replace(config, evaluation=replace(config.evaluation, exhaustive=False)))
-    )
+    builder = Builder.of(replace(config, evaluation=replace(config.evaluation, exhaustive=False)))
+    compare = _play_each_other if config.evaluation.elo else _measure_both
     try:
-        (old, old_error), (new, new_error) = (
-            _measure(evaluator, checkpoints, step, games) for step in (best, final)
-        )
+        (old, old_error), (new, new_error) = compare(builder, checkpoints, best, final)
         is_better = old - new > math.hypot(old_error, new_error)
         checkpoints.mark_best(best, outplays=final if is_better else None)
     except (CheckpointError, EngineError) as error:  # the run itself is complete
@@ -68,6 +66,27 @@ def run_off(
     else:
         found += "The final one is the run's agent."
     return Comparison(found, is_better)
+
+
+def _play_each_other(
+    builder: Builder, checkpoints: CheckpointManager, best: int, final: int
+) -> list[tuple[float, float]]:
+    """Returns the points of both in new matches, and errors that add up to their difference's."""
+    judge = make_judge(builder)
+    old, new = (checkpoints.load(step).tensors("acting") for step in (best, final))
+    # A candidate's version seeds the openings.
+    matches = [judge.judge(Match(Candidate(seed, old), Candidate(final, new))) for seed in SEEDS]
+    points = fmean(match.score for match in matches)
+    error = math.sqrt(0.5 / sum(match.num_games for match in matches))
+    return [(points, error), (1.0 - points, error)]
+
+
+def _measure_both(
+    builder: Builder, checkpoints: CheckpointManager, best: int, final: int
+) -> list[tuple[float, float]]:
+    evaluator = RunEvaluator(builder)
+    games = builder.config.evaluation.games
+    return [_measure(evaluator, checkpoints, step, games) for step in (best, final)]
 
 
 def _measure(

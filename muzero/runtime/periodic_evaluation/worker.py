@@ -17,7 +17,9 @@ from muzero.host.engine_command import EngineError
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.child import Child, ChildDied
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, for_evaluation, make_pictures
+from muzero.runtime.periodic_evaluation.gatekeeping import Candidate, Gatekeeper
 from muzero.runtime.periodic_evaluation.no_progress import ProgressCheck
+from muzero.runtime.periodic_evaluation.rating import Rated, Rating, make_judge, rate
 from muzero.runtime.signals import interruptible
 from muzero.weights import Arrays, to_tensors
 
@@ -39,6 +41,8 @@ class Evaluated:
     """The no-progress warning, or the engine failure that left `reports` empty."""
     conversion_warnings: Sequence[str] = ()
     """Those of `ConversionCheck`, for the log of the run."""
+    rating: Rating | None = None
+    """With `evaluation.elo`."""
 
 
 class Task(NamedTuple):
@@ -53,6 +57,8 @@ class Task(NamedTuple):
     """Whether to render the policy image."""
     allows_loops: bool = False
     """Whether the run has turned `search.revisit_cost` off since it started."""
+    opponents: Sequence[Rated] = ()
+    """With `evaluation.elo`: the earlier weights to play."""
 
 
 class EvaluationWorker:
@@ -81,7 +87,15 @@ class EvaluationWorker:
             return Evaluated([], None, f"learner step {task.step} is not evaluated: {error}")
         pictures = self._pictures if task.draws else None
         picture = None if pictures is None else pictures.draw(weights, task.step)
-        return Evaluated(reports, picture, self._progress.warning(task.step, reports), warnings)
+        rating = None
+        if self._builder.config.evaluation.elo:
+            rating = rate(self._builder, self._judge, Candidate(task.step, weights), task.opponents)
+        warning = self._progress.warning(task.step, reports)
+        return Evaluated(reports, picture, warning, warnings, rating)
+
+    @cached_property
+    def _judge(self) -> Gatekeeper:
+        return make_judge(self._builder)
 
     @cached_property
     def _pictures(self) -> PolicyPictures | None:

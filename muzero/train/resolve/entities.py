@@ -11,13 +11,17 @@ from muzero.envs.resizing import resized
 from muzero.envs.task.board import to_plain
 from muzero.envs.task.description import DECLARED, TaskDescription
 from muzero.envs.task.entities import why_no_layout
+from muzero.envs.task.surprises import MOST_SURPRISES
 from muzero.envs.task.tiles import TiledGrid
 from muzero.network.custom import is_layout
 from muzero.network.factory import make_network
 from muzero.runtime.assembly.networks import network_spec
 from muzero.train.resolve.budget import MUZERO_EFFORT, Effort, fit_muzero_budget, reanalyze_share
 from muzero.train.resolve.command import Command, Settings, Unsuitable, block, source_config
+from muzero.train.resolve.data_flow import fit_data_flow
 from muzero.train.resolve.observations import atari_episodes, capacity_limit
+from muzero.train.resolve.roles import fit_roles
+from muzero.train.resolve.sizes import fit_simulations, fit_sizes
 
 USES_PER_TARGET = 2.0
 """Times that the learner samples each position that reanalyze has given targets."""
@@ -26,13 +30,11 @@ CANDIDATES = {"grid": (8, 8), "table": (2, 4), "sprites": (6, 6), "custom": (8, 
 HELD_ACTION_RATE = 0.03
 RARE_REWARD = 1 / 512
 """Below this many rewards per random move, self-play also holds random actions."""
-MOST_SURPRISES = 0.03
-"""With a higher `surprise_rate`, the model cannot be exact."""
 SMALL_BUDGET = 50_000
 """Up to it, even such a model is worth imagining in. Above it, real returns teach faster."""
 INEXACT_EFFORT = Effort(0.2, 2.0, MUZERO_EFFORT.learner_steps)
 """Its batches have fewer real samples."""
-SPRITES_EFFORT = Effort(0.5, 4.0, 1_500, final_phase=0.08)
+SPRITES_EFFORT = Effort(0.5, 4.0, 2_100, final_phase=0.08)
 _OF_PIXELS = ("env.screen_size", "env.grayscale")
 _WIDTHS = ("num_channels", "num_blocks", "head_hidden_size")
 
@@ -71,6 +73,8 @@ def fit(command: Command) -> Command:
         reason = "random moves hardly find rewards, and held ones get further"
         command = command.choose({"selfplay.held_action_rate": HELD_ACTION_RATE}, reason)
     command = command.choose(capacity_limit(command.config, spec), "the observations are large")
+    # Refreshed returns already use each position many times.
+    command = fit_sizes(fit_roles(command), reuses=not (has_sprites or refreshes))
     effort = SPRITES_EFFORT if has_sprites else INEXACT_EFFORT if refreshes else MUZERO_EFFORT
     command = fit_muzero_budget(command, effort)
     if has_sprites or refreshes or task.has_path_rewards:
@@ -83,6 +87,7 @@ def fit(command: Command) -> Command:
         per_sample = command.config.reanalyze.imagined_per_sample / USES_PER_TARGET
         settings["reanalyze.max_share"] = reanalyze_share(command.config, per_sample)
     command = command.choose(settings, "training tries actions once each, in many positions")
+    command = fit_data_flow(fit_simulations(command), spec)
     return command.reject("network.encoder", "env.normalize_observations").with_derived(layout)
 
 

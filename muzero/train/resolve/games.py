@@ -7,6 +7,9 @@ from muzero.envs.base import EnvSpec
 from muzero.envs.task.derive import Derived
 from muzero.train.resolve.budget import fit_muzero_budget, reanalyze_share
 from muzero.train.resolve.command import SEARCH_SIZE, Command, Settings, block
+from muzero.train.resolve.data_flow import fit_data_flow
+from muzero.train.resolve.roles import fit_roles
+from muzero.train.resolve.sizes import fit_simulations, fit_sizes, size_level
 
 MOST_CANDIDATES = 64
 """Actions that the root considers in a game with more legal moves than this."""
@@ -21,6 +24,10 @@ AFTERSTATE_EPSILON = 0.4
 """An afterstate's value is corrected only if its action is played."""
 MAX_POLICY_ENTRIES = 100_000_000
 """Limits the replay capacity of games with thousands of actions, to 400 MB of policy targets."""
+LONG_GAME = 200
+STORED_PER_LEGAL = 4
+"""Sparse policies have room for this many times the mean number of legal moves."""
+LEAST_STORED = 128
 ROUNDS_PER_BUDGET, FEWEST_GAMES = 500, 16
 """With a budget, few games run at once, so that most are played with trained weights."""
 
@@ -43,6 +50,9 @@ def fit_training(command: Command, spec: EnvSpec, derived: Derived, has_chance: 
         command = command.choose(block("other_network"), "they suit a large network")
     elif learns_model and config.network.transition != "changes":
         command = command.choose(block("latent_mlp"), "they suit an MLP with a latent model")
+    follows_rule = config.network.transition == "changes" and "experiment" not in command.given
+    if follows_rule:
+        command = fit_sizes(_fit_storage(fit_roles(command), spec, derived))
     budget = config.replay.max_env_steps
     if budget and learns_model and "debug" not in command.given and not config.data.paths:
         command = _fit_budget(command, budget)
@@ -54,7 +64,32 @@ def fit_training(command: Command, spec: EnvSpec, derived: Derived, has_chance: 
             },
             f"random games last {derived.game_length:.0f} moves",
         )
-    return _fit_search(_fit_capacity(command, spec), spec, derived, has_chance)
+    command = _fit_search(_fit_capacity(command, spec, follows_rule), spec, derived, has_chance)
+    if not follows_rule:
+        return command
+    if config.env.kind == "open_spiel" and config.evaluation.opponents == ["random"]:
+        command = command.choose({"evaluation.elo": True}, "random play is soon always beaten")
+    squares = derived.board.height * derived.board.width if derived.board else 1
+    return fit_data_flow(fit_simulations(command), spec, _played_length(command, derived), squares)
+
+
+def _played_length(command: Command, derived: Derived) -> float:
+    """Returns the moves of a game after its random opening."""
+    selfplay = command.config.selfplay
+    opening = selfplay.opening_fraction * selfplay.max_opening_moves / 2
+    return max(derived.game_length - opening, 1.0)
+
+
+def _fit_storage(command: Command, spec: EnvSpec, derived: Derived) -> Command:
+    """Adds short segments for long games, and sparse policies for wide ones."""
+    if derived.game_length > LONG_GAME and not command.config.data.offline:
+        reason = f"games last {derived.game_length:.0f} moves"
+        command = command.choose(block("long_games"), reason)
+    count = max(round(STORED_PER_LEGAL * derived.branching_factor), LEAST_STORED)
+    if 4 * count <= spec.num_actions:  # it then saves at least half
+        reason = f"about {derived.branching_factor:.0f} of {spec.num_actions:,} actions are legal"
+        command = command.choose({"replay.max_policy_actions": count}, reason)
+    return command
 
 
 def _fit_board_training(command: Command, spec: EnvSpec, has_chance: bool) -> Command:
@@ -96,10 +131,11 @@ def _fit_budget(command: Command, budget: int) -> Command:
     return command.choose({"reanalyze.max_share": reanalyze_share(command.config, 1.0)}, reason)
 
 
-def _fit_capacity(command: Command, spec: EnvSpec) -> Command:
+def _fit_capacity(command: Command, spec: EnvSpec, follows_rule: bool) -> Command:
     replay = command.config.replay
     capacity = replay.capacity
-    if (most := max(MAX_POLICY_ENTRIES // spec.num_actions, 10_000)) < capacity:
+    most = max(MAX_POLICY_ENTRIES // spec.num_actions, 10_000)
+    if most < capacity and not (follows_rule and size_level(command.config)):
         reason = f"each policy target has {spec.num_actions:,} actions"
         command, capacity = command.choose({"replay.capacity": most}, reason), most
     if (least := 4 * replay.min_size) > capacity:

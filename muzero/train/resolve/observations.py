@@ -8,6 +8,7 @@ from muzero.config.legacy import encoder_of
 from muzero.config.networks import SIZES, MLPConfig
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
+from muzero.runtime.hardware import hardware_of
 from muzero.train.resolve.budget import MOST_VIEWED_PLANES, Effort
 from muzero.train.resolve.command import Settings, block
 
@@ -52,9 +53,7 @@ def _has_pixels(spec: EnvSpec) -> bool:
 
 def network_size(config: Config, spec: EnvSpec) -> str:
     """Returns `network.size`, or the one that suits the learner's device."""
-    from muzero.runtime.assembly.devices import has_gpu  # imports torch, which is slow
-
-    is_large = image_shapes(spec) and has_gpu(config.runtime.device)
+    is_large = image_shapes(spec) and hardware_of(config).gpus
     return config.network.size or ("large" if is_large else "small")
 
 

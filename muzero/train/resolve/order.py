@@ -11,13 +11,22 @@ import logging
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
+from muzero.config.checks.runtime import runtime_problems
 from muzero.config.checks.single import single_problems
 from muzero.config.overrides import check_backbone
+from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.config.validate import check
 from muzero.envs.task.probe import Probe
 from muzero.host.log_file import DETAIL
-from muzero.train.resolve.command import Choice, Command, Recompose, as_overrides, given_settings
+from muzero.train.resolve.command import (
+    Choice,
+    Command,
+    Recompose,
+    as_overrides,
+    given_settings,
+    unset,
+)
 from muzero.train.resolve.recipe_scales import inherited_scales
 
 logger = logging.getLogger(__name__)
@@ -29,9 +38,14 @@ _BY_BACKBONE = ("network.downsample", "network.norm")
 
 
 class Resolver:
-    """Resolves one run at a time, with one probe for both steps."""
+    """Resolves one run at a time, with one probe for both steps.
 
-    def __init__(self, observe: Observer | None = None) -> None:
+    Args:
+        joins_cluster: Whether to count the hardware of the cluster at `runtime.address`.
+    """
+
+    def __init__(self, observe: Observer | None = None, *, joins_cluster: bool = False) -> None:
+        self._joins_cluster = joins_cluster
         self._observe = observe
         self._probe = Probe()
 
@@ -50,6 +64,7 @@ class Resolver:
         from muzero.train.resolve import algorithm, inheritance, recorded  # they import torch
 
         self._probe = Probe()
+        config, recompose = self._with_cluster(config, recompose)
         own = given_settings(algorithm.without_task_recipe(config, overrides))
         options = algorithm.candidates(Command(config, own, recompose, self._probe))
         if config.init_from is not None:
@@ -87,6 +102,25 @@ class Resolver:
         from muzero.train.resolve.completion import Completion  # imports torch
 
         return Completion(config, self._probe, self._report).run()
+
+    def _with_cluster(self, config: Config, recompose: Recompose) -> tuple[Config, Recompose]:
+        """Adds the hardware of the cluster, if the command names one but not its hardware."""
+        from muzero.runtime.hardware import count_cluster
+
+        runtime = config.runtime
+        if not isinstance(runtime, RayRuntimeConfig) or runtime.address is None:
+            return config, recompose
+        if None not in (runtime.cores, runtime.gpus):
+            return config, recompose
+        if not self._joins_cluster or any(runtime_problems(config)):
+            note = "The cluster was not contacted; runtime.cores and runtime.gpus name its hardware"
+            self._report(config, Choice({}, note, is_note=True))
+            return config, recompose
+        cores, gpus = count_cluster(runtime)
+        counted = unset(config, {"runtime.cores": cores, "runtime.gpus": gpus})
+        config = recompose(as_overrides(counted))
+        self._report(config, Choice(counted, "the cluster has them"))
+        return config, lambda more: recompose([*as_overrides(counted), *more])
 
     def _report(self, config: Config, choice: Choice) -> None:
         if named := {"algorithm": choice.algorithm} if choice.algorithm else choice.settings:

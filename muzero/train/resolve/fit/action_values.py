@@ -10,6 +10,7 @@ from muzero.envs.base import EnvSpec
 from muzero.envs.registry import has_two_players, make_spec
 from muzero.envs.task.description import TaskDescription
 from muzero.envs.task.probe import HISTORIES
+from muzero.runtime.hardware import hardware_of
 from muzero.train.resolve import observations, recorded
 from muzero.train.resolve.budget import Effort, schedule
 from muzero.train.resolve.command import (
@@ -92,10 +93,8 @@ def fit(command: Command) -> Command:
 
 def _saves_time_without_model(command: Command) -> bool:
     """Returns whether the learner is on a CPU and gets new data, unless a user's file decides."""
-    from muzero.runtime.assembly.devices import has_gpu  # imports torch, which is slow
-
     config = command.config
-    return not (command.custom_file or config.data.offline or has_gpu(config.runtime.device))
+    return not (command.custom_file or config.data.offline or hardware_of(config).gpus)
 
 
 def _fit_observations(command: Command) -> tuple[Command, Effort]:

@@ -15,15 +15,18 @@ from muzero.envs.task.board import to_plain
 from muzero.envs.task.derive import Derived, find_channels
 from muzero.envs.task.description import TaskDescription
 from muzero.train.resolve import entities, games
-from muzero.train.resolve.board_size import board_size
 from muzero.train.resolve.command import (
     Command,
     Settings,
     Unsuitable,
+    block,
     group_settings,
     source_config,
 )
+from muzero.train.resolve.sizes import core_minutes
 
+SHORT_RUN = 3.0
+"""In core minutes. Less gets two residual blocks; see docs/results.md."""
 COUNTS_HIDDEN_SIZES = (128, 128)
 _POOLING = ("global_pooling", "pooled_legality")
 _WIDTHS = ("num_channels", "num_blocks", "head_channels", "head_hidden_size", *_POOLING)
@@ -162,8 +165,10 @@ def _fit_network(command: Command, derived: Derived) -> Command:
         widths = {f"network.{name}": getattr(source.network, name) for name in _WIDTHS}
         reason += ", and the weights of init_from have these widths"
     else:
-        widths, budget = board_size(command)
-        reason += f", and the budget is worth {budget}"
+        widths = block("board_network")
+        if (core_minutes(command.config) or SHORT_RUN) < SHORT_RUN:
+            widths["network.num_blocks"] = 2
+            reason += f", and the budget is worth less than {SHORT_RUN:.0f} core minutes"
     if config.network.size is not None:
         widths = {f"network.{name}": widths[f"network.{name}"] for name in _POOLING}
     return command.choose({"network": "board"} | widths, reason)

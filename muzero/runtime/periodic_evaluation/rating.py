@@ -1,0 +1,103 @@
+"""Rates a run's weights by matches against its earlier ones. The initial weights have 0 Elo."""
+
+import math
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+import numpy as np
+
+from muzero.checkpoint import Checkpoint, Part
+from muzero.config.schema import GatekeepingConfig
+from muzero.evaluation.elo import POINTS_PER_E
+from muzero.runtime.assembly.components import Builder
+from muzero.runtime.periodic_evaluation.gatekeeping import Candidate, Gatekeeper, Match, Verdict
+from muzero.weights import Arrays, to_tensors
+
+ELO = "evaluation/elo"
+ELO_ERROR = "evaluation/elo_error"
+SIMULATIONS = 8
+"""Few, since both sides search."""
+NUM_KEPT = 3
+"""The opponents are the first and the last of this many. Playing the best so far would inflate the
+ratings, because luck is part of why it is the best."""
+
+
+class Rated(NamedTuple):
+    """Earlier weights."""
+
+    step: int
+    elo: float
+    weights: Arrays
+
+
+class Rating(NamedTuple):
+    """An Elo rating, and its standard error relative to the opponents."""
+
+    elo: float
+    error: float
+
+
+def performance(results: Sequence[tuple[float, Verdict]]) -> Rating:
+    """Returns the most likely rating after matches against opponents of these ratings.
+
+    Each match gets one extra draw, which keeps the rating of a perfect score finite.
+    """
+    opponents = np.array([elo for elo, _ in results])
+    games = np.array([match.num_games + 1 for _, match in results])
+    points = sum(match.score * match.num_games + 0.5 for _, match in results)
+    reach = POINTS_PER_E * math.log(2 * games.sum())
+    candidates = np.arange(opponents.min() - math.ceil(reach), opponents.max() + reach)
+    expected = 1.0 / (1.0 + np.exp((opponents - candidates[:, None]) / POINTS_PER_E))
+    best = np.abs(expected @ games - points).argmin()
+    information = (expected[best] * (1.0 - expected[best])) @ games
+    return Rating(float(candidates[best]), float(POINTS_PER_E / math.sqrt(information)))
+
+
+def make_judge(builder: Builder) -> Gatekeeper:
+    """Returns the player of the rating matches."""
+    evaluation = builder.config.evaluation
+    match = GatekeepingConfig(
+        games=evaluation.games + evaluation.games % 2,
+        num_simulations=0 if evaluation.num_simulations == 0 else SIMULATIONS,
+        max_opening_moves=evaluation.max_opening_moves,
+    )
+    return Gatekeeper(replace(builder, config=replace(builder.config, gatekeeping=match)))
+
+
+def rate(builder: Builder, judge: Gatekeeper, new: Candidate, opponents: Sequence[Rated]) -> Rating:
+    """Plays the opponents, or without any, the initial weights."""
+    sides = [(each.elo, Candidate(each.step, to_tensors(each.weights))) for each in opponents]
+    sides = sides or [(0.0, Candidate(0, builder.network().state_dict()))]
+    return performance([(elo, judge.judge(Match(new, side))) for elo, side in sides])
+
+
+class RatedWeights:
+    """Keeps the newest rated weights, which may outlast their checkpoints."""
+
+    def __init__(self) -> None:
+        self._kept: list[Rated] = []
+
+    @property
+    def opponents(self) -> list[Rated]:
+        """Those that the next weights play."""
+        return self._kept[:-1][:1] + self._kept[-1:]
+
+    def add(self, rated: Rated) -> None:
+        """Adds the newest weights."""
+        self._kept = [*self._kept, rated][-NUM_KEPT:]
+
+    def parts(self) -> dict[str, Part]:
+        """Returns the parts of a checkpoint for `restore`."""
+        parts: dict[str, Part] = {f"rated_{i}": x.weights for i, x in enumerate(self._kept)}
+        if parts:
+            parts["ratings"] = {"rated": [[each.step, each.elo] for each in self._kept]}
+        return parts
+
+    def restore(self, checkpoint: Checkpoint) -> None:
+        """Restores the result of `parts`."""
+        saved = checkpoint.json("ratings")["rated"] if "ratings" in checkpoint.parts else []
+        self._kept = [
+            Rated(step, elo, checkpoint.arrays(f"rated_{index}"))
+            for index, (step, elo) in enumerate(saved)
+        ]

@@ -1,0 +1,77 @@
+"""Gives every core and GPU work in a run of `algorithm=muzero`. See docs/scaling.md."""
+
+import math
+
+from muzero.config.runtime import RayRuntimeConfig
+from muzero.config.schema import Config
+from muzero.runtime.hardware import hardware_of, num_workers
+from muzero.train.resolve.command import Command, Settings
+
+FLEET_CORES = 8
+FLEET_MINUTES = 15.0
+"""A fleet takes a while to start, and its shard and supervisor take about a core."""
+CORES_PER_REPLICA = 3
+MAX_REPLICAS = 8
+"""Without a GPU, a single learner could not use the data of many workers."""
+WORKERS_PER_GPU = 8
+"""Each has its own CUDA context, so more of them share an inference server instead."""
+WORKERS_PER_SHARD = 16
+MAX_SHARDS = 4
+
+
+def fit_roles(command: Command) -> Command:
+    """Adds the runtime, the learner's replicas, the replay shards and the devices that search."""
+    cores, gpus = hardware_of(command.config)
+    reason = f"the run has {cores} cores and {gpus} GPUs"
+    is_long = (command.config.runtime.minutes or 0.0) >= FLEET_MINUTES
+    has_spare = cores >= FLEET_CORES or gpus > command.config.learner.replicas
+    names_runtime = command.stated & {"runtime", "runtime.overlap", "selfplay.weights_interval"}
+    if has_spare and not names_runtime and not command.config.data.offline:
+        if is_long:  # a run with a time limit is not reproducible in any case
+            command = command.choose({"runtime": "ray"}, reason)
+        else:
+            command = command.note(f"runtime=ray would use all {cores} cores and {gpus} GPUs")
+
+    runtime = command.config.runtime
+    if not isinstance(runtime, RayRuntimeConfig):
+        return command
+    if is_long and gpus == 0 and runtime.learner_threads == 1:
+        free = cores if runtime.num_workers == "auto" else cores - num_workers(command.config)
+        replicas = min(cores // CORES_PER_REPLICA, free, MAX_REPLICAS)
+        command = command.choose({"learner.replicas": max(replicas, 1)}, reason)
+    if gpus == 0:
+        return command
+
+    is_placed = runtime.gpus_per_worker > 0.0 or command.config.search.device == "cpu"
+    if not is_placed:
+        command = command.choose(_gpu_searches(command, gpus), reason)
+    shards = min(math.ceil(num_workers(command.config) / WORKERS_PER_SHARD), MAX_SHARDS)
+    return command.choose({"runtime.num_replay_shards": shards}, reason)
+
+
+def _gpu_searches(command: Command, gpus: int) -> Settings:
+    """Returns settings that search on the spare GPUs, or else on the learner's."""
+    config = command.config
+    runtime = config.runtime
+    assert isinstance(runtime, RayRuntimeConfig)
+    spare = gpus - config.learner.replicas
+    central = {"runtime.inference": "central", "runtime.num_inference_servers": max(spare, 1)}
+    if runtime.inference == "central":
+        return central
+    if "runtime.gpus_per_worker" in command.stated:
+        return {}
+
+    per_gpu = math.ceil(num_workers(config) / max(spare, 1))
+    if per_gpu > WORKERS_PER_GPU:
+        if "runtime.inference" not in command.stated and _suits_servers(config):
+            return central
+        if runtime.num_workers != "auto":  # that many do not fit in the memory of the GPUs
+            return {}
+    processes = min(per_gpu, WORKERS_PER_GPU) + (spare < 1)
+    return {"runtime.gpus_per_worker": math.floor(1_000 / processes) / 1_000}
+
+
+def _suits_servers(config: Config) -> bool:
+    keeps_trees = config.search.pipelined or config.selfplay.reuse_subtree
+    has_halves = config.selfplay.num_games > 1
+    return config.search.dynamics == "learned" and has_halves and not keeps_trees

@@ -1,0 +1,198 @@
+"""One rule for the sizes of `algorithm=muzero`, in every layout. See docs/scaling.md.
+
+A layout's blocks hold its settings for level 0, which were fitted to minutes on one core. Each
+level above that has four times the compute, and multiplies them by fixed factors. Those lead to the
+published configurations for Go 9x9: 64 channels after 40 core hours (Gofer), and 128 channels with
+batches of thousands after 5,000 (Pgx).
+"""
+
+import math
+from typing import NamedTuple
+
+from muzero.config.schema import Config
+from muzero.runtime.hardware import hardware_of, num_workers, searching_gpus
+from muzero.train.resolve.command import SEARCH_SIZE, Command, Settings, value_of
+
+BASE_MINUTES = 16.0
+"""Level `n` begins at `4 ** n` times this many core minutes."""
+MAX_LEVEL = 8
+CORES_PER_GPU = 100
+"""An estimate, for the networks of the middle levels."""
+BASE_LEARNER_STEPS = 5_000
+BASE_ENV_STEPS = 320_000
+"""What the board network does in `BASE_MINUTES`. They convert the budgets that are not times."""
+MAX_UNTIMED_LEVEL = 2
+GPU_LEVELS = 2
+"""With a budget of steps, each level makes the run longer. A GPU affords this many more."""
+
+
+class Growth(NamedTuple):
+    """How an integer setting follows the level."""
+
+    factor: float
+    multiple: int = 1
+
+    def of(self, base: int, level: int) -> int:
+        """Returns the value at a level."""
+        return self.multiple * round(base * self.factor**level / self.multiple)
+
+
+WIDTH = Growth(1.26, 8)
+NETWORK = {
+    "network.num_channels": WIDTH,
+    "network.head_hidden_size": WIDTH,
+    "network.num_blocks": Growth(1.18),
+}
+BATCH = Growth(1.6, 16)
+CAPACITY = Growth(2.0)
+LEARNING_RATE_FACTOR = 0.8
+HORIZON_FACTOR = 1.25
+REUSE_FACTOR = 1.5
+MAX_REUSE = 4.0
+"""Samples per position. Searches grow by the same factor, so that neither side waits."""
+MAX_SIMULATIONS = 256
+MAX_IMAGINED_SIMULATIONS = 32
+
+LONG_RUN: Settings = {
+    "runtime.checkpoint_interval": 200,
+    "runtime.checkpoint_time_fraction": 0.02,
+}
+BLOCKING_EVALUATIONS = 0.05
+CONCURRENT_EVALUATIONS = 0.25
+"""Fractions of the time."""
+SLOW_MOVES: Settings = {"runtime.deadline_seconds": 600.0, "runtime.watchdog_seconds": 600.0}
+
+
+class Power(NamedTuple):
+    """The compute of each side of a run, in cores."""
+
+    learning: float
+    searching: float
+
+    @classmethod
+    def of(cls, config: Config) -> "Power":
+        """Returns what the run's roles get of its hardware."""
+        runtime = config.runtime
+        cores, gpus = hardware_of(config)
+        replicas = config.learner.replicas
+        on_gpus = searching_gpus(config)
+        learners = replicas * (1 if gpus else runtime.learner_threads)
+        searching = CORES_PER_GPU * on_gpus or max(min(num_workers(config), cores - learners), 1)
+        if gpus:
+            is_shared = runtime.kind == "local" or gpus <= replicas
+            return cls(CORES_PER_GPU * (replicas - is_shared * on_gpus), searching)
+        is_concurrent = cores > 1 and (runtime.kind == "ray" or runtime.overlap)
+        share = 1.0 if is_concurrent else 0.5
+        return cls(share * min(learners, cores), share * searching)
+
+    @property
+    def surplus(self) -> float:
+        """The factor by which the searches can grow before the learner waits for them."""
+        return max(self.searching / self.learning, 1.0)
+
+
+def core_minutes(config: Config) -> float | None:
+    """Returns the compute of a run with a time limit. A surplus of one side counts less."""
+    if config.runtime.minutes is None:
+        return None
+    return 2 * config.runtime.minutes * math.sqrt(math.prod(Power.of(config)))
+
+
+def size_level(config: Config) -> int:
+    """Returns the level of a run's budget on its hardware."""
+    minutes = core_minutes(config)
+    by_time = MAX_LEVEL if minutes is None else min(_level(minutes / BASE_MINUTES), MAX_LEVEL)
+    if config.replay.max_env_steps is not None:
+        by_steps = _level(config.replay.max_env_steps / BASE_ENV_STEPS)
+    elif minutes is None:
+        is_mlp = config.network.kind == "mlp"  # its steps are about four times as fast
+        by_steps = _level(config.learner.num_steps / BASE_LEARNER_STEPS / (4 if is_mlp else 1))
+    else:
+        return by_time
+    has_gpu = hardware_of(config).gpus > 0
+    return min(min(by_steps, MAX_UNTIMED_LEVEL) + GPU_LEVELS * has_gpu, by_time)
+
+
+def _level(ratio: float) -> int:
+    return int(math.log2(max(ratio, 1.0)) / 2)
+
+
+def fit_sizes(command: Command, *, reuses: bool = True) -> Command:
+    """Scales the network, the learner, the buffer and the intervals of level 0 to the budget.
+
+    Args:
+        reuses: Whether to raise the replay ratio.
+    """
+    config = command.config
+    if hardware_of(config).gpus:
+        precision: Settings = {"learner.bfloat16": None}
+        precision |= {"search.bfloat16": None} if searching_gpus(config) else {}
+        command = command.choose(precision, "recent GPUs are faster in bfloat16")
+    if (level := size_level(config)) == 0 or "debug" in command.given:
+        return command
+
+    learner = config.learner
+    settings: Settings = {
+        "learner.batch_size": BATCH.of(learner.batch_size, level),
+        "learner.learning_rate": round(learner.learning_rate * LEARNING_RATE_FACTOR**level, 6),
+        "replay.capacity": CAPACITY.of(config.replay.capacity, level),
+    }
+    if reuses:
+        ratio = min(config.replay.samples_per_insert * REUSE_FACTOR**level, MAX_REUSE)
+        settings["replay.samples_per_insert"] = round(ratio, 2)
+    if config.init_from is None:
+        settings |= _network(config, level)
+    if config.init_from is None and config.targets.discount is not None:
+        rest = (1.0 - config.targets.discount) / HORIZON_FACTOR**level
+        settings["targets.discount"] = round(1.0 - rest, 4)
+    command = command.choose(settings, f"the budget and the hardware are of size level {level}")
+    return command.choose(_intervals(command), "the run is long")
+
+
+def _network(config: Config, level: int) -> Settings:
+    if config.network.size is not None or config.network.kind == "custom":
+        return {}
+    if config.network.kind == "mlp":
+        widths = value_of(config, "network.hidden_sizes")
+        return {"network.hidden_sizes": [WIDTH.of(width, level) for width in widths]}
+    bases = {name: value_of(config, name) for name in NETWORK}
+    return {name: NETWORK[name].of(base, level) for name, base in bases.items() if base}
+
+
+def _intervals(command: Command) -> Settings:
+    runtime = command.config.runtime
+    settings = dict(SLOW_MOVES) if runtime.kind == "ray" else {}
+    if "runtime.checkpoint_interval" not in command.stated:
+        settings |= LONG_RUN
+    if "evaluation.interval" not in command.stated:
+        is_concurrent = runtime.kind == "ray" or runtime.overlap
+        fraction = CONCURRENT_EVALUATIONS if is_concurrent else BLOCKING_EVALUATIONS
+        settings["evaluation.time_fraction"] = fraction
+    return settings
+
+
+def fit_simulations(command: Command) -> Command:
+    """Spends the compute that the learner could not keep up with on deeper searches."""
+    config = command.config
+    if command.changes(*SEARCH_SIZE) or "debug" in command.given:
+        return command
+    surplus = Power.of(config).surplus
+    if config.network.has_entities:
+        # On a GPU, each simulation below the root would cost a round trip.
+        can_deepen = config.reanalyze.imagines and not searching_gpus(config)
+        name = "reanalyze.num_simulations"
+        factor = surplus if can_deepen else 1.0
+        most = MAX_IMAGINED_SIMULATIONS
+    else:
+        can_deepen = 1 not in (config.search.max_depth, config.selfplay.max_depth)
+        name = "search.num_simulations"
+        factor = surplus * min(REUSE_FACTOR ** size_level(config), MAX_REUSE) if can_deepen else 1.0
+        most = MAX_SIMULATIONS
+    if factor == 1.0:
+        return command
+
+    count = min(round(value_of(config, name) * factor), most)
+    settings: Settings = {name: count}
+    if not config.network.has_entities and config.evaluation.num_simulations:
+        settings["evaluation.num_simulations"] = max(config.evaluation.num_simulations, count)
+    return command.choose(settings, f"the searches have time for {factor:.1f} times the work")
