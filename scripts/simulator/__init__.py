@@ -1,0 +1,1 @@
+"""Simulates a fleet on a virtual clock, for tests and `bench_fleet.py`."""

@@ -1,0 +1,33 @@
+"""A small task for each layout of `algorithm=muzero`, and its derived configs."""
+
+from functools import cache
+from unittest import mock
+
+from muzero.config.compose import compose_unchecked
+from muzero.config.validate import check
+from muzero.envs.task.probe import Probe
+from muzero.train.resolve import order
+
+LAYOUTS = {
+    "board": "env=open_spiel env.game=connect_four",
+    "counts": "env=open_spiel env.game=mancala",
+    "grid": "env=gym env.id=tests.grids.games:GridWalk-v0",
+    "table": "env=gym env.id=tests.tables.tasks:Pick-v0",
+    "sprites": "env=gym env.id=tests.sprites.games:Rain-v0",
+}
+
+
+@cache
+def _probe(layout):
+    return Probe()  # shared, since random play takes most of the time
+
+
+def resolved(layout, settings="", **options):
+    words = f"{LAYOUTS.get(layout, layout)} {settings}".split()
+    with mock.patch.object(order, "Probe", lambda: _probe(layout)):
+        resolver = order.Resolver(**options)
+        config = resolver.adapt(
+            compose_unchecked(words), words, lambda more: compose_unchecked([*more, *words])
+        )
+        check(config)
+        return resolver.complete(config)
