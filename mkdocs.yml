@@ -95,7 +95,7 @@ nav:
       - More hardware:
           - Training on a GPU: gpu.md
           - Distributed training: systems.md
-          - Clusters: scaling.md
+          - Long runs and clusters: scaling.md
   - Results:
       - Results: results.md
       - Evidence for each technique: methods.md

@@ -97,6 +97,9 @@ class RevisitCost:
     def recurrent(self, selection: Selection) -> ModelOutput:
         """Evaluates the edges, and lowers the rewards of those that return to a state."""
         output, (row, parent, _, node) = self._model.recurrent(selection), selection
+        # A server's next reply overwrites this one.
+        fields = output.reward, output.discount, output.prior_logits, output.value
+        output = ModelOutput(*(each.copy() for each in fields))
         keys = self._node_keys[row, node] = self._keys.at(row, node)
         self._parents[row, node] = parent
         visits = (self._memories[row] == keys[:, None]).sum(1, dtype=np.float32)

@@ -82,16 +82,6 @@ class Recorder:
         # Whether the episode's first position has been dropped from the buffer.
         self._shifted = np.zeros(batch_size, np.bool_)
 
-    @property
-    def bytes(self) -> int:
-        """Total size of the buffers."""
-        return sum(column.nbytes for column in self._columns.values())
-
-    @property
-    def num_unsent(self) -> int:
-        """Number of positions that will be sampled, but are not yet in a segment."""
-        return int((self._length - self._start).sum())
-
     def record(
         self,
         *,

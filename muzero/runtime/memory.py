@@ -1,7 +1,7 @@
 """Estimates and checks the memory of a run before it is allocated."""
 
 import math
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 import numpy as np
@@ -9,7 +9,7 @@ import torch
 
 from mcts.layout import make_layout
 from muzero.config.runtime import RayRuntimeConfig
-from muzero.host.machine import available_memory
+from muzero.host.machine import available_memory, usable_cores
 from muzero.network.base import MuZeroNetwork
 from muzero.network.changes.base import ChangesNetwork
 from muzero.replay.imagined import BATCHES_KEPT, imagined_dtype
@@ -185,7 +185,10 @@ def check_memory(builder: Builder) -> MemoryNeed:
         ValueError: It exceeds `runtime.memory_limit_gb`, or this machine's free memory.
     """
     config = builder.config
-    need = memory_need(builder)
+    if getattr(config.runtime, "address", None) is None:  # it may have been planned for others
+        cores = min(config.runtime.cores or usable_cores(), usable_cores())
+        config = replace(config, runtime=replace(config.runtime, cores=cores, gpus=None))
+    need = memory_need(replace(builder, config=config))
     limit = config.runtime.memory_limit_gb
     allowed = available_memory() if limit is None else int(limit * GIGABYTE)
     if getattr(config.runtime, "address", None):  # the other roles may run on any node

@@ -5,7 +5,7 @@ from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.network.base import MuZeroNetwork
 from muzero.runtime.assembly.components import Builder
-from muzero.runtime.fleet.gpus import plan_gpus
+from muzero.runtime.fleet.gpus import evaluator_gpus, plan_gpus
 from muzero.runtime.hardware import hardware_of, num_workers
 from muzero.runtime.memory import memory_need
 
@@ -48,7 +48,7 @@ def plan(builder: Builder) -> dict[str, str]:
                 ("search worker", num_workers(config), shares.worker),
                 ("inference server", servers, shares.server),
                 ("replay shard", runtime.num_replay_shards, 0.0),
-                ("evaluator", min(config.evaluation.games, 1), 0.0),
+                ("evaluator", min(config.evaluation.games, 1), evaluator_gpus(config, shares)),
             )
             if count
         ]

@@ -95,6 +95,8 @@ ELSEWHERE = {
     "DataConfig.pretrain_steps",
     "DataConfig.skip_invalid",
     "LearnerConfig.ownership_loss_weight",  # with env.ownership: test_ownership
+    "RuntimeConfig.cores",  # before the run is made: test_sizes
+    "RuntimeConfig.gpus",
     "RuntimeConfig.kind",  # there is one runtime
     "RuntimeConfig.memory_limit_gb",  # before the run is made: test_memory
     "GymConfig.channels",  # for images: envs/gym/test_frames

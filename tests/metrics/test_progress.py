@@ -87,8 +87,17 @@ def test_progress_is_shown_before_the_first_record():
     assert output.getvalue().splitlines()[1:] == [
         "step 0/10,000 (0%) | 4,000 env steps",
         "step 0/10,000 (0%) | 9,000 env steps",
-        "step 100/10,000 (1%), 0:28:03 left | 900 env steps/s",
+        "step 100/10,000 (1%), 0:19:48 left | 900 env steps/s",
     ]
+
+
+def test_time_limit_is_shown_before_the_first_step():
+    shown, output, clock = make()
+    with shown:
+        shown.seconds_left = 3_590.0
+        clock.now += 10.0
+        shown.tick(0, 100)
+    assert "0:59:50 left" in output.getvalue()
 
 
 def test_forced_and_final_updates_print_no_duplicates():

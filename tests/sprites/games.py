@@ -23,6 +23,8 @@ class Rain(gymnasium.Env):
 
     def __init__(self, look="flat"):
         self.look = look
+        if look == "monochrome":
+            self.observation_space = gymnasium.spaces.Box(0, 255, (64, 64, 3), np.uint8)
 
     def reset(self, *, seed=None, options=None):
         super().reset(seed=seed)
@@ -45,6 +47,9 @@ class Rain(gymnasium.Env):
             (GREEN, self.basket, 64, 9, 3),
             shape=(70, 53),
         )
+        if self.look == "monochrome":
+            drop = WHITE, 30 + self.np_random.integers(3), 3 * (self.time % 18), 3, 3
+            return screen(drop, (WHITE, self.basket, 60, 9, 3), shape=(64, 64))
         if self.look == "noisy":
             return image + self.np_random.integers(8, size=image.shape, dtype=np.uint8)
         if self.look == "blurred":

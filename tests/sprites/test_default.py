@@ -6,6 +6,7 @@ from muzero.config.algorithms import algorithm_of
 from muzero.config.environments import GymConfig
 from muzero.envs.task.sprites import find_sprites
 from tests.sprites.games import TASK
+from tests.train import layouts
 from tests.train.test_algorithm import adapted
 
 RAIN = " ".join([*TASK, "replay.min_size=100"])
@@ -59,3 +60,8 @@ def test_settings_for_pixels_keep_their_effect(command):
 def test_sprites_without_a_screen_are_rejected():
     with pytest.raises(ValueError, match=r"env\.sprites is true, but .* not one uint8 image"):
         adapted("env=gym env.id=CartPole-v1 env.sprites=true")
+
+
+@pytest.mark.medium
+def test_two_colours_are_sprites_and_not_tiny_tiles():
+    assert layouts.resolved(" ".join([*TASK, "+env.kwargs.look=monochrome"])).env.has_sprites

@@ -14,9 +14,10 @@ from muzero.config.store import load_config
 from muzero.config.validate import check
 from muzero.envs.registry import make_env, make_spec
 from muzero.envs.task.games import play_games
+from muzero.host import machine
 from muzero.network.transition import Outcome
 from muzero.runtime.assembly.components import Builder
-from muzero.train.resolve import board_size
+from muzero.train.resolve import roles
 from muzero.train.resolve.order import complete
 from tests.learner.small import assert_equal
 from tests.train.test_algorithm import adapted
@@ -89,20 +90,22 @@ def test_other_commands_keep_the_plain_defaults(command):
         ("", 8, (32, 4)),
         ("learner.num_steps=60", 8, (32, 4)),
         ("learner.num_steps=100000", 8, (48, 6)),
-        ("learner.num_steps=100000 learner.batch_size=16", 8, (32, 4)),
+        ("learner.num_steps=100000 learner.batch_size=16", 8, (48, 6)),
         ("runtime.minutes=2", 1, (32, 2)),
         ("runtime.minutes=2", 2, (32, 4)),
         ("runtime.minutes=2 runtime.overlap=false", 8, (32, 2)),
-        ("runtime.minutes=60", 8, (32, 4)),
+        ("runtime.minutes=60", 1, (32, 4)),
+        ("runtime.minutes=60", 8, (48, 6)),
         ("runtime.minutes=60 runtime.learner_threads=4", 8, (48, 6)),
-        ("runtime.minutes=60 runtime=ray learner.replicas=2", 1, (48, 6)),
-        ("runtime.minutes=60 runtime.device=cuda", 1, (48, 6)),
+        ("runtime.minutes=60 runtime=ray learner.replicas=2", 8, (48, 6)),
+        ("runtime.minutes=60 runtime.device=cuda", 1, (80, 8)),
         ("runtime.device=cuda", 1, (48, 6)),
         ("runtime.device=cuda network=board network.num_blocks=3", 1, (16, 3)),
     ],
 )
 def test_network_grows_with_the_budget_and_the_hardware(monkeypatch, given, cores, size):
-    monkeypatch.setattr(board_size, "usable_cores", lambda: cores)
+    monkeypatch.setattr(machine, "usable_cores", lambda: cores)
+    monkeypatch.setattr(roles, "available_memory", lambda: 10**11)
     monkeypatch.setattr(torch.cuda, "is_available", lambda: False)
     network = adapted(f"{TIC_TAC_TOE} {given}").network
     assert (network.num_channels, network.num_blocks) == size

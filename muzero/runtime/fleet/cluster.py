@@ -88,7 +88,7 @@ class Cluster:
                 "include_dashboard": False,
                 "_temp_dir": self._directory.path,
                 "object_store_memory": store_bytes,
-                "num_cpus": usable_cores(),
+                "num_cpus": min(usable_cores(), config.cores or usable_cores()),
                 "num_gpus": _usable_gpus(config.device),
                 "resources": dict(NO_TPUS),
             }

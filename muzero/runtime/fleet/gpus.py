@@ -11,6 +11,7 @@ from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 
 _SHARED_LEARNER = 0.5
+_EVALUATOR = 0.001
 _UNITS = 10_000  # Ray's resolution of a resource
 
 
@@ -90,6 +91,17 @@ def plan_gpus(config: Config, num_gpus: int) -> GpuPlan:
         f"{max(0, found.max_workers(num_gpus)):g} such worker(s)"
         + (f" next to {others}" if uses_gpu else "")
         + "; lower either setting, or search on CPUs with runtime.gpus_per_worker=0"
+    )
+
+
+def evaluator_gpus(config: Config, plan: GpuPlan) -> float:
+    """Returns the part of the learner's request that goes to the evaluator, if GPUs search."""
+    # Other opponents may need the files or programs of the supervisor's node.
+    is_movable = set(config.evaluation.opponents) <= {"random"}
+    is_one_node = getattr(config.runtime, "address", None) is None
+    has_room = plan.learner > _EVALUATOR and plan.server + plan.worker > 0.0
+    return (
+        _EVALUATOR if has_room and config.evaluation.games and (is_movable or is_one_node) else 0.0
     )
 
 

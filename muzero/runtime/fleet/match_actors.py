@@ -7,6 +7,8 @@ or solving a game can take longer than an actor has to get ready.
 
 from functools import cached_property
 
+import ray
+
 from muzero.config.schema import Config
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.fleet.actors import Actor
@@ -17,15 +19,20 @@ from muzero.weights import Arrays, to_tensors
 
 
 class EvaluatorActor(Actor):
-    """Evaluates weights."""
+    """Evaluates weights.
 
-    def __init__(self, config: Config) -> None:
+    Args:
+        run_node: The node with the run directory, if that may be another. It then saves no games.
+    """
+
+    def __init__(self, config: Config, run_node: str | None = None) -> None:
         prepare_process(config)
+        self._writes = run_node is None or run_node == ray.get_runtime_context().get_node_id()
         self._config = config
 
     def evaluate(self, task: Task) -> Evaluated:
         """Evaluates the weights of a task with an `EvaluationWorker`."""
-        return self._worker.evaluate(task)
+        return self._worker.evaluate(task if self._writes else task._replace(folder=None))
 
     @cached_property
     def _worker(self) -> EvaluationWorker:

@@ -23,7 +23,7 @@ from muzero.runtime.fleet.actor_manager import (
 )
 from muzero.runtime.fleet.actors import Actor, ShardActor, WeightStoreActor
 from muzero.runtime.fleet.cluster import Cluster
-from muzero.runtime.fleet.gpus import plan_gpus
+from muzero.runtime.fleet.gpus import evaluator_gpus, plan_gpus
 from muzero.runtime.fleet.learner_actors import CONTROL, LearnerActor
 from muzero.runtime.fleet.match_actors import EvaluatorActor, GatekeeperActor
 from muzero.runtime.fleet.models import GROUPS
@@ -39,7 +39,7 @@ class Placement:
     """Creates actors where there is room for them.
 
     The weight store, the shards, the evaluator and the gatekeeper stay on the supervisor's node.
-    Workers and servers are spread over the cluster.
+    Workers and servers are spread over the cluster. If they use GPUs, the evaluator does too.
 
     Raises:
         ValueError: The cluster has fewer CPUs or GPUs than the config needs.
@@ -59,7 +59,8 @@ class Placement:
         self._spec, self._with_next = spec, with_next_observation
         self._run_dir = run_dir.resolve()
         self.gpus = plan_gpus(config, int(cluster.num_gpus))
-        node = ray.get_runtime_context().get_node_id()
+        self._evaluator_gpus = evaluator_gpus(config, self.gpus)
+        node = self._node = ray.get_runtime_context().get_node_id()
         # Ray may move an actor with a soft affinity to any node, even if this one has room. Shards
         # must stay with the run directory, and the roles pinned here need no free cores.
         self._supervisor_node = NodeAffinitySchedulingStrategy(node, soft=False)
@@ -115,7 +116,7 @@ class Placement:
             actor_class = _remote(WorkerActor, **options)
             return actor_class.remote(_with_device(config, gpus), index, incarnation, seconds)
         if role == LEARNER:
-            gpus = self.gpus.learner
+            gpus = round(self.gpus.learner - self._evaluator_gpus, 4)
             options = {"num_cpus": self._learner_cpus, "num_gpus": gpus}
             if gpus == 0.0:
                 options["scheduling_strategy"] = self._prefer_supervisor_node
@@ -123,6 +124,9 @@ class Placement:
             return actor_class.remote(_with_device(config, gpus), incarnation, seconds)
         if role == SERVER:
             return self._make_server()
+        if role == EVALUATOR and (gpus := self._evaluator_gpus):
+            actor_class = _remote(EvaluatorActor, num_cpus=0, num_gpus=gpus)
+            return actor_class.remote(_with_device(config, gpus), self._node)
         config = _with_device(config, 0.0)
         options = {"num_cpus": 0, "scheduling_strategy": self._supervisor_node}
         if role == SHARD:

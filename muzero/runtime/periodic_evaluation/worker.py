@@ -51,7 +51,7 @@ class Task(NamedTuple):
     step: int
     """Learner step of the weights."""
     weights: Arrays
-    folder: Path
+    folder: Path | None
     """Directory to write the games to."""
     draws: bool
     """Whether to render the policy image."""

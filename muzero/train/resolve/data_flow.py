@@ -11,14 +11,15 @@ from muzero.train.resolve.sizes import CAPACITY, size_level
 
 WINDOW_PER_FLIGHT = 5
 """The window holds at least this many times the positions that workers have not sent yet."""
-LENGTH_MARGIN = 1.2
+LENGTH_MARGIN = 1.35
 """Games differ in length, and a long one holds more positions for longer."""
 FEWEST_GAMES = 8
 """Smaller batches would leave a worker's time to Python."""
 GPU_GAMES = 256
 CPU_SQUARES = 12_288
 """Larger batches are no faster on a CPU. The limit halves with each level, as the network grows."""
-REPLAY_BYTES_PER_CORE = 500_000_000
+REPLAY_BYTES_PER_CORE = 125_000_000
+MIN_REPLAY_BYTES = 1_000_000_000
 MAX_REPLAY_BYTES = 16_000_000_000
 FIRST_BATCHES = 8
 """Learning starts with at least this many batches of positions."""
@@ -48,7 +49,7 @@ def fit_data_flow(
         window = min(window, capacity)
 
     # A GPU needs large batches, and fills a large window quickly.
-    allowed = capacity if searching_gpus(config) else window
+    allowed = max(capacity // 2, window) if searching_gpus(config) else window
     games = min(allowed / WINDOW_PER_FLIGHT / per_game, _useful_games(config, num_squares))
     games = max(games // FEWEST_GAMES, 1) * FEWEST_GAMES
     may_grow = searching_gpus(config) and config.replay.max_env_steps is None
@@ -87,7 +88,8 @@ def _rows_per_position(config: Config, game_length: float) -> float:
 
 def _affordable(config: Config, spec: EnvSpec) -> int:
     """Returns the largest capacity that leaves room for its copies in checkpoints."""
-    size = min(REPLAY_BYTES_PER_CORE * max(hardware_of(config).cores, 2), MAX_REPLAY_BYTES)
+    size = REPLAY_BYTES_PER_CORE * hardware_of(config).cores
+    size = min(max(size, MIN_REPLAY_BYTES), MAX_REPLAY_BYTES)
     if config.runtime.memory_limit_gb is not None:
         size = min(size, int(config.runtime.memory_limit_gb * 1e9 / 4))
     return max(

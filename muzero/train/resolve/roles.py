@@ -4,6 +4,7 @@ import math
 
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
+from muzero.host.machine import available_memory
 from muzero.runtime.hardware import hardware_of, num_workers
 from muzero.train.resolve.command import Command, Settings
 
@@ -17,15 +18,20 @@ WORKERS_PER_GPU = 8
 """Each has its own CUDA context, so more of them share an inference server instead."""
 WORKERS_PER_SHARD = 16
 MAX_SHARDS = 4
+BYTES_PER_CORE = 1_000_000_000
+"""A worker's process, and its part of the buffer and of the checkpoints."""
+_OF_LOCAL_RUNS = {"runtime", "runtime.kind", "runtime.overlap", "selfplay.weights_interval"}
 
 
 def fit_roles(command: Command) -> Command:
     """Adds the runtime, the learner's replicas, the replay shards and the devices that search."""
+    is_long = (command.config.runtime.minutes or 0.0) >= FLEET_MINUTES
+    if is_long:
+        command = _limit_cores(command)
     cores, gpus = hardware_of(command.config)
     reason = f"the run has {cores} cores and {gpus} GPUs"
-    is_long = (command.config.runtime.minutes or 0.0) >= FLEET_MINUTES
     has_spare = cores >= FLEET_CORES or gpus > command.config.learner.replicas
-    names_runtime = command.stated & {"runtime", "runtime.overlap", "selfplay.weights_interval"}
+    names_runtime = command.stated & _OF_LOCAL_RUNS
     if has_spare and not names_runtime and not command.config.data.offline:
         if is_long:  # a run with a time limit is not reproducible in any case
             command = command.choose({"runtime": "ray"}, reason)
@@ -47,6 +53,15 @@ def fit_roles(command: Command) -> Command:
         command = command.choose(_gpu_searches(command, gpus), reason)
     shards = min(math.ceil(num_workers(command.config) / WORKERS_PER_SHARD), MAX_SHARDS)
     return command.choose({"runtime.num_replay_shards": shards}, reason)
+
+
+def _limit_cores(command: Command) -> Command:
+    """Leaves out those cores of this machine that it has no memory for."""
+    affordable = max(available_memory() // BYTES_PER_CORE, 2)
+    is_here = getattr(command.config.runtime, "address", None) is None
+    if is_here and affordable < hardware_of(command.config).cores:
+        return command.choose({"runtime.cores": affordable}, "the free memory suffices for no more")
+    return command
 
 
 def _gpu_searches(command: Command, gpus: int) -> Settings:
@@ -74,4 +89,5 @@ def _gpu_searches(command: Command, gpus: int) -> Settings:
 def _suits_servers(config: Config) -> bool:
     keeps_trees = config.search.pipelined or config.selfplay.reuse_subtree
     has_halves = config.selfplay.num_games > 1
-    return config.search.dynamics == "learned" and has_halves and not keeps_trees
+    has_one_model = config.search.dynamics == "learned" and config.league.folder is None
+    return has_one_model and has_halves and not keeps_trees

@@ -18,9 +18,9 @@ BASE_MINUTES = 16.0
 MAX_LEVEL = 8
 CORES_PER_GPU = 100
 """An estimate, for the networks of the middle levels."""
-BASE_LEARNER_STEPS = 5_000
+BASE_LEARNER_STEPS = 6_250
 BASE_ENV_STEPS = 320_000
-"""What the board network does in `BASE_MINUTES`. They convert the budgets that are not times."""
+"""About what the board network does in `BASE_MINUTES`. They convert budgets of steps."""
 MAX_UNTIMED_LEVEL = 2
 GPU_LEVELS = 2
 """With a budget of steps, each level makes the run longer. A GPU affords this many more."""
@@ -60,6 +60,9 @@ LONG_RUN: Settings = {
 BLOCKING_EVALUATIONS = 0.05
 CONCURRENT_EVALUATIONS = 0.25
 """Fractions of the time."""
+SLOW_LEVEL = 4
+FEW_GAMES = 40
+"""From that level, one core would need an hour for the usual evaluation."""
 SLOW_MOVES: Settings = {"runtime.deadline_seconds": 600.0, "runtime.watchdog_seconds": 600.0}
 
 
@@ -105,8 +108,7 @@ def size_level(config: Config) -> int:
     if config.replay.max_env_steps is not None:
         by_steps = _level(config.replay.max_env_steps / BASE_ENV_STEPS)
     elif minutes is None:
-        is_mlp = config.network.kind == "mlp"  # its steps are about four times as fast
-        by_steps = _level(config.learner.num_steps / BASE_LEARNER_STEPS / (4 if is_mlp else 1))
+        by_steps = _level(config.learner.num_steps / BASE_LEARNER_STEPS)
     else:
         return by_time
     has_gpu = hardware_of(config).gpus > 0
@@ -162,6 +164,8 @@ def _network(config: Config, level: int) -> Settings:
 def _intervals(command: Command) -> Settings:
     runtime = command.config.runtime
     settings = dict(SLOW_MOVES) if runtime.kind == "ray" else {}
+    if size_level(command.config) >= SLOW_LEVEL and not searching_gpus(command.config):
+        settings["evaluation.games"] = min(command.config.evaluation.games, FEW_GAMES)
     if "runtime.checkpoint_interval" not in command.stated:
         settings |= LONG_RUN
     if "evaluation.interval" not in command.stated:
@@ -192,7 +196,5 @@ def fit_simulations(command: Command) -> Command:
         return command
 
     count = min(round(value_of(config, name) * factor), most)
-    settings: Settings = {name: count}
-    if not config.network.has_entities and config.evaluation.num_simulations:
-        settings["evaluation.num_simulations"] = max(config.evaluation.num_simulations, count)
-    return command.choose(settings, f"the searches have time for {factor:.1f} times the work")
+    reason = f"the searches have time for {factor:.1f} times the work"
+    return command.choose({name: count}, reason)

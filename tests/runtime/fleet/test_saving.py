@@ -9,6 +9,7 @@ import pytest
 from muzero.checkpoint import CheckpointError, CheckpointManager
 from muzero.config.schema import LoggerConfig
 from muzero.metrics import MetricsLogger
+from muzero.runtime.best_episode import best_episode
 from muzero.runtime.fleet.actor_manager import (
     EVALUATOR,
     GATEKEEPER,
@@ -143,7 +144,7 @@ def test_evaluator_plots_only_with_tensorboard(tmp_path, is_on):
         saver = make_saver(tmp_path, actors, checkpoints, metrics)
         save(saver, actors, 40, evaluates=True)
         ((task,),) = evaluator.handle.evaluate.calls
-        assert task == (40, WEIGHTS, tmp_path / "evaluation" / "step_00000040", is_on, False)
+        assert task == (40, WEIGHTS, tmp_path / "evaluation" / "step_00000040", is_on, False, ())
         actors.answer(Evaluated([REPORT], IMAGE if is_on else None))
         saver.poll()
     assert saver.evaluations.newest_step == 40
@@ -197,7 +198,9 @@ def test_resume_remembers_the_best_evaluation(tmp_path, ends):
     if ends == "saved by an older version":
         state = checkpoint.json("state")
         del state["saver"]["evaluations_due"]
-        checkpoint = SimpleNamespace(step=10, json=lambda _: state, tensors=checkpoint.tensors)
+        checkpoint = SimpleNamespace(
+            step=10, json=lambda _: state, tensors=checkpoint.tensors, parts=checkpoint.parts
+        )
 
     actors = FakeActors(actor(LEARNER), actor(EVALUATOR))
     with CheckpointManager(tmp_path / "checkpoints") as checkpoints:
@@ -350,3 +353,22 @@ def test_failed_final_checkpoint_always_raises(tmp_path, monkeypatch):
         saver = make_saver(tmp_path, actors, checkpoints)
         with pytest.raises(CheckpointError, match="disk full"):
             saver.finish(turn, stops=lambda: True)
+
+
+def test_checkpoint_does_not_grow_with_the_workers(tmp_path):
+    workers = [actor(WORKER) for _ in range(20)]
+    for index, worker in enumerate(workers):
+        worker.index = index
+        worker.handle.state = Method()
+    actors = FakeActors(actor(LEARNER), *workers)
+    with CheckpointManager(tmp_path / "checkpoints") as checkpoints:
+        saver = make_saver(tmp_path, actors, checkpoints)
+        saver.begin(evaluates=False)
+        for index in range(20):
+            record = {"start": 1, "best": [-abs(index - 11), [index]]}
+            actors.answer((WEIGHTS, {"groups": [{"best_episode": record}]}))
+        answer_states(saver, actors, 10)
+        checkpoints.wait()
+        saved = checkpoints.load(10)
+    assert sum(name.startswith("selfplay") for name in saved.parts) == 5
+    assert best_episode(saved) == (1, [11], 0)
