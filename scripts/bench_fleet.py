@@ -150,7 +150,7 @@ def compare_with_ray(workers: int, *settings: str) -> dict[str, list[float]]:
     command = (
         "experiment=cartpole env.id=simulator.slow_env:Slow-v0 reanalyze=off runtime=ray "
         "selfplay.num_games=4 search.num_simulations=2 replay.capacity=3000 replay.min_size=200 "
-        "replay.samples_per_insert=2 learner.batch_size=32 learner.num_steps=800 "
+        "replay.samples_per_insert=2 learner.batch_size=32 learner.num_steps=600 "
         "replay.prioritized=false evaluation.games=0 runtime.log_interval=20"
     )
     with tempfile.TemporaryDirectory() as directory:

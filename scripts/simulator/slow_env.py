@@ -29,4 +29,4 @@ class Slow(gymnasium.Env[Any, Any]):
         return np.zeros(2, np.float32), float(action), self._left == 0, False, {}
 
 
-gymnasium.register("Slow-v0", Slow, max_episode_steps=2 * MEAN_LENGTH)
+gymnasium.register("Slow-v0", f"{__name__}:Slow", max_episode_steps=2 * MEAN_LENGTH)

@@ -57,6 +57,8 @@ from reanalyze.single_player import PoolRefresher
 if TYPE_CHECKING:
     from muzero.envs.gym.rules import GymRules
 
+CPU_LATENT_BYTES = 8_000_000
+"""With larger states, the calls of imagination cost little compared with their work."""
 SPRITE_ROWS = 64
 """Room for an agent's `RootBatch`."""
 
@@ -297,11 +299,19 @@ class Builder:
             )
         elif config.max_depth is not None:
             settings = replace(settings, max_depth=config.max_depth)
-        # A learned model evaluates several edges of each episode in one call.
-        rows = config.batch_size if self.config.search.dynamics == "learned" else size
+        rows = self._imagined_rows(size, settings.num_simulations + 1)
         model = model or self.model(rows, settings.num_simulations)
         assert isinstance(model, EntityModel)
         return PoolRefresher(model, self.search(size, settings), config, self.config.targets)
+
+    def _imagined_rows(self, num_episodes: int, num_nodes: int) -> int:
+        """Returns the model's batch size. A `RootBatch` saves calls if it exceeds the episodes."""
+        assert self.spec.entities is not None
+        if self.config.search.dynamics == "rules":
+            return num_episodes
+        most = self.config.reanalyze.batch_size
+        fitting = CPU_LATENT_BYTES // (4 * num_nodes * self.spec.entities.size)
+        return min(max(fitting, num_episodes), most) if self.device.type == "cpu" else most
 
     def agent(self, batch_size: int, num_simulations: int | None = None) -> Agent:
         """Returns an agent for evaluation and play. Load its weights with `agent.model.load`.

@@ -26,7 +26,8 @@ class EvaluationByActor(Evaluation):
         if self._outcome is not None and self._working is not None:
             found = self._working.step, self._outcome
             self._working = self._outcome = None
-        self._go_on()
+        if found is None or found[1].rating is None:  # otherwise the next gets a new opponent first
+            self._go_on()
         return found
 
     def _hand_over(self, task: Task) -> None:

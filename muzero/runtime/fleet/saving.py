@@ -104,9 +104,8 @@ class Saver:
         self._outcomes: list[dict[str, float]] = []
         self._has_saved = False  # a checkpoint was taken since this was reset
         self._failure: CheckpointError | None = None  # of the newest save
-        self._record: list[
-            dict[str, Any]
-        ] = []  # the best episode of the workers that are not saved
+        # The best episode of the workers that are not saved.
+        self._record: list[dict[str, Any]] = []
         self.saved_step = -1
         self.evaluations = evaluations
 
@@ -226,7 +225,9 @@ class Saver:
         return snapshot, parts, logs
 
     def _ask_state(self, actor: ManagedActor) -> Answer:
-        return self._actors.ask(actor, "return its state", actor.handle.state.remote())
+        is_saved = actor.role == SHARD or actor.index < SAVED_WORKERS
+        method = actor.handle.state if is_saved else actor.handle.records
+        return self._actors.ask(actor, "return its state", method.remote())
 
     def _save(self, snapshot: Snapshot, parts: dict[str, Part], logs: dict[int, int]) -> None:
         self._has_saved = True

@@ -25,7 +25,6 @@ from muzero.runtime.assembly.seeds import Role, role_seed
 from muzero.runtime.fleet.insert_log import Stamp
 from muzero.runtime.fleet.leases import Lease, LeaseReport
 from muzero.runtime.fleet.messages import (
-    SAVED_WORKERS,
     SELFPLAY,
     InsertAck,
     Positions,
@@ -162,13 +161,7 @@ class SearchWorker:
         return report
 
     def state(self) -> tuple[Arrays, dict[str, Any]]:
-        """Returns the unfinished episodes as arrays and JSON, for a checkpoint.
-
-        A worker beyond the `SAVED_WORKERS` returns only its best episodes.
-        """
-        if self.index >= SAVED_WORKERS:
-            kept = [x.best_episode.record() for x in self._groups if isinstance(x, SelfPlay)]
-            return {}, {"groups": [{"best_episode": each} for each in kept if each]}
+        """Returns the unfinished episodes as arrays and JSON, for a checkpoint."""
         arrays: Arrays = {}
         meta: dict[str, Any] = {"groups": []}
         for number, group in enumerate(self._groups):
@@ -176,6 +169,11 @@ class SearchWorker:
             arrays |= {f"{number}/{name}": array for name, array in own.items()}
             meta["groups"].append(state)
         return arrays, meta
+
+    def records(self) -> tuple[Arrays, dict[str, Any]]:
+        """Returns only the best episodes of `state`."""
+        kept = [each.best_episode.record() for each in self._groups if isinstance(each, SelfPlay)]
+        return {}, {"groups": [{"best_episode": each} for each in kept if each]}
 
     def restore(self, arrays: Arrays, meta: dict[str, Any]) -> str | None:
         """Restores saved episodes. Returns why some had to be restarted, or None."""

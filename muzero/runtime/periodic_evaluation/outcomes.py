@@ -138,6 +138,8 @@ class Evaluations:
                     self.is_best = True
                 else:
                     self._mark_best(found[0])
+            if self._config.elo:
+                self._evaluation.set_opponents(self._rated.opponents)
         self._checkpoints.awaited = frozenset(self.due)
         return None if found is None else self.newest
 
@@ -164,10 +166,7 @@ class Evaluations:
         self.newest_step, self.newest = state["evaluated_step"], state["evaluation"]
         # Older fleet checkpoints call it `best`, and still older ones lack it.
         self.best = state.get("best_objective", state.get("best"))
-        if (
-            self.newest.keys() > {"evaluation/learner_step"}
-            and (ELO in self.newest) != self._config.elo
-        ):
+        if (ELO in self.newest) != self._config.elo and len(self.newest) > 1:
             self.best = None  # the resumed run has another measure
         self._rated.restore(checkpoint)
         due = state.get("evaluations_due")

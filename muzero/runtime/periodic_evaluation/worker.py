@@ -147,6 +147,11 @@ class Evaluation:
         """
         raise NotImplementedError
 
+    def set_opponents(self, opponents: Sequence[Rated]) -> None:
+        """Gives the queued task opponents that were rated while it waited."""
+        if self._waiting is not None:
+            self._waiting = self._waiting._replace(opponents=opponents)
+
     def close(self) -> None:
         """Releases resources and abandons pending tasks."""
 

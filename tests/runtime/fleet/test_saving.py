@@ -359,7 +359,7 @@ def test_checkpoint_does_not_grow_with_the_workers(tmp_path):
     workers = [actor(WORKER) for _ in range(20)]
     for index, worker in enumerate(workers):
         worker.index = index
-        worker.handle.state = Method()
+        setattr(worker.handle, "state" if index < 2 else "records", Method())
     actors = FakeActors(actor(LEARNER), *workers)
     with CheckpointManager(tmp_path / "checkpoints") as checkpoints:
         saver = make_saver(tmp_path, actors, checkpoints)

@@ -59,3 +59,12 @@ def test_resumed_run_has_the_same_ratings(tmp_path):
 def test_rating_needs_a_board_game():
     with pytest.raises(ValueError, match=r"evaluation\.elo is true, which needs a two-player"):
         compose(["experiment=cartpole", "evaluation.elo=true"])
+
+
+def test_queued_weights_play_those_before_them(tmp_path, monkeypatch):
+    monkeypatch.setattr(Gatekeeper, "judge", lambda *_: Verdict(10 / 11, True, 10**5))
+    with make_run(tmp_path, *RATED) as run:
+        weights = run.acting_weights()
+        run.evaluations.begin(1, weights)
+        run.evaluations.begin(2, weights)
+        assert [run.evaluations.take()["evaluation/elo"] for _ in range(2)] == [400, 800]
