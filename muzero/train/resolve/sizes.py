@@ -18,6 +18,8 @@ BASE_MINUTES = 16.0
 MAX_LEVEL = 8
 CORES_PER_GPU = 100
 """An estimate, for the networks of the middle levels."""
+MAX_SURPLUS = 4
+"""Beyond it, a larger network would only slow the weaker side down."""
 BASE_LEARNER_STEPS = 6_250
 BASE_ENV_STEPS = 320_000
 """About what the board network does in `BASE_MINUTES`. They convert budgets of steps."""
@@ -98,7 +100,8 @@ def core_minutes(config: Config) -> float | None:
     """Returns the compute of a run with a time limit. A surplus of one side counts less."""
     if config.runtime.minutes is None:
         return None
-    return 2 * config.runtime.minutes * math.sqrt(math.prod(Power.of(config)))
+    weaker, stronger = sorted(Power.of(config))
+    return 2 * config.runtime.minutes * math.sqrt(weaker * min(stronger, MAX_SURPLUS * weaker))
 
 
 def size_level(config: Config) -> int:
