@@ -48,7 +48,7 @@ class Rain(gymnasium.Env):
             shape=(70, 53),
         )
         if self.look == "monochrome":
-            drop = WHITE, 30 + self.np_random.integers(3), 3 * (self.time % 18), 3, 3
+            drop = WHITE, 30 + self.np_random.integers(3), self.time % 18, 3, 3
             return screen(drop, (WHITE, self.basket, 60, 9, 3), shape=(64, 64))
         if self.look == "noisy":
             return image + self.np_random.integers(8, size=image.shape, dtype=np.uint8)

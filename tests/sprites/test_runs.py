@@ -64,7 +64,7 @@ def test_the_probe_counts_against_the_budget(tmp_path, monkeypatch):
 
 def test_a_budget_that_the_probe_leaves_too_little_of_is_rejected(tmp_path):
     settings = "selfplay.num_games=8", "replay.max_env_steps=1400", "replay.min_size=1000"
-    with pytest.raises(ValueError, match="set it to at least 1476"):
+    with pytest.raises(ValueError, match="set it to at least 1512"):
         muzero.train(*TASK, *settings, "env.sprites=true", f"run_dir={tmp_path / 'run'}")
 
 
