@@ -68,6 +68,11 @@ def test_spare_devices_search_deeper():
     ]
 
 
+def test_spare_workers_keep_null_simulations():
+    config = resolved("grid", on(32, 0) + "reanalyze.num_simulations=null")
+    assert config.reanalyze.num_simulations is None
+
+
 def test_explicit_settings_win():
     stated = {
         "learner.batch_size": 48,

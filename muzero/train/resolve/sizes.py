@@ -195,7 +195,7 @@ def fit_simulations(command: Command) -> Command:
         name = "search.num_simulations"
         factor = surplus * min(REUSE_FACTOR ** size_level(config), MAX_REUSE) if can_deepen else 1.0
         most = MAX_SIMULATIONS
-    if factor == 1.0:
+    if factor == 1.0 or name in command.stated:
         return command
 
     count = min(round(value_of(config, name) * factor), most)
