@@ -96,7 +96,7 @@ def memory_need(builder: Builder) -> MemoryNeed:
     evaluates = config.evaluation.games > 0
     evaluation = search(min(config.evaluation.games, MAX_ROWS), config.evaluation.num_simulations)
 
-    replay = _replay_bytes(builder)
+    replay = replay_bytes(builder)
     games = _game_bytes(builder)
     saved = replay * config.replay.save_with_checkpoint + games * min(workers, SAVED_WORKERS)
     latents = workers * sum(each.latents for each in searches)
@@ -121,7 +121,8 @@ def memory_need(builder: Builder) -> MemoryNeed:
     )
 
 
-def _replay_bytes(builder: Builder) -> int:
+def replay_bytes(builder: Builder) -> int:
+    """Returns the size of the replay buffer, with its priorities and reanalyzed positions."""
     config = builder.config
     spec = builder.spec
     capacity = config.replay.capacity

@@ -30,7 +30,7 @@ from muzero.runtime.fleet.saving import Saver, check_shards
 from muzero.runtime.fleet.scaling import Scaling
 from muzero.runtime.fleet.scheduler import LEASES_AHEAD, Scheduler
 from muzero.runtime.fleet.tasks import ActorLost, begin
-from muzero.runtime.memory import memory_need
+from muzero.runtime.memory import replay_bytes
 from muzero.runtime.signals import GracefulStop
 from muzero.selfplay import Totals
 from muzero.selfplay.no_reward import NoRewardCheck
@@ -74,7 +74,7 @@ class FleetRuntime(Runtime):
         self._is_blocked = False  # whether the limiter left a worker idle in this iteration
         builder = Builder.of(config)
         weights = sum(p.numel() * 4 for p in builder.network().parameters())
-        replay = memory_need(builder).replay
+        replay = replay_bytes(builder)
         size = store_bytes(available_memory(), replay, weights, usable_cores())
         self._cluster = Cluster(runtime, f"muzero-{uuid.uuid4().hex[:12]}", size)
         try:
