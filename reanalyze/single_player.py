@@ -1,9 +1,11 @@
-"""Reanalyze for one player: refreshed returns or imagined episodes, as the lease asks."""
+"""Reanalyze for one player: refreshed returns, imagined episodes or graph searches."""
 
 from mcts import Search
 from muzero.config.replay import ReanalyzeConfig, TargetsConfig
 from muzero.inference.entity_models import EntityModel, LearnedModel
+from muzero.planning.model import PackedModel
 from muzero.replay.storage import RootPositions
+from reanalyze.graphs import search_graphs
 from reanalyze.imagine import Imagination
 from reanalyze.leases import Refreshed, Roots
 from reanalyze.returns import refresh_returns
@@ -13,12 +15,20 @@ class PoolRefresher:
     """Makes the targets of an `ImaginedPool`, which divides the leases by the model's trust."""
 
     def __init__(
-        self, model: EntityModel, search: Search, config: ReanalyzeConfig, targets: TargetsConfig
+        self,
+        model: EntityModel,
+        search: Search,
+        config: ReanalyzeConfig,
+        targets: TargetsConfig,
+        idle_reward: float | None = None,
     ) -> None:
         self.model = model
         self.imagination = Imagination(model, search, config)
         self._config = config
         self._targets = targets
+        self._packed = None
+        if config.graph_simulations and isinstance(model, LearnedModel):
+            self._packed = PackedModel(model, idle_reward)
 
     def refresh(self, positions: RootPositions | Roots) -> Refreshed:
         """Returns positions with new targets."""
@@ -26,6 +36,8 @@ class PoolRefresher:
         if isinstance(positions, RootPositions) and positions.moves is not None:
             assert isinstance(model, LearnedModel)
             records = refresh_returns(model, positions, self._config, self._targets)
+        elif self._packed is not None and self._packed.is_trusted:
+            records = search_graphs(self._packed, positions, self._config)
         else:
             records = self.imagination.play(positions)
 

@@ -154,6 +154,9 @@ class ReanalyzeConfig:
     """Fraction of the imagined moves that are random."""
     imagined_revisit_cost: float = limited(2.0, AT_LEAST_0)
     """Logits that an imagined move loses for each earlier visit of the state that it reaches."""
+    graph_simulations: int = limited(0, AT_LEAST_0)
+    """With `positions=imagined` on a grid: the edges of each [graph search](puzzles.md#training),
+    which replaces imagined episodes while the model is trusted. 0 disables it."""
     max_target_age: int = limited(1_000, AT_LEAST_0)
     """Learner steps after which a target counts as stale."""
     batch_size: int = limited(256, AT_LEAST_1)

@@ -212,6 +212,10 @@ class SelfPlayConfig:
     actions before the first learner step are random. 0 disables both.
     With null, a new run chooses 0.03 if random episodes terminate, and otherwise 0.1.
     """
+    graph_simulations: int = limited(0, AT_LEAST_0)
+    """On a grid: the edges that a [graph search](puzzles.md#training) may evaluate at the start of
+    an episode, and again in every 64 moves. Self-play follows its plans. 0 disables it.
+    """
     segment_length: int = limited(200, AT_LEAST_1)
     """Number of positions after which a running episode is sent to the replay buffer as a segment.
     """
@@ -259,6 +263,10 @@ class EvaluationConfig:
     """
     num_simulations: int | None = limited(None, AT_LEAST_0)
     """Simulations per move; null uses `search.num_simulations`, and 0 plays without search."""
+    graph_simulations: int = limited(0, AT_LEAST_0)
+    """On a grid: the edges that an agent's [graph search](puzzles.md) may evaluate in an episode,
+    in addition to `num_simulations` for each move. 0 uses the tree search.
+    """
     opponents: list[str] = field(default_factory=lambda: ["random"])
     """Opponents of two-player games: `random`, `rollout:<simulations>`, `alphabeta:<depth>`,
     `perfect` (small games; connect four with the extra `solver`), a GTP engine for Go, Othello or

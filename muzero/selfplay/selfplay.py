@@ -19,9 +19,11 @@ from muzero.envs.base import OWNERSHIP, BatchedEnv, TimeStep
 from muzero.envs.stacking import FrameStack
 from muzero.envs.states import SpotCheckedEnv, State, states_of
 from muzero.envs.task.loops import LoopFinder
+from muzero.inference.entity_models import LearnedModel
 from muzero.inference.pair import ModelPair
 from muzero.inference.rules import RulesModel, SearchModel, model_input, takes_mask
 from muzero.inference.slots import EveryAction, Slots
+from muzero.planning.model import PackedModel
 from muzero.replay.episode import AS_POLICY, UNKNOWN, Segment
 from muzero.replay.ownership import with_final_ownership
 from muzero.replay.recorder import Recorder
@@ -31,6 +33,7 @@ from muzero.selfplay.exploration import Exploration
 from muzero.selfplay.held_actions import HeldActions
 from muzero.selfplay.openings import Openings
 from muzero.selfplay.opponents import NoOpponents
+from muzero.selfplay.planned import PlannedMoves
 from muzero.selfplay.searching import Decision, MoveSearcher
 from muzero.selfplay.tally import Tally, Totals
 
@@ -99,6 +102,14 @@ class SelfPlay:
             min_trust=min_trust,
         )
         self._idle_reward = idle_reward if revisit_cost else None
+        self._planned = None
+        if config.graph_simulations and isinstance(model, LearnedModel):
+            self._planned = PlannedMoves(
+                PackedModel(model, idle_reward),
+                env.batch_size,
+                config.graph_simulations,
+                env.spec.max_episode_steps,
+            )
         if isinstance(model, RulesModel) and isinstance(env, SpotCheckedEnv):
             env.spot_check(model.rules)
         env_seed, own_seed = seed.spawn(2)
@@ -146,6 +157,8 @@ class SelfPlay:
         self.openings.draw(everyone, self._rng)
         self._exploration.draw(everyone, self._rng)
         self._opponents.seat(everyone)
+        if self._planned is not None:
+            self._planned.begin(everyone)
 
     @property
     def observation(self) -> npt.NDArray[Any]:
@@ -179,6 +192,9 @@ class SelfPlay:
             if self._check_observation is not None:
                 self._check_observation(observation[rows])
             decision = self._decide(rows, observation, learner_step)
+            if self._planned is not None and learner_step > 0:
+                spent = self._planned.replace(rows, decision.action, observation, step.legal)
+                self.totals.simulations += spent
             action[rows], behaviour[rows] = self._explore(rows, decision)
             policy[rows] = decision.policy
             has_policy[rows], root_value[rows] = decision.has_policy, decision.root_value
@@ -207,6 +223,8 @@ class SelfPlay:
         if len(rows) > 0:
             ended = after.terminated | after.truncated
             self._searcher.follow(action, goes_on=is_searched & ~ended)
+        if self._planned is not None:
+            self._planned.advance(observation, action, after)
         self._check_loops(step, action, after)
         return self._advance(step, action, after, observation)
 
@@ -217,6 +235,7 @@ class SelfPlay:
         loops = self._loops.add(before, action, after.reward, after)
         if loops.why_waiting_pays(self._idle_reward):
             self._idle_reward = None
+            self._planned = None  # a plan never waits
             self._searcher.allow_loops()
             self.totals.useful_loops += 1
 
@@ -288,6 +307,8 @@ class SelfPlay:
         arrays |= self.openings.state() | self._exploration.state() | self._held.state() | seats
         if self._idle_reward is not None:
             arrays |= self._loops.state()
+        if self._planned is not None:
+            arrays |= self._planned.state()
         meta = {
             "env": self.env.state(),
             "rng": self._rng.bit_generator.state,
@@ -337,6 +358,8 @@ class SelfPlay:
         self._exploration.restore(arrays)
         self._held.restore(arrays)
         self._loops.restore(arrays)
+        if self._planned is not None:
+            self._planned.restore(arrays)
         self.moves[:] = arrays["moves"]
         self._scores[:] = arrays["scores"]
         self._opponents.restore_games(arrays, meta)

@@ -7,6 +7,8 @@ from abc import abstractmethod
 from collections.abc import Mapping
 from typing import Any, NamedTuple
 
+import numpy as np
+import numpy.typing as npt
 import torch
 from torch import Tensor, nn
 
@@ -20,6 +22,8 @@ from muzero.network.transition import Transition
 from muzero.network.trust import StepValues
 
 FIRST_UNIT = 0.1
+UNREAD = -(2.0**100)
+"""In place of a latent's value: it has no Q-values, so its edges follow only the model."""
 _ADVANTAGES = slice(2, None, 3)
 """The rows of an action layer that are in units of value."""
 
@@ -145,7 +149,10 @@ class ScalarNetwork(ChangesNetwork[None, Reading]):
 
     def edge(self, latent: Tensor, reward_logits: Tensor) -> tuple[Tensor, Tensor]:
         """Returns the reward and continuation `[B]` whose backup mixes Q-value and model."""
-        return StepValues.unstack(reward_logits).mix(self.model_weight())
+        values = StepValues.unstack(reward_logits)
+        reward, continues = values.mix(self.model_weight())
+        is_read = latent[:, self.state_size] != UNREAD
+        return reward.where(is_read, values.reward), continues.where(is_read, values.continues)
 
     def model_weight(self) -> Tensor:
         """Returns the trust: the weight with which the model best predicts one-step returns."""
@@ -180,6 +187,16 @@ def stored_reading(latent: Tensor, num_actions: int) -> Reading:
     """Returns the reading that the latents of a `ScalarNetwork` hold."""
     sizes = [1, num_actions, num_actions, num_actions]
     return Reading(*latent[:, -1 - sum(sizes) : -1].split(sizes, 1))
+
+
+def unread_latents(states: npt.NDArray[Any], num_actions: int) -> npt.NDArray[np.float32]:
+    """Returns latents for states `[B, S]` that the network has not evaluated."""
+    size = states.shape[1]
+    latents = np.zeros((len(states), size + 3 * num_actions + 2), np.float32)
+    latents[:, :size] = states
+    latents[:, size] = UNREAD
+    latents[:, -1] = MEDIAN
+    return latents
 
 
 def _parameters(layers: list[Any]) -> list[nn.Parameter]:

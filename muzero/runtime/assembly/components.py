@@ -302,7 +302,9 @@ class Builder:
         rows = self._imagined_rows(size, settings.num_simulations + 1)
         model = model or self.model(rows, settings.num_simulations)
         assert isinstance(model, EntityModel)
-        return PoolRefresher(model, self.search(size, settings), config, self.config.targets)
+        search = self.search(size, settings)
+        idle_reward = self.config.search.idle_reward
+        return PoolRefresher(model, search, config, self.config.targets, idle_reward)
 
     def _imagined_rows(self, num_episodes: int, num_nodes: int) -> int:
         """Returns the model's batch size. A `RootBatch` saves calls if it exceeds the episodes."""

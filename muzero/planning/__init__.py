@@ -1,0 +1,1 @@
+"""Plans with a graph search inside the learned model of a grid."""

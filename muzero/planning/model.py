@@ -1,0 +1,92 @@
+"""The learned model of a grid, on states that are packed into words.
+
+Shapes: `n` states, `S` bits and `W` words of a state, `*O` observation shape.
+"""
+
+from typing import Any
+
+import numpy as np
+import numpy.typing as npt
+
+from mcts.base import BoolArray, FloatArray, IntArray, Selection
+from mcts.graph import Successors
+from mcts.graph.storage import States
+from muzero.inference.entity_models import LearnedModel
+from muzero.network.base import ILLEGAL_PENALTY
+from muzero.network.changes.scalar import unread_latents
+
+WORD_BITS = 64
+MIN_TRUST = 0.7
+"""Below it, the tree search decides, which mixes the model with model-free Q-values."""
+
+
+class PackedModel:
+    """A `StateModel` that follows the median outcome, whatever the trust.
+
+    It overwrites the first two nodes of the model's trees.
+
+    Args:
+        idle_reward: See `SearchConfig`. Values count from that of earning it forever, and rewards
+            are shaped to match, so that waiting is worth 0.
+    """
+
+    def __init__(self, model: LearnedModel, idle_reward: float | None) -> None:
+        assert model.spec.grid is not None
+        self.network = model
+        self.grid = model.spec.grid
+        self.num_words = -(-self.grid.size // WORD_BITS)
+        is_discounted = model.discount < 1.0
+        self.idle_value = (idle_reward or 0.0) / (1.0 - model.discount) if is_discounted else 0.0
+
+    @property
+    def is_trusted(self) -> bool:
+        """Whether the model's plans are worth following."""
+        return (self.network.trust or 0.0) >= MIN_TRUST
+
+    def beats_waiting(self, reward: FloatArray, terminated: BoolArray) -> BoolArray:
+        """Returns `[n]` which real moves were better than idling."""
+        idle = self.idle_value * np.where(terminated, 1.0, 1.0 - self.network.discount)
+        is_better: BoolArray = (reward > idle) & ~np.isclose(reward, idle, rtol=1e-3)
+        return is_better
+
+    def observe(self, observation: npt.NDArray[Any]) -> States:
+        """Returns the states `[n, W]` of observations `[n, *O]`."""
+        return self.pack(self.grid.states(observation, getattr(self.network.spec, "layout", None)))
+
+    def pack(self, bits: BoolArray) -> States:
+        """Converts `[n, S]` to `[n, W]`."""
+        states = np.zeros((len(bits), self.num_words), np.uint64)
+        packed = np.packbits(bits, axis=1)
+        states.view(np.uint8)[:, : packed.shape[1]] = packed
+        return states
+
+    def unpack(self, states: States) -> BoolArray:
+        """Reverses `pack`."""
+        return np.unpackbits(states.view(np.uint8), axis=1, count=self.grid.size).view(np.bool_)
+
+    def step(self, state: States, action: IntArray) -> Successors:
+        """Evaluates any number of edges."""
+        size = self.network.batch_size
+        parts = [
+            self._step(state[first : first + size], action[first : first + size])
+            for first in range(0, len(action), size)
+        ]
+        return Successors(*map(np.concatenate, zip(*parts, strict=True)))
+
+    def _step(self, state: States, action: IntArray) -> Successors:
+        model = self.network
+        rows = np.arange(len(action), dtype=np.int32)
+        parents = np.zeros_like(rows)
+        children = np.ones_like(rows)
+        model.write_nodes(rows, parents, unread_latents(self.unpack(state), model.spec.num_actions))
+        output = model.recurrent(Selection(rows, parents, action, children))
+
+        # These come first, because a server's next reply overwrites this one.
+        discount = output.discount * (output.discount > 0.5 * model.discount)
+        reward = output.reward - (1.0 - discount) * self.idle_value
+        value = output.value - self.idle_value
+        logits = output.prior_logits
+        legal = logits > logits.max(1, keepdims=True) - ILLEGAL_PENALTY / 2
+
+        bits = model.read_nodes(rows, children)[:, : self.grid.size] > 0.5
+        return Successors(self.pack(bits), reward, discount, value, legal)
