@@ -156,9 +156,13 @@ def _emit_taps(builder: Any, row: Value, kernels: Value, lane: Value, sums: Any)
     """Emit one channel's three taps of one row. More per iteration would spill registers."""
     row, kernel = _after(builder, row, lane, 4), _after(builder, kernels, lane, 9 * _BYTES)
     taps = [vectors.load(builder, _after(builder, kernel, x, _BYTES), _REGISTER) for x in range(3)]
-    inputs = [_broadcast_at(builder, row, cell * _BYTES) for cell in range(len(sums) + 2)]
-    for tap in range(3):
-        sums = [_multiply_add(builder, x, taps[tap], y) for x, y in zip(inputs[tap:], sums)]  # noqa: B905
+    sums = list(sums)
+    # Each input is used up before the next is loaded, or 16 registers would not hold them all.
+    for cell in range(len(sums) + 2):
+        x = _broadcast_at(builder, row, cell * _BYTES)
+        for tap in range(3):
+            if 0 <= cell - tap < len(sums):
+                sums[cell - tap] = _multiply_add(builder, x, taps[tap], sums[cell - tap])
     return list(sums)
 
 
