@@ -43,10 +43,20 @@ COLUMNS = {
     "masked_ppo": "Masked PPO",
     "simple_rule": "Simple rule",
     "optimum": "Optimum",
+    "imagined": "Trained without graphs",
+    "tree": "Tree search only",
 }
+OWN_COLUMNS = {
+    "Fraction solved": "solved",
+    "Median simulations": "median_simulations",
+    "Seconds per episode": "seconds_per_episode",
+    "`solve`": "score_of_solve",
+}
+"""Further measures of a task's first agent."""
 KEY = ("budget", "task", "agent", "seed")
 MEASURED = ("score", "score_without_search", "solved", "env_steps", "seconds", "points", *MEASURES)
 MEASURED += ("score_of_solve", "score_of_constant", "best_score")
+MEASURED += ("seconds_per_episode", "median_simulations")
 MEASURED += tuple(name.replace("mean_return", "standard_error") for name in MEASURES)
 Run = dict[str, Any]
 
@@ -115,10 +125,10 @@ def task_rows(runs: list[Run], budget: str, *groups: str) -> list[list[str]]:
     columns = {}
     for agent in (agent for agent in agents if any(agent in results[task] for task in tasks)):
         columns[COLUMNS.get(agent, f"`{agent}`")] = agent, "score"
-        if agent == "muzero" or agent not in COLUMNS:
+        if (agent == "muzero" or agent not in COLUMNS) and "puzzles" not in groups:
             title = "Without search" if agent in COLUMNS else f"`{agent}` without search"
             columns[title] = agent, "score_without_search"
-    for title, name in {"Fraction solved": "solved", "`solve`": "score_of_solve"}.items():
+    for title, name in OWN_COLUMNS.items():
         if any(name in run for task in tasks for run in results[task][agents[0]].values()):
             columns[title] = agents[0], name
     columns |= {"Steps": (agents[0], "env_steps"), "CPU seconds": (agents[0], "seconds")}
@@ -139,7 +149,9 @@ def task_rows(runs: list[Run], budget: str, *groups: str) -> list[list[str]]:
         for agent, name in columns.values():
             values = by_seed(task, agent, name)
             cells.append(
-                values if "score" in name or name == "solved" else [float(np.median(values))]
+                values
+                if "score" in name or name in OWN_COLUMNS.values()
+                else [float(np.median(values))]
             )
         rows.append([task, *("; ".join(map(_number, cell)) for cell in cells)])
     if len(tasks) >= 4 and any(TASKS[task].good for task in tasks):

@@ -27,6 +27,8 @@ class GraphSettings:
 
     At 1 this is A*. Lower weights are greedier: they find longer paths, in fewer simulations.
     """
+    min_width: int = 1
+    """Edges that a graph selects at once from the start. More suit a batch of few graphs."""
     max_bytes: int = 2**27
     """Limit on the memory of a graph. A full graph is not expanded further."""
 
@@ -34,6 +36,8 @@ class GraphSettings:
         for name in ("discount", "depth_weight"):
             if not 0.0 < getattr(self, name) <= 1.0:
                 raise ValueError(f"{name} is {getattr(self, name)}; it must be in (0, 1]")
+        if self.min_width < 1:
+            raise ValueError(f"min_width is {self.min_width}; it must be at least 1")
 
 
 class Path(NamedTuple):

@@ -173,7 +173,7 @@ def _is_on_path(graph: Arrays, node: int, last: int) -> bool:
 
 @kernel
 def back_up(graph: Arrays, values: FloatArray, qvalues: FloatArray) -> None:
-    """Runs value iteration. Open nodes keep the model's value, and get no Q-values `[N, A]`."""
+    """Runs value iteration. Open nodes are the leaves, and get no Q-values `[N, A]`."""
     for node in range(len(values)):
         values[node] = graph.nodes[node].value if graph.nodes[node].is_open else 0.0
     for _ in range(MAX_SWEEPS):

@@ -108,7 +108,8 @@ class GraphSearch:
         graph = self.graphs[row]
         spent = self.num_simulations[row]
         left = max(self._budgets[row] - spent, 0)
-        width = min(1 + spent // WIDTH_DIVISOR, MAX_WIDTH, left, graph.room)
+        wanted = graph.settings.min_width + min(spent // WIDTH_DIVISOR, MAX_WIDTH)
+        width = min(wanted, left, graph.room)
         edges = np.empty((2, width + graph.arrays.edges.shape[1]), np.int32)
         count = kernels.select(graph.arrays, width, edges[0], edges[1])
         self.num_simulations[row] += count

@@ -118,6 +118,8 @@ def play_with_search(
     # Evaluation may use 0 simulations, which would leave no search to inspect.
     if simulations is None:
         simulations = config.evaluation.num_simulations or config.search.num_simulations
+    else:
+        config.evaluation.graph_simulations = 0
     analyst = Analyst(builder, RunCheckpoints(run_dir), time_limit=arguments.time_limit)
     summary = (
         f"{config.env.name}, learner step {step}, {simulations} simulations per move; run {run_dir}"

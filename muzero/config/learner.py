@@ -74,6 +74,11 @@ class LearnerConfig:
     """Continuous actions: weight of a second policy loss, which follows the gradient of the target
     network's one-step Q-value with respect to the action, with `network.entropy_bonus`.
     """
+    end_priority: float = limited(0.0, AT_LEAST_0)
+    """For one player with `algorithm=muzero`: added to the replay priority of a step that ends its
+    episode, so that the model does not forget a rare goal. It is divided by the square of the
+    number of such steps in the batch.
+    """
     imagination_weight: float = limited(1.0, AT_LEAST_0)
     """With `network.action_values`: weight of the model's [imagined
     transitions](action_values.md#imagination) relative to real ones, if the model is fully trusted.

@@ -214,7 +214,7 @@ class SelfPlayConfig:
     """
     graph_simulations: int = limited(0, AT_LEAST_0)
     """On a grid: the edges that a [graph search](puzzles.md#training) may evaluate at the start of
-    an episode, and again in every 64 moves. Self-play follows its plans. 0 disables it.
+    an episode, and again in every 256 moves. Self-play follows its plans. 0 disables it.
     """
     segment_length: int = limited(200, AT_LEAST_1)
     """Number of positions after which a running episode is sent to the replay buffer as a segment.
@@ -265,7 +265,8 @@ class EvaluationConfig:
     """Simulations per move; null uses `search.num_simulations`, and 0 plays without search."""
     graph_simulations: int = limited(0, AT_LEAST_0)
     """On a grid: the edges that an agent's [graph search](puzzles.md) may evaluate in an episode,
-    in addition to `num_simulations` for each move. 0 uses the tree search.
+    in addition to `num_simulations` for each move. Evaluations during training use at most 4,096.
+    0 uses the tree search.
     """
     opponents: list[str] = field(default_factory=lambda: ["random"])
     """Opponents of two-player games: `random`, `rollout:<simulations>`, `alphabeta:<depth>`,

@@ -20,7 +20,7 @@ from muzero.envs.registry import make_env
 from muzero.network.chance import StochasticNetwork
 from muzero.report.diagnosis import Diagnosis, Score
 from muzero.runtime.assembly.components import Builder
-from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, limited_env
+from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, limited_env, with_short_plans
 from muzero.runtime.players import acting_weights, open_checkpoint
 
 SIMULATIONS = (0, 4, 16, 64)
@@ -117,7 +117,7 @@ def _score(
     """Evaluates one budget: the mean return, or the fraction of points against all opponents."""
     evaluation = replace(builder.config.evaluation, num_simulations=simulations)
     builder = replace(builder, config=replace(builder.config, evaluation=evaluation))
-    reports = RunEvaluator(builder).evaluate(weights, version, fresh_seed=seed)
+    reports = RunEvaluator(with_short_plans(builder)).evaluate(weights, version, fresh_seed=seed)
     scores: list[float] = []
     for report in reports:
         if "scores" in report:

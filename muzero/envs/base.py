@@ -3,6 +3,7 @@
 Shapes: `B` games, `A` actions, `*F` shape of one frame (`EnvSpec.frame_shape`).
 """
 
+from collections.abc import Sequence
 from dataclasses import dataclass, field
 from math import prod
 from typing import Any, Protocol, runtime_checkable
@@ -249,6 +250,15 @@ class BatchedEnv(Protocol):
 
     def close(self) -> None:
         """Releases the environment's resources."""
+        ...
+
+
+@runtime_checkable
+class SolvableEnv(Protocol):
+    """A batch whose games may report success."""
+
+    def successes(self) -> Sequence[float]:
+        """Returns `[B]` whether each episode that has just ended was solved; NaN if unknown."""
         ...
 
 

@@ -12,10 +12,9 @@ import numpy as np
 import numpy.typing as npt
 
 from mcts import Model, Search, SearchSettings, run
-from mcts.base import BoolArray, FloatArray, IntArray, RootOutput, SearchOutput
+from mcts.base import BoolArray, FloatArray, RootOutput, SearchOutput
 from muzero.config.environments import EnvConfig
 from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
-from muzero.envs.numbering import UNCHANGED, Numbering
 from muzero.envs.seats import masked_softmax
 from muzero.envs.states import STATE, State
 from muzero.envs.task.loops import Keys
@@ -24,6 +23,13 @@ from muzero.evaluation.histories import MOST_EPISODES, Histories
 from muzero.evaluation.noise import ChoiceNoise
 from muzero.evaluation.repeats import move_keys, with_moves, with_repeat_cost
 from muzero.evaluation.saved_tree import SavedTree
+from muzero.evaluation.translator import (
+    PREVIOUS_ACTION,
+    Positions,
+    Translator,
+    action_key,
+    only_action,
+)
 from muzero.inference.local import LocalModel
 from muzero.inference.revisits import make_revisit_cost, no_memories
 from muzero.inference.root_batch import RootBatch
@@ -32,9 +38,6 @@ from muzero.inference.slots import EveryAction, Slots
 
 if TYPE_CHECKING:
     import gymnasium
-
-PREVIOUS_ACTION = "muzero/previous_action"
-"""The entry of `info` in which `Agent.choose` passes the previous action to its adapter."""
 
 
 class BatchedAgent(Protocol):
@@ -49,49 +52,6 @@ class BatchedAgent(Protocol):
         """Returns actions (`[B]` or `[B, D]`) for observations `[B, *O]` and masks `[B, A]`.
 
         `states` holds the `[B]` simulator states, if the environment has them.
-        """
-        ...
-
-
-class Positions(NamedTuple):
-    """`B` positions in the form that the agent searches."""
-
-    observation: npt.NDArray[Any]
-    """`[B, *O]` observations."""
-    legal: BoolArray | None = None
-    """`[B, A]` legal action masks; None if the positions do not include them."""
-    states: Sequence[State] | None = None
-    """`[B]` simulator states, if the game has copyable states."""
-    numbering: Numbering = UNCHANGED
-    """Converts between the caller's action numbers and the network's, which `legal` uses."""
-    to_play: IntArray | int = 0
-    """`[B]` players to move, for `numbering`."""
-
-
-class Translator(Protocol):
-    """Adapter between an environment's observations and actions and those of the trainer."""
-
-    first_action: int
-    """The environment's index of the trainer's action 0, for discrete actions."""
-    unit: float
-    """Environment reward per unit of training reward."""
-
-    def positions(self, given: Any, to_play: Any = None) -> Positions:
-        """Converts `B` positions from the environment. Observations `[B, *O]` pass unchanged."""
-        ...
-
-    def position(self, observation: Any, info: Mapping[str, Any]) -> Positions:
-        """Converts one result of `reset` or `step`. The observation becomes a frame `[1, *F]`.
-
-        Raises:
-            ValueError: The position does not belong to this environment.
-        """
-        ...
-
-    def named(self, actions: ActionArray) -> Any:
-        """Converts the trainer's actions (`[B]` or `[B, D]`) to the environment's.
-
-        Returns an array, or a list for Dict and Tuple actions.
         """
         ...
 
@@ -132,6 +92,8 @@ class Agent:
         idle_reward: See `SearchConfig.idle_reward`.
         check_observation: Receives each batch of observations; see `ConversionCheck`.
     """
+
+    skips_forced_moves = True
 
     def __init__(
         self,
@@ -224,7 +186,7 @@ class Agent:
     ) -> Choice:
         """Chooses the move for one position, and returns it with the search statistics.
 
-        With frame stacking, memory or `search.revisit_cost`, the agent keeps the recent frames:
+        With frame stacking, memory, plans or `search.revisit_cost`, the agent tracks the episode:
         pass it every position, and call `reset` at the start of each episode.
 
         Example:
@@ -258,10 +220,18 @@ class Agent:
             legal = np.ones((1, self.num_actions), np.bool_)
         if not legal.any():
             raise ValueError("there is no legal action here: the episode is over")
-        stacked = self.frames.see(seen.observation[0])
-        root = plant_roots(self.model, stacked, seen.states, legal)
+        _, choice = self._choose(seen, self.frames.see(seen.observation[0]), legal)
+        self._previous_action = deepcopy(choice.action)  # the caller may modify an array
+        return choice
+
+    def _choose(
+        self, seen: Positions, observation: npt.NDArray[Any], legal: BoolArray
+    ) -> tuple[int | ActionArray, Choice]:
+        """Returns the trainer's action for one stacked observation, and the result of `choose`."""
+        assert self.translator is not None
+        root = plant_roots(self.model, observation, seen.states, legal)
         first, tree = self.translator.first_action, None
-        best, output = self._decide(stacked, root, legal, [None])
+        best, output = self._decide(observation, root, legal, [None])
         if self._search is None or output is None:
             value = root.value[0]
             visits = np.zeros((1, 0), np.int32)
@@ -283,11 +253,11 @@ class Agent:
         actions = slots if tree is None else self._slots.first_row(slots)
         (player,) = np.broadcast_to(seen.to_play, 1).tolist()
         actions, best = (seen.numbering.actions(each, player) for each in (actions, best))
-        names = [_key(action) for action in self.translator.named(actions)] if len(slots) else []
-        action = _single(self.translator.named(best))
-        self._previous_action = deepcopy(action)  # the caller may modify an array
-        return Choice(
-            action=action,
+        names = (
+            [action_key(action) for action in self.translator.named(actions)] if len(slots) else []
+        )
+        return best[0], Choice(
+            action=only_action(self.translator.named(best)),
             value=float(value) * self.translator.unit,
             visits={} if tree is None else dict(zip(names, visits[0, slots].tolist(), strict=True)),
             policy=dict(zip(names, policy[0, slots].tolist(), strict=True)),
@@ -324,12 +294,13 @@ class Agent:
             episodes: `[B]` a distinct name for the episode of each position, such as its number.
                 With `search.revisit_cost`, the agent then avoids the states that it saw earlier in
                 that episode, until `reset`. With `env.previous_action`, it keeps their histories.
+                With `evaluation.graph_simulations`, it keeps their plans.
         """
         seen, legal = self._read(observation, legal, states, to_play, episodes)
         observation, states = seen.observation, seen.states
         actions = self._actions.first_legal(legal)
-        # A forced move needs no search.
-        (open_rows,) = np.nonzero(self._actions.is_row | (legal.sum(axis=1) != 1))
+        searches_all = self._actions.is_row or not self.skips_forced_moves
+        (open_rows,) = np.nonzero(searches_all | (legal.sum(axis=1) != 1))
         for start in range(0, len(open_rows), self.batch_size):
             rows = open_rows[start : start + self.batch_size]
             searched = None if states is None else [states[row] for row in rows.tolist()]
@@ -347,20 +318,27 @@ class Agent:
         states: Sequence[State] | None = None,
         *,
         to_play: Any = None,
+        episodes: Sequence[Hashable] | None = None,
     ) -> tuple[ActionArray, FloatArray]:
         """Returns the actions of `act` and the `[B]` values for the player to move.
 
         Values come from the search, or from the network if there is no search. Forced moves are
         searched too.
         """
-        seen, legal = self._read(observation, legal, states, to_play)
+        seen, legal = self._read(observation, legal, states, to_play, episodes)
         observation, states = seen.observation, seen.states
         actions, values = self._actions.zeros(len(legal)), np.zeros(len(legal), np.float32)
         for start in range(0, len(legal), self.batch_size):
             rows = slice(start, start + self.batch_size)
             searched = None if states is None else states[rows]
-            actions[rows], values[rows] = self._judge(observation[rows], legal[rows], searched)
-        return self._named(actions, seen), values
+            names = None if episodes is None else episodes[rows]
+            actions[rows], values[rows] = self._judge(
+                observation[rows], legal[rows], searched, names
+            )
+        named = self._named(actions, seen)
+        if self.histories is not None and episodes is not None:
+            self.histories.played(episodes, named)
+        return named, values
 
     def policies(
         self, observation: npt.NDArray[Any], legal: BoolArray, states: Sequence[State] | None = None
@@ -502,21 +480,3 @@ class Agent:
         self.effort.searches += len(legal)
         self.effort.simulations += int(output.num_simulations.sum())
         return output
-
-
-def _single(actions: Any) -> Any:
-    """Returns the only element of `actions`, with integers converted to `int`."""
-    (action,) = actions
-    if isinstance(action, np.floating):  # a 0-dimensional Box accepts only arrays
-        return np.asarray(action)
-    return int(action) if isinstance(action, np.integer) else action
-
-
-def _key(action: Any) -> Any:
-    """Converts an action to a dictionary key: a number or a tuple of numbers."""
-    if isinstance(action, dict):
-        return tuple((name, _key(part)) for name, part in action.items())
-    if isinstance(action, tuple):
-        return tuple(map(_key, action))
-    plain = np.asarray(action).tolist()
-    return tuple(np.ravel(plain).tolist()) if isinstance(plain, list) else plain

@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 
-from muzero.envs.base import BatchedEnv, PausableEnv
+from muzero.envs.base import BatchedEnv, PausableEnv, SolvableEnv
 from muzero.envs.stacking import FrameStack
 from muzero.envs.states import states_of
 from muzero.evaluation.agent import Agent, BatchedAgent
@@ -60,6 +60,9 @@ def evaluate_episodes(
         np.random.default_rng([seed, _BOOTSTRAP_STREAM]),
         num_resamples=_NUM_RESAMPLES,
     )
+    # Some environments only mention success when there is one.
+    successes = np.array([episode.success for episode in played])
+    is_known = not np.isnan(successes).all()
     return {
         "episodes": episodes,
         "mean": float(scores.mean()),
@@ -72,6 +75,7 @@ def evaluate_episodes(
         "truncated": sum(episode.truncated for episode in played),
         "at_step_limit": _at_step_limit(env, played),
         "scores": scores.tolist(),
+        **({"success_rate": float(np.mean(successes == 1.0))} if is_known else {}),
     }
 
 
@@ -119,6 +123,7 @@ class _Episode:
     scores: list[float] = field(default_factory=lambda: [0.0, 0.0])
     """Total score of each seat's own moves."""
     truncated: bool = False
+    success: float = np.nan
 
 
 def _play(env: BatchedEnv, agent: BatchedAgent, count: int, seed: int) -> list[_Episode]:
@@ -163,6 +168,10 @@ def _play(env: BatchedEnv, agent: BatchedAgent, count: int, seed: int) -> list[_
             episode.scores[movers[row]] += float(step.score[row])
             episode.truncated = bool(step.truncated[row])
         ended = step.terminated | step.truncated
+        if ended.any() and isinstance(env, SolvableEnv):
+            successes = env.successes()
+            for row, number in active:
+                episodes[number].success = successes[row]
         numbers[ended & playing] += env.batch_size
         stack.push(step.frame)
         stack.reset_rows(ended, step.frame)

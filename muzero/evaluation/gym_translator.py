@@ -25,8 +25,8 @@ from muzero.envs.gym.pettingzoo import adapted
 from muzero.envs.gym.wrappers import RepeatedActions, layers, repeated
 from muzero.envs.interface import FOUND_HISTORY, saved_interface
 from muzero.envs.states import STATE, RunningEnv, State
-from muzero.evaluation.agent import PREVIOUS_ACTION, Positions
 from muzero.evaluation.histories import Histories
+from muzero.evaluation.translator import PREVIOUS_ACTION, Positions
 
 
 class GymTranslator:

@@ -21,8 +21,9 @@ from muzero.envs.actions import ActionArray
 from muzero.envs.open_spiel.frames import OpenSpielFrames
 from muzero.envs.open_spiel.games.features import Checkers, numbering_of
 from muzero.envs.open_spiel.loading import load_game
-from muzero.evaluation.agent import BatchedAgent, Positions
+from muzero.evaluation.agent import BatchedAgent
 from muzero.evaluation.exact import TOLERANCE, ExactValues, check_kind
+from muzero.evaluation.translator import Positions
 
 # The random streams of one game must differ. 0 is unused: SeedSequence ignores trailing zeros.
 _PLAYER_STREAM, _EVALUATOR_STREAM = 1, 2

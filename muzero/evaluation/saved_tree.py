@@ -101,6 +101,25 @@ class SavedTree:
             names=names,
         )
 
+    @classmethod
+    def of_line(cls, actions: IntArray, names: Any, q: FloatArray, discount: float) -> "SavedTree":
+        """Return the tree of a plan with these Q-values. Its last reward includes later ones."""
+        size = len(actions) + 1
+        value = np.append(q, np.float32(0.0))
+        return cls(
+            parent=np.arange(-1, size - 1, dtype=np.int32),
+            action=np.insert(actions, 0, -1),
+            is_outcome=np.zeros(size, np.bool_),
+            visits=np.arange(size, 0, -1, dtype=np.int32),
+            value=value,
+            network_value=np.full(size, np.nan, np.float32),
+            reward=np.insert(q - discount * value[1:], 0, 0.0),
+            discount=np.full(size, discount, np.float32),
+            prior=np.ones(size, np.float32),
+            q=np.insert(q, 0, 0.0),
+            names=dict(enumerate(names, 1)),
+        )
+
     def renumbered(self, numbering: Numbering, player: int) -> "SavedTree":
         """Return the tree with the game's action numbers, given the player to move at the root.
 

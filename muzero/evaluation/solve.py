@@ -1,10 +1,12 @@
 """Finds a good episode for one instance of a deterministic single-player task."""
 
+import logging
 import math
 import time
 from collections.abc import Callable, Mapping
 from contextlib import closing
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import TYPE_CHECKING, Any, cast
 
 import numpy as np
@@ -12,12 +14,14 @@ import numpy.typing as npt
 
 from mcts.base import BoolArray, RootOutput
 from muzero.config.environments import GymConfig
-from muzero.envs.registry import describe_env, make_rules
+from muzero.envs.registry import describe_env, make_rules, make_spec
 from muzero.envs.states import RunningEnv, start_key
 from muzero.evaluation.agent import Agent
 from muzero.evaluation.beam import LONGEST_EPISODE, BeamSearch
 from muzero.evaluation.exhaustive import ExhaustiveSearch
 from muzero.evaluation.instance import Instance
+from muzero.evaluation.planned_episode import play_planned
+from muzero.evaluation.planning_agent import PlanningAgent
 from muzero.inference.local import LocalModel
 from muzero.inference.rules import NetworkRulesModel, model_input
 
@@ -25,6 +29,8 @@ if TYPE_CHECKING:
     import gymnasium
 
     from muzero.envs.gym.rules import GymRules
+
+logger = logging.getLogger(__name__)
 
 MAX_WIDTH = 16_384
 """Limits the memory, since each state of a beam is a copy of the environment."""
@@ -61,7 +67,8 @@ def solve(
 ) -> Solution:
     """Searches the instance `env.reset(seed=seed, options=options)` for its best episode.
 
-    It runs beam searches of doubling width over copies of the environment, ranked in turn by the
+    An agent with a graph search first plans in its model, and stops there if the environment
+    cannot be copied. Then come beam searches of doubling width over copies, ranked in turn by the
     agent's policy and by its values. Their order is fixed, so more time never gives a lower score.
     Once a beam holds every observation, an exhaustive search tries to prove the optimum.
     If the agent was trained on this instance only, it starts from the best episode of training.
@@ -102,16 +109,31 @@ def solve(
 
         translator = GymTranslator(config)
         config = describe_env(replace(config, sprites=False))
-    rules = make_rules(config)
     assert translator is not None
     instance = Instance(seed, options)
     seen = translator.position(*instance.checked_reset(env))
-    start = rules.copy(RunningEnv(env, (seed, 0), 0, None if seen.legal is None else seen.legal[0]))
-    frame = seen.observation[0].astype(rules.spec.frame_dtype)
+    env_spec = make_spec(config)
+    frame = seen.observation[0].astype(env_spec.frame_dtype)
     if agent.check_observation is not None:
         agent.check_observation(frame[None])
-    time_limit = _time_limit(env, config) or rules.spec.max_episode_steps
+    time_limit = _time_limit(env, config) or env_spec.max_episode_steps
     max_moves = time_limit or LONGEST_EPISODE
+
+    plan = None
+    if isinstance(agent, PlanningAgent) and agent.plans.is_trusted:
+        plan = partial(play_planned, agent, env, instance, max_moves, lambda: clock() >= deadline)
+    try:
+        rules = make_rules(config)
+        legal = None if seen.legal is None else seen.legal[0]
+        start = rules.copy(RunningEnv(env, (seed, 0), 0, legal))
+    except ValueError as error:
+        if plan is None:
+            raise
+        logger.info("solve searches only the learned model: %s", error)
+        planned = plan()
+        actions = translator.named(np.array(planned.actions)).tolist()
+        return Solution(actions, *_replay(env, instance, actions, planned.score), False, 0)
+
     search = BeamSearch(
         rules,
         lambda observation, legal: _predict(network, observation, legal),
@@ -121,6 +143,11 @@ def solve(
     )
     if (known := agent.best_episode) and known.start == start_key(frame):
         search.follow(known.actions)
+    if plan is not None:
+        search.run(1, by_value=False, is_due=lambda: False, waits=True)
+        # An interrupted search would make the result depend on the time in no fixed order.
+        if not (planned := plan()).was_hurried:
+            search.follow(planned.actions)
 
     exhaustive = ExhaustiveSearch(
         cast("GymRules", rules), max_moves, MAX_WIDTH, lambda: clock() >= deadline

@@ -14,9 +14,9 @@ from muzero.envs.actions import ActionArray
 from muzero.envs.base import EnvSpec, FloatArray
 from muzero.envs.sprites.table import Sprites
 from muzero.envs.sprites.tracker import Screens, SpriteTracker, as_screens
-from muzero.evaluation.agent import PREVIOUS_ACTION, Positions
 from muzero.evaluation.gym_translator import GymTranslator
 from muzero.evaluation.histories import MOST_EPISODES, Histories
+from muzero.evaluation.translator import PREVIOUS_ACTION, Positions
 
 ATARI_WIDTH = 160
 

@@ -59,9 +59,12 @@ def write_video(path: Path, config: EnvConfig, agent: Agent, *, seed: int) -> Ep
     def frames() -> "Iterator[Image]":
         stack = FrameStack(spec, 1)
         scene = stage.reset(seed)
+        agent.reset()
         stack.reset_rows(np.ones(1, np.bool_), scene.frame[None])
         while not scene.is_over:
-            actions, values = agent.judge(stack.observation, scene.legal[None], scene.states)
+            actions, values = agent.judge(
+                stack.observation, scene.legal[None], scene.states, episodes=[0]
+            )
             log.values.append(float(values[0]))
             log.actions.append(stage.named(actions[0]))
             yield _draw(scene, log)

@@ -297,6 +297,7 @@ def _evaluation(values: Values) -> list[str | None]:
         *against,
         _number(values, "evaluation/elo", "Elo {:,.0f}"),
         _number(values, "evaluation/score_mean", "score {:.4g}"),
+        _number(values, "evaluation/success_rate", "solved {:.0%}"),
         _number(values, "evaluation/nash_conv", "NashConv {:.4g}"),
         _number(values, "evaluation/random/mean_return", "return against random {:.4g}"),
         _number(values, "evaluation/self/mean_return", "self-play return {:.4g}"),

@@ -16,8 +16,17 @@ from muzero.network.base import ILLEGAL_PENALTY
 from muzero.network.changes.scalar import unread_latents
 
 WORD_BITS = 64
+
+LEAF_COST = 0.02
+"""The fraction of an estimated value that is deducted. A search selects the highest errors among
+many leaves, which would inflate the targets and outrank the ends that it has found."""
 MIN_TRUST = 0.7
 """Below it, the tree search decides, which mixes the model with model-free Q-values."""
+
+
+def idle_value(idle_reward: float | None, discount: float) -> float:
+    """Returns the value of waiting forever, or 0 if that is unknown or infinite."""
+    return (idle_reward or 0.0) / (1.0 - discount) if discount < 1.0 else 0.0
 
 
 class PackedModel:
@@ -35,8 +44,7 @@ class PackedModel:
         self.network = model
         self.grid = model.spec.grid
         self.num_words = -(-self.grid.size // WORD_BITS)
-        is_discounted = model.discount < 1.0
-        self.idle_value = (idle_reward or 0.0) / (1.0 - model.discount) if is_discounted else 0.0
+        self.idle_value = idle_value(idle_reward, model.discount)
 
     @property
     def is_trusted(self) -> bool:
@@ -85,6 +93,7 @@ class PackedModel:
         discount = output.discount * (output.discount > 0.5 * model.discount)
         reward = output.reward - (1.0 - discount) * self.idle_value
         value = output.value - self.idle_value
+        value -= LEAF_COST * np.abs(value)
         logits = output.prior_logits
         legal = logits > logits.max(1, keepdims=True) - ILLEGAL_PENALTY / 2
 

@@ -3,18 +3,18 @@
 Shapes: `B` episodes, `A` actions, `W` words of a state.
 """
 
-import os
 import zlib
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from mcts.base import BoolArray
-from mcts.graph import Graph, GraphSearch, GraphSettings, Path, run_graph
+from mcts.graph import Graph, GraphSearch, GraphSettings, Path
 from mcts.graph.storage import States, node_bytes
 from muzero.planning.model import PackedModel
 
-DEPTH_WEIGHT = float(os.environ.get("DW", 0.3))
+DEPTH_WEIGHT = 0.6
+MIN_WIDTH = 16
 """See `GraphSettings`."""
 MAX_BYTES = 2**28
 """Limits the graphs that are searched together, and also those that are kept between moves."""
@@ -58,6 +58,8 @@ class Planner:
     Args:
         max_moves: The time limit of an episode.
         keeps_graphs: Whether later searches continue a graph. The weights must then stay the same.
+        least_simulations: An episode that has fewer to spend goes without a plan.
+        is_due: Ends all searches once it returns True.
     """
 
     def __init__(
@@ -68,15 +70,37 @@ class Planner:
         simulations_per_move: int,
         max_moves: int | None,
         keeps_graphs: bool,
+        least_simulations: int = 1,
+        is_due: Callable[[], bool] = lambda: False,
     ) -> None:
         self.model = model
         self.num_simulations = num_simulations
+        self.total_simulations = 0
+        """Of all searches so far."""
+        self.was_interrupted = False
+        """Whether `is_due` has ended a search."""
+        self._least = least_simulations
+        self._is_due = is_due
         self._per_move = simulations_per_move
         self._max_moves = max_moves
         self._keeps_graphs = keeps_graphs
-        self._settings = GraphSettings(discount=model.network.discount, depth_weight=DEPTH_WEIGHT)
+        self._settings = GraphSettings(
+            discount=model.network.discount, depth_weight=DEPTH_WEIGHT, min_width=MIN_WIDTH
+        )
         self._kept: dict[Plan, int] = {}
         """The bytes of each kept graph, from the oldest search to the newest."""
+
+    def limited(self, max_moves: int | None, is_due: Callable[[], bool]) -> "Planner":
+        """Returns a new planner with the same model and budgets, and these limits."""
+        return Planner(
+            self.model,
+            num_simulations=self.num_simulations,
+            simulations_per_move=self._per_move,
+            max_moves=max_moves,
+            keeps_graphs=self._keeps_graphs,
+            least_simulations=self._least,
+            is_due=is_due,
+        )
 
     def update(self, plans: Sequence[Plan], states: States, legal: BoolArray) -> None:
         """Makes each plan start at its episode's state. It is empty if the search finds no way."""
@@ -86,9 +110,12 @@ class Planner:
                 self._release(plan)
             if plan.graph is not None:
                 plan.graph.move(plan.last_action, states[row], legal[row])
+            plan.last_action = None
             move = plan.moves[0] if plan.moves else None
             if move is None or move.key != _key(states[row]) or not legal[row, move.action]:
-                due.append(row)
+                plan.moves = []
+                if self._budget(plan) >= self._least:
+                    due.append(row)
 
         largest = self.num_simulations * node_bytes(legal.shape[1], states.shape[1])
         size = max(MAX_BYTES // largest, 1)
@@ -113,11 +140,15 @@ class Planner:
             path = self._choose(graph)
             plan.moves = [] if path is None else self._moves(path)
             plan.num_simulations += spent
-            if self._keeps_graphs:
+            self.total_simulations += spent
+            self._release(plan)
+            if self._keeps_graphs and not self.was_interrupted:
                 self._keep(plan, graph)
 
     def _run(self, search: GraphSearch) -> None:
-        run_graph(search, self.model)
+        while not self.was_interrupted and (edges := search.select()) is not None:
+            search.update(self.model.step(*edges))
+            self.was_interrupted = self._is_due()
 
     def _choose(self, graph: Graph) -> Path | None:
         path = graph.best_path()
@@ -141,14 +172,13 @@ class Planner:
         return left if left > 0 else None
 
     def _keep(self, plan: Plan, graph: Graph) -> None:
-        self._kept.pop(plan, None)
         self._kept[plan] = graph.nbytes
         plan.graph = graph
         while sum(self._kept.values()) > MAX_BYTES:
             self._release(next(iter(self._kept)))
 
     def _release(self, plan: Plan) -> None:
-        del self._kept[plan]
+        self._kept.pop(plan, None)
         plan.graph = None
 
 

@@ -33,10 +33,13 @@ from muzero.evaluation.saved_tree import SavedTree
 from muzero.inference.revisits import RevisitCost, make_revisit_cost
 from muzero.inference.rules import SearchModel, plant_roots
 from muzero.inference.slots import Slots
+from muzero.planning.episodes import EpisodePlans
+from muzero.planning.planner import Plan
 from muzero.play.analysis import Analysis
 from muzero.play.errors import RequestError
 from muzero.play.position import MadeMove
 from muzero.runtime.assembly.components import Builder
+from muzero.runtime.assembly.plans import PLANNING_ROWS, episode_plans
 from muzero.runtime.assembly.searches import search_settings
 from muzero.runtime.players import acting_weights, agent_player, open_checkpoint
 
@@ -136,6 +139,10 @@ class Analyst:
         self._model: SearchModel | None = None
         self._slots: Slots
         self._revisits: RevisitCost | None = None
+        self._plans: EpisodePlans | None = None
+        if builder.config.evaluation.graph_simulations:
+            planned = builder.network_model(PLANNING_ROWS, 2)
+            self._plans = episode_plans(builder.config, builder.spec, planned)
         self._weights: Mapping[str, Tensor] = {}
         self._step: int | None = None
         self._num_simulations = 0
@@ -166,6 +173,24 @@ class Analyst:
     def reseed(self, seed: int) -> None:
         """Reseed the noise for a new episode, so that the same seed gives the same play."""
         self._noise.reseed(seed)
+
+    def plan(
+        self, seen: AgentInput, step: int, plan: Plan, is_cancelled: Callable[[], bool]
+    ) -> None:
+        """Update the plan of an episode, if the agent searches a graph; otherwise empty it."""
+        if self._plans is None:
+            return
+        deadline = self._clock() + self.time_limit
+        with self._exclusive():
+            self._load(step)
+            if not self._plans.is_trusted:
+                plan.moves = []
+                return
+            planner = self._plans.planner.limited(
+                self.builder.spec.max_episode_steps,
+                lambda: is_cancelled() or self._clock() >= deadline,
+            )
+            planner.update([plan], planner.model.observe(seen.observation), seen.legal)
 
     def analyse(
         self,
@@ -326,7 +351,8 @@ class Analyst:
             # A run that is still training deletes old checkpoints.
             raise RequestError("unknown", f"checkpoint {step} cannot be loaded: {error}") from error
         self._step = None  # stays None until every model has the new weights
-        for model in (self._unroller, self._model):
+        planned = None if self._plans is None else self._plans.planner.model.network
+        for model in (self._unroller, self._model, planned):
             if model is not None:
                 model.load(self._weights, step)
         self._step = step

@@ -13,6 +13,7 @@ from muzero.envs.task.loops import MEMORY, Keys
 from muzero.evaluation.repeats import move_keys, with_moves
 from muzero.inference.revisits import no_memories
 from muzero.metrics.png import png_url
+from muzero.planning.planner import Plan
 from muzero.play.analysis import Analysis
 from muzero.play.analyst import MAX_SIMULATIONS, AgentInput, Analyst
 from muzero.play.errors import RequestError, Versioned
@@ -181,10 +182,24 @@ class Episode(Versioned):
                 self._moves,
             )
             step, num_simulations = self.step, self.num_simulations
-        return self.analyst.analyse(seen, step, num_simulations, lambda: self.version != version)
+            if self._planned_step != step:  # the graph holds the predictions of other weights
+                self._plan = Plan(num_moves=len(self.actions))
+                self._planned_step = step
+            plan = self._plan
+            if plan.num_moves < len(self.actions):
+                plan.advance(self.actions[-1])
+
+        def is_cancelled() -> bool:
+            return self.version != version
+
+        self.analyst.plan(seen, step, plan, is_cancelled)
+        allowed = [plan.moves[0].action] if plan.moves else None
+        return self.analyst.analyse(seen, step, num_simulations, is_cancelled, allowed=allowed)
 
     def _begin(self) -> None:
         self.analyst.reseed(self.seed)
+        self._plan = Plan()
+        self._planned_step = self.step
         self.scene = self._thread.submit(self._stage.reset, self.seed).result()
         self._stack.reset_rows(np.ones(1, np.bool_), self.scene.frame[None])
         self.analysis, self.actions, self.values = None, [], []
@@ -201,6 +216,7 @@ class Episode(Versioned):
         tree, past = analysis.tree, self.actions[-PAST_MOVES:]
         (played,) = (node for node in tree.children(ROOT_INDEX) if tree.move(node) == past[-1])
         plan = [tree.move(node) for node in tree.line(played, 1 + PLANNED_MOVES)[1:]]
+        plan = [move.action for move in self._plan.moves[1 : 1 + PLANNED_MOVES]] or plan
         image = self.analyst.imagine(self._frames[-len(past) - 1 :], [*past, *plan], self.step)
         return None if image is None else png_url(image)
 

@@ -40,6 +40,8 @@ def result_tables(row: Row) -> list[Table]:
         for statistic, title in _SCORES.items()
         if (name := f"evaluation/score_{statistic}") in row
     }
+    if (solved := row.get("evaluation/success_rate")) is not None:
+        scores["solved"] = f"{solved:.1%}"
     if scores:
         tables.append(Table([*scores], [[*scores.values()]]))
     if exact := {title: f"{row[name] or 0.0:.4f}" for name, title in _EXACT.items() if name in row}:

@@ -166,6 +166,9 @@ class Runtime(ABC):
             return
         search.revisit_cost = 0.0
         search.idle_reward = None
+        # A plan never waits.
+        for role in (self.config.selfplay, self.config.evaluation):
+            role.graph_simulations = 0
         self.evaluations.allows_loops = True
         if (self.run_dir / CONFIG_FILE).is_file():  # a runtime that Python code built may have none
             save_changes(self.config, self.run_dir, self.learner_step)

@@ -141,7 +141,7 @@ def load_agent(
         run_dir: A run directory, `latest`, or a built-in agent such as `builtin:connect_four`.
         step: Learner step of the checkpoint; None uses `checkpoint`.
         num_simulations: Simulations per move; None uses the run's evaluation setting, and 0 acts
-            without search.
+            without search. Any number selects the tree search instead of a graph search.
         batch_size: Number of positions searched at once; larger batches are split.
         device: `auto`, `cpu` or a CUDA device.
         overrides: Changes to the saved settings, such as `env.kwargs.levels=test.txt`. The spaces

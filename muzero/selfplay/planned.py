@@ -14,9 +14,12 @@ from muzero.planning.model import PackedModel
 from muzero.planning.novelty import Explorer
 from muzero.planning.planner import Move, Plan, Planner
 
-MOVES_PER_BUDGET = 64
+MOVES_PER_BUDGET = 256
+EXPLORING_MOVES_PER_BUDGET = 64
 """An episode earns its budget of simulations again in this many moves."""
-ENOUGH_REWARDS = 128
+SEARCHES_PER_BUDGET = 8
+"""Smaller searches for rewards would batch poorly, and add little to the tree search."""
+ENOUGH_REWARDS = 16
 """The fraction of the games that explore falls to 0 with this many rewards."""
 
 
@@ -30,13 +33,14 @@ class PlannedMoves:
     def __init__(
         self, model: PackedModel, num_games: int, num_simulations: int, max_moves: int | None
     ) -> None:
-        per_move = -(-num_simulations // MOVES_PER_BUDGET)
+        per_move = -(-num_simulations // EXPLORING_MOVES_PER_BUDGET)
         self._model = model
         self._explorer = Explorer(model, num_simulations, per_move)
         self._planner = Planner(
             model,
             num_simulations=num_simulations,
-            simulations_per_move=per_move,
+            simulations_per_move=-(-num_simulations // MOVES_PER_BUDGET),
+            least_simulations=num_simulations // SEARCHES_PER_BUDGET,
             max_moves=max_moves,
             keeps_graphs=False,
         )

@@ -75,6 +75,7 @@ ELSEWHERE = {
     "SearchConfig.num_chance_samples",  # with the rules of such a game: test_gym_simulator
     "LearnerConfig.imagination_interval",  # with action values: test_action_values
     "LearnerConfig.imagination_weight",  # with action values: test_action_values
+    "LearnerConfig.end_priority",  # on a grid: tests/planning
     "LearnerConfig.novelty_bonus",
     "LearnerConfig.reweights_imagination",
     "LearnerConfig.clipped_double_q",

@@ -71,6 +71,7 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
         evaluation.games = arguments.games
     if arguments.simulations is not None:
         evaluation.num_simulations = arguments.simulations
+        evaluation.graph_simulations = 0
     if arguments.exhaustive is not None:
         evaluation.exhaustive = arguments.exhaustive
     check_for_playing(config)
@@ -90,6 +91,8 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
         f"{builder.spec.name}, learner step {version}, {most}{simulations} simulations per move; "
         f"run {run_dir}"
     )
+    if simulations and evaluation.graph_simulations:
+        print(f"a trusted model plans with up to {evaluation.graph_simulations:,} more per episode")
     print(conditions(builder.config.env))
     if arguments.positions is not None:
         from muzero.cli.evaluate.positions import evaluate_at_positions, position_files
@@ -218,6 +221,9 @@ def _evaluated(
     if seeds is None or len(seeds) == 1:
         return _one_object(results[0])
     every = [as_metrics(reports) for reports in results]
+    if any("evaluation/success_rate" in metrics for metrics in every):
+        for metrics in every:  # an environment may mention success only when there is one
+            metrics.setdefault("evaluation/success_rate", 0.0)
     spread = {name: _spread([metrics[name] for metrics in every]) for name in every[0]}
     for name, figures in spread.items():
         line = ", ".join(f"{figure} {value:.4g}" for figure, value in figures.items())
@@ -247,7 +253,8 @@ def describe(report: dict[str, Any]) -> str:
 
         names = {"mean": "mean", "std": "std", "min": "min", "iqm": "IQM"}
         scores = ", ".join(f"{title} {format_score(report[key])}" for key, title in names.items())
-        return f"{report['episodes']} episodes: {scores}"
+        solved = f", {report['success_rate']:.1%} solved" if "success_rate" in report else ""
+        return f"{report['episodes']} episodes: {scores}{solved}"
     results = ", ".join(
         f"{report[counts]} {word} [{{:.2f}}, {{:.2f}}]".format(*report[f"{rate}_rate_interval"])
         for counts, word, rate in (

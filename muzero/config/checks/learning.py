@@ -19,6 +19,7 @@ def learning_problems(config: Config, facts: Facts) -> Iterator[str]:
     yield from _ownership(config, facts)
     yield from _reanalyze(config)
     yield from _revisits(config, facts)
+    yield from _graph_search(config)
 
 
 def _augmentation(config: Config) -> Iterator[str]:
@@ -203,6 +204,23 @@ def _revisits(config: Config, facts: Facts) -> Iterator[str]:
         yield (
             f"search.revisit_cost is {config.search.revisit_cost:g}, which needs one player and "
             "discrete actions; set it to 0"
+        )
+
+
+def _graph_search(config: Config) -> Iterator[str]:
+    has_model = config.network.has_grid and config.search.dynamics == "learned"
+    for role in ("selfplay", "reanalyze", "evaluation"):
+        if (count := getattr(config, role).graph_simulations) and not has_model:
+            yield (
+                f"{role}.graph_simulations is {count}, which needs algorithm=muzero on a "
+                "single-player grid and search.dynamics=learned (docs/puzzles.md); set it to 0"
+            )
+    if config.selfplay.graph_simulations and (
+        config.selfplay.reuse_subtree or config.search.pipelined
+    ):
+        yield (
+            f"selfplay.graph_simulations is {config.selfplay.graph_simulations}, which is not "
+            "supported with selfplay.reuse_subtree or search.pipelined; set it to 0"
         )
 
 

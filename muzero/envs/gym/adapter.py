@@ -18,7 +18,7 @@ from muzero.envs.base import IS_ALLOWED
 from muzero.envs.gym.actions import GymActions
 from muzero.envs.gym.creation import describe_error, make_gym
 from muzero.envs.gym.frames import MASK
-from muzero.envs.gym.info import INFO, InfoReader
+from muzero.envs.gym.info import INFO, InfoReader, success_of
 from muzero.envs.gym.masks import METHOD
 from muzero.envs.gym.minatar import is_minatar
 from muzero.envs.gym.parts import encode_action, make_frames
@@ -279,6 +279,10 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         with contextlib.suppress(Exception):  # it is broken already
             self.env.close()
         self.attach(make_gym(self._config))
+
+    def success(self) -> float:
+        """Returns the `success_of` the last step."""
+        return success_of(self._last_info or {})
 
     def attach(self, env: gymnasium.Env[Any, Any]) -> None:
         """Replaces the wrapped environment with another instance of it."""

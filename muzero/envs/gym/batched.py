@@ -210,6 +210,10 @@ class GymEnv:
             info=info,
         )
 
+    def successes(self) -> Sequence[float]:
+        """Returns 1, 0 or NaN for the last step of each environment; see `SolvableEnv`."""
+        return self._rows.successes()
+
     def states(self, rows: Sequence[int]) -> list[RunningEnv] | None:
         """Returns the live states of the environments `rows`; None if they run in subprocesses."""
         return self._rows.states(rows) if isinstance(self._rows, LoopRows) else None

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from math import prod
+from numbers import Real
 from typing import Any
 
 import numpy as np
@@ -11,6 +12,18 @@ from muzero.envs.base import FloatArray, InfoShapes
 
 INFO = "info_targets"
 """The entry of an adapted environment's `info` that holds the selected values."""
+SUCCESS = "is_success"
+"""The entry that says whether a task is solved. `success` is read too."""
+
+
+def success_of(info: Mapping[str, Any]) -> float:
+    """Returns 1 or 0 if `info` says whether the task is solved, and otherwise NaN."""
+    value = info.get(SUCCESS, info.get("success"))
+    if value is None:
+        return np.nan
+    if isinstance(value, np.ndarray) and value.size == 1:
+        value = value.item()
+    return float(value > 0) if isinstance(value, Real | np.bool_) else np.nan
 
 
 class InfoReader:

@@ -20,6 +20,7 @@ from muzero.envs.adapter_checks import check_actions, steps_at_start
 from muzero.envs.base import BoolArray, EnvSpec, FloatArray, TimeStep
 from muzero.envs.gym.adapter import Row
 from muzero.envs.gym.creation import describe_error, make_simulator
+from muzero.envs.gym.info import SUCCESS, success_of
 from muzero.envs.gym.parts import encode_action
 from muzero.envs.gym.simulator import (
     Info,
@@ -129,6 +130,10 @@ class SimulatedEnv:
         for block in self._blocks:
             block.simulator.env.close()
 
+    def successes(self) -> Sequence[float]:
+        """Returns 1, 0 or NaN for the last step of each environment; see `SolvableEnv`."""
+        return [each for block in self._blocks for each in block.successes][: self.batch_size]
+
     def _joined(self, steps: Sequence[TimeStep]) -> TimeStep:
         arrays: dict[str, Any] = {}
         for name in (field.name for field in fields(TimeStep)):
@@ -168,6 +173,7 @@ class _Block:
         self._had_mask = np.zeros(self._size, np.bool_)
         self._uses_masks = bool(simulator.has_mask_method.any())  # otherwise steps skip that work
         self._has_warned = False
+        self.successes = np.full(self._size, np.nan)
 
     def reset(self, seed: int) -> TimeStep:
         self._rng = np.random.default_rng(seed)
@@ -199,6 +205,7 @@ class _Block:
         needs_mask = ~own_end | (mode is AutoresetMode.SAME_STEP)
         self._read_masks(stepped.observation, stepped.info, needs_mask)
         info = self._info(stepped.info, own_end)
+        self._read_successes(stepped.info, ended & ~was_idle, was_reset)
         final_frame = frame.copy() if truncated.any() else None
         final_legal = None
         if final_frame is not None:
@@ -328,6 +335,12 @@ class _Block:
                 for row in range(self._size)
             ]
         )
+
+    def _read_successes(self, info: Info, ended: BoolArray, was_reset: BoolArray) -> None:
+        self.successes[:] = np.nan
+        if info.keys() & {SUCCESS, "success", "final_info"}:
+            for row in np.flatnonzero(ended).tolist():
+                self.successes[row] = success_of(info_of(info, row, is_final=was_reset[row]) or {})
 
     def _check_step(self, stepped: Stepped) -> None:
         for name, array in zip(

@@ -88,6 +88,10 @@ class LoopRows:
         stacked = np.stack(targets) if targets else None
         return positions, (np.array(rewards, np.float64), terminated, truncated, stacked)
 
+    def successes(self) -> Sequence[float]:
+        """Returns `Row.success` of each environment."""
+        return [row.success() for row in self._rows]
+
     def states(self, rows: Sequence[int]) -> list[RunningEnv]:
         """Returns the live states of the environments at the indices `rows`."""
         return [self._rows[row].running() for row in rows]
@@ -162,6 +166,11 @@ class AsyncRows:
         """Plays `actions[B]`."""
         frame, reward, terminated, truncated, infos = self._envs.step(actions)
         return self._positions(frame, infos), (reward, terminated, truncated, infos.get(INFO))
+
+    @deferring_stops()
+    def successes(self) -> Sequence[float]:
+        """Returns `Row.success` of each environment."""
+        return self._envs.call("success")
 
     @deferring_stops()
     def close(self) -> None:

@@ -3,13 +3,14 @@
 Shapes: `B` environments.
 """
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
 import numpy as np
 
 from muzero.envs.actions import ActionArray
-from muzero.envs.base import BatchedEnv, BoolArray, EnvSpec, PausableEnv, TimeStep
+from muzero.envs.base import BatchedEnv, BoolArray, EnvSpec, PausableEnv, SolvableEnv, TimeStep
 from muzero.envs.sprites.tracker import SpriteTracker, as_screens
 
 
@@ -55,6 +56,13 @@ class SpriteEnv:
         self._is_running &= ~rows
         if isinstance(self._screens, PausableEnv):
             self._screens.pause_games(rows)
+
+    def successes(self) -> Sequence[float]:
+        """Returns those of the screens' environments; see `SolvableEnv`."""
+        screens = self._screens
+        return (
+            screens.successes() if isinstance(screens, SolvableEnv) else [np.nan] * self.batch_size
+        )
 
     def state(self) -> dict[str, Any]:
         """Returns the state of the environments and of their trackers."""

@@ -60,6 +60,8 @@ class TaskDescription(Properties):
     """Random moves from which the properties were measured."""
     has_finished: bool = True
     """Whether those included a whole episode."""
+    draws_random_numbers: bool = False
+    """Whether a move on a grid did, which suggests chance even if no position was repeated."""
     game: Derived | None = None
     """The conversion for two players."""
     entities: Grid | Table | Sprites | None = None

@@ -192,6 +192,7 @@ class Probe:
             mean_reward=played.mean_reward,
             num_steps=played.num_steps,
             has_finished=played.finished > 0.0,
+            draws_random_numbers=played.draws_random_numbers,
         )
         env = config.env
         if not isinstance(env, GymConfig) or env.num_players > 1:

@@ -4,6 +4,7 @@ Shapes: `B` games played at once, `T` steps.
 """
 
 import math
+import operator
 from dataclasses import dataclass, field, replace
 from itertools import compress
 from typing import Any
@@ -17,6 +18,7 @@ from muzero.envs.layout import frame_values
 from muzero.envs.normalization import Moments
 from muzero.envs.registry import make_env
 from muzero.envs.stacking import FrameStack
+from muzero.envs.task.draws import generator_positions
 from muzero.envs.task.grid import grid_channels
 from muzero.envs.task.hidden_state import MOST_FEATURES, Trace
 from muzero.envs.task.loops import LoopFinder, Loops, joined
@@ -60,6 +62,8 @@ class RandomPlay:
     """None with stacking or continuous actions."""
     trace: Trace | None = field(default=None, repr=False)
     """The first steps, if an observation is one short vector."""
+    draws_random_numbers: bool = False
+    """On a grid or table, whether a move that ended no episode was seen to do so."""
 
     @property
     def num_steps(self) -> int:
@@ -146,6 +150,7 @@ def play_randomly(
     else:
         measures = env.spec.frame_dtype == np.float32
     moments, has_illegal_actions = None, False
+    draws = False
     layout = env.spec.layout
     steps: list[tuple[npt.NDArray[Any], ...]] = []
     num_kept = _num_kept_steps(env.spec)
@@ -173,9 +178,14 @@ def play_randomly(
                 moments.add(frame_values(env.spec.layout, frame[playing]))
             actions = env.spec.actions.random_moves(now.legal, rng)
             previous = now
+            is_watched = len(steps) * num_rows < num_kept and isinstance(config, GymConfig)
+            generators = generator_positions(env) if is_watched and not draws else None
             now = env.step(actions)
             ended = now.terminated | now.truncated
             finished |= ended
+            if generators is not None:
+                drew = map(operator.ne, generators, generator_positions(env))
+                draws = any(compress(drew, [*~ended, not ended.any()]))
             if len(steps) * num_rows < num_kept:
                 before, after = (
                     frame_values(layout, each).reshape(num_rows, -1) for each in (frame, now.frame)
@@ -217,6 +227,7 @@ def play_randomly(
         steps=tuple(map(np.concatenate, zip(*steps, strict=True))) if steps else None,
         loops=joined(loops) if loops else None,
         trace=Trace(*map(np.stack, zip(*traced, strict=True))) if traced else None,
+        draws_random_numbers=draws,
     )
 
 

@@ -9,7 +9,7 @@ from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.base import EnvSpec
 from muzero.envs.seats import SeatFrames
-from muzero.evaluation.agent import Positions
+from muzero.evaluation.translator import Positions
 
 
 class SeatTranslator:

@@ -108,6 +108,11 @@ class GridNetwork(ScalarNetwork):
         self.register_buffer("intervals", torch.tensor(grid.intervals), persistent=False)
         self.tiles = TileCodes(grid) if isinstance(grid, TiledGrid) else None
 
+    @torch.no_grad()
+    def start_values_at(self, value: float) -> None:
+        """Makes the untrained network predict this value."""
+        self.prediction.get_parameter("value_output.bias").copy_(value / self.unit)
+
     def to_state(self, observation: Tensor) -> Tensor:
         """Converts observations `[B, *O]` to states `[B, S]`."""
         numbers = self.numbers(observation if self.tiles is None else self.tiles(observation))

@@ -18,6 +18,7 @@ from muzero.envs.base import OWNERSHIP, EnvSpec
 from muzero.envs.registry import make_env, make_rules, make_spec
 from muzero.envs.task.conversion import ConversionCheck
 from muzero.evaluation.agent import Agent
+from muzero.evaluation.planning_agent import PlanningAgent
 from muzero.inference.chance_rules import ChanceRulesModel
 from muzero.inference.entity_models import EntityModel
 from muzero.inference.entity_rules import EntityRulesModel
@@ -35,7 +36,9 @@ from muzero.learner.losses.registry import requirements
 from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.chance import StochasticNetwork
 from muzero.network.factory import make_network
+from muzero.network.grids.network import GridNetwork
 from muzero.network.models import num_chance_codes
+from muzero.planning.model import idle_value
 from muzero.replay.augment import SymmetryAugmenter
 from muzero.replay.buffer import ReplayBuffer
 from muzero.replay.segments import head_length, tail_length
@@ -43,6 +46,7 @@ from muzero.runtime.assembly.devices import choose_device
 from muzero.runtime.assembly.initial_weights import load_initial_weights
 from muzero.runtime.assembly.league import join_league
 from muzero.runtime.assembly.networks import network_spec
+from muzero.runtime.assembly.plans import PLANNING_ROWS, episode_plans
 from muzero.runtime.assembly.replays import make_replay
 from muzero.runtime.assembly.samples import num_samples, slots_maker, with_known_depth, with_samples
 from muzero.runtime.assembly.searches import search_settings
@@ -114,6 +118,11 @@ class Builder:
             weight = self.config.learner.ownership_loss_weight
             network.auxiliary_losses["ownership"] = OwnershipLoss(
                 network.latent_shape, board, weight
+            )
+        if isinstance(network, GridNetwork) and self.config.reanalyze.graph_simulations:
+            # With a cost per move, a value of 0 would draw the searches into every dead end.
+            network.start_values_at(
+                idle_value(self.config.search.idle_reward, self.config.targets.gamma)
             )
         load_initial_weights(network, self.config.init_from)
         return network
@@ -320,7 +329,7 @@ class Builder:
 
         Args:
             num_simulations: None uses `evaluation.num_simulations`, or else the search's. 0 plays
-                the network's policy without a search.
+                the network's policy without a search. Any number replaces a graph search.
         """
         if num_simulations:
             self.algorithm.require("search", f"A search with {num_simulations} simulations")
@@ -329,6 +338,7 @@ class Builder:
 
     def searching_agent(self, batch_size: int, num_simulations: int | None) -> Agent:
         """Builds the agent of an algorithm that searches."""
+        plans = num_simulations is None and self.config.evaluation.graph_simulations > 0
         if num_simulations is None:
             num_simulations = self.config.evaluation.num_simulations
         settings = None
@@ -337,8 +347,16 @@ class Builder:
                 num_simulations, stop_early=self.config.evaluation.stop_early
             )
         rows = max(batch_size, SPRITE_ROWS) if self.spec.sprites else batch_size
-        return Agent(
-            self.model(rows, 0 if settings is None else settings.num_simulations),
+        rows = max(rows, PLANNING_ROWS) if plans else rows
+        model = self.model(rows, 0 if settings is None else settings.num_simulations)
+        make: Callable[..., Agent] = Agent
+        if plans and settings is not None:
+            make = partial(
+                PlanningAgent,
+                plans=episode_plans(self.config, self.spec, cast("LocalModel", model)),
+            )
+        return make(
+            model,
             settings,
             num_actions=self.spec.num_actions,
             batch_size=batch_size,

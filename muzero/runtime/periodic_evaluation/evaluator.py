@@ -37,6 +37,8 @@ MAX_ROWS = 256
 _PICTURE_BRANCH = 2**31 + 1  # of the evaluation seed; the ladder uses 2**31
 _RATES = {"wins": "win_rate", "draws": "draw_rate", "losses": "loss_rate"}
 _EXACT, _RETURNS = ("nash_conv", "exploitability"), ("mean_return", "standard_error")
+SHORT_PLANS = 4_096
+"""About the simulations that the tree search spends on an episode."""
 _SCORES = {"mean": "score_mean", "std": "score_std", "min": "score_min", "iqm": "score_iqm"}
 Reports = Callable[[int, Path | None], list[dict[str, Any]]]
 """Evaluates an agent with a seed, and may write its games to a directory."""
@@ -115,6 +117,15 @@ def for_evaluation(builder: Builder) -> Builder:
     except ValueError as error:
         raise ValueError(f"evaluation.env_kwargs={own} cannot be used: {error}") from error
     return replace(changed, device=builder.device)
+
+
+def with_short_plans(builder: Builder) -> Builder:
+    """Returns the builder for evaluations during training, in which many searches fail."""
+    evaluation = builder.config.evaluation
+    if evaluation.graph_simulations <= SHORT_PLANS:
+        return builder
+    evaluation = replace(evaluation, graph_simulations=SHORT_PLANS)
+    return replace(builder, config=replace(builder.config, evaluation=evaluation))
 
 
 def make_reports(builder: Builder, agent: Agent, env: EnvConfig) -> Reports:
@@ -238,6 +249,8 @@ def as_metrics(reports: Sequence[dict[str, Any]]) -> dict[str, float]:
             metrics["evaluation/simulations_per_move"] = report["simulations_per_move"]
         if "episodes" in report:
             metrics |= {f"evaluation/{name}": report[key] for key, name in _SCORES.items()}
+            if "success_rate" in report:
+                metrics["evaluation/success_rate"] = report["success_rate"]
             continue
         if "nash_conv" in report:
             metrics |= {f"evaluation/{name}": report[name] for name in _EXACT if name in report}

@@ -14,7 +14,12 @@ from muzero.config.schema import Config
 from muzero.host.engine_command import EngineError
 from muzero.report.verdict import Comparison
 from muzero.runtime.assembly.components import Builder
-from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, as_metrics, objective
+from muzero.runtime.periodic_evaluation.evaluator import (
+    RunEvaluator,
+    as_metrics,
+    objective,
+    with_short_plans,
+)
 from muzero.runtime.periodic_evaluation.gatekeeping import Candidate, Match
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
 from muzero.runtime.periodic_evaluation.rating import ELO, ELO_ERROR, make_judge
@@ -84,7 +89,7 @@ def _play_each_other(
 def _measure_both(
     builder: Builder, checkpoints: CheckpointManager, best: int, final: int
 ) -> list[tuple[float, float]]:
-    evaluator = RunEvaluator(builder)
+    evaluator = RunEvaluator(with_short_plans(builder))
     games = builder.config.evaluation.games
     return [_measure(evaluator, checkpoints, step, games) for step in (best, final)]
 

@@ -16,7 +16,12 @@ from muzero.evaluation.pictures import PolicyPictures
 from muzero.host.engine_command import EngineError
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.child import Child, ChildDied
-from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, for_evaluation, make_pictures
+from muzero.runtime.periodic_evaluation.evaluator import (
+    RunEvaluator,
+    for_evaluation,
+    make_pictures,
+    with_short_plans,
+)
 from muzero.runtime.periodic_evaluation.gatekeeping import Candidate, Gatekeeper
 from muzero.runtime.periodic_evaluation.no_progress import ProgressCheck
 from muzero.runtime.periodic_evaluation.rating import Rated, Rating, make_judge, rate
@@ -69,7 +74,7 @@ class EvaluationWorker:
     """
 
     def __init__(self, builder: Builder) -> None:
-        self._builder = builder = for_evaluation(builder)
+        self._builder = builder = with_short_plans(for_evaluation(builder))
         self._evaluator, self._progress = RunEvaluator(builder), ProgressCheck(builder)
         self._allows_loops = False
 
@@ -78,6 +83,7 @@ class EvaluationWorker:
         if task.allows_loops and not self._allows_loops:
             self._allows_loops = True
             self._builder.config.search.revisit_cost = 0.0
+            self._builder.config.evaluation.graph_simulations = 0
             self._evaluator = RunEvaluator(self._builder)
         weights = to_tensors(task.weights)
         try:

@@ -20,6 +20,7 @@ from muzero.train.resolve.budget import MUZERO_EFFORT, Effort, fit_muzero_budget
 from muzero.train.resolve.command import Command, Settings, Unsuitable, block, source_config
 from muzero.train.resolve.data_flow import fit_data_flow
 from muzero.train.resolve.observations import atari_episodes, capacity_limit
+from muzero.train.resolve.puzzles import fit_graph_search, is_puzzle
 from muzero.train.resolve.roles import fit_roles
 from muzero.train.resolve.sizes import fit_simulations, fit_sizes
 
@@ -88,6 +89,8 @@ def fit(command: Command) -> Command:
         settings["reanalyze.max_share"] = reanalyze_share(command.config, per_sample)
     command = command.choose(settings, "training tries actions once each, in many positions")
     command = fit_data_flow(fit_simulations(command), spec)
+    if is_puzzle(command, task):
+        command = fit_graph_search(command, spec.num_actions)
     return command.reject("network.encoder", "env.normalize_observations").with_derived(layout)
 
 

@@ -236,7 +236,9 @@ class ScalarTerms(Objective[Predictions]):
         each = sum(loss.parts[name].each[0] for name in TRANSITION_LOSSES if name in loss.parts)
         assert isinstance(each, Tensor)
         each = each.clamp(0.0, HIGHEST_PRIORITY)
-        return each + 0.5 * each @ _normalized(inputs.weight)
+        ends = 1.0 - inputs.observation_mask[0]
+        bonus = self.config.end_priority * ends / ends.sum().clamp(min=1.0).square()
+        return each + 0.5 * each @ _normalized(inputs.weight) + bonus
 
     def metrics(self, loss: Loss, inputs: Inputs) -> dict[str, Tensor]:
         """Adds the accuracy of the values and of the model, and the entropy of the policy."""

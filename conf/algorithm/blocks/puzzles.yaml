@@ -1,0 +1,9 @@
+# Added to entities.yaml for a grid without chance. See docs/puzzles.md.
+selfplay:
+  graph_simulations: 1_024
+
+learner:
+  end_priority: 4.0
+
+evaluation:
+  graph_simulations: 100_000

@@ -1,0 +1,122 @@
+"""The graph search in self-play and reanalyze, and when a new run chooses it."""
+
+from itertools import product
+
+import numpy as np
+import pytest
+
+from muzero.selfplay import planned
+from reanalyze.leases import Roots
+from tests.planning.maze import SHORTEST, START, STEP_COST, TASK, built, moved, use_rules
+from tests.train.layouts import resolved
+
+ROLES = ("selfplay", "reanalyze", "evaluation")
+GREEDY = "selfplay.num_games=2 selfplay.epsilon=0 selfplay.held_action_rate=0"
+
+
+def selfplay(trust):
+    builder, weights = built(GREEDY, trust)
+    games = builder.selfplay()
+    games.model.load(weights, 1)
+    return games
+
+
+def play(games, num_moves):
+    seen = []
+    for _ in range(num_moves):
+        games.play(1)
+        seen.append(games.observation.copy())
+    return np.array(seen)
+
+
+def targets(planes):
+    builder, weights = built("reanalyze.graph_simulations=200")
+    refresher = builder.refresher()
+    refresher.model.load(weights, 1)
+    observation = np.float32([planes.transpose(2, 0, 1)] * 64)
+    return refresher.refresh(Roots(observation, np.ones((64, 4), bool))).imagined
+
+
+def distance(planes):
+    layer = [planes]
+    for depth in range(1, 99):
+        results = [moved(*each) for each in product(layer, range(4))]
+        if any(has_won for _, has_won in results):
+            return depth
+        layer = {each.tobytes(): each for each, _ in results}.values()
+    raise AssertionError
+
+
+def test_reanalyze_backs_up_the_true_values(monkeypatch):
+    use_rules(monkeypatch)
+    records = targets(START)
+    assert 48 <= len(records) <= 96
+    for record in records[::8]:
+        planes = record["state"].reshape(START.shape)
+        discounts = 0.97 ** np.arange(distance(planes))
+        expected = discounts[-1] - STEP_COST * discounts.sum()
+        assert record["value"] == pytest.approx(expected, abs=0.01)
+        following, has_won = moved(planes, record["policy"].argmax())
+        assert has_won or distance(following) == len(discounts) - 1
+
+
+def test_a_dead_end_gets_the_value_of_waiting(monkeypatch):
+    use_rules(monkeypatch, value=1.0)
+    planes = START.copy()
+    planes[2, 1, 0] = False  # a wall before the key
+    np.testing.assert_allclose(targets(planes)["value"], -STEP_COST / 0.03, atol=0.01)
+
+
+def test_self_play_follows_plans_once_rewards_are_known(monkeypatch):
+    use_rules(monkeypatch)
+    monkeypatch.setattr(planned, "ENOUGH_REWARDS", 1)
+    games = selfplay(trust=1.0)
+    arrays, meta = games.state()
+    games.restore(arrays | {"plan_rewards": np.array([1])}, meta)
+    play(games, 2 * SHORTEST)
+    assert games.totals.games == 4
+
+
+def test_exploration_reaches_a_distant_goal_without_values(monkeypatch):
+    use_rules(monkeypatch)
+    games = selfplay(trust=0.0)
+    play(games, 240)
+    assert games.state()[0]["plan_rewards"] > 0
+
+
+def test_restored_self_play_continues_its_plans(monkeypatch):
+    use_rules(monkeypatch)
+    games = selfplay(trust=0.0)
+    play(games, 62)
+    arrays, meta = games.state()
+    assert len(arrays["plan_moves"])
+    restored = selfplay(trust=0.0)
+    assert restored.restore(arrays, meta) is None
+    np.testing.assert_array_equal(play(restored, 30), play(games, 30))
+    assert restored.totals == games.totals
+
+
+@pytest.mark.parametrize(
+    ("task", "settings", "roles"),
+    [
+        (TASK, "", ROLES),
+        (TASK, "reanalyze=off", ("selfplay", "evaluation")),
+        (TASK, "reanalyze.horizon=3", ("selfplay", "evaluation")),
+        (TASK, "selfplay.num_simulations=2", ("reanalyze", "evaluation")),
+        (TASK, "evaluation.num_simulations=8", ("selfplay", "reanalyze")),
+        (TASK, "search.dynamics=rules", ()),
+        (TASK, "search.revisit_cost=0.3", ()),
+        *((f"{TASK} env.kwargs.draws={x}", "", ()) for x in ("np_random", "own", "global")),
+        ("env=gym env.id=tests.grids.games:GridRest-v0", "", ()),
+        ("table", "", ()),
+    ],
+)
+def test_the_graph_search_is_the_default_only_for_puzzles(task, settings, roles):
+    config = resolved(task, settings)
+    assert tuple(role for role in ROLES if getattr(config, role).graph_simulations) == roles
+
+
+@pytest.mark.parametrize("role", ROLES)
+def test_it_is_rejected_without_a_learned_grid(role):
+    with pytest.raises(ValueError, match=f"{role}.graph_simulations is 8.*set it to 0"):
+        resolved(TASK, f"algorithm=muzero search.dynamics=rules {role}.graph_simulations=8")
