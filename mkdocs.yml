@@ -75,6 +75,7 @@ nav:
       - One player:
           - The default algorithm: action_values.md
           - Puzzles and grids: grids.md
+          - Planning in puzzles: puzzles.md
           - Routing and scheduling: tables.md
           - Sample efficiency: sample_efficiency.md
           - Screens of sprites: sprites.md

@@ -100,7 +100,8 @@ class GraphSearch:
             graph = self.graphs[row]
             part = slice(first, first + edges.shape[1])
             graph.reserve(edges.shape[1])
-            kernels.update(graph.arrays, edges[0], edges[1], *[each[part] for each in output])
+            own = Successors._make(each[part] for each in output)
+            kernels.update(graph.arrays, edges[0], edges[1], *own)
             first = part.stop
 
     def _select(self, row: int) -> IntArray:

@@ -89,8 +89,9 @@ def node_bytes(num_actions: int, num_words: int) -> int:
 def enlarged(graph: Arrays, capacity: int) -> Arrays:
     """Returns a copy with room for `capacity` nodes."""
     larger = allocate(capacity, graph.edges.shape[1], graph.states.shape[1])
-    for old, new in zip(graph[:-1], larger[:-1], strict=True):
-        new[: len(old)] = old
+    for name in ("header", "nodes", "edges", "states", "heap"):
+        old = getattr(graph, name)
+        getattr(larger, name)[: len(old)] = old
     _fill_table(larger)
     return larger
 

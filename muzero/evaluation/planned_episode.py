@@ -14,13 +14,11 @@ if TYPE_CHECKING:
 
 
 class PlannedEpisode(NamedTuple):
-    """A complete episode in the real environment."""
+    """The moves played in the real environment."""
 
     actions: list[int]
     """The trainer's actions."""
     score: float
-    was_hurried: bool
-    """Whether the time ran out during a search."""
 
 
 def play_planned(
@@ -29,8 +27,14 @@ def play_planned(
     instance: Instance,
     max_moves: int,
     is_due: Callable[[], bool],
+    *,
+    must_finish: bool,
 ) -> PlannedEpisode:
-    """Plays an episode. Without a plan, or once `is_due` ends the searches, the policy moves."""
+    """Plays an episode. Without a plan, the policy moves.
+
+    Args:
+        must_finish: Whether to play on after `is_due` has ended the searches.
+    """
     translator = agent.translator
     assert translator is not None
     planner = agent.plans.planner.limited(max_moves, is_due)
@@ -43,6 +47,8 @@ def play_planned(
         seen = translator.position(observation, info)
         legal = np.ones((1, agent.num_actions), np.bool_) if seen.legal is None else seen.legal
         planner.update([plan], planner.model.observe(seen.observation), legal)
+        if not must_finish and (planner.was_interrupted or (not plan.moves and is_due())):
+            break
         if plan.moves:
             actions.append(plan.moves[0].action)
         else:
@@ -54,4 +60,4 @@ def play_planned(
         observation, reward, terminated, truncated, info = env.step(action)
         score += float(reward)
         is_over = terminated or truncated
-    return PlannedEpisode(actions, score, planner.was_interrupted)
+    return PlannedEpisode(actions, score)

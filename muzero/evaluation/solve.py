@@ -130,7 +130,7 @@ def solve(
         if plan is None:
             raise
         logger.info("solve searches only the learned model: %s", error)
-        planned = plan()
+        planned = plan(must_finish=True)
         actions = translator.named(np.array(planned.actions)).tolist()
         return Solution(actions, *_replay(env, instance, actions, planned.score), False, 0)
 
@@ -143,16 +143,18 @@ def solve(
     )
     if (known := agent.best_episode) and known.start == start_key(frame):
         search.follow(known.actions)
+
+    def is_due() -> bool:
+        return search.best is not None and clock() >= deadline
+
     if plan is not None:
-        search.run(1, by_value=False, is_due=lambda: False, waits=True)
-        # An interrupted search would make the result depend on the time in no fixed order.
-        if not (planned := plan()).was_hurried:
-            search.follow(planned.actions)
+        search.run(1, by_value=False, is_due=is_due, waits=True)
+        search.follow(plan(must_finish=False).actions)
 
     exhaustive = ExhaustiveSearch(
         cast("GymRules", rules), max_moves, MAX_WIDTH, lambda: clock() >= deadline
     )
-    is_small = _widen(search, lambda: search.best is not None and clock() >= deadline)
+    is_small = _widen(search, is_due)
     optimum = exhaustive.run(start) if is_small else None
     is_optimal = False
     if optimum is not None and (time_limit or len(optimum) < max_moves):  # or it would never end

@@ -36,7 +36,7 @@ class EpisodePlans:
         if self._version != model.network.version:
             self._version = model.network.version
             self.clear()
-        plans = [self._plans.pop(name, None) or Plan() for name in episodes]
+        plans = [self._plans.pop(name, Plan()) for name in episodes]
         self._plans.update(zip(episodes, plans, strict=True))
         while len(self._plans) > max(MOST_PLANS, len(plans)):
             del self._plans[next(iter(self._plans))]

@@ -39,7 +39,7 @@ from muzero.play.analysis import Analysis
 from muzero.play.errors import RequestError
 from muzero.play.position import MadeMove
 from muzero.runtime.assembly.components import Builder
-from muzero.runtime.assembly.plans import PLANNING_ROWS, episode_plans
+from muzero.runtime.assembly.plans import PLANNING_ROWS, agent_plans, episode_plans
 from muzero.runtime.assembly.searches import search_settings
 from muzero.runtime.players import acting_weights, agent_player, open_checkpoint
 
@@ -140,7 +140,7 @@ class Analyst:
         self._slots: Slots
         self._revisits: RevisitCost | None = None
         self._plans: EpisodePlans | None = None
-        if builder.config.evaluation.graph_simulations:
+        if agent_plans(builder.config):
             planned = builder.network_model(PLANNING_ROWS, 2)
             self._plans = episode_plans(builder.config, builder.spec, planned)
         self._weights: Mapping[str, Tensor] = {}

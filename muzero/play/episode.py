@@ -38,6 +38,9 @@ class Episode(Versioned):
         RequestError: If the checkpoint does not exist, or `num_simulations` is out of range.
     """
 
+    _plan: Plan
+    _planned_step: int
+
     def __init__(self, analyst: Analyst, *, step: int, num_simulations: int, seed: int = 0) -> None:
         super().__init__()
         analyst.check_simulations(num_simulations)

@@ -12,12 +12,14 @@ from muzero.evaluation.atari_scores import human_normalised, published_agents, r
 
 Run = dict[str, Any]
 AGGREGATES = {"mean": "Mean", "median": "Median", "iqm": "Interquartile mean"}
+BUDGETS = {"ray": "500000steps"}
 COMPARED = ("SPR", "MuZero", "EfficientZero")
 
 
 def atari_rows(runs: list[Run], kind: str) -> list[list[str]]:
     """Returns the table of the `games`, of their `aggregates`, or of the `ablation`."""
-    runs = [run for run in runs if run["task"] in GAMES and run["budget"] == "steps"]
+    runs = [run for run in runs if run["task"] in GAMES]
+    runs = [run for run in runs if run["budget"] == BUDGETS.get(run["agent"], "steps")]
     return {"games": _games, "aggregates": _aggregates, "ablation": _ablation}[kind](runs)
 
 
@@ -86,6 +88,7 @@ def _ablation(runs: list[Run]) -> list[list[str]]:
         "Without the model": _by_game(runs, "no_model"),
         "Without reanalyze": _by_game(runs, "no_reanalyze"),
         "Sticky actions": _by_game(runs, "sticky"),
+        "500,000 steps on Ray": _by_game(runs, "ray"),
     }
     columns = {title: scores for title, scores in columns.items() if scores}
     rows = [["Game", *columns]]

@@ -65,8 +65,15 @@ def test_a_small_budget_is_renewed_with_each_move():
     assert len(play(agent)) < 60
 
 
-@pytest.mark.parametrize("options", [{"trust": 0.5}, {"num_simulations": 64}])
-def test_distrust_or_stated_simulations_select_the_tree(options):
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"trust": 0.5},
+        {"num_simulations": 64},
+        {"settings": "search.dynamics=rules evaluation.graph_simulations=8"},
+    ],
+)
+def test_distrust_stated_simulations_or_the_rules_select_the_tree(options):
     agent = agent_of(**options)
     assert sum(agent.choose(*agent.make_env().reset()).visits.values()) == 64
 

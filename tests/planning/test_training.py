@@ -1,10 +1,13 @@
 """The graph search in self-play and reanalyze, and when a new run chooses it."""
 
 from itertools import product
+from types import SimpleNamespace
 
 import numpy as np
 import pytest
+import torch
 
+from muzero.learner.losses.changes.scalar import ScalarTerms
 from muzero.selfplay import planned
 from reanalyze.leases import Roots
 from tests.planning.maze import SHORTEST, START, STEP_COST, TASK, built, moved, use_rules
@@ -77,6 +80,7 @@ def test_self_play_follows_plans_once_rewards_are_known(monkeypatch):
     assert games.totals.games == 4
 
 
+@pytest.mark.medium
 def test_exploration_reaches_a_distant_goal_without_values(monkeypatch):
     use_rules(monkeypatch)
     games = selfplay(trust=0.0)
@@ -117,6 +121,23 @@ def test_the_graph_search_is_the_default_only_for_puzzles(task, settings, roles)
 
 
 @pytest.mark.parametrize("role", ROLES)
-def test_it_is_rejected_without_a_learned_grid(role):
+def test_it_is_rejected_without_a_grid(role):
     with pytest.raises(ValueError, match=f"{role}.graph_simulations is 8.*set it to 0"):
-        resolved(TASK, f"algorithm=muzero search.dynamics=rules {role}.graph_simulations=8")
+        resolved("table", f"algorithm=muzero {role}.graph_simulations=8")
+
+
+def test_untrained_values_are_those_of_waiting():
+    builder, _ = built()
+    value = builder.network_model(1, 1).values(np.float32([START.transpose(2, 0, 1)]))
+    np.testing.assert_allclose(value, -STEP_COST / 0.03, rtol=1e-4)
+
+
+def test_ends_get_more_priority_the_rarer_they_are():
+    def priorities(continues):
+        terms = SimpleNamespace(config=built()[0].config.learner)
+        loss = SimpleNamespace(parts={"frame_end": SimpleNamespace(each=torch.zeros(1, 3))})
+        inputs = SimpleNamespace(weight=torch.ones(3), observation_mask=torch.tensor([continues]))
+        return ScalarTerms.priorities(terms, loss, inputs).tolist()
+
+    assert priorities([1.0, 0.0, 1.0]) == [0, 4, 0]
+    assert priorities([1.0, 0.0, 0.0]) == [0, 1, 1]

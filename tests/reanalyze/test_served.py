@@ -2,6 +2,7 @@
 
 import threading
 from contextlib import contextmanager
+from dataclasses import replace
 
 import numpy as np
 import pytest
@@ -17,9 +18,12 @@ from tests.train.layouts import resolved
 pytestmark = pytest.mark.medium
 
 
-@pytest.fixture(scope="module", params=["grid", "table", "sprites"])
+@pytest.fixture(
+    scope="module", params=["grid", "grid reanalyze.graph_simulations=0", "table", "sprites"]
+)
 def run(request):
-    builder = Builder.of(resolved(request.param, "reanalyze.batch_size=64 selfplay.num_games=8"))
+    layout, _, own = request.param.partition(" ")
+    builder = Builder.of(resolved(layout, f"reanalyze.batch_size=64 selfplay.num_games=8 {own}"))
     network = builder.network()
     generator = torch.Generator().manual_seed(0)
     for parameter in network.parameters():
@@ -59,7 +63,8 @@ def served(builder, weights):
 
 def test_batched_first_visits_change_no_target(run, monkeypatch):
     builder, weights, replay = run
-    refresher = builder.refresher()
+    imagining = replace(builder.config.reanalyze, graph_simulations=0)
+    refresher = replace(builder, config=replace(builder.config, reanalyze=imagining)).refresher()
     refresher.model.load(weights, 1)
     positions = replay.roots(replay.starts(64))
     calls = []

@@ -91,7 +91,7 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
         f"{builder.spec.name}, learner step {version}, {most}{simulations} simulations per move; "
         f"run {run_dir}"
     )
-    if simulations and evaluation.graph_simulations:
+    if simulations and evaluation.graph_simulations and config.search.dynamics == "learned":
         print(f"a trusted model plans with up to {evaluation.graph_simulations:,} more per episode")
     print(conditions(builder.config.env))
     if arguments.positions is not None:

@@ -208,12 +208,11 @@ def _revisits(config: Config, facts: Facts) -> Iterator[str]:
 
 
 def _graph_search(config: Config) -> Iterator[str]:
-    has_model = config.network.has_grid and config.search.dynamics == "learned"
     for role in ("selfplay", "reanalyze", "evaluation"):
-        if (count := getattr(config, role).graph_simulations) and not has_model:
+        if (count := getattr(config, role).graph_simulations) and not config.network.has_grid:
             yield (
                 f"{role}.graph_simulations is {count}, which needs algorithm=muzero on a "
-                "single-player grid and search.dynamics=learned (docs/puzzles.md); set it to 0"
+                "single-player grid (docs/puzzles.md); set it to 0"
             )
     if config.selfplay.graph_simulations and (
         config.selfplay.reuse_subtree or config.search.pipelined

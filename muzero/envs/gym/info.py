@@ -23,7 +23,7 @@ def success_of(info: Mapping[str, Any]) -> float:
         return np.nan
     if isinstance(value, np.ndarray) and value.size == 1:
         value = value.item()
-    return float(value > 0) if isinstance(value, Real | np.bool_) else np.nan
+    return float(bool(value)) if isinstance(value, Real | np.bool_) else np.nan
 
 
 class InfoReader:

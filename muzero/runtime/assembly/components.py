@@ -46,7 +46,7 @@ from muzero.runtime.assembly.devices import choose_device
 from muzero.runtime.assembly.initial_weights import load_initial_weights
 from muzero.runtime.assembly.league import join_league
 from muzero.runtime.assembly.networks import network_spec
-from muzero.runtime.assembly.plans import PLANNING_ROWS, episode_plans
+from muzero.runtime.assembly.plans import PLANNING_ROWS, agent_plans, episode_plans
 from muzero.runtime.assembly.replays import make_replay
 from muzero.runtime.assembly.samples import num_samples, slots_maker, with_known_depth, with_samples
 from muzero.runtime.assembly.searches import search_settings
@@ -338,7 +338,7 @@ class Builder:
 
     def searching_agent(self, batch_size: int, num_simulations: int | None) -> Agent:
         """Builds the agent of an algorithm that searches."""
-        plans = num_simulations is None and self.config.evaluation.graph_simulations > 0
+        plans = num_simulations is None and agent_plans(self.config)
         if num_simulations is None:
             num_simulations = self.config.evaluation.num_simulations
         settings = None

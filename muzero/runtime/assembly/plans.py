@@ -11,6 +11,11 @@ PLANNING_ROWS = 128
 """The least batch size of a planner's model, since one graph selects many edges at once."""
 
 
+def agent_plans(config: Config) -> bool:
+    """Returns whether the run's agent searches a graph."""
+    return config.evaluation.graph_simulations > 0 and config.search.dynamics == "learned"
+
+
 def episode_plans(config: Config, spec: EnvSpec, model: LearnedModel) -> EpisodePlans:
     """Returns the plans of an agent, as `evaluation.graph_simulations` specifies."""
     evaluation = config.evaluation
