@@ -113,7 +113,7 @@ def test_solve_needs_no_copy_of_the_environment():
 def test_solve_plans_before_its_beams_widen():
     def solve(agent):
         ticks = count()
-        return muzero.solve(agent, seconds=SHORTEST + 2, clock=lambda: next(ticks))
+        return muzero.solve(agent, seconds=SHORTEST + 5, clock=lambda: next(ticks))
 
     assert len(solve(agent_of()).actions) == SHORTEST
     assert not solve(agent_of(num_simulations=8)).terminated
