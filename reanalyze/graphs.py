@@ -13,12 +13,11 @@ import numpy as np
 import numpy.typing as npt
 
 from mcts.base import BoolArray, FloatArray
-from mcts.graph import Graph, GraphSearch, GraphSettings, run_graph
+from mcts.graph import Graph, GraphSearch, run_graph
 from mcts.graph.storage import States
 from muzero.config.replay import ReanalyzeConfig
 from muzero.envs.seats import masked_softmax
 from muzero.planning.model import PackedModel
-from muzero.planning.planner import DEPTH_WEIGHT
 from muzero.replay.imagined import Records, imagined_dtype
 from muzero.replay.storage import RootPositions
 from reanalyze.improvement import Improvement
@@ -34,7 +33,7 @@ def search_graphs(
     model: PackedModel, positions: RootPositions | Roots, config: ReanalyzeConfig
 ) -> Records:
     """Returns about `n` positions with targets, from searches near valuable stored ones."""
-    settings = GraphSettings(discount=model.network.discount, depth_weight=DEPTH_WEIGHT)
+    settings = model.settings
     wanted = len(positions.legal)
     nodes_per_graph = max(config.graph_simulations / positions.legal.sum(1).mean(), 1.0)
     # The observations distinguish the leases that are searched with the same weights.
@@ -90,10 +89,13 @@ def _targets(model: PackedModel, graphs: list[Graph], config: ReanalyzeConfig) -
     legal = np.isfinite(qvalues)
     value = qvalues.max(1)
 
+    # A graph stores no priors, so this is the policy that repeated improvement converges to.
+    temperature = Improvement.of(config, value).temperature * max(1.0 - config.prior_weight, 1e-3)
+
     records = np.zeros(len(states), imagined_dtype(model.grid, legal.shape[1]))
     records["state"] = model.unpack(states)
     records["legal"] = legal
-    records["policy"] = masked_softmax(qvalues / Improvement.of(config, value).temperature, legal)
+    records["policy"] = masked_softmax(qvalues / temperature, legal)
     records["value"] = value
     records["weight"] = 1.0
     return records

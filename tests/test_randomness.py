@@ -68,6 +68,8 @@ def test_scan_detects_global_randomness(line: str) -> None:
 
 
 HARMLESS = {
+    # Only reads their positions, to notice an environment that draws from them.
+    "muzero/envs/task/draws.py": ["random", "np.random.get_state", "np.random.RandomState"],
     # A loaded agent must be unpredictable until it is reseeded. Training never samples with it.
     "muzero/evaluation/seats/agent.py": ["np.random.default_rng"],
     "muzero/envs/open_spiel/batched.py": ["np.random.default_rng"],  # its state is set before use

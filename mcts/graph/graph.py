@@ -18,7 +18,7 @@ UNLIMITED_DEPTH = 2**31 - 1
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class GraphSettings:
-    """The settings of a graph search. With a discount below 1, waiting forever must be worth 0."""
+    """The settings of a graph search."""
 
     discount: float
     """That of an edge which certainly continues the episode."""
@@ -27,6 +27,8 @@ class GraphSettings:
 
     At 1 this is A*. Lower weights are greedier: they find longer paths, in fewer simulations.
     """
+    can_wait: bool = False
+    """Whether waiting forever is worth 0, so that only ends with a higher return count."""
     min_width: int = 1
     """Edges that a graph selects at once from the start. More suit a batch of few graphs."""
     max_bytes: int = 2**27
@@ -71,7 +73,7 @@ class Graph:
         self.arrays = allocate(min(FIRST_CAPACITY, self.max_nodes), len(legal), len(state))
         header = self.arrays.header
         header["greed"] = settings.discount ** (settings.depth_weight - 1.0)
-        header["least_end"] = 0.0 if settings.discount < 1.0 else -np.inf
+        header["least_end"] = 0.0 if settings.can_wait else -np.inf
         self.move(None, state, legal)
 
     def __len__(self) -> int:

@@ -39,6 +39,16 @@ from muzero.inference.slots import EveryAction, Slots
 if TYPE_CHECKING:
     import gymnasium
 
+__all__ = [
+    "PREVIOUS_ACTION",
+    "Agent",
+    "BatchedAgent",
+    "Effort",
+    "KnownEpisode",
+    "Positions",
+    "Translator",
+]
+
 
 class BatchedAgent(Protocol):
     """The interface that players and evaluation need from an agent. `Agent` implements it."""

@@ -3,6 +3,7 @@
 import importlib.util
 from collections.abc import Iterator
 from dataclasses import dataclass, field
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -13,6 +14,7 @@ from muzero.envs.registry import make_spec
 from muzero.envs.rendering import Scene, make_stage
 from muzero.envs.stacking import FrameStack
 from muzero.evaluation.agent import Agent
+from muzero.evaluation.planning_agent import PlanningAgent
 from muzero.host.extras import install_extra
 from muzero.metrics.formatting import format_score
 
@@ -59,12 +61,13 @@ def write_video(path: Path, config: EnvConfig, agent: Agent, *, seed: int) -> Ep
     def frames() -> "Iterator[Image]":
         stack = FrameStack(spec, 1)
         scene = stage.reset(seed)
-        agent.reset()
+        judge = agent.judge
+        if isinstance(agent, PlanningAgent):
+            agent.reset()
+            judge = partial(agent.judge, episodes=[0])
         stack.reset_rows(np.ones(1, np.bool_), scene.frame[None])
         while not scene.is_over:
-            actions, values = agent.judge(
-                stack.observation, scene.legal[None], scene.states, episodes=[0]
-            )
+            actions, values = judge(stack.observation, scene.legal[None], scene.states)
             log.values.append(float(values[0]))
             log.actions.append(stage.named(actions[0]))
             yield _draw(scene, log)

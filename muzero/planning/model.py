@@ -9,13 +9,15 @@ import numpy as np
 import numpy.typing as npt
 
 from mcts.base import BoolArray, FloatArray, IntArray, Selection
-from mcts.graph import Successors
+from mcts.graph import GraphSettings, Successors
 from mcts.graph.storage import States
 from muzero.inference.entity_models import LearnedModel
 from muzero.network.base import ILLEGAL_PENALTY
 from muzero.network.changes.scalar import unread_latents
 
 WORD_BITS = 64
+DEPTH_WEIGHT = 0.6
+"""See `GraphSettings`."""
 
 LEAF_COST = 0.02
 """The fraction of an estimated value that is deducted. A search selects the highest errors among
@@ -45,6 +47,10 @@ class PackedModel:
         self.grid = model.spec.grid
         self.num_words = -(-self.grid.size // WORD_BITS)
         self.idle_value = idle_value(idle_reward, model.discount)
+        can_wait = idle_reward is not None and model.discount < 1.0
+        self.settings = GraphSettings(
+            discount=model.discount, depth_weight=DEPTH_WEIGHT, can_wait=can_wait
+        )
 
     @property
     def is_trusted(self) -> bool:
@@ -52,7 +58,9 @@ class PackedModel:
         return (self.network.trust or 0.0) >= MIN_TRUST
 
     def beats_waiting(self, reward: FloatArray, terminated: BoolArray) -> BoolArray:
-        """Returns `[n]` which real moves were better than idling."""
+        """Returns `[n]` which real moves were better than idling, or may have been."""
+        if not self.settings.can_wait:
+            return terminated | (reward > 0.0)
         idle = self.idle_value * np.where(terminated, 1.0, 1.0 - self.network.discount)
         is_better: BoolArray = (reward > idle) & ~np.isclose(reward, idle, rtol=1e-3)
         return is_better

@@ -5,15 +5,14 @@ Shapes: `B` episodes, `A` actions, `W` words of a state.
 
 import zlib
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from mcts.base import BoolArray
-from mcts.graph import Graph, GraphSearch, GraphSettings, Path
+from mcts.graph import Graph, GraphSearch, Path
 from mcts.graph.storage import States, node_bytes
 from muzero.planning.model import PackedModel
 
-DEPTH_WEIGHT = 0.6
 MIN_WIDTH = 16
 """See `GraphSettings`."""
 MAX_BYTES = 2**28
@@ -84,9 +83,7 @@ class Planner:
         self._per_move = simulations_per_move
         self._max_moves = max_moves
         self._keeps_graphs = keeps_graphs
-        self._settings = GraphSettings(
-            discount=model.network.discount, depth_weight=DEPTH_WEIGHT, min_width=MIN_WIDTH
-        )
+        self._settings = replace(model.settings, min_width=MIN_WIDTH)
         self._kept: dict[Plan, int] = {}
         """The bytes of each kept graph, from the oldest search to the newest."""
 

@@ -142,6 +142,15 @@ def test_a_path_fits_the_moves_that_are_left():
     assert graph.best_path().ends
 
 
+@pytest.mark.parametrize("can_wait", [False, True])
+def test_a_costly_end_is_chosen_only_if_waiting_is_not_free(can_wait):
+    table = Table(0, 0.9)
+    table.reward *= -1.0
+    graph = table.graph(10, can_wait=can_wait)
+    table.search(graph)
+    assert (graph.best_path() is None) == can_wait
+
+
 def test_a_full_graph_stops_growing():
     table = Table(0, 0.9, size=20_000)
     table.following[table.following == GOAL] = 1
@@ -159,7 +168,7 @@ def test_backed_up_values_are_exact_with_loops_and_dead_ends():
     table.reward[20:24] = 0.0
     table.value[:] = 10.0
     table.reward[table.following == GOAL] = -10.0  # so that no end stops the search
-    graph = table.graph(10)
+    graph = table.graph(10, can_wait=True)
     table.search(graph)
     states = graph.states[:, 1].astype(int)
     np.testing.assert_allclose(graph.qvalues(), table.exact()[states], atol=0.02)

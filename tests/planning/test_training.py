@@ -109,7 +109,7 @@ def test_restored_self_play_continues_its_plans(monkeypatch):
         (TASK, "selfplay.num_simulations=2", ("reanalyze", "evaluation")),
         (TASK, "evaluation.num_simulations=8", ("selfplay", "reanalyze")),
         (TASK, "search.dynamics=rules", ()),
-        (TASK, "search.revisit_cost=0.3", ()),
+        (TASK, "search.revisit_cost=0", ()),
         *((f"{TASK} env.kwargs.draws={x}", "", ()) for x in ("np_random", "own", "global")),
         ("env=gym env.id=tests.grids.games:GridRest-v0", "", ()),
         ("table", "", ()),

@@ -19,7 +19,7 @@ COMMAND = (
 @pytest.fixture
 def replay():
     """A buffer that has wrapped around, with terminated, truncated and unfinished segments."""
-    selfplay = builder(COMMAND).selfplay()
+    selfplay = builder(f"{COMMAND} selfplay.graph_simulations=0").selfplay()
     replay = builder(COMMAND).replay()
     for _ in range(50):
         for segment in selfplay.play(0):
@@ -89,7 +89,7 @@ def test_trust_divides_the_leases(replay, trust, num_imagined):
 
 @pytest.mark.parametrize("trust", [0.5, 0.6])
 def test_selfplay_steps_only_a_trusted_model(trust):
-    selfplay = builder(COMMAND).selfplay()
+    selfplay = builder(f"{COMMAND} selfplay.graph_simulations=0").selfplay()
     selfplay.model.load(random_network(trust).state_dict(), 1)
     steps = []
     recurrent = selfplay.model.recurrent

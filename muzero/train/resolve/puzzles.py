@@ -9,7 +9,7 @@ REANALYZED_NODES = 4
 MOST_REANALYZED_ACTIONS = 16
 """A graph tries all actions of a node. With more, imagined episodes are far cheaper."""
 _OF_IMAGINATION = (
-    *("horizon", "max_depth", "num_simulations", "prior_weight"),
+    *("horizon", "max_depth", "num_simulations"),
     *("imagined_lambda", "imagined_epsilon", "imagined_revisit_cost"),
 )
 _OF_TREES = {
@@ -34,8 +34,7 @@ def is_puzzle(command: Command, task: TaskDescription) -> bool:
         and task.idle_reward is not None
         and config.search.dynamics == "learned"
         and config.network.has_grid
-        # A stated cost of loops is that of the tree search, and comes without an idle reward.
-        and (config.search.revisit_cost is None or config.search.idle_reward is not None)
+        and config.search.revisit_cost != 0.0  # which states that loops may pay
     )
 
 
