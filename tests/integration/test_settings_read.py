@@ -76,6 +76,7 @@ ELSEWHERE = {
     "LearnerConfig.imagination_interval",  # with action values: test_action_values
     "LearnerConfig.imagination_weight",  # with action values: test_action_values
     "LearnerConfig.end_priority",  # on a grid: tests/planning
+    "ReanalyzeConfig.graph_simulations",  # likewise
     "LearnerConfig.novelty_bonus",
     "LearnerConfig.reweights_imagination",
     "LearnerConfig.clipped_double_q",
