@@ -3,6 +3,7 @@
 Shapes: `N` nodes, `A` actions, `W` words of a state.
 """
 
+from functools import cache
 from typing import Any, NamedTuple
 
 import numpy as np
@@ -81,6 +82,7 @@ def allocate(capacity: int, num_actions: int, num_words: int) -> Arrays:
     )
 
 
+@cache
 def node_bytes(num_actions: int, num_words: int) -> int:
     """Returns the memory that each node takes."""
     return sum(array.nbytes for array in allocate(1, num_actions, num_words)[1:])
