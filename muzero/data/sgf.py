@@ -11,7 +11,7 @@ from muzero.data.board_game import BoardGame, Playthrough
 from muzero.data.episode import Episode
 from muzero.data.go_scores import parse_komi, parse_result
 from muzero.data.sgf_collection import Node, SgfGame, read_collection
-from muzero.evaluation.gtp.go_board import stones_of
+from muzero.envs.open_spiel.games.go_scoring import stones_of
 
 _GAMES = {"1": "go", "2": "othello", "11": "hex"}
 _DEFAULT_SIZES = {"go": "19", "othello": "8", "hex": "11"}

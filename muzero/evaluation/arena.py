@@ -17,10 +17,11 @@ from typing import Any
 import numpy as np
 import pyspiel
 
+from muzero.envs.open_spiel.games.go_scoring import ends_by_repetition
 from muzero.envs.open_spiel.loading import sample_chance
+from muzero.envs.open_spiel.returns import returns_of
 from muzero.evaluation.base import RESIGN, ExternalPlayer, Player
 from muzero.evaluation.exact import TOLERANCE, ExactValues, position_key
-from muzero.evaluation.gtp.go_board import area_result, ends_by_repetition
 from muzero.evaluation.statistics import first_of_each, tally
 from muzero.host.durable import replace_file
 from muzero.host.engine_command import PREFIX, engine_label
@@ -59,7 +60,7 @@ class GameRecord:
     adjudicated: bool = False
     """Whether removing dead stones changed the result from that of the final position."""
     repeated: bool = False
-    """Whether a repeated position ended this game of Go. It is a draw unless an engine played."""
+    """Whether a repeated position ended this game of Go, which was then scored by area."""
 
     def to_json(self) -> dict[str, Any]:
         """Convert the record to JSON types, for `from_json`."""
@@ -317,25 +318,19 @@ def _resignation(state: pyspiel.State, setup: Setup) -> GameRecord:
 
 
 def _record(state: pyspiel.State, setup: Setup, judges: Sequence[ExternalPlayer]) -> GameRecord:
-    cut = not state.is_terminal()
-    score = (
-        0.0
-        if cut
-        else state.player_return(setup.first_seat) - state.player_return(1 - setup.first_seat)
+    actions = tuple(state.history())
+    if not state.is_terminal():
+        return GameRecord(setup=setup, actions=actions, score=0.0, cut=True)
+    returns = returns_of(state)
+    score = returns[setup.first_seat] - returns[1 - setup.first_seat]
+    record = GameRecord(
+        setup=setup, actions=actions, score=score, repeated=ends_by_repetition(state)
     )
-    record = GameRecord(setup=setup, actions=tuple(state.history()), score=score, cut=cut)
-    if cut:
-        return record
-    result = state.player_return(0)
-    if ends_by_repetition(state):
-        record = replace(record, repeated=True)
-        if judges:  # no engine knows OpenSpiel's draw, so none defends against it
-            result = area_result(state)
-            record = _with_result(record, result)
+
     # If two engines disagree, the final position decides.
     verdicts = {judge.adjudicate(state, setup.seed) for judge in judges} - {None}
     verdict = verdicts.pop() if len(verdicts) == 1 else None
-    if verdict is None or verdict == result:
+    if verdict is None or verdict == returns[0]:
         return record
     return replace(_with_result(record, verdict), adjudicated=True)
 

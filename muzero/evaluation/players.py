@@ -21,6 +21,7 @@ from muzero.envs.actions import ActionArray
 from muzero.envs.open_spiel.frames import OpenSpielFrames
 from muzero.envs.open_spiel.games.features import Checkers, numbering_of
 from muzero.envs.open_spiel.loading import load_game
+from muzero.envs.open_spiel.returns import returns_of
 from muzero.evaluation.agent import BatchedAgent
 from muzero.evaluation.exact import TOLERANCE, ExactValues, check_kind
 from muzero.evaluation.translator import Positions
@@ -116,7 +117,7 @@ class AlphaBetaPlayer(_SamplingPlayer):
                 alpha_beta_search(
                     self.game,
                     state.child(action),
-                    value_function=lambda reached: reached.player_return(player),
+                    value_function=lambda reached: returns_of(reached)[player],
                     maximum_depth=ahead - 1,
                     maximizing_player_id=player,
                 )[0]

@@ -12,6 +12,7 @@ from typing import Any
 import numpy as np
 
 from mcts.base import ROOT_INDEX
+from muzero.envs.open_spiel.returns import returns_of
 from muzero.envs.states import State
 from muzero.evaluation.saved_tree import SavedTree
 from muzero.play.analysis import Analysis
@@ -222,7 +223,7 @@ def _compare(
         else:
             value = next(values) * (1.0 if state.current_player() == player else -1.0)
         entry["real_value"] = value
-        entry["real_reward"] = float(state.returns()[player] - before.returns()[player])
+        entry["real_reward"] = float(returns_of(state)[player] - returns_of(before)[player])
         entry["drift"] = entry["network_value"] - value
         before = state
 

@@ -10,6 +10,7 @@ import numpy as np
 
 from muzero.config.environments import EnvConfig, OpenSpielConfig
 from muzero.envs.base import EnvSpec
+from muzero.envs.open_spiel.returns import returns_of
 from muzero.envs.seats import SeatFrames, next_seed
 from muzero.evaluation.agent import Agent
 from muzero.play.errors import RequestError, Versioned
@@ -88,7 +89,7 @@ class SeatSession(Versioned):
                     {"action": action, "name": state.action_to_string(seat, action)}
                     for action in state.legal_actions()
                 ],
-                "returns": list(state.returns()) if is_over else None,
+                "returns": returns_of(state) if is_over else None,
                 "num_games": self._num_games,
                 "total": self._total,
             }
@@ -118,7 +119,7 @@ class SeatSession(Versioned):
             game.step(int(self._agent.act(frame, legal)[0]))
         if game.seat < 0:
             self._num_games += 1
-            self._total += game.state.returns()[self._seat]
+            self._total += returns_of(game.state)[self._seat]
 
 
 def play_in_terminal(

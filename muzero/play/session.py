@@ -10,6 +10,7 @@ from muzero.config.environments import OpenSpielConfig
 from muzero.envs.open_spiel.batched import load_game
 from muzero.envs.open_spiel.games.display import Board, BoardReader
 from muzero.envs.open_spiel.loading import sample_chance
+from muzero.envs.open_spiel.returns import returns_of
 from muzero.envs.states import State
 from muzero.play.analysis import Analysis
 from muzero.play.analyst import Analyst
@@ -194,7 +195,7 @@ class Session(Versioned):
                 "person": self.side,
                 "actions": [int(action) for action in state.history()],
                 "moves": [move.name for move in self.moves],
-                "returns": [float(x) for x in state.returns()] if self.position.is_over else None,
+                "returns": returns_of(state) if self.position.is_over else None,
             }
 
     def legal_moves(self, position: Position) -> list[Move]:
@@ -263,7 +264,7 @@ class Session(Versioned):
         after.apply_action(action)
         if after.is_chance_node():
             sample_chance(after, self._rng)
-        reward = float(after.returns()[player] - state.returns()[player])
+        reward = float(returns_of(after)[player] - returns_of(state)[player])
         self.moves.append(
             MadeMove(**asdict(move), player=player, reward=reward, is_agents=is_agents)
         )

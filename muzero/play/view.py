@@ -3,6 +3,7 @@
 from dataclasses import asdict
 from typing import Any
 
+from muzero.envs.open_spiel.returns import returns_of
 from muzero.play.analyst import MAX_SIMULATIONS
 from muzero.play.insight import losses, mark_of, root_moves, value_of
 from muzero.play.position import Position
@@ -47,7 +48,7 @@ def view(session: Session, ply: int | None = None) -> dict[str, Any]:
             "headline": headline(session),
             "turn": _turn(session),
             "to_play": newest.to_play,
-            "returns": [float(x) for x in newest.state.returns()] if newest.is_over else None,
+            "returns": returns_of(newest.state) if newest.is_over else None,
             "shown": place,
             "is_newest": shown is newest,
             "board": shown.board.as_dict(),
@@ -71,7 +72,7 @@ def _turn(session: Session) -> str:
 
 def _winning_cells(session: Session, position: Position) -> list[int]:
     """Return the winning cells if `position` ends the game with a win on the board."""
-    returns = position.state.returns() if position.is_over else []
+    returns = returns_of(position.state) if position.is_over else []
     last = session.moves[-1].cells if session.moves else []
     if len(returns) != 2 or returns[0] == returns[1] or not last:
         return []
@@ -102,7 +103,7 @@ def _values(session: Session) -> list[dict[str, Any]]:
     for position in session.positions:
         value, source = value_of(session, position)
         if source == "result":
-            value = float(position.state.returns()[0])
+            value = float(returns_of(position.state)[0])
         values.append({"value": value, "source": source})
     return values
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 
+from muzero.envs.open_spiel.returns import returns_of
 from muzero.play.errors import RequestError
 from muzero.play.session import Session
 
@@ -31,7 +32,7 @@ def headline(session: Session) -> str:
 
 
 def _outcome(session: Session, names: list[str]) -> str:
-    returns = session.position.state.returns()
+    returns = returns_of(session.position.state)
     if session.num_players == 1:
         return f"Game over: {returns[0]:g} points"
     if returns[0] == returns[1]:

@@ -8,8 +8,8 @@ import torch
 from muzero.config.checks.facts import Facts
 from muzero.config.compose import compose
 from muzero.config.validate import problems
+from muzero.envs.open_spiel.games.go_scoring import area_difference, stones_of
 from muzero.envs.open_spiel.games.ownership import final_ownership
-from muzero.evaluation.gtp.go_board import area_difference, stones_of
 from muzero.learner.inputs import to_inputs
 from muzero.learner.losses.ownership import ownership_targets
 from muzero.runtime.assembly.components import Builder

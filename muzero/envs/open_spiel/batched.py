@@ -16,6 +16,7 @@ from muzero.envs.base import BoolArray, EnvSpec, IntArray, TimeStep
 from muzero.envs.open_spiel.frames import OpenSpielFrames
 from muzero.envs.open_spiel.games.ownership import final_ownership
 from muzero.envs.open_spiel.loading import load_game, sample_chance
+from muzero.envs.open_spiel.returns import returns_of
 
 __all__ = ["OpenSpielEnv", "OpenSpielFrames", "load_game", "make_spec"]
 
@@ -87,7 +88,7 @@ class OpenSpielEnv:
                 self._outcomes[row] = sample_chance(state, self._rngs[row])
             ended = state.is_terminal()
             if ended or not self._rewards_at_end:
-                returns = state.returns()
+                returns = returns_of(state)
                 reward[row] = returns[mover] - self._returns[row][mover]
                 self._returns[row] = returns
             if ended:
@@ -149,7 +150,7 @@ class OpenSpielEnv:
                 if game_state.is_chance_node():
                     self._outcomes[row] = action
                 game_state.apply_action(action)
-        self._returns = [game_state.returns() for game_state in self._states]
+        self._returns = [returns_of(game_state) for game_state in self._states]
         self._rngs = [np.random.default_rng() for _ in range(self.batch_size)]
         for rng, saved in zip(self._rngs, state["generators"], strict=True):
             rng.bit_generator.state = saved
@@ -164,7 +165,7 @@ class OpenSpielEnv:
         state = self._game.new_initial_state()
         self._outcomes[row] = sample_chance(state, self._rngs[row])
         self._states[row] = state
-        self._returns[row] = state.returns()
+        self._returns[row] = returns_of(state)
 
     def _observe(self, to_play: IntArray) -> tuple[npt.NDArray[Any], BoolArray, IntArray]:
         """Returns the frames, legal actions and `to_play` of the current positions."""

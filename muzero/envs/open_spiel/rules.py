@@ -14,6 +14,7 @@ from muzero.config.environments import OpenSpielConfig
 from muzero.envs.base import BoolArray, EnvSpec, FloatArray
 from muzero.envs.open_spiel.frames import OpenSpielFrames
 from muzero.envs.open_spiel.loading import load_game, sample_chance
+from muzero.envs.open_spiel.returns import returns_of
 from muzero.envs.states import Afterstates, Moves
 
 
@@ -104,7 +105,7 @@ class OpenSpielRules:
             actions = self._frames.numbering.actions(actions, movers).tolist()
         at_end = self._rewards_at_end
         return [
-            _Afterstate(state.child(action), mover, 0.0 if at_end else state.player_return(mover))
+            _Afterstate(state.child(action), mover, 0.0 if at_end else returns_of(state)[mover])
             for state, action, mover in zip(states, actions, movers, strict=True)
         ]
 
@@ -113,7 +114,7 @@ class OpenSpielRules:
         reward = np.zeros(len(afterstates), np.float32)
         for row in np.flatnonzero(is_over | (not self._rewards_at_end)).tolist():
             state, mover, return_before = afterstates[row]
-            reward[row] = state.player_return(mover) - return_before
+            reward[row] = returns_of(state)[mover] - return_before
         return reward
 
     def _moves(self, resolved: Sequence[_Afterstate]) -> Moves:
@@ -145,14 +146,14 @@ class OpenSpielRules:
     ) -> float:
         """Returns the discounted return of a random rollout, for the player to move at `state`."""
         state, player = state.clone(), state.current_player()
-        before, factor, total = state.player_return(player), 1.0, 0.0
+        before, factor, total = returns_of(state)[player], 1.0, 0.0
         while not state.is_terminal():
             legal = state.legal_actions()
             state.apply_action(legal[int(rng.random() * len(legal))])
             if self.num_outcomes > 0:
                 sample_chance(state, rng)
             if state.is_terminal() or not self._rewards_at_end:
-                after = state.player_return(player)
+                after = returns_of(state)[player]
                 total += factor * (after - before)
                 before = after
             factor *= discount

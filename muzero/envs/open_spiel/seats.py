@@ -11,6 +11,7 @@ from muzero.config.environments import OpenSpielConfig
 from muzero.envs.base import BoolArray, EnvSpec, FloatArray
 from muzero.envs.interface import with_interface
 from muzero.envs.open_spiel.loading import load_any_game, load_game
+from muzero.envs.open_spiel.returns import returns_of
 from muzero.envs.seats import (
     STANDARDIZES,
     STEPS_PER_ROUND,
@@ -84,7 +85,7 @@ class OpenSpielSeats(SeatGame):
         self._settle()
         if self._rewards_at_end and self.seat >= 0:
             return None
-        before, now = self._returns, list(self.state.returns())
+        before, now = self._returns, returns_of(self.state)
         self._returns = now
         return now if before is None else [a - b for a, b in zip(now, before, strict=True)]
 

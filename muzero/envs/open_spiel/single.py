@@ -14,6 +14,7 @@ from gymnasium import spaces
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.open_spiel.frames import OpenSpielFrames
 from muzero.envs.open_spiel.loading import load_game, sample_chance
+from muzero.envs.open_spiel.returns import returns_of
 
 Frame = npt.NDArray[Any]
 
@@ -68,13 +69,13 @@ class GameEnv(gymnasium.Env[Frame, Any]):
         if action not in legal:
             raise ValueError(f"action {action!r} is not legal; legal are {legal}")
         mover = state.current_player()
-        before = state.returns()[mover]
+        before = returns_of(state)[mover]
         state.apply_action(int(action))
         sample_chance(state, self.np_random)
         self._num_steps += 1
         is_over = state.is_terminal()
         is_truncated = not is_over and self._num_steps == self._max_steps
-        reward = float(state.returns()[mover] - before)
+        reward = float(returns_of(state)[mover] - before)
         return self._observation(), reward, is_over, is_truncated, self._info()
 
     def render(self) -> str:

@@ -10,7 +10,7 @@ from typing import TypeAlias
 
 import pyspiel
 
-from muzero.evaluation.gtp.go_board import Stones, area_difference, stones_of
+from muzero.envs.open_spiel.games.go_scoring import Stones, area_difference, stones_of
 from muzero.evaluation.gtp.protocol import BLACK, COLOURS, WHITE
 
 Game: TypeAlias = pyspiel.Game

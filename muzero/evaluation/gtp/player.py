@@ -5,8 +5,8 @@ from collections.abc import Sequence
 
 import pyspiel
 
+from muzero.envs.open_spiel.games.go_scoring import area_result, effective_komi, stones_of
 from muzero.evaluation.base import RESIGN, ExternalPlayer
-from muzero.evaluation.gtp.go_board import area_result, effective_komi, stones_of
 from muzero.evaluation.gtp.notation import Notation
 from muzero.evaluation.gtp.process import EngineProcess
 from muzero.evaluation.gtp.protocol import BLACK, COLOURS

@@ -7,8 +7,8 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from typing import TextIO
 
+from muzero.envs.open_spiel.games.go_scoring import stones_of
 from muzero.evaluation.gtp.boards import ILLEGAL, Game, GoBoard, State, empty_board, handicap_points
-from muzero.evaluation.gtp.go_board import stones_of
 from muzero.evaluation.gtp.notation import Notation
 from muzero.evaluation.gtp.protocol import (
     BLACK,

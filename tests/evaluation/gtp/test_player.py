@@ -14,9 +14,9 @@ from muzero.config.compose import compose
 from muzero.config.downloaded import MARKER
 from muzero.config.store import load_config, save_config
 from muzero.config.validate import check
+from muzero.envs.open_spiel.games.go_scoring import area_difference, stones_of
 from muzero.evaluation.arena import GameRecord, Setup, draw_setups, play_games, read_records
 from muzero.evaluation.evaluator import evaluate_opponents, make_opponent
-from muzero.evaluation.gtp.go_board import area_difference, stones_of
 from muzero.evaluation.gtp.notation import Notation
 from muzero.evaluation.gtp.process import EngineProcess
 from muzero.evaluation.players import RandomPlayer
@@ -154,7 +154,7 @@ def test_a_repeated_position_is_scored_by_area(log, limit, script, score, adjudi
     assert (record.score, record.adjudicated, record.repeated) == (score, adjudicated, True)
     assert GameRecord.from_json(record.to_json()) == record
     (between_agents,) = play_games(Playing(2), Playing(1), game, [setup])
-    assert between_agents.score == 0 and between_agents.repeated
+    assert between_agents.score == 2 and between_agents.repeated
 
 
 def test_ties_are_not_repetitions():
@@ -169,7 +169,7 @@ def test_reports_count_repetitions():
     game = pyspiel.load_game("go(board_size=2,komi=0.5,max_game_length=50)")
     options = dict(games=60, max_opening_moves=0, seed=0)
     (report,) = evaluate_opponents(RandomPlayer(), {"random": RandomPlayer()}, game, **options)
-    assert report["repetition_games"] == report["draws"] > 0
+    assert report["repetition_games"] > 0 == report["draws"]
 
 
 def test_an_engine_that_cannot_report_dead_stones_gets_a_warning(log, caplog):

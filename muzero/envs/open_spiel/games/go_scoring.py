@@ -5,7 +5,8 @@ from collections.abc import Collection
 import numpy as np
 import pyspiel
 
-from muzero.evaluation.gtp.protocol import BLACK, WHITE
+BLACK = 0
+WHITE = 1
 
 Stones = tuple[frozenset[int], frozenset[int]]
 """The points of the black and of the white stones, numbered like actions."""
