@@ -220,6 +220,10 @@ class ResNetConfig(NetworkConfig):
     """For the board network: let the whole board decide whether a kind of move is legal, as when a
     capture elsewhere is compulsory.
     """
+    pooled_transition: bool = False
+    """For the board network: predict a move's changes from whole groups of pieces, and with exact
+    counters. Captures in Go and the moves of chess need it.
+    """
     transition_size: int = limited(0, AT_LEAST_0)
     """Width of the convolutions that [predict frames](frozen_models.md#predicted-frames). With
     `transition=frames`, 0 uses 24. `num_dynamics_blocks` is then the number of additional

@@ -51,6 +51,7 @@ RUNS = [
 ELSEWHERE = {
     "MLPConfig.size",  # while the config is composed: test_dependent
     "ResNetConfig.size",
+    "ResNetConfig.pooled_transition",  # tests/network/test_pooled_transition.py
     "ResNetConfig.pooled_legality",  # by the board network: tests/train/test_long_games.py
     "LearnerConfig.legal_loss_weight",
     "LearnerConfig.decay_transition",

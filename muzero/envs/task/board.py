@@ -51,6 +51,8 @@ class Board:
     """Whether a position with stacked frames has a plane for the number of consecutive passes."""
     pays_only_at_end: bool = False
     """Whether the search ignores the predicted reward of a move after which the game continues."""
+    counter_steps: npt.NDArray[np.float64] | None = None
+    """`[P]` the step of each plane that shows one counter or flag on all squares; 0 for others."""
 
     @property
     def num_planes(self) -> int:

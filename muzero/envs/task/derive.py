@@ -28,6 +28,7 @@ from muzero.envs.task.planes import (
     Mirror,
     Planes,
     arrangements,
+    find_counter_steps,
     find_handover,
     find_opposite,
     split_levels,
@@ -57,6 +58,8 @@ class Derived(NamedTuple):
     """Mean number of legal moves; 0 without a board."""
     num_frames: int = 1
     """Frames that show the passes before a position; 1 if the game has none."""
+    changes_regions: bool = False
+    """Whether connected squares with equal content change together, as a captured group does."""
 
     def with_chance(self) -> "Derived":
         """Returns the description of a game in which chance follows a move."""
@@ -117,7 +120,9 @@ def derive(config: EnvConfig) -> Derived:
             return Derived(length, num_frames=num_frames)
         planes, handover, layout, rate, _ = max(readings, key=lambda reading: reading.hit_rate)
         symmetries = None if spec.symmetries else find_symmetries(env, games, planes, layout)
-        is_pass = _moves(planes.read(games.frames), handover, games).changed.sum(1) == 0
+        boards = planes.read(games.frames)
+        moves = _moves(boards, handover, games)
+        is_pass = moves.changed.sum(1) == 0
         num_frames = 1
         if hides_state(games, is_pass):
             num_frames = max(passes_to_end(env, games, is_pass), 2)
@@ -132,6 +137,7 @@ def derive(config: EnvConfig) -> Derived:
     if not view.is_identity:
         parts.append("player 1 sees it with the sides swapped")
     board, branching = _board(planes, view, handover, layout), float(games.legal.sum(1).mean())
+    board = replace(board, counter_steps=_counter_steps(planes, view, handover, games))
     if num_frames > 1:
         board = replace(board, counts_passes=True, pays_only_at_end=_pays_only_at_end(config))
     return Derived(
@@ -141,6 +147,7 @@ def derive(config: EnvConfig) -> Derived:
         "; ".join(parts),
         branching_factor=branching,
         num_frames=num_frames,
+        changes_regions=_changes_regions(planes, boards[games.continued], moves, layout),
     )
 
 
@@ -208,15 +215,40 @@ def _read(
     )
 
 
+def _results(boards: FloatArray, handover: Mirror, games: Games) -> FloatArray:
+    """Returns the boards after the moves `games.continued`, in the mover's view."""
+    moves = games.continued
+    passes = games.players[moves] != games.players[moves + 1]
+    return np.where(passes[:, None, None], handover.apply(boards[moves + 1]), boards[moves + 1])
+
+
 def _moves(boards: FloatArray, handover: Mirror, games: Games) -> Moves:
     """Finds the squares of `boards` `[T, P, N]` that each move changed, in the mover's view."""
     moves = games.continued
-    passes = games.players[moves] != games.players[moves + 1]
     is_local = (boards != boards[..., :1]).any((0, 2))
-    after = np.where(passes[:, None, None], handover.apply(boards[moves + 1]), boards[moves + 1])
+    after = _results(boards, handover, games)
     before, after = boards[moves][:, is_local], after[:, is_local]
     is_empty = (after == np.median(after, (0, 2))[:, None]).all(1)
     return Moves(games.players[moves], games.actions[moves], (before != after).any(1), is_empty)
+
+
+def _changes_regions(planes: Planes, before: FloatArray, moves: Moves, layout: Layout) -> bool:
+    """Returns whether equal neighbors change only together, apart from the move's own square."""
+    squares = np.arange(before.shape[2]).reshape(planes.height, planes.width)
+    first = np.concatenate([squares[:-1].ravel(), squares[:, :-1].ravel()])
+    second = np.concatenate([squares[1:].ravel(), squares[:, 1:].ravel()])
+    played = layout.squares[moves.players, moves.actions, :1]
+    is_pair = (before[..., first] == before[..., second]).all(1)
+    is_pair &= (first != played) & (second != played)
+    changed = moves.changed[:, first][is_pair]
+    return bool(changed.any() and (changed == moves.changed[:, second][is_pair]).all())
+
+
+def _counter_steps(planes: Planes, view: Mirror, handover: Mirror, games: Games) -> np.ndarray:
+    """Finds the counters in the mover's view, in which the transition predicts them."""
+    boards = planes.read(games.frames)
+    boards = np.where(games.players[:, None, None] == 1, view.apply(boards), boards)
+    return find_counter_steps(boards[games.continued], _results(boards, handover, games))
 
 
 def _board(planes: Planes, view: Mirror, handover: Mirror, layout: Layout) -> Board:

@@ -111,6 +111,21 @@ def split_levels(channels: IndexArray, frames: FloatArray) -> Planes:
     return Planes(height, width, np.array(all_entries), levels, np.array(are_binary))
 
 
+def find_counter_steps(before: FloatArray, after: FloatArray) -> npt.NDArray[np.float64]:
+    """Returns `Board.counter_steps`, given the planes `[T, P, N]` before and after moves."""
+    steps = np.zeros(before.shape[1])
+    is_uniform = ((before == before[..., :1]) & (after == after[..., :1])).all((0, 2))
+    for plane in np.flatnonzero(is_uniform):
+        change = np.abs(after[:, plane, 0] - before[:, plane, 0])
+        if not change.any():  # it may show a piece that random games never had
+            continue
+        step = change[change > 0.0].min()
+        is_step = np.isclose(change, step, rtol=0.01)
+        if (is_step | (change == 0.0) | (after[:, plane, 0] == 0.0)).all():
+            steps[plane] = change[is_step].mean()
+    return steps
+
+
 def find_handover(planes: Planes, boards: FloatArray, games: Games) -> Mirror:
     """Returns how the game itself changes the view of `boards` `[T, P, N]` when the turn passes."""
     moves = games.continued
@@ -130,6 +145,11 @@ def find_opposite(planes: Planes, boards: FloatArray, games: Games) -> Mirror:
         own = change[games.players[moves] == player]
         counts = np.stack([(own > 0.0).sum(0), (own < 0.0).sum(0)]) / max(len(own), 1)
         effects.append(counts.astype(np.float32))
+    # A plane that shows whose turn it is differs under every mirror, and would outweigh the pieces.
+    follows_turn = (boards == games.players[:, None, None]).all((0, 2))
+    follows_turn |= (boards == 1 - games.players[:, None, None]).all((0, 2))
+    if follows_turn.sum() == 1:
+        effects[0][:, follows_turn] = effects[1][:, follows_turn]
     starts = boards[np.unique(games.game, return_index=True)[1]]
     if (starts == starts[0]).all():  # it tells the kinds of pieces apart
         effects = [np.concatenate([each, starts[:1]]) for each in effects]

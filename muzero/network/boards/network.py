@@ -13,6 +13,7 @@ from torch.nn import functional as F
 
 from muzero.config.networks import ResNetConfig
 from muzero.network.base import NetworkSpec
+from muzero.network.boards.pooled_transition import PooledTransition
 from muzero.network.boards.transition import ChangeTransition
 from muzero.network.boards.view import ActionSlots, BoardView
 from muzero.network.changes.base import unmet
@@ -81,6 +82,7 @@ class BoardNetwork(CategoricalNetwork):
         towers: Towers,
         global_pooling: bool = False,
         pooled_legality: bool = False,
+        pooled_transition: bool = False,
     ) -> None:
         assert spec.board is not None
         board, channels = spec.board, towers.num_channels
@@ -96,7 +98,10 @@ class BoardNetwork(CategoricalNetwork):
             spec, observation_shape=(num_planes + 2, *self._board), num_stacked_frames=1
         )
         self.view, self.slots = BoardView(board), ActionSlots(board)
-        self.transition = ChangeTransition(board, num_planes, pools=self._remembers)
+        if pooled_transition:
+            self.transition = PooledTransition(board, num_planes)
+        else:
+            self.transition = ChangeTransition(board, num_planes, pools=self._remembers)
         self.tower = Tower(replace(towers, spec=planes), num_blocks, sum(self._parts))
         self.policy_square = zero_init(nn.Linear(channels, board.num_square_options))
         self.legal_square = zero_init(nn.Linear(channels, board.num_square_options))
@@ -175,6 +180,7 @@ def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> Board
         num_blocks=config.num_blocks,
         global_pooling=config.global_pooling,
         pooled_legality=config.pooled_legality,
+        pooled_transition=config.pooled_transition,
         **supports,
     )
 

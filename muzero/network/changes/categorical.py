@@ -49,6 +49,8 @@ class Change(NamedTuple):
     """`[B, N, ...]` the next position in the mover's view, in a form of the transition's choice."""
     turn: Tensor
     """`[B]` logits that the same player moves again."""
+    counters: Tensor | None = None
+    """`[B, P, ...]` logits of how each counter changes, if the transition predicts that."""
 
 
 class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):

@@ -94,7 +94,7 @@ class CategoricalTerms(MuZeroObjective):
         transition = self.network.transition
         assert isinstance(transition, nn.Module)
         layers = transition.modules() if self.config.decay_transition else ()
-        matrices = {layer.weight for layer in layers if isinstance(layer, nn.Linear)}
+        matrices = {layer.weight for layer in layers if isinstance(layer, nn.Linear | nn.Conv2d)}
         return [each for each in transition.parameters() if each not in matrices]
 
 

@@ -11,7 +11,7 @@ from muzero.config.validate import problems
 from muzero.envs.base import EnvSpec
 from muzero.envs.interface import DERIVED, saved_interface
 from muzero.envs.registry import describe_env, has_two_players, make_spec
-from muzero.envs.task.board import to_plain
+from muzero.envs.task.board import Board, from_plain, to_plain
 from muzero.envs.task.derive import Derived, find_channels
 from muzero.envs.task.description import TaskDescription
 from muzero.train.resolve import entities, games
@@ -28,6 +28,8 @@ from muzero.train.resolve.sizes import core_minutes
 SHORT_RUN = 3.0
 """In core minutes. Less gets two residual blocks; see docs/results.md."""
 COUNTS_HIDDEN_SIZES = (128, 128)
+MANY_PLANES = 12
+"""The plain transition passes too few features to tell this many kinds of pieces apart."""
 _POOLING = ("global_pooling", "pooled_legality")
 _WIDTHS = ("num_channels", "num_blocks", "head_channels", "head_hidden_size", *_POOLING)
 
@@ -80,7 +82,7 @@ def fit(command: Command, *, borrows: bool = False) -> Command:
         elif borrows:
             command = _latent_network(command, has_chance)
         else:
-            command = _fit_network(command, derived)
+            command = _fit_transition(_fit_network(command, derived), derived)
         command = _fit_history(command, spec, derived)
         command = _give_way(games.fit_training(command, spec, derived, has_chance))
         # The weights of a source that marks none have no input for that.
@@ -124,9 +126,20 @@ def _plain(derived: Derived, config: Config) -> dict[str, Any]:
     source = source_config(config)
     if derived.board and source is not None and source is not config:  # its weights fix the planes
         board = replace(derived.board, counts_passes=_source_has(source, "counts_passes"))
-        derived = derived._replace(board=board)
+        derived = derived._replace(board=_with_source_view(board, source))
     parts = {"board": derived.board, "counts": derived.counts, "symmetries": derived.symmetries}
     return {name: to_plain(part) for name, part in parts.items() if part is not None}
+
+
+def _with_source_view(board: Board, source: Config) -> Board:
+    """Keeps the view and the counters that the source's weights were trained with."""
+    saved = saved_interface(source.env).get(DERIVED, {}).get("board")
+    if saved is None:
+        return board
+    theirs = Board(**from_plain(saved))
+    if (theirs.entries.shape, theirs.squares.shape) != (board.entries.shape, board.squares.shape):
+        return board
+    return replace(theirs, has_chance=board.has_chance, pays_only_at_end=board.pays_only_at_end)
 
 
 def _is_backgammon(env: EnvConfig) -> bool:
@@ -174,6 +187,23 @@ def _fit_network(command: Command, derived: Derived) -> Command:
     return command.choose({"network": "board"} | widths, reason)
 
 
+def _fit_transition(command: Command, derived: Derived) -> Command:
+    """Selects the pooled transition, which takes twice as long, for the rules that need it."""
+    board = derived.board
+    if board is None or not games.has_board_network(command.config):
+        return command
+    has_counter = board.counter_steps is not None and board.counter_steps[~board.is_binary].any()
+    needs = {
+        "moves change whole groups of pieces": derived.changes_regions,
+        "the game has many kinds of pieces": board.num_planes >= MANY_PLANES,
+        "the observation has a counter": has_counter,
+    }
+    if (source := source_config(command.composed)) is not None:
+        needs = {"init_from has it": getattr(source.network, "pooled_transition", False)}
+    reason = next((reason for reason, applies in needs.items() if applies), None)
+    return command.choose({"network.pooled_transition": True}, reason) if reason else command
+
+
 def _source_has(source: Config | None, flag: str) -> bool:
     """Returns whether the board or the counts of `init_from` have this flag set."""
     parts = saved_interface(source.env).get(DERIVED, {}) if source else {}
@@ -181,9 +211,7 @@ def _source_has(source: Config | None, flag: str) -> bool:
 
 
 def _may_stack_frames(command: Command) -> bool:
-    config = command.composed
-    is_new = config.init_from is None and not config.data.paths
-    return is_new and "env.num_stacked_frames" not in command.stated
+    return command.composed.init_from is None and "env.num_stacked_frames" not in command.stated
 
 
 def _fit_history(command: Command, spec: EnvSpec, derived: Derived) -> Command:
