@@ -22,7 +22,9 @@ class DataConfig:
     `learner.num_steps`.
     """
     max_steps: int | None = limited(None, AT_LEAST_1)
-    """Stop reading after the episode that reaches this many recorded steps; null reads all."""
+    """Stop reading after the episode that reaches this many recorded steps. null reads as many as
+    fit in memory.
+    """
     skip_invalid: bool = False
     """Skip invalid records and count them by cause, instead of stopping at the first one."""
     clip_actions: bool = False

@@ -30,6 +30,9 @@ class Change(Enum):
         "the moves after a repeated position or env.parameters.max_game_length were dropped; any "
         "recorded result still counts"
     )
+    DRAWN_EARLY = (
+        "play continued after a threefold repetition or fifty moves, which count as a draw"
+    )
     AFTER_RESIGNATION = "the moves after a resignation were dropped"
     BEFORE_CHANCE = "the last move was dropped, because its chance outcome is not recorded"
     VARIATIONS = "only the main line was read, without its variations"
@@ -51,6 +54,7 @@ class Cause(Enum):
     ACTION_RANGE = "actions outside the action space"
     MISSING_INFO = "recorded without the infos that the run needs"
     FRAGMENT = "too little of the episode is stored"
+    UNPLAYED = "abandoned before the first move"
 
     @property
     def suits_skipping(self) -> bool:

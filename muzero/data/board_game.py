@@ -9,6 +9,7 @@ from muzero.data.accounting import Cause, Change, RecordError
 from muzero.data.episode import Episode, make_episode
 from muzero.envs.base import EnvSpec
 from muzero.envs.open_spiel.batched import OpenSpielFrames, load_game
+from muzero.envs.open_spiel.games.chess_moves import is_chess
 from muzero.evaluation.gtp.notation import Notation
 
 COORDINATE_GAMES = ("go", "othello", "hex")
@@ -23,6 +24,7 @@ class BoardGame:
         self.frames = OpenSpielFrames(self.game, config)
         self.name: str = self.game.get_type().short_name
         self.parameters: dict[str, Any] = self.game.get_parameters()
+        self.is_chess = is_chess(self.game)
         self.notation = Notation(self.game) if self.name in COORDINATE_GAMES else None
 
 
@@ -158,7 +160,9 @@ class Playthrough:
             legal.append(game.frames.legal([state])[0])
         elif game.name == "go":
             changes.add(Change.SCORED_BY_AREA)
-        elif outcome not in (None, np.sign(state.returns()[0])):
+        elif (
+            outcome not in (None, np.sign(state.returns()[0])) and Change.DRAWN_EARLY not in changes
+        ):
             changes.add(Change.RESULT_OVERRULED)
         return make_episode(
             game.spec,

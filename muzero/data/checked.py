@@ -5,9 +5,10 @@ game records is slow, and their episodes are therefore kept, compressed, instead
 """
 
 import pickle
-import zlib
 from collections.abc import Hashable, Iterator
 from dataclasses import dataclass, field
+
+import zstandard
 
 from muzero.data.episode import Episode
 
@@ -18,6 +19,7 @@ class CheckedData:
 
     files: Hashable
     """Identifies the files and which of their records are used."""
+    max_steps: int | None
     conversion: Hashable | None
     """Identifies the settings that the kept episodes depend on; None if none are kept."""
     num_steps: int = 0
@@ -27,11 +29,13 @@ class CheckedData:
         """Counts the next episode, and keeps it if `conversion` is set."""
         self.num_steps += episode.segment.count
         if self.conversion is not None:
-            self._packed.append(zlib.compress(pickle.dumps(episode), level=1))
+            # Copied, because the result keeps the allocation for its largest possible size.
+            packed = bytes(memoryview(zstandard.compress(pickle.dumps(episode, 5), 1)))
+            self._packed.append(packed)
 
     def episodes(self) -> Iterator[Episode]:
         """Yields copies of the kept episodes."""
-        return (pickle.loads(zlib.decompress(packed)) for packed in self._packed)
+        return (pickle.loads(zstandard.decompress(packed)) for packed in self._packed)
 
 
 _latest: CheckedData | None = None
@@ -43,6 +47,9 @@ def keep(checked: CheckedData | None) -> None:
     _latest = checked
 
 
-def kept(files: Hashable) -> CheckedData | None:
-    """Returns the kept pass if it was over these files."""
-    return _latest if _latest is not None and _latest.files == files else None
+def kept(files: Hashable, max_steps: int | None) -> CheckedData | None:
+    """Returns the kept pass if it was over these files, and ended where this limit would."""
+    if _latest is None or _latest.files != files:
+        return None
+    reached = {x if x and x <= _latest.num_steps else None for x in (max_steps, _latest.max_steps)}
+    return _latest if len(reached) == 1 else None

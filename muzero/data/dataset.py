@@ -62,11 +62,12 @@ class Dataset:
                 is off, or there is no valid episode.
         """
         files, conversion = self._file_key(), self._conversion_key()
-        earlier = None if self._reports else checked.kept(files)
+        limit = self._config.data.max_steps
+        earlier = None if self._reports else checked.kept(files, limit)
         is_kept = (
             earlier is not None and conversion is not None and earlier.conversion == conversion
         )
-        this = checked.CheckedData(files, conversion if self._reports else None)
+        this = checked.CheckedData(files, limit, conversion if self._reports else None)
         logged = time.monotonic()
         for episode in earlier.episodes() if earlier and is_kept else self._read_all():
             this.add(episode)
@@ -112,7 +113,7 @@ class Dataset:
     def _file_key(self) -> Hashable:
         stats = [(source, source.path.stat()) for source in self.sources if source.path.exists()]
         versions = tuple((source, stat.st_size, stat.st_mtime_ns) for source, stat in stats)
-        return versions, repr(self._config.data)
+        return versions, repr(replace(self._config.data, max_steps=None))
 
     def _conversion_key(self) -> Hashable | None:
         """Returns what the episodes depend on; None unless they are games that must be replayed."""
@@ -129,8 +130,8 @@ class Dataset:
         for record in records:
             if isinstance(record, InvalidRecord):
                 tally.skip(record)
-                # A replay buffer evicts parts of episodes, so fragments are no fault of the data.
-                if not data.skip_invalid and record.cause is not Cause.FRAGMENT:
+                # Replay buffers evict parts of episodes, and servers archive aborted games.
+                if not data.skip_invalid and record.cause not in (Cause.FRAGMENT, Cause.UNPLAYED):
                     raise ValueError(f"{record}\n{self._advice(record, records)}")
                 continue
             tally.use(record.where, record.changes)

@@ -2,10 +2,13 @@
 
 import re
 
-from muzero.data.accounting import Cause, RecordError
+from muzero.data.accounting import Cause, Change, RecordError
 from muzero.data.board_game import BoardGame, Playthrough
 from muzero.data.episode import Episode
 from muzero.data.go_scores import parse_result
+from muzero.envs.open_spiel.games.chess_moves import parse_move
+from muzero.envs.open_spiel.games.fen import without_claimable_draw
+from muzero.envs.states import State
 
 MAX_GAME_BYTES = 1 << 22
 _SEPARATOR = r"""\s,;|"'\[\]“”‘’\u200b\x1a"""
@@ -30,6 +33,7 @@ class MoveText:
         self._played = Playthrough(game)
         self._outcome: int | None = None
         self._is_first = True
+        self._after_draw: State | None = None
         self.at = 0
         """Offset of the text that is being read."""
 
@@ -73,6 +77,8 @@ class MoveText:
             return self._read_columns(word, number[1])
         if game.notation is not None and (point := _POINT.match(self._line, self.at)):
             return self._read_point(point)
+        if game.is_chess and self._play_chess(word[0]):
+            return word.end()
         named = None
         if game.notation is None and not (number and self._notation == "ids"):
             named = self._longest_name()
@@ -93,6 +99,18 @@ class MoveText:
             raise ValueError("the game is already over")
         examples = ", ".join(state.action_to_string(each) for each in state.legal_actions()[:4])
         raise ValueError(f"this is not a legal move of {game.name}, such as {examples}")
+
+    def _play_chess(self, text: str) -> bool:
+        """Plays `text` if it is a legal move. Those after an unclaimed draw are only checked."""
+        state = without_claimable_draw(self._after_draw or self._played.state)
+        if (action := parse_move(state, text)) is None:
+            return False
+        if state is self._played.state:
+            self._played.play(action)
+        else:
+            self._after_draw = state.child(action)
+            self._played.changes.add(Change.DRAWN_EARLY)
+        return True
 
     def _has_only_numbers(self) -> bool:
         """Whether the line is numbers with one kind of separator, so that pairs do not show."""

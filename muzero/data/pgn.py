@@ -14,6 +14,7 @@ from muzero.data.text import read_lines
 _TAG = re.compile(r'\s*\[\s*(\w+)\s*"((?:[^\\]|\\.)*?)"\s*\]')
 # A parenthesis directly after a name, as in `x(1,1)`, is part of that name.
 _MARKUP = re.compile(r"\{[^}]*\}?|;.*|\$\d+|[!?]+|(?<=\w)\([\d,]+\)|[()]")
+_STANDARD_CHESS = ("", "?", "standard", "chess", "normal", "classical", "from position")
 
 
 @dataclass(slots=True)
@@ -71,10 +72,15 @@ def _episode(record: _Game, name: str, game: BoardGame, notation: str) -> Episod
     if "fen" in record.tags and record.tags["fen"] != str(game.game.new_initial_state()):
         reason = "it starts from a FEN position, but only the game's initial position is supported"
         return InvalidRecord(where, reason, Cause.OTHER_GAME)
+    variant = record.tags.get("variant", "")
+    if game.is_chess and variant.lower() not in _STANDARD_CHESS:
+        return InvalidRecord(where, f"it is a game of {variant[:40]!r}", Cause.OTHER_GAME)
     try:
         text, has_variations = _main_line("\n".join(record.lines))
     except ValueError as error:
         return InvalidRecord(where, str(error))
+    if "termination" in record.tags and text.strip() == record.tags.get("result"):
+        return InvalidRecord(where, "the game has no moves", Cause.UNPLAYED)
     moves = MoveText(text, game, notation)
     try:
         episode = moves.episode(where, record.tags.get("result", ""))

@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import Literal, NamedTuple
 
 from muzero.config.store import CONFIG_FILE
+from muzero.data.compression import content_suffix
 from muzero.data.text import read_chunks
 from muzero.storage.runs import LATEST, run_folder
 
@@ -20,7 +21,7 @@ _SUFFIXES: dict[str, Format] = {
     ".txt": "moves",
     ".moves": "moves",
 }
-_ARCHIVES = (".zip", ".tar", ".tgz", ".7z", ".rar", ".bz2", ".xz", ".zst")
+_ARCHIVES = (".zip", ".tar", ".tgz", ".7z", ".rar")
 _MINARI_METADATA = "metadata.json"
 _SGF_START = re.compile(rb"\(\s*;\s*[A-Za-z]+\s*\[")
 _PGN_TAG = re.compile(rb'^(?:\xef\xbb\xbf)?[ \t]*\[\s*[A-Za-z]\w*\s*".*"\s*\]', re.MULTILINE)
@@ -133,8 +134,8 @@ def _walk(directory: Path, visited: set[Path], ignored: list[Path]) -> Iterator[
             continue
         if child.is_dir():
             yield from _walk(child, visited, ignored)
-        elif _suffix(child) in _SUFFIXES:
-            yield Source(_SUFFIXES[_suffix(child)], child)
+        elif content_suffix(child) in _SUFFIXES:
+            yield Source(_SUFFIXES[content_suffix(child)], child)
         else:
             ignored.append(child)
 
@@ -147,7 +148,7 @@ def _is_minari(directory: Path) -> bool:
 
 
 def _file_source(path: Path) -> Source:
-    suffix = _suffix(path)
+    suffix = content_suffix(path)
     if suffix in (".hdf5", ".json") and _is_minari(path.parent):
         return Source("minari", path.parent)
     if suffix in _ARCHIVES:
@@ -160,7 +161,3 @@ def _file_source(path: Path) -> Source:
     if _SGF_START.search(start):
         return Source("sgf", path)
     return Source("pgn" if _PGN_TAG.search(start) else "moves", path)
-
-
-def _suffix(path: Path) -> str:
-    return Path(path.name.lower().removesuffix(".gz")).suffix

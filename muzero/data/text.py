@@ -1,10 +1,10 @@
 """Streams text files, with the encodings and line endings that editors produce."""
 
 import codecs
-import gzip
-import zlib
 from collections.abc import Iterator
 from pathlib import Path
+
+from muzero.data.compression import ERRORS, open_decompressed
 
 CHUNK_BYTES = 1 << 16
 _WIDE_ENCODINGS = {
@@ -18,7 +18,7 @@ _WIDE_ENCODINGS = {
 def read_chunks(path: Path) -> Iterator[bytes]:
     """Yields a file in pieces, in an ASCII-compatible encoding and with line feeds as line ends.
 
-    Moves are ASCII in every format, so other characters need not be decoded. Files ending in `.gz`
+    Moves are ASCII in every format, so other characters need not be decoded. Compressed files
     are decompressed.
 
     Raises:
@@ -37,7 +37,7 @@ def read_chunks(path: Path) -> Iterator[bytes]:
             after_return = chunk.endswith(b"\r")
             if rest:
                 yield rest.replace(b"\r\n", b"\n").replace(b"\r", b"\n")
-    except (OSError, EOFError, zlib.error, UnicodeDecodeError) as error:
+    except (*ERRORS, UnicodeDecodeError) as error:
         reason = getattr(error, "strerror", None) or error
         raise ValueError(f"{path} cannot be read: {reason}") from error
 
@@ -71,7 +71,7 @@ def _text(line: bytes) -> str:
 
 
 def _decoded(path: Path) -> Iterator[bytes]:
-    with gzip.open(path) if path.suffix.lower() == ".gz" else path.open("rb") as file:
+    with open_decompressed(path) as file:
         chunk = file.read(CHUNK_BYTES)
         name = next((name for mark, name in _WIDE_ENCODINGS.items() if chunk.startswith(mark)), "")
         decoder = codecs.getincrementaldecoder(name)() if name else None

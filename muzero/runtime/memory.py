@@ -9,6 +9,7 @@ import torch
 
 from mcts.layout import make_layout
 from muzero.config.runtime import RayRuntimeConfig
+from muzero.config.schema import Config
 from muzero.host.machine import available_memory, usable_cores
 from muzero.network.base import MuZeroNetwork
 from muzero.network.changes.base import ChangesNetwork
@@ -134,6 +135,11 @@ def replay_bytes(builder: Builder) -> int:
     return size + bytes_for(capacity)
 
 
+def replay_copies(config: Config) -> int:
+    """Returns how many times the replay buffer is in memory while a checkpoint is saved."""
+    return 1 + config.replay.save_with_checkpoint * (2 if config.runtime.kind == "ray" else 1)
+
+
 def _game_bytes(builder: Builder) -> int:
     """Returns the size of one worker's `Recorder`."""
     config = builder.config
@@ -204,7 +210,7 @@ def check_memory(builder: Builder) -> MemoryNeed:
         return need
 
     per_position = need.replay / config.replay.capacity
-    copies = 1 + config.replay.save_with_checkpoint * (2 if config.runtime.kind == "ray" else 1)
+    copies = replay_copies(config)
     fitting = int(config.replay.capacity - (here - allowed) / (copies * per_position))
     advice = f"replay.capacity to {fitting} or less"
     if fitting < 1:

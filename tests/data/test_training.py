@@ -24,6 +24,7 @@ from muzero.metrics import read_rows
 from muzero.runtime.assembly.replays import make_replay
 from muzero.runtime.players import open_checkpoint
 from muzero.train.preparation import prepare
+from muzero.train.resolve import recorded
 from muzero.train.resolve.order import adapt, complete
 from tests.data.records import QUIET, board_game, collect, configure, random_history, read
 
@@ -256,3 +257,30 @@ def test_imitation_weight_mixes_the_played_action_into_the_target(form, action, 
         batch = replay.sample(1)
         np.testing.assert_allclose(batch.policy[0, 0], expected, atol=1e-6)
         assert not batch.policy[0, 1:].any()
+
+
+DERIVED_GAME = ("env=open_spiel", "env.game=tic_tac_toe")
+
+
+def test_records_train_the_board_network_and_self_play_continues_from_it(games, tmp_path):
+    data = f"data.paths={games}"
+    first = muzero.train(*DERIVED_GAME, *SMOKE, data, "data.offline=true", f"run_dir={tmp_path}/a")
+    source = f"init_from={first.folder}"
+    second = muzero.train(*DERIVED_GAME, *SMOKE, data, source, f"run_dir={tmp_path}/b")
+    for run, plays in ((first, False), (second, True)):
+        assert load_config(run.folder).network.transition == "changes"
+        assert (run.metrics["env_steps"][-1] > 0) == plays
+
+
+def test_records_of_go_show_passes_as_self_play_does(tmp_path):
+    (path := tmp_path / "games.txt").write_text("b2 pass pass")
+    go = "env=open_spiel", "env.game=go", "env.parameters.board_size=5"
+    assert fitted(*go, f"data.paths={path}").env.num_stacked_frames == 2
+
+
+def test_reading_stops_when_the_memory_is_full(games, monkeypatch, caplog):
+    games.write_text(games.read_text() + "\nnot a game")
+    monkeypatch.setattr(recorded, "available_memory", lambda: 20_000)
+    config = fitted(*DERIVED_GAME, f"data.paths={games}", "data.offline=true")
+    assert 0 < config.data.max_steps < count_moves(games)
+    assert f"Reading only the first {config.data.max_steps} " in caplog.text

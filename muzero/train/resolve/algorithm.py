@@ -29,6 +29,7 @@ from muzero.train.resolve.command import (
     source_config,
     value_of,
 )
+from muzero.train.resolve.recorded import source_runs
 
 logger = logging.getLogger(__name__)
 
@@ -150,7 +151,15 @@ def _states_training(command: Command) -> str | None:
         return f"the preset env={given.get('env', 'tictactoe')} states how to train"
     if given.get("data_efficient", "off") != "off":
         return f"the preset data_efficient={given['data_efficient']} states how to train"
-    return "the command has recorded data (data.paths)" if command.composed.data.paths else None
+    config = command.composed
+    if not config.data.paths:
+        return None
+    if not has_two_players(config.env):
+        return "the command has recorded data (data.paths)"
+    # Their frames need not be those that the derived configuration would choose.
+    if any(DERIVED not in saved_interface(run.env) for run in source_runs(config)):
+        return "data.paths has a run of another algorithm"
+    return None
 
 
 def _for_task(config: Config) -> list[Candidate]:

@@ -36,12 +36,13 @@ def fit_data_flow(
 ) -> Command:
     """Adds the games of each worker, and a window that is large compared with what they hold."""
     config = command.config
-    if config.data.paths or "debug" in command.given:
+    if config.data.offline or "debug" in command.given:
         return command
     level = size_level(config)
     workers = num_workers(config)
     per_game = workers * unsent_per_game(config, game_length)
     keeps_all = config.replay.max_env_steps is not None or "replay.capacity" in command.stated
+    keeps_all |= bool(config.data.paths)  # a window would evict them
     capacity = config.replay.capacity
     window = capacity if keeps_all else round(capacity / CAPACITY.factor**level)
     if level:

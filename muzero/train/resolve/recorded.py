@@ -21,7 +21,10 @@ from muzero.envs.interface import saved_interface
 from muzero.envs.layout import frame_values
 from muzero.envs.normalization import Moments
 from muzero.envs.registry import describe_env, make_spec
+from muzero.host.machine import available_memory
+from muzero.replay.storage import bytes_per_row
 from muzero.runtime.assembly.samples import with_samples
+from muzero.runtime.memory import GIGABYTE, replay_copies
 from muzero.train.resolve import scales
 from muzero.train.resolve.budget import NUM_EVALUATIONS, OPT_OUTS, preset_groups
 from muzero.train.resolve.command import given_settings, with_values
@@ -32,6 +35,8 @@ logger = logging.getLogger(__name__)
 OFFLINE_EPOCHS = 10
 """Times that an offline run samples each position, within the limits on its learner steps."""
 MIN_LEARNER_STEPS, MAX_LEARNER_STEPS = 2_000, 100_000
+MEMORY_FRACTION = 0.6
+"""Of the free memory, for the recorded data and their copies in a checkpoint."""
 VALUE_REACH = 1.5
 """The value support covers this multiple of the largest recorded return."""
 REWARD_REACH = 1.25
@@ -59,7 +64,8 @@ def fit_to_data(
         return config
     check(config)
     given = set(given_settings(overrides))
-    if config.data.offline and algorithm_of(config).supports("sampled"):
+    imitates = algorithm_of(config).name == "muzero" and not config.network.has_entities
+    if config.data.offline and algorithm_of(config).supports("sampled") and not imitates:
         config = _with_offline_preset(config, given, recompose)
     paths = absolute_paths(config.data.paths)
     if any("${" in path for path in paths):
@@ -70,8 +76,16 @@ def fit_to_data(
     described = with_source_statistics(described) or described
     spec = _spec(described)
     described = fit_discount(described, spec.max_episode_steps)
-    dataset = Dataset(described, spec, reports=True)
+    limit = config.data.max_steps or _affordable_steps(config, spec)
+    dataset = Dataset(with_values(described, {"data.max_steps": limit}), spec, reports=True)
     summary = summarize(dataset, described.targets.gamma)
+    if config.data.max_steps is None and summary.num_steps >= limit:
+        logger.warning(
+            "Reading only the first %s recorded steps, which fit in memory; data.max_steps sets "
+            "their number",
+            f"{limit:,}",
+        )
+        config = with_values(config, {"data.max_steps": limit})
     _log_summary(config, dataset, summary)
     chosen = _schedule(config, summary, given) | _bootstrap(config, summary, given)
     if config.data.offline:
@@ -95,7 +109,7 @@ def with_source_statistics(config: Config) -> Config | None:
     """Returns `config` with the normalization of a run among its data, if it needs one."""
     is_normalized = getattr(config.env, "normalize_observations", False)
     if config.data.paths and is_normalized and "normalization" not in saved_interface(config.env):
-        for source in _source_runs(config):
+        for source in source_runs(config):
             if (statistics := saved_interface(source.env).get("normalization")) is not None:
                 return with_statistics(config, statistics)
     return None
@@ -112,12 +126,21 @@ def data_moments(config: Config) -> Moments:
     return moments
 
 
+def _affordable_steps(config: Config, spec: EnvSpec) -> int:
+    """Returns the most steps to read, so that an archive of any size can be named."""
+    limit = config.runtime.memory_limit_gb
+    allowed = available_memory() if limit is None else limit * GIGABYTE
+    size = replay_copies(config) * bytes_per_row(spec, config.replay.max_policy_actions)
+    return max(int(MEMORY_FRACTION * allowed / size), 1)
+
+
 def _spec(config: Config) -> EnvSpec:
     return with_samples(make_spec(config.env), config.search)
 
 
-def _source_runs(config: Config) -> list[Config]:
-    sources = find_sources(config.data.paths)
+def source_runs(config: Config) -> list[Config]:
+    """Returns the configs of the runs among the recorded data."""
+    sources = find_sources([path for path in config.data.paths if path])  # `check` reports others
     return [load_config(source.path) for source in sources if source.format == "run"]
 
 
@@ -154,7 +177,7 @@ def _with_recorded_frames(config: Config) -> Config:
     env = config.env
     if not isinstance(env, GymConfig):
         return config
-    source = next((run.env for run in _source_runs(config)), None)
+    source = next((run.env for run in source_runs(config)), None)
     if env.action_repeat is None:
         env = replace(env, action_repeat=getattr(source, "action_repeat", 1) or 1)
     if env.normalize_observations is None and isinstance(source, GymConfig):
