@@ -10,7 +10,7 @@ PYTHON ?= $(shell for p in python3 python3.13 python3.12 python3.11; do \
 VENV := .venv
 BIN := $(VENV)/bin
 STAMP := $(VENV)/.installed
-EXTRAS ?= dev,docs,tensorboard,atari,box2d,mujoco,dmcontrol,minatar,minari,popgym,pettingzoo,hub,onnx,oracle,plots,solver,sweep
+EXTRAS ?= dev,docs,tensorboard,atari,box2d,mujoco,dmcontrol,minatar,minari,popgym,pettingzoo,hub,onnx,oracle,plots,solver,chess,sweep
 
 # One thread per process: tests run in parallel, and each PyTorch process would use every core.
 # Containers often disable bytecode caching; without it, hundreds of processes would recompile the source.

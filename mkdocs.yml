@@ -82,6 +82,7 @@ nav:
           - Atari: atari.md
       - Games:
           - Board games: board_games.md
+          - Chess: chess.md
           - Simulators and games of chance: simulators.md
           - Card games and more players: seats.md
       - Improving an agent:

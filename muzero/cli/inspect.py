@@ -42,7 +42,7 @@ class InspectArguments:
     simulations: int | None = None
     """`tree`: number of simulations; null uses the run's setting."""
     format: str = "text"
-    """`tree`: `text`, `json` or `dot`; `game` and `games`: `text`, or `sgf` for games of Go."""
+    """`tree`: `text`, `json` or `dot`; `game` and `games`: `text`, `sgf` (Go) or `pgn` (chess)."""
     depth: int = 3
     """`tree`: number of levels to show."""
     games: int = 32
@@ -175,8 +175,8 @@ def _games(run_dir: Path, arguments: InspectArguments) -> None:
 
     path = _games_file(run_dir, arguments.file)
     records = read_records(path)
-    if _wants_sgf(arguments):
-        _print_sgf(run_dir, records)
+    if _wants_records(arguments):
+        _print_records(run_dir, arguments.format, records)
         return
     print(path)
     for number, record in enumerate(records):
@@ -192,8 +192,8 @@ def _game(run_dir: Path, arguments: InspectArguments) -> None:
     if not 0 <= index < len(records):
         raise ValueError(f"index={index}: {path} holds games 0 to {len(records) - 1}")
     record = records[index]
-    if _wants_sgf(arguments):
-        _print_sgf(run_dir, [record])
+    if _wants_records(arguments):
+        _print_records(run_dir, arguments.format, [record])
         return
     state = _initial_state(run_dir)
     print(
@@ -207,20 +207,22 @@ def _game(run_dir: Path, arguments: InspectArguments) -> None:
     print(f"\n{state}")
 
 
-def _wants_sgf(arguments: InspectArguments) -> bool:
-    if arguments.format not in ("text", "sgf"):
+def _wants_records(arguments: InspectArguments) -> bool:
+    if arguments.format not in ("text", "sgf", "pgn"):
         raise ValueError(
-            f"format={arguments.format!r} must be text or sgf with show={arguments.show}"
+            f"format={arguments.format!r} must be text, sgf or pgn with show={arguments.show}"
         )
-    return arguments.format == "sgf"
+    return arguments.format != "text"
 
 
-def _print_sgf(run_dir: Path, records: "list[GameRecord]") -> None:
+def _print_records(run_dir: Path, notation: str, records: "list[GameRecord]") -> None:
+    from muzero.evaluation.pgn import to_pgn
     from muzero.evaluation.sgf import to_sgf
 
+    convert = to_sgf if notation == "sgf" else to_pgn
     game = _initial_state(run_dir).get_game()
     for record in records:
-        print(to_sgf(record, game, names=(str(run_dir), "opponent")))
+        print(convert(record, game, names=(str(run_dir), "opponent")))
 
 
 def _initial_state(run_dir: Path) -> Any:

@@ -1,12 +1,14 @@
 """`muzero-play`: play against a trained agent, or watch it, in the terminal or a browser."""
 
 import sys
+from collections.abc import Iterator
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, TextIO
 
 from muzero.cli.command import REQUIRED, run_command
-from muzero.play.gtp.stdout import reserved_stdout
+from muzero.play.stdout import reserved_stdout
 from muzero.storage.runs import check_checkpoint, run_folder
 
 if TYPE_CHECKING:
@@ -32,6 +34,8 @@ class PlayArguments:
     """
     gtp: bool = False
     """Act as a GTP engine on standard input and output, for Go, Othello and Hex programs."""
+    uci: bool = False
+    """Act as a UCI engine on standard input and output, for chess programs."""
     host: str = "127.0.0.1"
     """Address for the web UI. There is no authentication, so anyone who can reach it can play."""
     port: int = 8600
@@ -44,7 +48,7 @@ class PlayArguments:
     strength: str = "strong"
     """Playing strength of the agent: `easy`, `medium` or `strong`."""
     simulations: int | None = None
-    """Simulations per move; null uses the run's setting."""
+    """Simulations per move; null uses the run's setting, or up to 800 with `uci`."""
     checkpoint: str = "auto"
     """`newest`, `best` (by the evaluations during training), or `auto`: the newest, unless the
     best outplayed it at the end of training.
@@ -66,18 +70,19 @@ def main() -> None:
 
 def play(arguments: PlayArguments, overrides: list[str]) -> None:
     """Load the agent and play until the user quits."""
-    if not arguments.gtp:
+    if not (arguments.gtp or arguments.uci):
         _play(arguments, overrides, None)
         return
     defaults = PlayArguments()
-    for name in ("web", "side", "strength"):
-        if getattr(arguments, name) != getattr(defaults, name):
-            raise ValueError(f"{name}=... is not supported with gtp=true; omit it")
+    mode = "gtp" if arguments.gtp else "uci"
+    for name in ("web", "side", "strength", "uci"):
+        if name != mode and getattr(arguments, name) != getattr(defaults, name):
+            raise ValueError(f"{name}=... is not supported with {mode}=true; omit it")
     with reserved_stdout() as protocol:
         _play(arguments, overrides, protocol)
 
 
-def _play(arguments: PlayArguments, overrides: list[str], gtp_output: TextIO | None) -> None:
+def _play(arguments: PlayArguments, overrides: list[str], engine_output: TextIO | None) -> None:
     # Imported here so that `--help` does not spend seconds loading PyTorch.
     from muzero.config.validate import check_for_playing
     from muzero.runtime.assembly.components import Builder
@@ -96,7 +101,7 @@ def _play(arguments: PlayArguments, overrides: list[str], gtp_output: TextIO | N
     best = selects_best(run_dir, arguments.checkpoint, arguments.step)
     checkpoint = open_checkpoint(run_dir, arguments.step, best=best)
     check_fit(checkpoint, builder)
-    builder.algorithm.make("play", builder, checkpoint, run_dir, arguments, gtp_output)
+    builder.algorithm.make("play", builder, checkpoint, run_dir, arguments, engine_output)
 
 
 def play_with_search(
@@ -104,7 +109,7 @@ def play_with_search(
     checkpoint: "Checkpoint",
     run_dir: Path,
     arguments: PlayArguments,
-    gtp_output: TextIO | None,
+    engine_output: TextIO | None,
 ) -> None:
     """Plays against an agent that searches, or watches it."""
     from muzero.config.schema import OpenSpielConfig
@@ -121,11 +126,14 @@ def play_with_search(
     else:
         config.evaluation.graph_simulations = 0
     analyst = Analyst(builder, RunCheckpoints(run_dir), time_limit=arguments.time_limit)
+    if engine_output is not None and arguments.uci:
+        _serve_uci(analyst, step, arguments.simulations, engine_output)
+        return
     summary = (
         f"{config.env.name}, learner step {step}, {simulations} simulations per move; run {run_dir}"
     )
-    if gtp_output is not None:
-        _serve_gtp(analyst, step, simulations, gtp_output, summary)
+    if engine_output is not None:
+        _serve_gtp(analyst, step, simulations, engine_output, summary)
         return
     seed = arguments.chance_seed
     session: Session | Episode
@@ -162,13 +170,13 @@ def play_with_seats(
     checkpoint: "Checkpoint",
     run_dir: Path,
     arguments: PlayArguments,
-    gtp_output: TextIO | None,
+    engine_output: TextIO | None,
 ) -> None:
     """Takes one seat of a game, and leaves the others to the agent."""
     from muzero.play.seats import SeatSession, play_in_terminal
 
     defaults, env = PlayArguments(), builder.config.env
-    for name in ("gtp", "strength"):
+    for name in ("gtp", "uci", "strength"):
         if getattr(arguments, name) != getattr(defaults, name):
             raise ValueError(f"{name}=... is not supported for a game with seats; omit it")
     agent = builder.agent(1, arguments.simulations)
@@ -200,7 +208,29 @@ def _serve_gtp(
     except RequestError as error:
         raise ValueError(str(error)) from error
     print(summary, file=sys.stderr, flush=True)
-    engine.serve((line.decode(errors="replace") for line in sys.stdin.buffer), output)
+    engine.serve(_input_lines(), output)
+
+
+def _serve_uci(analyst: "Analyst", step: int, simulations: int | None, output: TextIO) -> None:
+    from muzero.config.schema import OpenSpielConfig
+    from muzero.envs.open_spiel.games.chess_moves import is_chess
+    from muzero.envs.open_spiel.loading import load_game
+    from muzero.play.errors import RequestError
+    from muzero.play.uci.engine import DEFAULT_SIMULATIONS, Engine
+
+    env = analyst.builder.config.env
+    if not isinstance(env, OpenSpielConfig) or not is_chess(game := load_game(env)):
+        raise ValueError(f"UCI supports only standard chess, but the run plays {env.name}")
+    count = DEFAULT_SIMULATIONS if simulations is None else simulations
+    engine = Engine(game.new_initial_state(), partial(analyst.analyse, step=step), count, output)
+    try:
+        engine.serve(_input_lines())
+    except RequestError as error:
+        raise ValueError(str(error)) from error
+
+
+def _input_lines() -> Iterator[str]:
+    return (line.decode("utf-8-sig", errors="replace") for line in sys.stdin.buffer)
 
 
 def _serve(session: "Served", host: str, port: int) -> None:

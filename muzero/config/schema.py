@@ -271,7 +271,8 @@ class EvaluationConfig:
     opponents: list[str] = field(default_factory=lambda: ["random"])
     """Opponents of two-player games: `random`, `rollout:<simulations>`, `alphabeta:<depth>`,
     `perfect` (small games; connect four with the extra `solver`), a GTP engine for Go, Othello or
-    Hex (`gtp:<command>`), GNU Backgammon (`gnubg` or `gnubg:<plies>`), or a run directory.
+    Hex (`gtp:<command>`), a chess engine (`uci:<command>`), GNU Backgammon (`gnubg` or
+    `gnubg:<plies>`), or a run directory.
     """
     engine_timeout_seconds: float = limited(60.0, POSITIVE)
     """Seconds to wait for each response of an external engine before the evaluation fails."""

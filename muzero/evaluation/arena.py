@@ -24,7 +24,7 @@ from muzero.evaluation.base import RESIGN, ExternalPlayer, Player
 from muzero.evaluation.exact import TOLERANCE, ExactValues, position_key
 from muzero.evaluation.statistics import first_of_each, tally
 from muzero.host.durable import replace_file
-from muzero.host.engine_command import PREFIX, engine_label
+from muzero.host.engine_command import PREFIXES, engine_label
 
 logger = logging.getLogger(__name__)
 
@@ -95,18 +95,22 @@ def slug(name: object) -> str:
 
 def short_name(opponent: str) -> str:
     """Return an opponent's name without directories, for metrics and file names."""
-    return engine_label(opponent) if opponent.startswith(PREFIX) else Path(opponent).name
+    return engine_label(opponent) if opponent.startswith(PREFIXES) else Path(opponent).name
 
 
 def write_records(path: Path, records: Sequence[GameRecord]) -> None:
-    """Write games as JSON Lines. A write error is only logged, so the match result is not lost.
+    """Write games as JSON Lines."""
+    save_games(path, "".join(json.dumps(record.to_json()) + "\n" for record in records))
+
+
+def save_games(path: Path, text: str) -> None:
+    """Write a file of games. A write error is only logged, so the match result is not lost.
 
     The write is atomic, because a partial file would prevent the run's report from being built.
     """
-    lines = "".join(json.dumps(record.to_json()) + "\n" for record in records)
     try:
         path.parent.mkdir(parents=True, exist_ok=True)
-        replace_file(path, lines.encode())
+        replace_file(path, text.encode())
     except OSError as error:
         logger.warning(
             "The games are not kept because %s cannot be written: %s", path, error.strerror

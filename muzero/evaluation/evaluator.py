@@ -7,6 +7,7 @@ from typing import Any
 import pyspiel
 
 from muzero.config.schema import EvaluationConfig
+from muzero.envs.open_spiel.games.chess_moves import is_chess
 from muzero.evaluation.arena import (
     MatchResult,
     draw_setups,
@@ -23,13 +24,15 @@ from muzero.evaluation.exact import exhaustive as play_exhaustively
 from muzero.evaluation.exact import require_solution
 from muzero.evaluation.gnubg import GnubgPlayer
 from muzero.evaluation.gtp.player import GtpPlayer
+from muzero.evaluation.pgn import write_pgn
 from muzero.evaluation.players import (
     AlphaBetaPlayer,
     PerfectPlayer,
     RandomPlayer,
     RolloutPlayer,
 )
-from muzero.host.engine_command import PREFIX, is_gnubg
+from muzero.evaluation.uci import UciPlayer
+from muzero.host.engine_command import GTP, UCI, is_gnubg
 from muzero.storage.runs import run_folder
 
 _SETTING = "evaluation.opponents"
@@ -49,7 +52,7 @@ def make_opponent(
 
     Args:
         name: `random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, `gtp:<command>`,
-            `gnubg[:<plies>]` or a run, as in `EvaluationConfig.opponents`.
+            `uci:<command>`, `gnubg[:<plies>]` or a run, as in `EvaluationConfig.opponents`.
         game: The game to play.
         load_run: Creates a player from a run directory.
         engine_timeout: Seconds to wait for each response of an external engine.
@@ -61,7 +64,9 @@ def make_opponent(
     kind, _, argument = name.partition(":")
     if name == "random":
         return RandomPlayer()
-    if name.startswith(PREFIX):
+    if name.startswith(UCI):
+        return UciPlayer(name, game, engine_timeout)
+    if name.startswith(GTP):
         return GtpPlayer(name, game, engine_timeout)
     if is_gnubg(name):
         return GnubgPlayer(name, game, engine_timeout)
@@ -82,7 +87,7 @@ def make_opponent(
         return load_run(folder)
     raise ValueError(
         f"{_SETTING}: {name!r} is none of random, rollout:<simulations>, alphabeta:<depth>, "
-        "perfect, gnubg, gtp:<command>, or an existing run directory"
+        "perfect, gnubg, gtp:<command>, uci:<command>, or an existing run directory"
     )
 
 
@@ -112,7 +117,8 @@ def evaluate_opponents(
         seed: Seed for the openings, chance events and the players' random choices.
         exhaustive: Whether to add the results of `evaluate_exhaustively` to each report.
         max_moves: Games that reach this many actions are truncated and count as draws.
-        folder: Directory in which to save each match as `games_<opponent>.jsonl`.
+        folder: Directory in which to save each match as `games_<opponent>.jsonl`, and in chess
+            also as PGN.
     """
     exhaustive_report = evaluate_exhaustively(player, game) if exhaustive else {}
     reports = []
@@ -128,6 +134,8 @@ def evaluate_opponents(
         result = MatchResult(play_games(player, opponent, game, setups, max_moves=max_moves))
         if folder is not None:
             write_records(folder / file, result.records)
+            if is_chess(game):
+                write_pgn(folder / file, result.records, game, names=("muzero", name))
         report = {"opponent": name, **result.summary()}
         if solution is not None:
             report["lost_openings"] = sum(

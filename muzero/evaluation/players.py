@@ -19,6 +19,7 @@ from mcts.base import BoolArray, IntArray
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.open_spiel.frames import OpenSpielFrames
+from muzero.envs.open_spiel.games.chess_moves import is_chess
 from muzero.envs.open_spiel.games.features import Checkers, numbering_of
 from muzero.envs.open_spiel.loading import load_game
 from muzero.envs.open_spiel.returns import returns_of
@@ -249,7 +250,8 @@ def recent_positions(state: pyspiel.State, count: int) -> list[pyspiel.State]:
 
     If there are fewer, the first one is repeated.
     """
-    past = state.get_game().new_initial_state()
+    game = state.get_game()
+    past = game.new_initial_state(state.start_fen()) if is_chess(game) else game.new_initial_state()
     kept: deque[pyspiel.State] = deque(maxlen=count)
     for action in state.history():
         if not past.is_chance_node():

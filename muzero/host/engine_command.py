@@ -1,4 +1,4 @@
-"""Parses the names of external opponents: `gtp:<command line>` (without a shell) and `gnubg`."""
+"""Parses the names of external opponents: `gtp:<command>`, `uci:<command>` and `gnubg`."""
 
 import os
 import re
@@ -7,7 +7,10 @@ import shutil
 import zlib
 from pathlib import Path
 
-PREFIX = "gtp:"
+GTP = "gtp:"
+UCI = "uci:"
+PREFIXES = (GTP, UCI)
+"""These are followed by a command line, which starts without a shell."""
 GNUBG = "gnubg"
 _GNUBG_PLIES = ("0", "1", "2", "3", "4")
 _GAMES_DIRECTORY = "/usr/games"  # Debian installs engines here, and omits it from root's PATH
@@ -25,13 +28,13 @@ def split_command(name: str) -> list[str]:
         ValueError: The command is empty or has an unclosed quote.
     """
     try:
-        words = shlex.split(name.removeprefix(PREFIX))
+        words = shlex.split(name.partition(":")[2])
     except ValueError as error:
         raise ValueError(f"the opponent {name!r} cannot be parsed: {error}") from error
     if not words:
         raise ValueError(
             f"the opponent {name!r} names no program; write, for example, "
-            '"gtp:gnugo --mode gtp", including the quotes'
+            '"gtp:gnugo --mode gtp" or "uci:stockfish", including the quotes'
         )
     return words
 
@@ -53,7 +56,7 @@ def find_command(name: str) -> list[str]:
         raise ValueError(
             f"the opponent {name!r} needs the program {program!r}, which was not found or is not "
             "executable; install it or give its full path (on Debian and Ubuntu, the package gnugo "
-            "provides gnugo, and grhino provides gtp-rhino)"
+            "provides gnugo, grhino provides gtp-rhino, and stockfish provides stockfish)"
         )
     return [path, *arguments]
 
@@ -80,4 +83,4 @@ def engine_label(name: str) -> str:
     label = re.sub(r"[^A-Za-z0-9]+", "-", words).strip("-")
     if len(label) > _MAX_LABEL:
         label = f"{label[:_MAX_LABEL]}-{zlib.crc32(label.encode()):08x}"
-    return f"gtp_{label}"
+    return f"{name.partition(':')[0]}_{label}"

@@ -146,6 +146,7 @@ class Analyst:
         self._weights: Mapping[str, Tensor] = {}
         self._step: int | None = None
         self._num_simulations = 0
+        self._model_simulations = 0
 
     @property
     def discount(self) -> float:
@@ -367,8 +368,11 @@ class Analyst:
                 config.search, num_simulations, num_chance_codes=self.builder.num_chance_outcomes
             )
             self._search = self.builder.search(1, self._noise.scaled(settings))
-            self._model = self.builder.model(1, num_simulations)
-            self._model.load(self._weights, step)
+            # Under a clock, every search has another size, and building a network takes too long.
+            if self._model is None or num_simulations > self._model_simulations:
+                self._model = self.builder.model(1, num_simulations)
+                self._model.load(self._weights, step)
+                self._model_simulations = num_simulations
             self._revisits = make_revisit_cost(
                 self._model, config.search.revisit_cost, settings, config.search.idle_reward
             )

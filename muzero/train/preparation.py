@@ -8,8 +8,7 @@ from typing import TYPE_CHECKING
 from muzero.config.algorithms import algorithm_of
 from muzero.config.schema import Config, OpenSpielConfig
 from muzero.config.validate import check
-from muzero.host.engine_command import PREFIX as ENGINE_PREFIX
-from muzero.host.engine_command import is_gnubg
+from muzero.host.engine_command import PREFIXES, is_gnubg
 from muzero.host.literal import command_line
 from muzero.host.log_file import DETAIL
 from muzero.host.machine import usable_cores
@@ -138,7 +137,7 @@ def _unused_frame_differences(config: Config, network: "MuZeroNetwork") -> str |
 def _check_engines(config: Config) -> None:
     """Starts each external opponent once, since a fleet would not before its first evaluation."""
     names, timeout = config.evaluation.opponents, config.evaluation.engine_timeout_seconds
-    engines = [name for name in names if name.startswith(ENGINE_PREFIX) or is_gnubg(name)]
+    engines = [name for name in names if name.startswith(PREFIXES) or is_gnubg(name)]
     if engines and isinstance(config.env, OpenSpielConfig):
         from muzero.envs.open_spiel.loading import load_game
         from muzero.evaluation.evaluator import make_opponent

@@ -24,8 +24,8 @@ class EvaluateArguments:
     """
     opponent: str | None = None
     """`random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, `gnubg[:<plies>]`, a GTP
-    engine (`"gtp:gnugo --mode gtp"`), or another run (a directory, or `builtin:connect_four`); null
-    uses the run's opponents.
+    engine (`"gtp:gnugo --mode gtp"`), a chess engine (`uci:stockfish`), or another run (a
+    directory, or `builtin:connect_four`); null uses the run's opponents.
     """
     games: int | None = None
     """Games per opponent, or episodes; null uses the run's `evaluation.games`."""
@@ -34,15 +34,15 @@ class EvaluateArguments:
     exhaustive: bool | None = None
     """For small games, evaluate all positions and all replies; null uses the run's setting."""
     positions: Any = None
-    """File of connect four positions with exact scores, a list [a.txt,b.txt], or `builtin`.
-    Measures the agent's mistakes at these positions instead of playing games (extra `solver`).
+    """A file of positions, or a list [a.txt,b.txt], at which to grade the agent instead of playing
+    games: EPD for chess, and exact scores or `builtin` for connect four (extra `solver`).
     """
     video: str | None = None
     """File ending in .gif or .webp. Plays one episode and saves it as an animation that shows the
     search's value and action (Atari and Gymnasium; extra `plots`).
     """
     processes: int | None = None
-    """`positions`: number of parallel search processes; null uses one per core."""
+    """`positions` of connect four: number of search processes; null uses one per core."""
     baselines: bool = False
     """Also evaluate the trained network without search, and the same search with an untrained
     network, to separate their contributions.
@@ -65,7 +65,8 @@ class LadderArguments:
     """
     players: list[str] = field(default_factory=lambda: ["random", "rollout:100"])
     """Fixed players: `random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`,
-    `gnubg[:<plies>]`, `gtp:<command>`, or other runs (directories, or `builtin:connect_four`).
+    `gnubg[:<plies>]`, `gtp:<command>`, `uci:<command>`, or other runs (directories, or
+    `builtin:connect_four`).
     """
     anchor: str = "random"
     """The player rated 0: one of `players`, or a checkpoint such as `"step 2000"`."""

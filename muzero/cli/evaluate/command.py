@@ -95,13 +95,22 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
         print(f"a trusted model plans with up to {evaluation.graph_simulations:,} more per episode")
     print(conditions(builder.config.env))
     if arguments.positions is not None:
+        from muzero.cli.evaluate.epd import evaluate_at_epd, plays_chess
         from muzero.cli.evaluate.positions import evaluate_at_positions, position_files
 
+        files = position_files(arguments.positions)
+        if plays_chess(config.env):
+            if arguments.positions == "builtin" or arguments.processes is not None:
+                raise ValueError(
+                    "positions=builtin and processes= are for connect four; name only an EPD file"
+                )
+            evaluate_at_epd(builder, weights, version, files, simulations)
+            return
         evaluate_at_positions(
             config,
             weights,
             version,
-            position_files(arguments.positions),
+            files,
             num_simulations=simulations,
             processes=arguments.processes,
         )
@@ -134,8 +143,8 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
 
 
 def _without_engines(saved: list[str]) -> list[str]:
-    """Drops GTP commands: a saved config may be someone else's, such as a cloned repository's."""
-    engines = [name for name in saved if name.startswith(engine_command.PREFIX)]
+    """Drops engines: a saved config may be someone else's, such as a cloned repository's."""
+    engines = [name for name in saved if name.startswith(engine_command.PREFIXES)]
     for name in engines:
         print(f"Skipping the saved opponent {name!r}; pass it as opponent= to start it.")
     return [name for name in saved if name not in engines] or (["random"] if engines else [])

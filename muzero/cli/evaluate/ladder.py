@@ -16,6 +16,7 @@ from muzero.config.environments import OpenSpielConfig
 from muzero.config.schema import Config
 from muzero.config.validate import check_for_playing
 from muzero.envs.open_spiel.batched import load_game
+from muzero.envs.open_spiel.games.chess_moves import is_chess
 from muzero.evaluation.arena import MatchResult, draw_setups, play_games, slug, write_records
 from muzero.evaluation.base import Player
 from muzero.evaluation.evaluator import make_opponent
@@ -28,8 +29,9 @@ from muzero.evaluation.ladder import (
     write_csv,
     write_png,
 )
+from muzero.evaluation.pgn import write_pgn
 from muzero.evaluation.players import AgentPlayer
-from muzero.host.engine_command import PREFIX, engine_label
+from muzero.host.engine_command import PREFIXES, engine_label
 from muzero.host.extras import install_extra
 from muzero.metrics.progress import shared_console
 from muzero.runtime.assembly.components import Builder
@@ -183,8 +185,11 @@ def play_ladder(
         )
         limit = config.evaluation.max_episode_steps
         result = MatchResult(play_games(sides[0], sides[1], game, setups, max_moves=limit))
-        slugs = [slug(engine_label(name) if name.startswith(PREFIX) else name) for name in names]
-        write_records(folder / f"games_{slugs[0]}_{slugs[1]}.jsonl", result.records)
+        slugs = [slug(engine_label(name) if name.startswith(PREFIXES) else name) for name in names]
+        path = folder / f"games_{slugs[0]}_{slugs[1]}.jsonl"
+        write_records(path, result.records)
+        if is_chess(game):
+            write_pgn(path, result.records, game, names=names)
         ladder.add(first, second, result.distinct())
     if on_progress is not None:
         on_progress(len(schedule), len(schedule), "")

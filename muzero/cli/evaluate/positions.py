@@ -54,7 +54,7 @@ def position_files(positions: Any) -> list[Path]:
     if not names or not all(isinstance(name, str) and name for name in names):
         raise ValueError(
             f"positions={positions!r} must be a file of connect four positions, or a list such as "
-            "[a.txt,b.txt], or builtin"
+            "[a.txt,b.txt], or builtin; chess takes EPD files"
         )
     return [Path(name) for name in names]
 

@@ -34,7 +34,7 @@ def evaluation_problems(config: Config) -> Iterator[str]:
                     f"evaluation.opponents has {opponent!r}; after {kind}: comes a number of "
                     f"{_COUNTED[kind]}, at least 1"
                 )
-        elif opponent.startswith(engine_command.PREFIX):
+        elif opponent.startswith(engine_command.PREFIXES):
             # Whether it is installed is checked later: playing against a run needs no engine.
             try:
                 engine_command.split_command(opponent)
@@ -51,8 +51,8 @@ def evaluation_problems(config: Config) -> Iterator[str]:
             hint = f"; did you mean {near[0]}?" if near else ""
             yield (
                 f"evaluation.opponents has {opponent!r}, which is neither random, "
-                "rollout:<simulations>, alphabeta:<depth>, perfect, gnubg, gtp:<command> nor a "
-                f"run (a directory, or {', '.join(builtin)}){hint}"
+                "rollout:<simulations>, alphabeta:<depth>, perfect, gnubg, gtp:<command>, "
+                f"uci:<command> nor a run (a directory, or {', '.join(builtin)}){hint}"
             )
 
 

@@ -1,0 +1,1 @@
+"""A trained chess agent as a UCI engine."""
