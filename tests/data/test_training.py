@@ -284,3 +284,10 @@ def test_reading_stops_when_the_memory_is_full(games, monkeypatch, caplog):
     config = fitted(*DERIVED_GAME, f"data.paths={games}", "data.offline=true")
     assert 0 < config.data.max_steps < count_moves(games)
     assert f"Reading only the first {config.data.max_steps} " in caplog.text
+
+
+def test_checkpoints_of_large_data_get_a_time_limit(games, monkeypatch):
+    monkeypatch.setattr(recorded, "LARGE_DATA", 10)
+    data = f"data.paths={games}"
+    assert fitted(data).runtime.checkpoint_time_fraction == 0.02
+    assert fitted(data, "runtime.checkpoint_interval=5").runtime.checkpoint_time_fraction is None

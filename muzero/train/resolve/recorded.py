@@ -29,12 +29,15 @@ from muzero.train.resolve import scales
 from muzero.train.resolve.budget import NUM_EVALUATIONS, OPT_OUTS, preset_groups
 from muzero.train.resolve.command import given_settings, with_values
 from muzero.train.resolve.rescaling import with_statistics
+from muzero.train.resolve.sizes import LONG_RUN
 
 logger = logging.getLogger(__name__)
 
 OFFLINE_EPOCHS = 10
 """Times that an offline run samples each position, within the limits on its learner steps."""
 MIN_LEARNER_STEPS, MAX_LEARNER_STEPS = 2_000, 100_000
+LARGE_DATA = 200_000
+"""With this many positions, checkpoints at the usual interval would take much of the time."""
 MEMORY_FRACTION = 0.6
 """Of the free memory, for the recorded data and their copies in a checkpoint."""
 VALUE_REACH = 1.5
@@ -239,6 +242,8 @@ def _schedule(config: Config, summary: Summary, given: Collection[str]) -> dict[
         segment = config.selfplay.segment_length + context
         least = replay.min_size if "replay.min_size" in given else 0
         chosen["replay.capacity"] = max(needed, num_shards * segment, least)
+    if summary.num_stored >= LARGE_DATA and not any(name in given for name in LONG_RUN):
+        chosen |= LONG_RUN
     waits = (data.offline or data.pretrain_steps) and replay.min_size > summary.num_steps
     if waits and "replay.min_size" not in given:
         chosen["replay.min_size"] = summary.num_steps
