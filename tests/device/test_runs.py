@@ -27,6 +27,7 @@ CAPTURED = {
     "action_values": f"env=gym env.id=CartPole-v1 {ON_GPU}",
     "actor_critic": f"env=gym env.id=Pendulum-v1 {ON_GPU}",
     "embedded": f"env=gym env.id=Taxi-v4 {ON_GPU}",
+    "pooled_board": f"env=open_spiel env.game=go env.parameters.board_size=5 {ON_GPU}",
     "board": f"env=open_spiel env.game=tic_tac_toe {ON_GPU}",
     "last_move": f"env=open_spiel env.game=dots_and_boxes {ON_GPU}",
     "afterstates": f"env=open_spiel env.game=einstein_wurfelt_nicht {ON_GPU}",

@@ -1,19 +1,22 @@
 """The transition for captured groups, many kinds of pieces, and counters."""
 
 from dataclasses import replace
+from importlib import import_module
+from unittest import mock
 
 import numpy as np
 import pytest
 import torch
 from scipy import ndimage
 
+import muzero
 from muzero.config.learner import LearnerConfig
-from muzero.envs.task.planes import find_counter_steps
+from muzero.envs.task.planes import Mirror, find_counter_steps
 from muzero.learner.optimizer import make_optimizer
 from muzero.network.boards.regions import RegionPooling
 from muzero.network.transition import Outcome
 from tests.train.test_boards import TIC_TAC_TOE, builder
-from tests.train.test_long_games import random_moves
+from tests.train.test_long_games import SHORT, random_moves
 
 GO = "env=open_spiel env.game=go env.parameters.board_size=5"
 CHESS = "env=open_spiel env.game=chess"
@@ -79,3 +82,17 @@ def test_next_positions_of_unseen_moves_are_exact(command, least):
 
     state = transition.outcome(transition(position[unseen], player[unseen], action[unseen])).state
     assert ((state - real[unseen]).abs().amax((1, 2)) < 1e-4).float().mean() > least
+
+
+@pytest.mark.medium
+def test_init_from_keeps_the_transition_and_the_view_of_its_source(tmp_path):
+    plain = Mirror(np.arange(3), np.arange(9))
+    command = f"{TIC_TAC_TOE} {SHORT} network.pooled_transition=true learner.bfloat16=true"
+    with mock.patch.object(
+        import_module("muzero.envs.task.derive"), "find_opposite", lambda *_: plain
+    ):
+        run = muzero.train(*command.split(), f"run_dir={tmp_path}/run")
+    continued = builder(f"{TIC_TAC_TOE} init_from={run.folder}")
+    assert continued.config.network.pooled_transition
+    assert continued.spec.board.handover.tolist() == list(range(27))
+    assert builder(TIC_TAC_TOE).spec.board.handover.tolist() != list(range(27))

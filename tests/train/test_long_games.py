@@ -187,7 +187,7 @@ def test_untuned_run_learns_without_the_rules(tmp_path, command, steps, opponent
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("command", [AMAZONS, PIG])
+@pytest.mark.parametrize("command", [AMAZONS, PIG, "env=open_spiel env.game=chess"])
 def test_onnx_export_reproduces_the_agent(tmp_path, command):
     pytest.importorskip("onnxruntime")
     run = muzero.train(*f"{command} {SHORT} run_dir={tmp_path / 'run'}".split())

@@ -126,15 +126,17 @@ def _plain(derived: Derived, config: Config) -> dict[str, Any]:
     source = source_config(config)
     if derived.board and source is not None and source is not config:  # its weights fix the planes
         board = replace(derived.board, counts_passes=_source_has(source, "counts_passes"))
-        derived = derived._replace(board=_with_source_view(board, source))
+        derived = derived._replace(board=_with_source_view(board, source, config))
     parts = {"board": derived.board, "counts": derived.counts, "symmetries": derived.symmetries}
     return {name: to_plain(part) for name, part in parts.items() if part is not None}
 
 
-def _with_source_view(board: Board, source: Config) -> Board:
+def _with_source_view(board: Board, source: Config, config: Config) -> Board:
     """Keeps the view and the counters that the source's weights were trained with."""
     saved = saved_interface(source.env).get(DERIVED, {}).get("board")
-    if saved is None:
+    of_frames = "name", "encoding", "kwargs"
+    is_same = all(getattr(source.env, x, None) == getattr(config.env, x, None) for x in of_frames)
+    if saved is None or not is_same:
         return board
     theirs = Board(**from_plain(saved))
     if (theirs.entries.shape, theirs.squares.shape) != (board.entries.shape, board.squares.shape):
