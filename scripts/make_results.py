@@ -8,7 +8,7 @@ every agent that ran these groups of tasks with this budget. `<!-- generated: ga
 `<!-- generated: seats -->` show all runs of games with several players (or those of the groups that
 follow `games`), and `<!-- generated: good -->` the source of each good score.
 `<!-- generated: atari_100k KIND -->` shows that benchmark's `games`, `aggregates` or `ablation`.
-`--figure` also draws the README's docs/images/untuned.svg.
+`--figure` also draws docs/images/untuned.svg.
 """
 
 import argparse
