@@ -64,7 +64,7 @@ class CategoricalTerms(MuZeroObjective):
         unrolled, reading, prediction = self.network.unroll_rules(
             inputs.observation, inputs.action, stays
         )
-        later = (reading.legal[1:] < LEAST_LEGAL_LOGIT) & (inputs.policy[1:] == 0.0)
+        later = excluded_moves(reading.legal[1:], inputs.policy[1:])
         is_illegal = torch.cat(((inputs.legal == 0)[None] & (inputs.policy[:1] == 0.0), later))
         unrolled = unrolled._replace(policy_logits=reading.policy - ILLEGAL_PENALTY * is_illegal)
         rules = reading.legal[0], reading.end[1:], prediction
@@ -96,6 +96,17 @@ class CategoricalTerms(MuZeroObjective):
         layers = transition.modules() if self.config.decay_transition else ()
         matrices = {layer.weight for layer in layers if isinstance(layer, nn.Linear | nn.Conv2d)}
         return [each for each in transition.parameters() if each not in matrices]
+
+
+def excluded_moves(legal_logits: Tensor, target: Tensor) -> Tensor:
+    """Returns the moves `[..., A]` that a policy leaves out where the legal ones are not stored.
+
+    If the target is one recorded move that seems illegal, all others are left out, so that there is
+    no gradient. Such moves would otherwise compete only where they are right, and become favorites.
+    """
+    seems_illegal = legal_logits < LEAST_LEGAL_LOGIT
+    is_missed = (seems_illegal & (target == 1.0)).any(-1, keepdim=True)
+    return (seems_illegal | is_missed) & (target == 0.0)
 
 
 def _cross_entropy(logits: Tensor, target: Tensor) -> Tensor:
