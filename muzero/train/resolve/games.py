@@ -20,6 +20,8 @@ of the game backwards, and random moves reach it cheaply.
 MAX_LAMBDA, RETURNS_PER_GAME = 0.95, 7.0
 """Lambda is raised until a game lasts `RETURNS_PER_GAME` times the horizon `1 / (1 - lambda)`."""
 LEGAL_WEIGHT_PER_ACTION = 1 / 8
+IMITATION_LEGAL_WEIGHT = 1 / 32
+"""Per action, for offline runs that search with the rules."""
 AFTERSTATE_EPSILON = 0.4
 """An afterstate's value is corrected only if its action is played."""
 MAX_POLICY_ENTRIES = 100_000_000
@@ -101,8 +103,11 @@ def _fit_board_training(command: Command, spec: EnvSpec, has_chance: bool) -> Co
         # Chance decides the legal moves, and the model's search stops before it needs them.
         return command.choose({"learner.legal_loss_weight": 0.5}, "the game has chance")
     weight = LEGAL_WEIGHT_PER_ACTION * spec.num_actions
-    if config.search.dynamics == "learned" and weight > config.learner.legal_loss_weight:
-        reason = f"the search must know which of {spec.num_actions:,} actions are legal"
+    reason = f"the search must know which of {spec.num_actions:,} actions are legal"
+    if config.search.dynamics == "rules":
+        weight = IMITATION_LEGAL_WEIGHT * spec.num_actions if config.data.offline else 0.0
+        reason = "the legal moves are a denser signal than one recorded move"
+    if weight > config.learner.legal_loss_weight:
         command = command.choose({"learner.legal_loss_weight": weight}, reason)
     return command
 
