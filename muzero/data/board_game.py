@@ -10,6 +10,7 @@ from muzero.data.episode import Episode, make_episode
 from muzero.envs.base import EnvSpec
 from muzero.envs.open_spiel.batched import OpenSpielFrames, load_game
 from muzero.envs.open_spiel.games.chess_moves import is_chess
+from muzero.envs.open_spiel.returns import returns_of
 from muzero.evaluation.gtp.notation import Notation
 
 COORDINATE_GAMES = ("go", "othello", "hex")
@@ -74,11 +75,11 @@ class Playthrough:
             self._actions.append(action)
             self._players.append(player)
             self._rewards.append(0.0)
-            self._return_before = state.returns()[player]
+            self._return_before = returns_of(state)[player]
         state.apply_action(action)
         # As in self-play, a move's reward includes the chance events that follow it.
         if self._players and not state.is_chance_node():
-            self._rewards[-1] = state.returns()[self._players[-1]] - self._return_before
+            self._rewards[-1] = returns_of(state)[self._players[-1]] - self._return_before
 
     def play_point(self, action: int, colour: int | None = None) -> None:
         """Plays a move of Go, Othello or Hex, after any pass that the record leaves out."""
@@ -161,7 +162,8 @@ class Playthrough:
         elif game.name == "go":
             changes.add(Change.SCORED_BY_AREA)
         elif (
-            outcome not in (None, np.sign(state.returns()[0])) and Change.DRAWN_EARLY not in changes
+            outcome not in (None, np.sign(returns_of(state)[0]))
+            and Change.DRAWN_EARLY not in changes
         ):
             changes.add(Change.RESULT_OVERRULED)
         return make_episode(

@@ -284,6 +284,8 @@ def test_reading_stops_when_the_memory_is_full(games, monkeypatch, caplog):
     config = fitted(*DERIVED_GAME, f"data.paths={games}", "data.offline=true")
     assert 0 < config.data.max_steps < count_moves(games)
     assert f"Reading only the first {config.data.max_steps} " in caplog.text
+    with pytest.raises(ValueError, match="'not'"):
+        fitted(*DERIVED_GAME, f"data.paths={games}", "replay.capacity=50000")
 
 
 def test_checkpoints_of_large_data_get_a_time_limit(games, monkeypatch):

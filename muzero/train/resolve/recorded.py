@@ -79,7 +79,9 @@ def fit_to_data(
     described = with_source_statistics(described) or described
     spec = _spec(described)
     described = fit_discount(described, spec.max_episode_steps)
-    limit = config.data.max_steps or _affordable_steps(config, spec)
+    # Data that exceed a stated capacity are an error, which one more step reveals.
+    stated = config.replay.capacity + 1 if "replay.capacity" in given else 0
+    limit = config.data.max_steps or max(_affordable_steps(config, spec), stated)
     dataset = Dataset(with_values(described, {"data.max_steps": limit}), spec, reports=True)
     summary = summarize(dataset, described.targets.gamma)
     if config.data.max_steps is None and summary.num_steps >= limit:

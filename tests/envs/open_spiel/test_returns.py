@@ -4,6 +4,8 @@ import numpy as np
 import pytest
 
 from muzero.config.environments import OpenSpielConfig
+from muzero.data.board_game import BoardGame
+from muzero.data.move_text import MoveText
 from muzero.envs.open_spiel.batched import OpenSpielEnv, load_game
 from muzero.envs.open_spiel.rules import OpenSpielRules
 from muzero.envs.open_spiel.single import GameEnv
@@ -30,3 +32,5 @@ def test_repeated_position_is_won_by_the_side_that_leads(komi, reward):
     assert OpenSpielRules(config).play([state], [last]).reward == [reward]
     assert batched.step(np.array([last])).reward == [reward]
     assert single.step(last)[1:3] == (reward, True)
+    recorded = MoveText(MOVES, BoardGame(config, batched.spec, 1.0), "auto").episode("")
+    assert recorded.segment.reward[-1] == reward
