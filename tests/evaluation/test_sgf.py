@@ -112,5 +112,5 @@ def test_inspect_command_prints_sgf(tmp_path, capsys):
     assert printed("show=games", "format=sgf") == expected
     assert printed("show=game", "index=1", "format=sgf") == expected[1:]
     assert "player 0: B" in "\n".join(printed("show=game"))
-    with pytest.raises(ValueError, match="format='dot' must be text or sgf with show=games"):
+    with pytest.raises(ValueError, match="format='dot' must be text, sgf or pgn with show=games"):
         printed("show=games", "format=dot")
