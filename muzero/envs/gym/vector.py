@@ -4,11 +4,12 @@ Shapes: `B` environments, `A` actions, `*F` shape of one frame.
 """
 
 import functools
-import multiprocessing
 import os
+import signal
 import sys
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import ExitStack, contextmanager
+from multiprocessing import resource_tracker
 from types import ModuleType
 from typing import Any, NamedTuple
 
@@ -111,17 +112,28 @@ class LoopRows:
 
 
 class _Workers(AsyncVectorEnv):
-    """Ends all processes if one dies at the start, as it does on Ctrl-C during its imports."""
+    """Processes that survive Ctrl-C during their imports. If one dies at the start, all end."""
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
+        resource_tracker.ensure_running()  # starting it later would unblock the signal
+        self._mask = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
         try:
-            super().__init__(*arguments, **options)
+            # Spawned processes inherit the mask. Forked ones could also inherit locks that the
+            # threads of torch or numba hold.
+            super().__init__(*arguments, **options, context="spawn")  # type: ignore[misc]
         except (EOFError, OSError):
             for process in getattr(self, "processes", ()):
                 if process.is_alive():
                     process.kill()
                     process.join()
             raise
+        finally:
+            signal.pthread_sigmask(signal.SIG_SETMASK, self._mask)
+
+    def _check_spaces(self) -> None:
+        """Gymnasium first waits for the processes here, which Ctrl-C must be able to end."""
+        signal.pthread_sigmask(signal.SIG_SETMASK, self._mask)
+        super()._check_spaces()
 
 
 class AsyncRows:
@@ -132,15 +144,11 @@ class AsyncRows:
 
     def __init__(self, config: GymConfig, batch_size: int, num_actions: int):
         """Raises ValueError if the environments cannot be created."""
-        # Avoid fork: this process has threads (torch, numba), and a forked child could inherit
-        # their locks while they are held.
-        methods = multiprocessing.get_all_start_methods()
         make = functools.partial(_make_in_subprocess, os.getpid(), registration(config), config)
         with ExitStack() as started:
             with deferring_stops(), _without_main_script():
                 self._envs = _Workers(
                     [functools.partial(make, row) for row in range(batch_size)],
-                    context="forkserver" if "forkserver" in methods else "spawn",
                     autoreset_mode=AutoresetMode.DISABLED,
                 )
                 started.callback(self._envs.close)
@@ -205,6 +213,7 @@ def _make_in_subprocess(parent: int, known: bytes | None, config: GymConfig, ind
     """Calls `make_row` in a subprocess. Gymnasium also calls it in the parent, for the spaces."""
     if os.getpid() != parent:
         leave_signals_to_parent(grace_seconds=_GRACE_SECONDS)
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT})
         register(known)
     return make_row(config, index)
 
