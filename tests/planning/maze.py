@@ -44,7 +44,9 @@ class Maze(gymnasium.Env):
     observation_space = spaces.Box(0, 1, (5, *START.shape[:2]), np.float32)
     action_space = spaces.Discrete(4)
 
-    def __init__(self, draws=None):
+    def __init__(self, draws=None, bump_cost=0.0, step_cost=STEP_COST):
+        self.step_cost = step_cost
+        self.bump_cost = bump_cost
         self.draws = draws
         self.own = np.random.RandomState(0)
 
@@ -57,8 +59,10 @@ class Maze(gymnasium.Env):
     def step(self, action):
         if self.draws:
             getattr(self, self.draws, np.random).random()
-        self.planes, has_won = moved(self.planes, action)
-        return self._observe(), has_won - STEP_COST, has_won, False, {"success": has_won}
+        before = self.planes
+        self.planes, has_won = moved(before, action)
+        cost = self.step_cost + self.bump_cost * (before == self.planes).all()
+        return self._observe(), has_won - cost, has_won, False, {"success": has_won}
 
     def _observe(self):
         return self.planes.transpose(2, 0, 1).astype(np.float32)

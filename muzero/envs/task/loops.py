@@ -34,6 +34,8 @@ class Loops(NamedTuple):
     """`[n]` the mean reward per move of each loop that they closed."""
     errors: npt.NDArray[np.float64]
     """`[n]` the rounding errors of `rates`."""
+    is_blocked: npt.NDArray[np.bool_]
+    """`[n]` which loops are one move that changed nothing."""
     num_ended_waits: int
     """Moves that had an effect, although they had none earlier at the same observation."""
     num_terminations: int
@@ -43,9 +45,11 @@ class Loops(NamedTuple):
 
         Args:
             idle_reward: What every loop is assumed to earn per move. Its sign matters only if
-                episodes can terminate.
+                episodes can terminate. A blocked move may cost more, as invalid moves often do.
         """
-        if (np.abs(self.rates - idle_reward) > self.errors + ROUNDING * abs(idle_reward)).any():
+        gains = self.rates - idle_reward
+        deviations = np.where(self.is_blocked & (self.rates < 0.0), gains, np.abs(gains))
+        if (deviations > self.errors + ROUNDING * abs(idle_reward)).any():
             return "some loops earn more than others"
         if self.num_ended_waits:
             return "time or chance can end a wait"
@@ -56,8 +60,9 @@ class Loops(NamedTuple):
 
 def joined(parts: list[Loops]) -> Loops:
     """Combines the results of several steps."""
-    rates, errors, waits, terminations = zip(*parts, strict=True)
-    return Loops(np.concatenate(rates), np.concatenate(errors), sum(waits), sum(terminations))
+    *arrays, waits, terminations = zip(*parts, strict=True)
+    rates, errors, is_blocked = map(np.concatenate, arrays)
+    return Loops(rates, errors, is_blocked, sum(waits), sum(terminations))
 
 
 class LoopFinder:
@@ -84,8 +89,11 @@ class LoopFinder:
         is_visit = self._keys == reached[:, None]
         is_loop = continues & is_visit.any(1)
         length = 1 + is_visit[is_loop, ::-1].argmax(1)
-        rewards = self._rewards[is_loop, ::-1] * (np.arange(MEMORY) < length[:, None])
-        rates = rewards.sum(1) / length
+        is_part = np.arange(MEMORY) < length[:, None]
+        # Earlier moves that changed nothing were loops of their own.
+        is_part[:, 1:] &= np.diff(self._keys[is_loop, ::-1]) != 0
+        rewards = self._rewards[is_loop, ::-1] * is_part
+        rates = rewards.sum(1) / is_part.sum(1)
         errors = ROUNDING * np.abs(rewards).max(1)
 
         was_here = self._keys == start[:, None]
@@ -97,6 +105,7 @@ class LoopFinder:
         return Loops(
             rates=np.where(np.abs(rates) > errors, rates, 0.0),
             errors=errors,
+            is_blocked=length == 1,
             num_ended_waits=int((waited.any(1) & has_effect).sum()),
             num_terminations=int(after.terminated.sum()),
         )

@@ -345,7 +345,10 @@ def _with_loops(task: TaskDescription, played: RandomPlay) -> TaskDescription:
     # The search of a grid compares the states that its moves reach, so chance does not mislead it.
     if task.layout != "grid" and (played.stochastic or len(loops.rates) == 0):
         return task
-    idle_reward = float(np.median(loops.rates if len(loops.rates) else played.rewards))
+    if loops.is_blocked.all():  # staying is then the task, and not an invalid move
+        loops = loops._replace(is_blocked=np.zeros_like(loops.is_blocked))
+    rates = loops.rates[~loops.is_blocked]
+    idle_reward = float(np.median(rates if len(rates) else played.rewards))
     if evidence := loops.why_waiting_pays(idle_reward):
         return _with(task, "idle_reward", None, evidence)
     return _with(task, "idle_reward", idle_reward, "loops gain nothing")
