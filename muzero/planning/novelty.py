@@ -2,9 +2,10 @@
 
 A model cannot predict a rule that it has never seen, such as that a key opens a door. It can lead
 to the situation in which nobody has tried the action yet. A situation is a pair of adjacent cells,
-together with the kinds of objects that the whole grid holds.
+together with the kinds of objects that the whole grid holds. Kinds that only some levels start
+with, such as colours, are left out, because every level would otherwise be new.
 
-Shapes: `n` states, `H, W` grid size, `A` actions, `K` counted situations.
+Shapes: `n` states, `H, W` grid size, `P` planes, `A` actions, `K` counted situations.
 """
 
 import numpy as np
@@ -31,13 +32,18 @@ class Situations:
         num_actions = model.network.spec.num_actions
         self.counts = np.zeros((NUM_COUNTS // num_actions, num_actions), np.uint8)
         """`[K, A]`."""
+        self.context_planes = np.ones(model.grid.num_planes, np.bool_)
+        """The planes whose presence anywhere in the grid is part of a situation."""
         rng = np.random.default_rng(0)
         # Small enough that their sums are exact in float64.
         self._of_planes = rng.integers(2**36, size=(model.grid.num_planes, 4)) * 1.0
         self._of_features = rng.integers(2**36, size=model.grid.num_features) * 1.0
 
     def add(self, states: States, actions: IntArray) -> None:
-        """Counts `n` real moves."""
+        """Counts `n` real moves. Those of the first call are taken as the starts of levels."""
+        if not self.counts.any():
+            is_present = self._split(states)[0].any((1, 2))
+            self.context_planes = (is_present == is_present[0]).all(0)
         for situations, action in zip(self._of(states), actions, strict=True):
             counts = self.counts[situations, action]
             self.counts[situations, action] = counts + (counts < MAX_COUNT)
@@ -47,13 +53,18 @@ class Situations:
         lowest: npt.NDArray[np.uint8] = self.counts[self._of(states)].min(1)
         return lowest
 
-    def _of(self, states: States) -> npt.NDArray[np.int64]:
-        """Returns the situations of each state, one for each pair of adjacent cells."""
+    def _split(self, states: States) -> tuple[BoolArray, BoolArray]:
+        """Returns the planes `[n, H, W, P]` and the features."""
         grid = self._model.grid
         planes, features = np.split(self._model.unpack(states), [grid.size - grid.num_features], 1)
-        planes = planes.reshape(len(states), grid.height, grid.width, grid.num_planes)
+        return planes.reshape(len(states), grid.height, grid.width, grid.num_planes), features
+
+    def _of(self, states: States) -> npt.NDArray[np.int64]:
+        """Returns the situations of each state, one for each pair of adjacent cells."""
+        planes, features = self._split(states)
         cells = planes @ self._of_planes
-        context = planes.any((1, 2)) @ self._of_planes[:, 3] + features @ self._of_features
+        kinds = planes.any((1, 2)) & self.context_planes
+        context = kinds @ self._of_planes[:, 3] + features @ self._of_features
         vertical = cells[:, :-1, :, 0] + cells[:, 1:, :, 1]
         horizontal = cells[:, :, :-1, 2] - cells[:, :, 1:, 1]
         pairs = np.hstack([each.reshape(len(states), -1) for each in (vertical, horizontal)])

@@ -102,6 +102,7 @@ class PlannedMoves:
         }
         if self._num_rewards < ENOUGH_REWARDS:
             arrays["plan_situations"] = self._explorer.situations.counts.copy()
+            arrays["plan_context"] = self._explorer.situations.context_planes.copy()
         return arrays
 
     def restore(self, arrays: dict[str, npt.NDArray[Any]]) -> None:
@@ -110,6 +111,7 @@ class PlannedMoves:
             return
         self._num_rewards = int(arrays["plan_rewards"][0])
         self._explorer.situations.counts[:] = arrays.get("plan_situations", 0)
+        self._explorer.situations.context_planes[:] = arrays.get("plan_context", True)
         moves = (Move(key, action, 0.0) for key, action in arrays["plan_moves"].tolist())
         self._plans = [
             Plan([next(moves) for _ in range(length)], num_moves, num_simulations)

@@ -8,6 +8,8 @@ import pytest
 import torch
 
 from muzero.learner.losses.changes.scalar import ScalarTerms
+from muzero.planning.model import PackedModel
+from muzero.planning.novelty import Situations
 from muzero.selfplay import planned
 from reanalyze.leases import Roots
 from tests.planning.maze import SHORTEST, START, STEP_COST, TASK, built, moved, use_rules
@@ -104,6 +106,8 @@ def test_restored_self_play_continues_its_plans(monkeypatch):
     ("task", "settings", "roles"),
     [
         (TASK, "", ROLES),
+        (f"{TASK} env.kwargs.bump_cost=0.5", "", ROLES),
+        (f"{TASK} env.kwargs.bump_cost=-0.005", "", ()),
         (TASK, "reanalyze=off", ("selfplay", "evaluation")),
         (TASK, "reanalyze.horizon=3", ("selfplay", "evaluation")),
         (TASK, "selfplay.num_simulations=2", ("reanalyze", "evaluation")),
@@ -141,3 +145,28 @@ def test_ends_get_more_priority_the_rarer_they_are():
 
     assert priorities([1.0, 0.0, 1.0]) == [0, 4, 0]
     assert priorities([1.0, 0.0, 0.0]) == [0, 1, 1]
+
+
+def test_a_penalty_for_blocked_moves_is_not_the_cost_of_waiting(monkeypatch):
+    use_rules(monkeypatch)
+    builder, _ = built("env.kwargs.bump_cost=0.5")
+    assert builder.config.search.idle_reward == pytest.approx(-STEP_COST)
+    games = builder.selfplay()
+    play(games, 30)
+    assert games.totals.useful_loops == 0
+
+
+def test_held_actions_explore_only_without_plans():
+    task = f"{TASK} env.kwargs.step_cost=0"
+    assert resolved(task, "").selfplay.held_action_rate == 0
+    assert resolved(task, "selfplay.graph_simulations=0").selfplay.held_action_rate == 0.03
+
+
+@pytest.mark.parametrize("every_level_has_a_key", [True, False])
+def test_only_kinds_that_all_levels_share_make_a_grid_new(every_level_has_a_key):
+    model = PackedModel(built()[0].network_model(1, 1), 0.0)
+    without_key = START & (np.arange(5) != 2)
+    states = model.pack(np.array([START.ravel(), without_key.ravel()]))
+    situations = Situations(model)
+    situations.add(states[[0, 0 if every_level_has_a_key else 1]], np.array([0, 1]))
+    assert situations.rarest(states)[:, 0].tolist() == [1, 0 if every_level_has_a_key else 1]

@@ -70,9 +70,6 @@ def fit(command: Command) -> Command:
         reason = "only the returns of whole episodes include a reward that depends on the path"
         command = command.choose(block("path_rewards") | whole, reason)
     command = command.choose(_inherited(command.composed), "init_from has them")
-    if kind in ("grid", "custom") and task.mean_reward <= RARE_REWARD * task.largest_reward:
-        reason = "random moves hardly find rewards, and held ones get further"
-        command = command.choose({"selfplay.held_action_rate": HELD_ACTION_RATE}, reason)
     command = command.choose(capacity_limit(command.config, spec), "the observations are large")
     # Refreshed returns already use each position many times.
     command = fit_sizes(fit_roles(command), reuses=not (has_sprites or refreshes))
@@ -91,6 +88,12 @@ def fit(command: Command) -> Command:
     command = fit_data_flow(fit_simulations(command), spec)
     if is_puzzle(command, task):
         command = fit_graph_search(command, spec.num_actions)
+
+    # A graph search explores by its plans, which held actions would override.
+    may_hold = kind in ("grid", "custom") and not command.config.selfplay.graph_simulations
+    if may_hold and task.mean_reward <= RARE_REWARD * task.largest_reward:
+        reason = "random moves hardly find rewards, and held ones get further"
+        command = command.choose({"selfplay.held_action_rate": HELD_ACTION_RATE}, reason)
     return command.reject("network.encoder", "env.normalize_observations").with_derived(layout)
 
 
