@@ -37,8 +37,8 @@ $(STAMP): pyproject.toml constraints.txt
 	$(BIN)/python -m pip install --quiet -c constraints.txt -e ".[$(EXTRAS)]"
 	@touch $@
 
-train: setup  ## train tic-tac-toe
-	$(BIN)/muzero-train experiment=tictactoe
+train: setup  ## train MuZero on the puzzle of the tutorial
+	$(BIN)/muzero-train env=gym env.id=examples.warehouse:Warehouse-v0 replay.max_env_steps=10000
 
 test: setup  ## run the quick tests
 	$(TEST_ENV) $(BIN)/python -m pytest -q -n $(TEST_WORKERS) --dist worksteal -m "not medium and not slow"
@@ -51,7 +51,7 @@ test-slow: setup  ## run the slow tests (learning, packaging, the manual) and pr
 	$(TEST_ENV) HYPOTHESIS_PROFILE=fresh $(BIN)/python -m pytest -q -n $(TEST_WORKERS) -m "hypothesis and not slow"
 
 test-gpu: setup  ## on an NVIDIA GPU: run the device tests, then time 200 steps of two recipes
-	@$(BIN)/python -c 'import sys, torch; torch.cuda.is_available() or sys.exit("PyTorch finds no GPU; see docs/gpu.md")'
+	@$(BIN)/python -c 'import sys, torch; torch.cuda.is_available() or sys.exit("PyTorch finds no GPU; see docs/scaling.md")'
 	$(TEST_ENV) $(BIN)/python -m pytest -q -m gpu
 	$(BIN)/python scripts/check_gpu.py
 
