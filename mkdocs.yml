@@ -67,57 +67,36 @@ nav:
       - Contents: README.md
       - Overview and installation: repository/readme.md
       - Changelog: repository/changelog.md
-  - User guide:
-      - Getting started:
-          - Tutorial: tutorial.md
-          - Training on your own problem: own_problem.md
-          - Environments: environments.md
-      - One player:
-          - The default algorithm: action_values.md
-          - Puzzles and grids: grids.md
-          - Planning in puzzles: puzzles.md
-          - Routing and scheduling: tables.md
-          - Sample efficiency: sample_efficiency.md
-          - Screens of sprites: sprites.md
-          - Atari: atari.md
-      - Games:
-          - Board games: board_games.md
-          - Chess: chess.md
-          - Simulators and games of chance: simulators.md
-          - Card games and more players: seats.md
-      - Improving an agent:
-          - Tuning and troubleshooting: tuning.md
-          - Recorded data: recorded_data.md
-          - Custom networks, losses and callbacks: extending.md
-      - Using an agent:
-          - Using Python: python.md
-          - Evaluation: evaluation.md
-          - Playing against an agent: play.md
-          - Export and sharing: export.md
-      - More hardware:
-          - Training on a GPU: gpu.md
-          - Distributed training: systems.md
-          - Long runs and clusters: scaling.md
+  - Guide:
+      - tutorial.md
+      - own_problem.md
+      - one_player.md
+      - games.md
+      - recorded_data.md
+      - tuning.md
+      - evaluation.md
+      - agents.md
+      - scaling.md
+      - extending.md
   - Results:
-      - Results: results.md
-      - Evidence for each technique: methods.md
+      - results.md
+      - All runs: runs.md
   - Reference:
-      - Commands: commands.md
+      - commands.md
       - Settings: configuration.md
-      - Models and compatibility: models.md
-      - Metrics: metrics.md
-      - Run directory and checkpoints: run_directory.md
-      - Formats: formats.md
-      - Python API: api.md
-      - The search library: search.md
-      - Search API: api_search.md
-      - Component API: api_components.md
-      - Glossary: glossary.md
+      - environments.md
+      - models.md
+      - metrics.md
+      - run_directory.md
+      - formats.md
+      - glossary.md
+      - api.md
+      - Search library: search.md
+      - api_search.md
+      - api_components.md
   - Internals:
-      - Algorithms: algorithms.md
-      - Frozen models: frozen_models.md
-      - Architecture: architecture.md
-      - The Ray runtime: fleet.md
-      - Inference: inference.md
-      - Speed: speed.md
+      - methods.md
+      - architecture.md
+      - systems.md
+      - speed.md
       - Contributing: repository/contributing.md

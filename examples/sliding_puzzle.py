@@ -1,4 +1,4 @@
-"""The 8-puzzle as a Gymnasium environment, to plan with its own rules (docs/simulators.md)."""
+"""The 8-puzzle as a Gymnasium environment, to plan with its own rules (docs/own_problem.md)."""
 
 from typing import Any
 

@@ -103,7 +103,7 @@ def main() -> None:
         parser.error("--steps must be at least 4")
     if not torch.cuda.is_available():
         sys.exit(
-            f"torch {torch.__version__} finds no GPU. Install a build with CUDA (see docs/gpu.md); "
+            f"torch {torch.__version__} finds no GPU. Install a build with CUDA (docs/scaling.md); "
             "without a GPU, `make test-medium` runs the device tests on a simulated one."
         )
     for experiment in arguments.experiments.split(","):

@@ -1,7 +1,5 @@
 """Generates docs/configuration.md: every setting with its tier, type, default and description.
 
-It also updates the tables of docs/models.md.
-
 Run: make config-docs, or python scripts/make_config_docs.py [--check]
 """
 
@@ -26,9 +24,10 @@ from muzero.config.tiers import TIERS, all_settings, tier_of
 from muzero.network.models import MODELS, Option
 
 TARGET = Path(__file__).resolve().parents[1] / "docs" / "configuration.md"
-MODELS_PAGE = TARGET.with_name("models.md")
 
-HEADER = """# Configuration
+HEADER = """<!-- generated page -->
+
+# Configuration
 
 <!-- Generated from the classes in muzero/config by `make config-docs`. Do not edit. -->
 
@@ -63,16 +62,16 @@ value, so use `--cfg job` to see what a command uses.
 
 
 def main() -> None:
-    """Writes the pages, or with `--check` verifies that they are up to date."""
-    for target, text in ((TARGET, page()), (MODELS_PAGE, models_page())):
-        if "--check" not in sys.argv[1:]:
-            target.write_text(text, encoding="utf-8")
-        elif not target.is_file() or target.read_text(encoding="utf-8") != text:
-            raise SystemExit(f"{target} is out of date; run: make config-docs")
+    """Writes the page, or with `--check` verifies that it is up to date."""
+    text = page()
+    if "--check" not in sys.argv[1:]:
+        TARGET.write_text(text, encoding="utf-8")
+    elif not TARGET.is_file() or TARGET.read_text(encoding="utf-8") != text:
+        raise SystemExit(f"{TARGET} is out of date; run: make config-docs")
 
 
-def models_page() -> str:
-    """Returns docs/models.md with the tables after its `<!-- generated: ... -->` lines updated."""
+def _model_tables() -> list[str]:
+    """Returns the sections on algorithms, models and sizes."""
     models = [
         "| `network` | `network.transition` | `network.encoder` | Also supports | Class |",
         "| --- | --- | --- | --- | --- |",
@@ -101,12 +100,12 @@ def models_page() -> str:
             for key, feature in FEATURES.items()
         ),
     ]
-    text = MODELS_PAGE.read_text(encoding="utf-8")
-    for name, rows in (("features", features), ("models", models), ("sizes", sizes)):
-        marker = f"<!-- generated: {name} -->\n\n"
-        before, after = text.split(marker)
-        text = before + marker + "\n".join(rows) + after[after.index("\n\n") :]
-    return text
+    tables = {
+        "Features of each algorithm": features,
+        "Supported models": models,
+        "Network sizes": sizes,
+    }
+    return ["\n".join([f"## {title}", "", *rows, ""]) for title, rows in tables.items()]
 
 
 def _cell(algorithm: Algorithm, feature: str) -> str:
@@ -144,7 +143,7 @@ def page() -> str:
                 f"### {section}: "
                 f"{kind}\n\n{variant.__doc__}\n\n{_table(section, variant, skip=inherited)}"
             )
-    return "\n".join(parts)
+    return "\n".join([*parts, *_model_tables()])
 
 
 def _changed(variant: type[Any], base: type[Any]) -> set[str]:
@@ -186,7 +185,7 @@ def _groups() -> str:
     note = (
         "\nThe task [decides the `algorithm`](models.md#algorithms) unless the "
         "command does. Recipes use further network presets; see "
-        "[Models](models.md#other-presets).\n"
+        "[Models](models.md#backbone).\n"
     )
     return "\n".join(["## Groups\n", "| group | options |", "| --- | --- |", *rows, note])
 

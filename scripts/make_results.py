@@ -1,4 +1,4 @@
-"""Generates the tables of docs/results.md from the benchmark runs in docs/results.jsonl.
+"""Generates docs/runs.md and the tables of docs/results.md from the runs in docs/results.jsonl.
 
     python scripts/make_results.py --add runs/suite    # record these runs, then update the page
     python scripts/make_results.py --check
@@ -8,7 +8,7 @@ every agent that ran these groups of tasks with this budget. `<!-- generated: ga
 `<!-- generated: seats -->` show all runs of games with several players (or those of the groups that
 follow `games`), and `<!-- generated: good -->` the source of each good score.
 `<!-- generated: atari_100k KIND -->` shows that benchmark's `games`, `aggregates` or `ablation`.
-`--figure` also draws docs/images/untuned.svg.
+`--figure` also plots the small tasks of one player.
 """
 
 import argparse
@@ -19,6 +19,7 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
+from manual.results_appendix import appendix, markdown
 from manual.results_atari import atari_rows
 from manual.results_figure import draw
 from manual.results_games import MEASURES, games_rows, read_game, read_seats, seats_rows
@@ -100,8 +101,16 @@ def table(runs: list[Run], *words: str) -> str:
             rows = atari_rows(runs, kind)
         case _:
             rows = task_rows(runs, *words)
-    head, *body = rows
-    return "".join(f"| {' | '.join(row)} |\n" for row in (head, ["---"] * len(head), *body))
+    return markdown(rows)
+
+
+def all_runs(runs: list[Run]) -> str:
+    """Returns the text of the appendix."""
+    summaries = {"Good scores": source_rows(runs)}
+    if any(run["task"] in GROUPS["atari_100k"] for run in runs):
+        summaries["Atari games"] = atari_rows(runs, "games")
+        summaries["Atari ablations"] = atari_rows(runs, "ablation")
+    return appendix(runs, summaries)
 
 
 def source_rows(runs: list[Run]) -> list[list[str]]:
@@ -193,10 +202,11 @@ def main() -> None:
     old = options.page.read_text(encoding="utf-8")
     pattern = r"(<!-- generated: (.+) -->\n\n)(?:\|.*\n)*"
     new = re.sub(pattern, lambda found: found[1] + table(runs, *found[2].split()), old)
-    if not options.check:
-        options.page.write_text(new, encoding="utf-8")
-    elif new != old:
-        raise SystemExit(f"{options.page} is out of date; run: python scripts/make_results.py")
+    for page, text in ((options.page, new), (options.page.with_name("runs.md"), all_runs(runs))):
+        if not options.check:
+            page.write_text(text, encoding="utf-8")
+        elif not page.is_file() or page.read_text(encoding="utf-8") != text:
+            raise SystemExit(f"{page} is out of date; run: python scripts/make_results.py")
 
 
 if __name__ == "__main__":

@@ -1,7 +1,7 @@
 # @package _global_
 # An ensemble of action values that learns from real and imagined transitions, for one player.
 # env=gym and env=atari choose it, and adapt it to the observations and the budget. See
-# docs/action_values.md.
+# docs/one_player.md.
 defaults:
   - _self_
   - override /network: mlp

@@ -1,6 +1,6 @@
 # @package _global_
 # MuZero with a model of what a move changes. Two-player games choose it, and add a network and the
-# settings in blocks/ that suit the game. See docs/board_games.md.
+# settings in blocks/ that suit the game. See docs/games.md.
 search:
   num_simulations: 8
   # With fixed bounds, the small value differences of a few simulations hardly sharpen the policy.

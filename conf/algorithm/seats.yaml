@@ -1,6 +1,6 @@
 # @package _global_
 # Regularized self-play for games with hidden information, simultaneous moves, rewards that are not
-# zero-sum, or more than two players. A game that needs it chooses it. See docs/seats.md.
+# zero-sum, or more than two players. A game that needs it chooses it. See docs/games.md.
 defaults:
   - _self_
   - override /network: mlp

@@ -1,5 +1,5 @@
 # @package _global_
-# Go on 7x7 with a learned model that predicts frames; see docs/board_games.md. With komi 9,
+# Go on 7x7 with a learned model that predicts frames; see docs/methods.md. With komi 9,
 # perfect play is believed to end in a draw. About an hour on two cores.
 defaults:
   - override /env: go

@@ -1,5 +1,5 @@
 # @package _global_
-# Othello with a learned model that predicts frames; see docs/board_games.md. About an hour on two
+# Othello with a learned model that predicts frames; see docs/methods.md. About an hour on two
 # cores.
 defaults:
   - override /env: othello

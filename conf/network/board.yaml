@@ -1,4 +1,4 @@
-# For any two-player board game. A new run derives the board; see docs/board_games.md.
+# For any two-player board game. A new run derives the board; see docs/games.md.
 defaults:
   - resnet
   - _self_

@@ -1,4 +1,4 @@
-# For a single-player task on a grid. A new run derives its planes; see docs/grids.md.
+# For a single-player task on a grid. A new run derives its planes; see docs/one_player.md.
 defaults:
   - resnet
   - _self_

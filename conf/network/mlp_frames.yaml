@@ -1,4 +1,4 @@
-# For games of chance that show their afterstates: the model predicts frames (docs/simulators.md).
+# For games of chance that show their afterstates: the model predicts frames (docs/methods.md).
 defaults:
   - mlp
   - _self_

@@ -1,5 +1,5 @@
 # For a single-player task with a row for each entity. A new run derives its layout; see
-# docs/tables.md.
+# docs/one_player.md.
 defaults:
   - /schema/network/table@_here_
   - _self_

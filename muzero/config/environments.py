@@ -27,10 +27,9 @@ class EnvConfig:
     phases.
     """
     seats: bool = False
-    """Give each player [its own observations and rewards](seats.md), and learn a mixed policy. A
-    new run sets this, with `algorithm=seats`, for hidden information, simultaneous moves, rewards
-    that are not zero-sum, or more than two players.
-    """
+    """Give each player [its own observations and rewards](games.md#card-games), and learn a mixed
+    policy. A new run sets this, with `algorithm=seats`, for hidden information, simultaneous moves,
+    rewards that are not zero-sum, or more than two players. """
     interface: str | None = None
     """Written by a new run: JSON with the spaces, bounds, key order, channel layout, normalization
     statistics, reward scale and supports that the network was built for. A loaded agent uses them
@@ -64,19 +63,18 @@ class OpenSpielConfig(EnvConfig):
     OpenSpiel's shape.
     """
     encoding: str = one_of("tensor", "features", "mover_view", default="tensor")
-    """What the network sees: `tensor` (OpenSpiel's observation tensor), `features` (2048: one
-    plane per power of two; backgammon: checkers in units of TD-Gammon, dice one-hot, and whether
-    half of a double has been played; Go and Othello: [planes](board_games.md#input-planes) such as
+    """What the network sees: `tensor` (OpenSpiel's observation tensor), `features` (2048: one plane
+    per power of two; backgammon: checkers in units of TD-Gammon, dice one-hot, and whether half of
+    a double has been played; Go and Othello: [planes](formats.md#planes-of-go-and-othello) such as
     liberties and legal moves) or `mover_view` (backgammon: `features` with the board and the
-    actions mirrored for the second player, so that both players learn the same game).
-    """
+    actions mirrored for the second player, so that both players learn the same game). """
     ownership: bool = False
-    """Go and Othello: also learn to predict [who owns each point](board_games.md#ownership-targets)
+    """Go and Othello: also learn to predict [who owns each point](methods.md#the-latent-model)
     at the end of the game, and the final score. Needs a residual network.
     """
     afterstates: bool = False
     """Store the frame after each move and before its chance event, and learn its value (2048 and
-    backgammon). The search then needs [one evaluation per action](simulators.md#afterstates).
+    backgammon). The search then needs [one evaluation per action](methods.md#chance-nodes).
     """
 
 
@@ -134,7 +132,7 @@ class GymConfig(EnvConfig):
     previous_action: bool | None = False
     """Add the action that led to each frame to that frame: discrete choices one-hot, and zeros at
     the start of an episode. With null, a new run enables it if `network.memory` is set, or if it
-    [finds hidden state](action_values.md#hidden-state).
+    [finds hidden state](methods.md#action-values).
     """
     normalize_observations: bool | None = False
     """Standardize observations with the mean and standard deviation of random play. The statistics
@@ -144,9 +142,8 @@ class GymConfig(EnvConfig):
     from 0 for the network.
     """
     sprites: bool = False
-    """Read an image as a table of [moving objects](sprites.md). A new run sets this if random play
-    finds flat colours, unless the command sets it to false.
-    """
+    """Read an image as a table of [moving objects](one_player.md#sprites). A new run sets this if
+    random play finds flat colours, unless the command sets it to false. """
     mask_layout: str | None = field(default=None, metadata={"choices": ("per_choice", "joint")})
     """Flat action masks of an action with several choices: `per_choice` has one entry per value of
     each choice (sb3-contrib), `joint` one per combination. Null decides by the length, and warns
@@ -197,9 +194,9 @@ class AtariConfig(EnvConfig):
     noop_max: int = limited(30, AT_LEAST_0)
     """Maximum number of no-ops at the start of an episode."""
     sprites: bool = False
-    """Read the full screen as a table of [moving objects](sprites.md), instead of resized pixels.
-    `env=atari` sets this, unless the command sets it to false or has settings for pixels.
-    """
+    """Read the full screen as a table of [moving objects](one_player.md#sprites), instead of
+    resized pixels. `env=atari` sets this, unless the command sets it to false or has settings for
+    pixels. """
     screen_size: int = limited(84, Range(16))
     """Height and width of a frame after resizing."""
     grayscale: bool = True

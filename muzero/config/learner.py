@@ -81,8 +81,8 @@ class LearnerConfig:
     """
     imagination_weight: float = limited(1.0, AT_LEAST_0)
     """With `network.action_values`: weight of the model's [imagined
-    transitions](action_values.md#imagination) relative to real ones, if the model is fully trusted.
-    0 trains no model, which leaves a model-free agent. On [grids](grids.md#trust), it multiplies
+    transitions](methods.md#action-values) relative to real ones, if the model is fully trusted.
+    0 trains no model, which leaves a model-free agent. On [grids](methods.md#trust), it multiplies
     the model's trust.
     """
     imagination_interval: int = limited(1, AT_LEAST_1)
@@ -100,10 +100,10 @@ class LearnerConfig:
     """
     novelty_bonus: float = limited(1.0, AT_LEAST_0)
     """With `network.action_values`: initial [bonus for unusual
-    states](action_values.md#exploration), in standard deviations of the returns. 0 disables it.
+    states](methods.md#action-values), in standard deviations of the returns. 0 disables it.
     """
     policy_temperature: float = limited(0.15, POSITIVE)
-    """With `env.seats`: initial weight of the [entropy bonus](algorithms.md#seats), in units of the
+    """With `env.seats`: initial weight of the [entropy bonus](methods.md#seats), in units of the
     values' error. It falls during the run. Higher values converge faster, to a more random policy.
     """
     contrastive_loss_weight: float = limited(0.0, AT_LEAST_0)

@@ -64,9 +64,8 @@ class NetworkConfig:
     else `latent`.
     """
     size: str | None = field(default=None, metadata={"choices": tuple(SIZES)})
-    """Sets the [widths and depths](models.md#size) when the config is composed. Explicit widths
-    win. Null keeps those of the preset.
-    """
+    """Sets the [widths and depths](configuration.md#network-sizes) when the config is composed.
+    Explicit widths win. Null keeps those of the preset. """
     value_support_max: float | None = limited(None, POSITIVE)
     """The value support spans [-max, max], in transformed units if `support_transform` is on. Null
     fits the environment's return bounds (300 if they are unknown).
@@ -151,26 +150,24 @@ class MLPConfig(NetworkConfig):
     frame_differences: bool = False
     """Older form of `encoder=motion`, for an encoder that would otherwise be `conv`."""
     action_values: bool = False
-    """Take values and the policy from an [ensemble of action values](action_values.md) instead of a
-    latent model. `algorithm=action_values` sets this with suitable other settings.
-    """
+    """Take values and the policy from an [ensemble of action values](one_player.md#action-values)
+    instead of a latent model. `algorithm=action_values` sets this with suitable other settings. """
     embedding_size: int = limited(0, AT_LEAST_0)
-    """With `action_values`: size of a [learned latent state](action_values.md#latent-states), which
+    """With `action_values`: size of a [learned latent state](methods.md#action-values), which
     new runs choose for images and wide observations. 0 uses the standardized features themselves.
     """
     observes_mask: bool | None = None
-    """With `action_values`: add the [action mask](action_values.md#action-masks) to the latent
+    """With `action_values`: add the [action mask](methods.md#action-values) to the latent
     state. With null, a new run does so if random play meets an illegal action; older runs do not.
     """
     relative_scales: bool | None = None
     """With `action_values`: standardize features and rewards [however small they
-    are](action_values.md#units). False treats standard deviations below 0.001 as noise. Null means
-    true in a new run, and false in older ones.
-    """
+    are](methods.md#action-values). False treats standard deviations below 0.001 as noise. Null
+    means true in a new run, and false in older ones. """
     residual_dynamics: bool = False
     """Add the previous latent state to the output of the dynamics before it is scaled."""
     transition_size: int = limited(0, AT_LEAST_0)
-    """Width of the networks that [predict frames](frozen_models.md#predicted-frames). With
+    """Width of the networks that [predict frames](methods.md#frozen-models). With
     `transition=frames`, 0 uses 64.
     """
     memory: str = one_of("none", "gru", "attention", default="none")
@@ -210,10 +207,10 @@ class ResNetConfig(NetworkConfig):
     """Units of each head's hidden layer."""
     spatial_policy: bool = False
     """For boards whose actions are the squares, with or without a pass: add a term from each
-    square's own features to its logit ([spatial policy head](board_games.md#spatial-policy-head)).
+    square's own features to its logit ([spatial policy head](methods.md#the-latent-model)).
     """
     global_pooling: bool = False
-    """For the [board network](algorithms.md#the-board-network): read values mainly from the mean
+    """For the [board network](methods.md#the-board-network): read values mainly from the mean
     and maximum of each channel over the board, instead of from the dense head.
     """
     pooled_legality: bool = False
@@ -225,7 +222,7 @@ class ResNetConfig(NetworkConfig):
     counters. Captures in Go and the moves of chess need it.
     """
     transition_size: int = limited(0, AT_LEAST_0)
-    """Width of the convolutions that [predict frames](frozen_models.md#predicted-frames). With
+    """Width of the convolutions that [predict frames](methods.md#frozen-models). With
     `transition=frames`, 0 uses 24. `num_dynamics_blocks` is then the number of additional
     convolutions in each of the two stages.
     """
@@ -256,7 +253,7 @@ class ResNetConfig(NetworkConfig):
 
 @dataclass(kw_only=True, slots=True)
 class TableConfig(NetworkConfig):
-    """Attention between the rows of a [table](tables.md), for one player."""
+    """Attention between the rows of a [table](one_player.md#tables), for one player."""
 
     kind: str = "table"
     num_channels: int = limited(32, AT_LEAST_1)
@@ -267,7 +264,7 @@ class TableConfig(NetworkConfig):
 
 @dataclass(kw_only=True, slots=True)
 class SpritesConfig(NetworkConfig):
-    """One MLP for all [sprites](sprites.md) of a screen, and another for their sum."""
+    """One MLP for all [sprites](one_player.md#sprites) of a screen, and another for their sum."""
 
     kind: str = "sprites"
     num_channels: int = limited(64, AT_LEAST_1)

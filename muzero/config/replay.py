@@ -128,12 +128,12 @@ class ReanalyzeConfig:
     """Which positions to search again. `stalest`: those with the oldest targets, alongside
     self-play and within `max_share`. `sampled`: those of each batch before the learner gets it, so
     that their targets are no older than the target network (EfficientZero). `imagined`, for
-    one player: random ones, and those that [follow them](grids.md#reanalyze) in the model or in
+    one player: random ones, and those that [follow them](methods.md#reanalyze) in the model or in
     their episodes, within `max_share`.
     """
     min_trust: float | None = limited(None, FRACTION)
     """With `positions=imagined` and a learned model: up to this trust, all work goes to
-    [refreshing the returns](grids.md#reanalyze) of stored episodes. Imagination takes over
+    [refreshing the returns](methods.md#reanalyze) of stored episodes. Imagination takes over
     gradually, and completely halfway from there to 1. Null always imagines."""
     recent_fraction: float = limited(0.0, Range(0, 1, high_open=True))
     """Fraction of the refreshed returns that come from the newest 15 % of the buffer. The others
@@ -155,8 +155,9 @@ class ReanalyzeConfig:
     imagined_revisit_cost: float = limited(2.0, AT_LEAST_0)
     """Logits that an imagined move loses for each earlier visit of the state that it reaches."""
     graph_simulations: int = limited(0, AT_LEAST_0)
-    """With `positions=imagined` on a grid: the edges of each [graph search](puzzles.md#training),
-    which replaces imagined episodes while the model is trusted. 0 disables it."""
+    """With `positions=imagined` on a grid: the edges of each [graph
+    search](methods.md#graph-search), which replaces imagined episodes while the model is trusted. 0
+    disables it."""
     max_target_age: int = limited(1_000, AT_LEAST_0)
     """Learner steps after which a target counts as stale."""
     batch_size: int = limited(256, AT_LEAST_1)

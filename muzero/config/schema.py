@@ -46,9 +46,8 @@ class SearchConfig:
     """Simulations per move, unless self-play, reanalyze or evaluation overrides it."""
     dynamics: str = one_of("learned", "rules", default="learned")
     """Transitions inside the tree: `learned` (the network's dynamics, as in MuZero) or `rules` (the
-    [environment itself](simulators.md), as in AlphaZero; for OpenSpiel games and for Gymnasium
-    environments that can be copied).
-    """
+    [environment itself](own_problem.md#search-with-the-rules), as in AlphaZero; for OpenSpiel games
+    and for Gymnasium environments that can be copied). """
     num_chance_samples: int = limited(8, Range(1, 1024))
     """With `dynamics=rules` and chance events: number of next states that estimate the value of an
     action, unless `env.afterstates` is set.
@@ -120,9 +119,8 @@ class SearchConfig:
     the candidates, so that the search deviates from it only for a higher value.
     """
     revisit_cost: float | None = limited(None, AT_LEAST_0)
-    """For one player with discrete actions: the [cost of returning to a state](grids.md#loops) of
-    the same episode, for each earlier visit. Null chooses 0.1 or 0 from the task.
-    """
+    """For one player with discrete actions: the [cost of returning to a state](one_player.md#loops)
+    of the same episode, for each earlier visit. Null chooses 0.1 or 0 from the task. """
     idle_reward: float | None = limited(None, FINITE)
     """The reward per move, after `env.reward_scale`, that every loop is assumed to earn. With it,
     `revisit_cost` never selects a clearly worse action, and is turned off if self-play shows that
@@ -208,14 +206,13 @@ class SelfPlayConfig:
     """
     held_action_rate: float | None = limited(0.0, FRACTION)
     """Initial probability that a step starts a [random action that is
-    held](action_values.md#exploration) for a random duration. It falls during training, and all
+    held](methods.md#action-values) for a random duration. It falls during training, and all
     actions before the first learner step are random. 0 disables both.
     With null, a new run chooses 0.03 if random episodes terminate, and otherwise 0.1.
     """
     graph_simulations: int = limited(0, AT_LEAST_0)
-    """On a grid: the edges that a [graph search](puzzles.md#training) may evaluate at the start of
-    an episode, and again in every 256 moves. Self-play follows its plans. 0 disables it.
-    """
+    """On a grid: the edges that a [graph search](methods.md#graph-search) may evaluate at the start
+    of an episode, and again in every 256 moves. Self-play follows its plans. 0 disables it. """
     segment_length: int = limited(200, AT_LEAST_1)
     """Number of positions after which a running episode is sent to the replay buffer as a segment.
     """
@@ -254,7 +251,7 @@ class EvaluationConfig:
     that a run with a time limit has at most 50. null postpones none.
     """
     elo: bool = False
-    """In a two-player OpenSpiel game: also [rate](evaluation.md#elo-during-training) the weights
+    """In a two-player OpenSpiel game: also [rate](evaluation.md#elo) the weights
     against earlier ones, and choose the best checkpoint by that rating.
     """
     games: int = limited(100, AT_LEAST_0)
@@ -264,10 +261,9 @@ class EvaluationConfig:
     num_simulations: int | None = limited(None, AT_LEAST_0)
     """Simulations per move; null uses `search.num_simulations`, and 0 plays without search."""
     graph_simulations: int = limited(0, AT_LEAST_0)
-    """On a grid: the edges that an agent's [graph search](puzzles.md) may evaluate in an episode,
-    in addition to `num_simulations` for each move. Evaluations during training use at most 4,096.
-    0 uses the tree search.
-    """
+    """On a grid: the edges that an agent's [graph search](one_player.md#puzzles) may evaluate in an
+    episode, in addition to `num_simulations` for each move. Evaluations during training use at most
+    4,096. 0 uses the tree search. """
     opponents: list[str] = field(default_factory=lambda: ["random"])
     """Opponents of two-player games: `random`, `rollout:<simulations>`, `alphabeta:<depth>`,
     `perfect` (small games; connect four with the extra `solver`), a GTP engine for Go, Othello or

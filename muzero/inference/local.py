@@ -280,5 +280,5 @@ def _describe_bfloat16(unit: str | None, is_compiled: bool) -> str:
     if unit is None:
         return "this CPU has no AVX512_BF16; networks run as PyTorch modules"
     if not is_compiled:
-        return "this network cannot be compiled (see docs/inference.md); it runs as PyTorch modules"
+        return "this network cannot be compiled (see docs/speed.md); it runs as PyTorch modules"
     return f"networks run compiled, on {unit.upper()}"

@@ -176,7 +176,7 @@ def unsupported(choice: Choice, spec: NetworkSpec) -> str:
     return (
         f"network={choice.backbone} does not support "
         f"{', '.join([*chosen, *(option.label for option in choice.options)])} together; "
-        f"set {', or '.join(advice)} (docs/models.md lists the supported models)"
+        f"set {', or '.join(advice)} (docs/configuration.md lists the supported models)"
     )
 
 

@@ -36,7 +36,7 @@ class SeatSession(Versioned):
         if not isinstance(config, OpenSpielConfig):
             raise ValueError(
                 f"{config.name} has no text that shows one agent only what it may see, so it "
-                "cannot be played here; use muzero.load_agent in your own loop (docs/seats.md)"
+                "cannot be played here; use muzero.load_agent in your own loop (docs/games.md)"
             )
         from muzero.envs.open_spiel.loading import load_game  # other games need no OpenSpiel
         from muzero.envs.open_spiel.seats import OpenSpielSeats, SeatView

@@ -45,7 +45,7 @@ def check_device(builder: Builder) -> None:
         if (flop := step_flop(network, builder.config)) > MAX_CPU_FLOP:
             logger.warning(
                 "this run needs a GPU, but trains on the CPU because %s. A learner step takes at "
-                "least %.0f GFLOP, which is seconds on a CPU core. See docs/gpu.md, or set "
+                "least %.0f GFLOP, which is seconds on a CPU core. See docs/scaling.md, or set "
                 "runtime.device=cpu to silence this warning",
                 _why_no_gpu(),
                 flop / 1e9,

@@ -7,7 +7,7 @@ from typing import Any
 from suite.tasks import GROUPS, TASKS
 
 PANELS = (
-    ("time", "standard", "Three CPU minutes\n(development tasks)"),
+    ("3min", "standard", "Three CPU minutes\n(development tasks)"),
     ("steps", "held_out", "3,000 to 6,000 steps\n(held-out tasks)"),
 )
 AGENTS = {"muzero": ("Trainer", "o"), "ppo": ("PPO", "s"), "model_free": ("Model-free agent", "^")}

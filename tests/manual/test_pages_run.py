@@ -55,7 +55,7 @@ EXTERNAL = re.compile(r"hf://|runtime\.address=|host=|wandb|=cuda")
 """Commands that need a service, a cluster or a GPU. They are parsed in the quick suite."""
 CONTEXT = {
     "README.md": "from mcts import Search, SearchSettings, run\nmodel = TicTacToe()",
-    "docs/inference.md": """
+    "docs/systems.md": """
 import threading
 from muzero.config.compose import compose
 from muzero.inference import InferenceServer, RemoteModel, RingTransport
@@ -132,7 +132,7 @@ def workspace(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]
     camera = 'gymnasium.register("Camera-v0", "small_games:Rain")'
     games = (ROOT / "scripts/suite/small_games.py").read_text(encoding="utf-8")
     files = {
-        "my_games.py": f"{definitions('environments.md')}\n{key}\n{camera}",
+        "my_games.py": f"{definitions('own_problem.md')}\n{key}\n{camera}",
         "small_games.py": games.partition("\nregister(")[0],
         "my_nets.py": definitions("extending.md"),
         "my_conf/experiment/mine.yaml": "learner:\n  learning_rate: 1e-3\n",

@@ -23,10 +23,7 @@ from tests.promises.offered import MODULES
 DOCS = ROOT / "docs"
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
 VECTOR_ACTIONS = "vector actions"
-PAGES_WITH_PATHS = (
-    *("algorithms.md", "architecture.md", "fleet.md", "inference.md"),
-    *("results.md", "speed.md", "systems.md"),
-)
+PAGES_WITH_PATHS = ("methods.md", "architecture.md", "results.md", "speed.md", "systems.md")
 
 
 def read(page: str) -> str:
@@ -81,7 +78,7 @@ def test_settings_named_in_the_manual_exist() -> None:
         if dataclasses.is_dataclass(section.type):
             kinds = [section.type, *VARIANTS.get(section.name, {}).values()]
             known[section.name] = {f.name for kind in kinds for f in dataclasses.fields(kind)}
-    tables = ("algorithms", "glossary", "methods", "models", "own_problem", "systems")
+    tables = ("one_player", "glossary", "methods", "models", "own_problem", "systems")
     unknown = []
     for page in PAGES:
         end = "[=`]" if page.stem in tables else "="
@@ -146,3 +143,19 @@ def test_scripts_have_the_options_that_the_manual_uses(line: str) -> None:
 def test_the_changelog_begins_with_the_version_of_the_package() -> None:
     changelog = (ROOT / "CHANGELOG.md").read_text(encoding="utf-8")
     assert re.findall(r"^## \[(\d[^]]*)\]", changelog, re.MULTILINE)[0] == __version__
+
+
+def test_the_manual_stays_short() -> None:
+    texts = [read(page.name) for page in DOCS.glob("*.md")]
+    written = [text for text in texts if not text.startswith("<!-- generated page -->")]
+    guide = re.findall(r"(?m)^\d+\. .+\((\w+\.md)\)", read("README.md"))
+    assert sum(len(text.split()) for text in written) <= 35_000
+    assert 0 < sum(len(read(page).split()) for page in guide) <= 12_000
+    assert len(read("../README.md").split()) <= 600
+
+
+def test_pages_that_the_source_names_exist() -> None:
+    sources = [*(ROOT / "muzero").rglob("*.py"), *(ROOT / "conf").rglob("*.yaml")]
+    text = "".join(path.read_text(encoding="utf-8") for path in sources)
+    named = set(re.findall(r"docs/(\w+\.md)", text))
+    assert named and named <= {page.name for page in DOCS.glob("*.md")}

@@ -64,6 +64,10 @@ def test_generated_table_shows_every_seed(tmp_path):
     make_results("--page", page, "--add", tmp_path)
     row = "| Acrobot | -500 | -100 | -400; -90 | -401; -91 | 6,000 | 10 |"
     assert page.read_text().endswith(f"{row}\n\nText.\n")
+    appendix = tmp_path / "runs.md"
+    assert "| Acrobot | steps | muzero | 1 | -400 | -401 | 6,000 | 10 |" in appendix.read_text()
+    appendix.write_text("edited")
+    assert "runs.md is out of date" in make_results("--page", page, "--check")
 
 
 def test_atari_tables_compare_with_published_agents_on_the_same_games(tmp_path):

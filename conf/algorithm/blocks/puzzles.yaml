@@ -1,4 +1,4 @@
-# Added to entities.yaml for a grid without chance. See docs/puzzles.md.
+# Added to entities.yaml for a grid without chance. See docs/one_player.md.
 selfplay:
   graph_simulations: 1_024
 

@@ -1,1 +1,1 @@
-"""Compiled CPU inference: one kernel runs a network as a list of layers (docs/inference.md)."""
+"""Compiled CPU inference: one kernel runs a network as a list of layers (docs/speed.md)."""

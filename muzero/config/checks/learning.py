@@ -212,7 +212,7 @@ def _graph_search(config: Config) -> Iterator[str]:
         if (count := getattr(config, role).graph_simulations) and not config.network.has_grid:
             yield (
                 f"{role}.graph_simulations is {count}, which needs algorithm=muzero on a "
-                "single-player grid (docs/puzzles.md); set it to 0"
+                "single-player grid (docs/one_player.md); set it to 0"
             )
     if config.selfplay.graph_simulations and (
         config.selfplay.reuse_subtree or config.search.pipelined
@@ -224,7 +224,9 @@ def _graph_search(config: Config) -> Iterator[str]:
 
 
 def _reanalyze(config: Config) -> Iterator[str]:
-    needs_grid = "which needs algorithm=muzero on a single-player grid or table (docs/grids.md)"
+    needs_grid = (
+        "which needs algorithm=muzero on a single-player grid or table (docs/one_player.md)"
+    )
     if config.reanalyze.imagines and not config.network.has_entities:
         yield f"reanalyze.positions is 'imagined', {needs_grid}; set it to stalest"
     if not config.reanalyze.searches_samples:

@@ -1,1 +1,1 @@
-"""Reads screens of flat colours as tables of tracked objects. See docs/sprites.md."""
+"""Reads screens of flat colours as tables of tracked objects. See docs/one_player.md."""

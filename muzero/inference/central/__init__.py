@@ -1,1 +1,1 @@
-"""Central inference: one network serves the searches of many processes (docs/inference.md)."""
+"""Central inference: one network serves the searches of many processes (docs/systems.md)."""

@@ -155,7 +155,7 @@ def problems(config: MLPConfig, spec: NetworkSpec) -> Iterator[str]:
     """Yields a message if a requirement of predicted changes is not met."""
     game = (
         "a two-player game whose observation is a vector of counts, or network=board for one "
-        "with a board (see docs/board_games.md)"
+        "with a board (see docs/games.md)"
     )
     own = {game: spec.counts is not None, "env.num_stacked_frames=1": spec.num_stacked_frames == 1}
     return unmet(config, spec, own)

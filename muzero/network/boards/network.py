@@ -187,7 +187,7 @@ def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> Board
 
 def problems(config: ResNetConfig, spec: NetworkSpec) -> Iterator[str]:
     """Yields a message if a requirement of predicted changes is not met."""
-    game = "a two-player game whose actions are played on a board (see docs/board_games.md)"
+    game = "a two-player game whose actions are played on a board (see docs/games.md)"
     counts_passes = spec.board is not None and spec.board.counts_passes
     own = {
         game: spec.board is not None,

@@ -133,6 +133,6 @@ def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> GridN
 
 def problems(config: ResNetConfig, spec: NetworkSpec) -> Iterator[str]:
     """Yields a message if a requirement of predicted changes is not met."""
-    task = "one player, discrete actions and a grid (see docs/grids.md)"
+    task = "one player, discrete actions and a grid (see docs/one_player.md)"
     own = {task: spec.grid is not None, "network.downsample=1": config.downsample == 1}
     return unmet(config, spec, own)

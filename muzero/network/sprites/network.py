@@ -76,4 +76,6 @@ def build(config: SpritesConfig, spec: NetworkSpec, **supports: Support) -> Spri
 
 def problems(config: SpritesConfig, spec: NetworkSpec) -> Iterator[str]:
     """Yields a message if a requirement of predicted changes is not met."""
-    return unmet(config, spec, {"env.sprites=true (see docs/sprites.md)": spec.sprites is not None})
+    return unmet(
+        config, spec, {"env.sprites=true (see docs/one_player.md)": spec.sprites is not None}
+    )

@@ -109,7 +109,7 @@ def build(config: TableConfig, spec: NetworkSpec, **supports: Support) -> TableN
 def problems(config: TableConfig, spec: NetworkSpec) -> Iterator[str]:
     """Yields a message if a requirement of predicted changes is not met."""
     own = {
-        "one player, discrete actions and a table (see docs/tables.md)": spec.table is not None,
+        "one player, discrete actions and a table (see docs/one_player.md)": spec.table is not None,
         f"a multiple of {NUM_HEADS} as network.num_channels": config.num_channels % NUM_HEADS == 0,
     }
     return unmet(config, spec, own)

@@ -77,7 +77,7 @@ def candidates(command: Command) -> list[Candidate]:
         return [Candidate("seats", "env.seats is true")]
     if reason := why_seats(config.env):
         if not given.keys() & {"env.seats", "algorithm"}:
-            return [Candidate("seats", f"{reason} (see docs/seats.md)")]
+            return [Candidate("seats", f"{reason} (see docs/games.md)")]
         logger.warning(
             "%s: %s, which needs algorithm=seats (env.seats=true); as a board game, the agent is "
             "exploitable, and a search with the rules sees hidden moves",

@@ -183,7 +183,7 @@ def saved_layout(config: Config, task: TaskDescription) -> dict[str, Any]:
         if theirs.grid is not None and saved["spec"] == saved_interface(config.env)["spec"]:
             return {"grid": to_plain(theirs.grid)}
     if task.entities is None:
-        raise Unsuitable(f"{task.evidence['layout']} (see docs/grids.md and docs/tables.md)")
+        raise Unsuitable(f"{task.evidence['layout']} (see docs/one_player.md)")
     return {task.layout: to_plain(task.entities)}
 
 

@@ -12,7 +12,7 @@ from tests.envs.scripted_envs import config, register
 
 register()
 
-DOCS = Path(__file__).parents[3] / "docs" / "environments.md"
+DOCS = Path(__file__).parents[3] / "docs" / "own_problem.md"
 
 
 def test_two_player_game_has_masks_and_a_player_plane():

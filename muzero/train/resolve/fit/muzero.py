@@ -26,7 +26,7 @@ from muzero.train.resolve.command import (
 from muzero.train.resolve.sizes import core_minutes
 
 SHORT_RUN = 3.0
-"""In core minutes. Less gets two residual blocks; see docs/results.md."""
+"""In core minutes. Less gets two residual blocks."""
 COUNTS_HIDDEN_SIZES = (128, 128)
 MANY_PLANES = 12
 """The plain transition passes too few features to tell this many kinds of pieces apart."""
