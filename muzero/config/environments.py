@@ -29,7 +29,8 @@ class EnvConfig:
     seats: bool = False
     """Give each player [its own observations and rewards](games.md#card-games), and learn a mixed
     policy. A new run sets this, with `algorithm=seats`, for hidden information, simultaneous moves,
-    rewards that are not zero-sum, or more than two players. """
+    rewards that are not zero-sum, or more than two players.
+    """
     interface: str | None = None
     """Written by a new run: JSON with the spaces, bounds, key order, channel layout, normalization
     statistics, reward scale and supports that the network was built for. A loaded agent uses them
@@ -67,7 +68,8 @@ class OpenSpielConfig(EnvConfig):
     per power of two; backgammon: checkers in units of TD-Gammon, dice one-hot, and whether half of
     a double has been played; Go and Othello: [planes](formats.md#planes-of-go-and-othello) such as
     liberties and legal moves) or `mover_view` (backgammon: `features` with the board and the
-    actions mirrored for the second player, so that both players learn the same game). """
+    actions mirrored for the second player, so that both players learn the same game).
+    """
     ownership: bool = False
     """Go and Othello: also learn to predict [who owns each point](methods.md#the-latent-model)
     at the end of the game, and the final score. Needs a residual network.
@@ -143,7 +145,8 @@ class GymConfig(EnvConfig):
     """
     sprites: bool = False
     """Read an image as a table of [moving objects](one_player.md#sprites). A new run sets this if
-    random play finds flat colours, unless the command sets it to false. """
+    random play finds flat colours, unless the command sets it to false.
+    """
     mask_layout: str | None = field(default=None, metadata={"choices": ("per_choice", "joint")})
     """Flat action masks of an action with several choices: `per_choice` has one entry per value of
     each choice (sb3-contrib), `joint` one per combination. Null decides by the length, and warns
@@ -196,7 +199,8 @@ class AtariConfig(EnvConfig):
     sprites: bool = False
     """Read the full screen as a table of [moving objects](one_player.md#sprites), instead of
     resized pixels. `env=atari` sets this, unless the command sets it to false or has settings for
-    pixels. """
+    pixels.
+    """
     screen_size: int = limited(84, Range(16))
     """Height and width of a frame after resizing."""
     grayscale: bool = True

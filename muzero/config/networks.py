@@ -65,7 +65,8 @@ class NetworkConfig:
     """
     size: str | None = field(default=None, metadata={"choices": tuple(SIZES)})
     """Sets the [widths and depths](configuration.md#network-sizes) when the config is composed.
-    Explicit widths win. Null keeps those of the preset. """
+    Explicit widths win. Null keeps those of the preset.
+    """
     value_support_max: float | None = limited(None, POSITIVE)
     """The value support spans [-max, max], in transformed units if `support_transform` is on. Null
     fits the environment's return bounds (300 if they are unknown).
@@ -151,7 +152,8 @@ class MLPConfig(NetworkConfig):
     """Older form of `encoder=motion`, for an encoder that would otherwise be `conv`."""
     action_values: bool = False
     """Take values and the policy from an [ensemble of action values](one_player.md#action-values)
-    instead of a latent model. `algorithm=action_values` sets this with suitable other settings. """
+    instead of a latent model. `algorithm=action_values` sets this with suitable other settings.
+    """
     embedding_size: int = limited(0, AT_LEAST_0)
     """With `action_values`: size of a [learned latent state](methods.md#action-values), which
     new runs choose for images and wide observations. 0 uses the standardized features themselves.
@@ -163,7 +165,8 @@ class MLPConfig(NetworkConfig):
     relative_scales: bool | None = None
     """With `action_values`: standardize features and rewards [however small they
     are](methods.md#action-values). False treats standard deviations below 0.001 as noise. Null
-    means true in a new run, and false in older ones. """
+    means true in a new run, and false in older ones.
+    """
     residual_dynamics: bool = False
     """Add the previous latent state to the output of the dynamics before it is scaled."""
     transition_size: int = limited(0, AT_LEAST_0)

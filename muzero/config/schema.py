@@ -47,7 +47,8 @@ class SearchConfig:
     dynamics: str = one_of("learned", "rules", default="learned")
     """Transitions inside the tree: `learned` (the network's dynamics, as in MuZero) or `rules` (the
     [environment itself](own_problem.md#search-with-the-rules), as in AlphaZero; for OpenSpiel games
-    and for Gymnasium environments that can be copied). """
+    and for Gymnasium environments that can be copied).
+    """
     num_chance_samples: int = limited(8, Range(1, 1024))
     """With `dynamics=rules` and chance events: number of next states that estimate the value of an
     action, unless `env.afterstates` is set.
@@ -120,7 +121,8 @@ class SearchConfig:
     """
     revisit_cost: float | None = limited(None, AT_LEAST_0)
     """For one player with discrete actions: the [cost of returning to a state](one_player.md#loops)
-    of the same episode, for each earlier visit. Null chooses 0.1 or 0 from the task. """
+    of the same episode, for each earlier visit. Null chooses 0.1 or 0 from the task.
+    """
     idle_reward: float | None = limited(None, FINITE)
     """The reward per move, after `env.reward_scale`, that every loop is assumed to earn. With it,
     `revisit_cost` never selects a clearly worse action, and is turned off if self-play shows that
@@ -212,7 +214,8 @@ class SelfPlayConfig:
     """
     graph_simulations: int = limited(0, AT_LEAST_0)
     """On a grid: the edges that a [graph search](methods.md#graph-search) may evaluate at the start
-    of an episode, and again in every 256 moves. Self-play follows its plans. 0 disables it. """
+    of an episode, and again in every 256 moves. Self-play follows its plans. 0 disables it.
+    """
     segment_length: int = limited(200, AT_LEAST_1)
     """Number of positions after which a running episode is sent to the replay buffer as a segment.
     """
@@ -263,7 +266,8 @@ class EvaluationConfig:
     graph_simulations: int = limited(0, AT_LEAST_0)
     """On a grid: the edges that an agent's [graph search](one_player.md#puzzles) may evaluate in an
     episode, in addition to `num_simulations` for each move. Evaluations during training use at most
-    4,096. 0 uses the tree search. """
+    4,096. 0 uses the tree search.
+    """
     opponents: list[str] = field(default_factory=lambda: ["random"])
     """Opponents of two-player games: `random`, `rollout:<simulations>`, `alphabeta:<depth>`,
     `perfect` (small games; connect four with the extra `solver`), a GTP engine for Go, Othello or

@@ -1,4 +1,5 @@
-# Added to algorithm=muzero for one player, with muon.yaml and reanalyze.yaml. See docs/one_player.md.
+# Added to algorithm=muzero for one player, with muon.yaml and reanalyze.yaml.
+# See docs/one_player.md.
 env:
   action_repeat: 1
   # The transition samples chance itself, and reads intervals instead of magnitudes.
