@@ -119,6 +119,25 @@ class Rest(gymnasium.Env):
         return planes
 
 
+class Tiles(gymnasium.Env):
+    """Numbered tiles, which an action shifts along one axis."""
+
+    action_space = spaces.Discrete(2)
+
+    def __init__(self, side=4, num_kinds=10):
+        self.observation_space = spaces.Box(0, num_kinds - 1, (side, side), np.int64)
+
+    def reset(self, *, seed=None, options=None):
+        super().reset(seed=seed)
+        self.tiles = self.np_random.integers(self.observation_space.high + 1)
+        return self.tiles, {}
+
+    def step(self, action):
+        self.tiles = np.roll(self.tiles, 1, action)
+        return self.tiles, float(self.tiles[0, 0] == 0), False, False, {}
+
+
+gymnasium.register("GridTiles-v0", Tiles, max_episode_steps=12)
 gymnasium.register("GridRest-v0", Rest, max_episode_steps=20)
 gymnasium.register("GridOdd-v0", Odd, max_episode_steps=12)
 gymnasium.register("GridWalk-v0", Walk, max_episode_steps=12)

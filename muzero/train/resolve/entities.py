@@ -11,6 +11,7 @@ from muzero.envs.resizing import resized
 from muzero.envs.task.board import to_plain
 from muzero.envs.task.description import DECLARED, TaskDescription
 from muzero.envs.task.entities import why_no_layout
+from muzero.envs.task.grid import Grid
 from muzero.envs.task.surprises import MOST_SURPRISES
 from muzero.envs.task.tiles import TiledGrid
 from muzero.network.custom import is_layout
@@ -36,6 +37,10 @@ SMALL_BUDGET = 50_000
 INEXACT_EFFORT = Effort(0.2, 2.0, MUZERO_EFFORT.learner_steps)
 """Its batches have fewer real samples."""
 SPRITES_EFFORT = Effort(0.5, 4.0, 2_100, final_phase=0.08)
+SMALL_GRID = 16
+FEW_PLANES = 8
+WIDE_CHANNELS = 32
+"""Moving many kinds of objects takes more channels, which are affordable with few cells."""
 _OF_PIXELS = ("env.screen_size", "env.grayscale")
 _WIDTHS = ("num_channels", "num_blocks", "head_hidden_size")
 
@@ -69,6 +74,9 @@ def fit(command: Command) -> Command:
         whole = {"targets.td_steps": length, "selfplay.segment_length": length + 1}
         reason = "only the returns of whole episodes include a reward that depends on the path"
         command = command.choose(block("path_rewards") | whole, reason)
+    if kind == "grid" and _needs_width(command, task):
+        reason = "the grid is small, and has many kinds of objects"
+        command = command.choose({"network.num_channels": WIDE_CHANNELS}, reason)
     command = command.choose(_inherited(command.composed), "init_from has them")
     command = command.choose(capacity_limit(command.config, spec), "the observations are large")
     # Refreshed returns already use each position many times.
@@ -95,6 +103,13 @@ def fit(command: Command) -> Command:
         reason = "random moves hardly find rewards, and held ones get further"
         command = command.choose({"selfplay.held_action_rate": HELD_ACTION_RATE}, reason)
     return command.reject("network.encoder", "env.normalize_observations").with_derived(layout)
+
+
+def _needs_width(command: Command, task: TaskDescription) -> bool:
+    grid = task.entities
+    if not isinstance(grid, Grid) or command.config.network.size or command.config.init_from:
+        return False
+    return grid.height * grid.width <= SMALL_GRID and grid.num_planes > FEW_PLANES
 
 
 def _is_short(config: Config) -> bool:
