@@ -42,7 +42,7 @@ class Situations:
     def add(self, states: States, actions: IntArray) -> None:
         """Counts `n` real moves. Those of the first call are taken as the starts of levels."""
         if not self.counts.any():
-            is_present = self._split(states)[0].any((1, 2))
+            is_present = self._split(states)[0].max((1, 2))
             self.context_planes = (is_present == is_present[0]).all(0)
         for situations, action in zip(self._of(states), actions, strict=True):
             counts = self.counts[situations, action]
