@@ -1,13 +1,11 @@
 """The page of `make_results.py` that lists every recorded run."""
 
 from collections.abc import Mapping
-from typing import Any
 
 from suite.tasks import GROUPS
 
-from manual.results_games import MEASURES
+from manual.results_games import MEASURES, Run
 
-Run = dict[str, Any]
 Rows = list[list[str]]
 
 HEADER = """<!-- generated page -->
@@ -19,6 +17,7 @@ states the method. Each group of `scripts/suite/tasks.py` has a section. That fi
 tasks and agents, and says which tasks were used for tuning. The agent `muzero` is the trainer with
 whichever algorithm it chooses. **A run without a commit used the defaults of release 0.2.0 or
 earlier**, on an AMD EPYC or a slower Xeon. The times of runs on Ray omit the fleet's processes.
+*Without search* always describes the agent, and never its opponent.
 """
 COLUMNS = {
     "task": "Task",
