@@ -136,7 +136,11 @@ def lag(workers: int, num_moves: int, *settings: str) -> dict[str, float]:
     match = GatekeepingConfig(games=600, num_simulations=8, max_opening_moves=6)
     judge = Gatekeeper(Builder.of(replace(single, gatekeeping=match)))
     reference = train_with_lag(single, num_moves)
-    fleets = {"derived": derived, "undivided": replace(single, runtime=derived.runtime)}
+    fleets = {
+        "derived": derived,
+        "undivided": replace(single, runtime=derived.runtime),
+        "one_worker_next_seed": replace(single, seed=single.seed + 1),
+    }
     return {
         name: judge.judge(Match(train_with_lag(config, num_moves), reference)).score
         for name, config in fleets.items()
