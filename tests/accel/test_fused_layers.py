@@ -63,6 +63,7 @@ def assert_equals_torch(module, call, inputs, fused, tolerance=1e-5):
         ((48, 32, 6, 7), 32, 1e-5),
         ((49, 33, 7, 6), 32, 1e-5),  # a last group of one board, a last panel of one channel
         ((70, 77, 3, 5), 64, 1e-5),
+        ((41, 40, 5, 5), 40, 1e-5),  # outputs that do not fill their last panel
         ((35, 32, 8, 8), 32, 4e-5),
         ((35, 32, 9, 9), 32, 1.5e-4),
     ],
@@ -79,7 +80,7 @@ def test_toom_cook_convolution_matches_torch(shape, num_outputs, tolerance, orde
         ((40, 32, 10, 5), 32, {}),
         ((40, 32, 5, 2), 32, {}),
         ((40, 15, 5, 5), 32, {}),
-        ((40, 32, 5, 5), 40, {}),
+        ((40, 32, 5, 5), 15, {}),
         ((40, 32, 5, 5), 32, {"stride": 2}),
         ((40, 32, 5, 5), 32, {"padding": 0}),
         ((40, 32, 5, 4), 8, {"kernel_size": 1, "padding": 0}),

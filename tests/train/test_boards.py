@@ -175,13 +175,14 @@ def test_both_players_see_the_same_position_in_their_own_view():
 
 
 @pytest.mark.parametrize("command", [PAWNS, "env=open_spiel env.game=dots_and_boxes"])
-def test_compiled_search_model_equals_the_modules(command):
+@pytest.mark.parametrize("batch_size", [3, 8], ids=["direct", "transformed"])
+def test_compiled_search_model_equals_the_modules(command, batch_size):
     from mcts.base import Selection
     from muzero.inference.board_evaluator import BoardEvaluator
     from muzero.inference.local import LocalModel
 
     network, rng = builder(command).network(), torch.Generator().manual_seed(0)
-    options = {"batch_size": 3, "num_nodes": 3, "discount": 1.0}
+    options = {"batch_size": batch_size, "num_nodes": 3, "discount": 1.0}
     models = [LocalModel(network, backend=backend, **options) for backend in ("auto", "torch")]
     assert isinstance(models[0].evaluator, BoardEvaluator)
     state = {

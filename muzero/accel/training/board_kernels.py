@@ -63,7 +63,7 @@ def _prefetch_part(x: Array, board: int, part: int, num_parts: int) -> None:
 
 
 @compiled()
-def _to_points(basis: Basis, x: Array, points: Array, half: Array) -> None:
+def to_points(basis: Basis, x: Array, points: Array, half: Array) -> None:
     """Transform boards `[n, H, W, C]` into one `[n, C]` matrix per row of `points`."""
     down, along = basis
     num_boards, height, width, num_channels = x.shape
@@ -90,8 +90,8 @@ def _to_points(basis: Basis, x: Array, points: Array, half: Array) -> None:
 
 
 @compiled()
-def _to_squares(basis: Basis, points: Array, x: Array, half: Array) -> None:
-    """Apply the transpose of `_to_points`."""
+def from_points(basis: Basis, points: Array, x: Array, half: Array) -> None:
+    """Apply the transpose of `to_points`."""
     down, along = basis
     num_boards, height, width, num_channels = x.shape
     for board in range(num_boards):
@@ -124,20 +124,28 @@ def convolve_boards(
 
     `bases` holds the transforms of `x`, `kernel` and `y`, in that order.
     """
-    before, after = x.shape[3], y.shape[3]
-    _to_points(bases[1], kernel, room.kernel, room.half)
+    to_points(bases[1], kernel, room.kernel, room.half)
     for first in range(0, len(x), GROUP):
-        group = x[first : first + GROUP]
-        _to_points(bases[0], group, room.inputs, room.half)
-        for point in range(len(room.kernel)):
-            multiply(
-                (len(group), before, after),
-                (address_of(room.inputs, point), 4 * before, 4),
-                (address_of(room.kernel, point), 4 * after),
-                (address_of(room.outputs, point), 4 * after),
-                False,
-            )
-        _to_squares(bases[2], room.outputs, y[first : first + GROUP], room.half)
+        convolve_group(bases, x[first : first + GROUP], room.kernel, y[first : first + GROUP], room)
+
+
+@compiled()
+def convolve_group(
+    bases: tuple[Basis, Basis, Basis], x: Array, kernel: Array, y: Array, room: Room
+) -> None:
+    """Convolve at most `GROUP` boards with a transformed kernel. `y` may be `x`."""
+    before = x.shape[3]
+    after = y.shape[3]
+    to_points(bases[0], x, room.inputs, room.half)
+    for point in range(len(kernel)):
+        multiply(
+            (len(x), before, after),
+            (address_of(room.inputs, point), 4 * before, 4),
+            (address_of(kernel, point), 4 * after),
+            (address_of(room.outputs, point), 4 * after),
+            False,
+        )
+    from_points(bases[2], room.outputs, y, room.half)
 
 
 @compiled()
@@ -151,8 +159,8 @@ def kernel_gradient(
     before, after = x.shape[3], to_y.shape[3]
     for first in range(0, len(x), GROUP):
         group = x[first : first + GROUP]
-        _to_points(bases[0], group, room.inputs, room.half)
-        _to_points(bases[2], to_y[first : first + GROUP], room.outputs, room.half)
+        to_points(bases[0], group, room.inputs, room.half)
+        to_points(bases[2], to_y[first : first + GROUP], room.outputs, room.half)
         for point in range(len(room.kernel)):
             multiply(
                 (before, len(group), after),
@@ -161,4 +169,4 @@ def kernel_gradient(
                 (address_of(room.kernel, point), 4 * after),
                 first > 0,
             )
-    _to_squares(bases[1], room.kernel, to_kernel, room.half)
+    from_points(bases[1], room.kernel, to_kernel, room.half)

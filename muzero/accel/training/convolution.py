@@ -22,7 +22,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.accel.training.board_kernels import Basis, convolve_boards, kernel_gradient, room_for
-from muzero.accel.training.fusing import as_rows, empty_channels_last, fuses_layer
+from muzero.accel.training.fusing import as_rows, empty_channels_last, fuses_layer, padded
 from muzero.accel.training.kernels import Array
 from muzero.accel.training.vectors import PANEL
 
@@ -49,7 +49,7 @@ def _benefits_from_transform(conv: nn.Conv2d, x: Tensor) -> bool:
         (conv.kernel_size, conv.stride, conv.padding) == ((3, 3), (1, 1), (1, 1))
         and all(MIN_SIDE <= side <= MAX_SIDE for side in sides)
         and x.shape[1] == before >= PANEL
-        and after % PANEL == 0
+        and after >= PANEL
         # Transforming the kernel costs about as much as transforming this many positions.
         and num_positions >= after
     )
@@ -70,7 +70,7 @@ class FusedConvolution(torch.autograd.Function):
         y = empty_channels_last(num_positions, len(weight), height, width)
         room = room_for(height, width, max(weight.shape))
         kernel = _boards(weight.transpose(0, 1))
-        convolve_boards(_bases(height, width), _boards(x), kernel, _boards(y), room)
+        convolve_boards(bases_for(height, width), _boards(x), kernel, _boards(y), room)
         return y
 
     @staticmethod
@@ -78,12 +78,15 @@ class FusedConvolution(torch.autograd.Function):
         """Return the gradients of the input and the weight."""
         x, weight = ctx.saved_tensors
         _, num_channels, height, width = x.shape
-        to_x, to_y = empty_channels_last(*x.shape), _boards(gradient)
-        to_kernel = empty_channels_last(num_channels, len(weight), 3, 3)
-        bases, room = _bases(height, width), room_for(height, width, max(weight.shape))
-        kernel_gradient(bases, _boards(x), _boards(to_kernel), to_y, room)
+        to_x = empty_channels_last(*x.shape)
+        to_y = _boards(gradient)
+        whole_panels = padded(torch.from_numpy(to_y), PANEL).numpy()
+        to_kernel = empty_channels_last(num_channels, whole_panels.shape[3], 3, 3)
+        bases = bases_for(height, width)
+        room = room_for(height, width, max(to_kernel.shape))
+        kernel_gradient(bases, _boards(x), _boards(to_kernel), whole_panels, room)
         convolve_boards(bases[::-1], to_y, _boards(weight), _boards(to_x), room)
-        return to_x, to_kernel.transpose(0, 1)
+        return to_x, to_kernel.transpose(0, 1)[: len(weight)]
 
 
 def _boards(x: Tensor) -> Array:
@@ -93,7 +96,7 @@ def _boards(x: Tensor) -> Array:
 
 
 @cache
-def _bases(height: int, width: int) -> tuple[Basis, Basis, Basis]:
+def bases_for(height: int, width: int) -> tuple[Basis, Basis, Basis]:
     """Return the transforms of the input, the kernel and the output."""
     of_input, of_kernel, of_output = map(Basis, _line(height), _line(width))
     return of_input, of_kernel, of_output
