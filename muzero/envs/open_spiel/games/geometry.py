@@ -19,6 +19,8 @@ def known_board(game: pyspiel.Game) -> tuple[list[IndexArray] | None, Layout | N
         return [], None
     if name == "dots_and_boxes":
         return _dots_and_boxes(parameters["num_rows"], parameters["num_cols"])
+    if name == "nine_mens_morris":
+        return None, _morris(game)
     if name == "ultimate_tic_tac_toe":
         return _ultimate_tic_tac_toe()
     return None, None
@@ -32,6 +34,17 @@ def _dots_and_boxes(rows: int, columns: int) -> tuple[list[IndexArray], Layout]:
     is_vertical = (np.arange(len(squares)) >= dots[:, :-1].size).astype(np.int64)
     layout = Layout(np.stack([squares[:, None]] * 2), is_vertical, "an edge of a dot")
     return [tensor.transpose(0, 3, 1, 2).reshape(9, *dots.shape)], layout
+
+
+def _morris(game: pyspiel.Game) -> Layout:
+    """Actions are 24 points, then pairs of them. A mill forms at the second point of a pair."""
+    tensor = np.reshape(game.new_initial_state().observation_tensor(), (5, 7 * 7))
+    points = np.flatnonzero(tensor[2])  # the plane of empty points
+    origins = np.concatenate([points, np.repeat(points, len(points))])
+    targets = np.tile(points, 1 + len(points))
+    steps = (origins // 7 - targets // 7) * 2 * 7 + origins % 7 - targets % 7
+    steps[: len(points)] = steps.max() + 1
+    return Layout(np.stack([targets[:, None]] * 2), steps, "a point, and any move to it")
 
 
 def _ultimate_tic_tac_toe() -> tuple[list[IndexArray], Layout]:
