@@ -72,7 +72,7 @@ class OpenSpielConfig(EnvConfig):
     """
     ownership: bool = False
     """Go and Othello: also learn to predict [who owns each point](methods.md#the-latent-model)
-    at the end of the game, and the final score. Needs a residual network.
+    at the end of the game, and the final score. Needs a residual or board network.
     """
     afterstates: bool = False
     """Store the frame after each move and before its chance event, and learn its value (2048 and

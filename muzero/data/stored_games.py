@@ -72,10 +72,16 @@ def read_stored_games(
         ValueError: The run has no saved replay buffer, or its environment differs.
     """
     source = load_config(path).env
+    drops_ownership = False
+    if isinstance(source, OpenSpielConfig) and source.ownership and not spec.info_size:
+        drops_ownership = True
+        source.ownership = False
     _check_environment(path, source, config)
     scale = np.float32(_reward_scale(config) / _reward_scale(source))
     segments: list[_Stored] = []
     for arrays in _saved_buffers(path):
+        if drops_ownership:
+            arrays["info"] = arrays["info"][:, :0]
         _check_columns(path, arrays, spec)
         segments += [_Stored(arrays, *row) for row in arrays["segments"].tolist()]
     for number, chain in enumerate(_chains(segments), 1):

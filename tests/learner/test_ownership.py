@@ -5,14 +5,18 @@ import pyspiel
 import pytest
 import torch
 
+import muzero
 from muzero.config.checks.facts import Facts
 from muzero.config.compose import compose
+from muzero.config.store import load_config
 from muzero.config.validate import problems
 from muzero.envs.open_spiel.games.go_scoring import area_difference, stones_of
 from muzero.envs.open_spiel.games.ownership import final_ownership
 from muzero.learner.inputs import to_inputs
 from muzero.learner.losses.ownership import ownership_targets
 from muzero.runtime.assembly.components import Builder
+from tests.train.test_boards import builder as derived
+from tests.train.test_long_games import SHORT
 
 GAMES = {"go": ["env=go", "env.parameters.board_size=4"], "othello": ["env=othello"]}
 SMALL = [
@@ -111,3 +115,28 @@ def test_segments_shorter_than_a_game_are_rejected():
     assert not problems(config, Facts(max_episode_steps=200))
     (problem,) = problems(config, Facts(max_episode_steps=201))
     assert "selfplay.segment_length is 200" in problem and "set it to 201" in problem
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("game", ["othello", "go env.parameters.board_size=9"])
+def test_long_runs_predict_it_on_the_squares_of_the_frame(game):
+    command = f"env=open_spiel env.game={game} runtime.cores=1 runtime.minutes=300"
+    long = derived(command)
+    assert long.config.env.ownership and long.config.selfplay.max_opening_moves < 20
+    entries = long.spec.board.entries
+    assert (entries % entries.shape[2] == np.arange(entries.shape[2])).all()
+    assert not derived(f"{command} selfplay.segment_length=40").config.env.ownership
+
+
+@pytest.mark.medium
+def test_board_network_learns_it_and_its_games_train_a_run_without_it(tmp_path):
+    command = f"env=open_spiel env.game=go env.parameters.board_size=4 {SHORT}".split()
+    own = "env.ownership=true", "learner.num_steps=40", "runtime.log_interval=10"
+    run = muzero.train(*command, *own, f"run_dir={tmp_path}/first")
+    assert load_config(run.folder).network.transition == "changes"
+    losses = run.metrics["learner/ownership_loss"]
+    assert np.nanmin(losses[1:]) < losses[0] - 0.02
+
+    data = f"data.paths={run.folder}", "data.offline=true"
+    second = muzero.train(*command, *data, f"run_dir={tmp_path}/second")
+    assert second.metrics["replay/size"][-1] == run.metrics["replay/size"][-1]

@@ -1,6 +1,7 @@
 """Two-player games with long episodes, turns of several moves, chance, or few real moves."""
 
 import numpy as np
+import pyspiel
 import pytest
 import torch
 from safetensors.torch import load_file
@@ -192,3 +193,18 @@ def test_onnx_export_reproduces_the_agent(tmp_path, command):
     pytest.importorskip("onnxruntime")
     run = muzero.train(*f"{command} {SHORT} run_dir={tmp_path / 'run'}".split())
     assert list(run.export(format="onnx").folder.glob("*.onnx"))  # it compares the outputs itself
+
+
+def test_every_morris_action_is_placed_where_its_piece_arrives():
+    game = pyspiel.load_game("nine_mens_morris")
+    start = game.new_initial_state()
+    white = np.array([start.child(a).observation_tensor()[:49] for a in range(24)])
+    points = (white - start.observation_tensor()[:49]).argmax(1)
+    targets = [int(start.action_to_string(0, action).split()[-1]) for action in range(600)]
+    board = builder("env=open_spiel env.game=nine_mens_morris").spec.board
+    assert board.squares[0, :, 0].tolist() == points[targets].tolist()
+
+
+def test_run_with_the_rules_also_weighs_many_legal_moves_more():
+    config = builder("env=open_spiel env.game=checkers search.dynamics=rules").config
+    assert config.learner.legal_loss_weight == 512 / 32

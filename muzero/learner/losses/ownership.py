@@ -10,11 +10,14 @@ from torch.nn import functional as F
 from muzero.envs.base import OWNERSHIP
 from muzero.learner.auxiliary import AuxiliaryLoss, AuxiliaryOutput
 from muzero.learner.inputs import Inputs
+from muzero.learner.losses.changes.categorical import BoardUnrolled
 from muzero.network.base import MuZeroNetwork, Unrolled
 from muzero.network.layers import zero_init
 
 GAIN = 4.0
 """Factor of the head's outputs. Latents are scaled to [0, 1], so most entries are small."""
+BOARD_GAIN = 2.0
+"""The features of the board network are sparse, and so even smaller."""
 SCORE_SCALE = 3.0
 """Factor of the score per point. The Huber loss turns linear at an error of a third of a board."""
 SCORE_WEIGHT = 0.25
@@ -56,11 +59,17 @@ class OwnershipLoss(AuxiliaryLoss):
     ) -> AuxiliaryOutput:
         """Returns the `[K+1, B]` losses of all states."""
         target, mask = ownership_targets(inputs)
-        points = unrolled.latents.movedim(2, -1).flatten(2, 3)
-        logits, scores = (GAIN * self.head(points).float()).unbind(-1)
+        logits, scores = (GAIN * self.head(_points(unrolled)).float()).unbind(-1)
         ownership = F.binary_cross_entropy_with_logits(logits, (target + 1) / 2, reduction="none")
         score = F.smooth_l1_loss(scores.mean(-1), SCORE_SCALE * target.mean(-1), reduction="none")
         return AuxiliaryOutput(ownership.mean(-1) + SCORE_WEIGHT * score, mask)
+
+
+def _points(unrolled: Unrolled | BoardUnrolled) -> Tensor:
+    """Returns features `[K+1, B, N, C]`. The board network's latents hold only the position."""
+    if isinstance(unrolled, BoardUnrolled) and unrolled.features is not None:
+        return BOARD_GAIN * unrolled.features
+    return unrolled.latents.movedim(2, -1).flatten(2, 3)
 
 
 def ownership_targets(inputs: Inputs) -> tuple[Tensor, Tensor]:

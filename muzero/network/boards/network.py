@@ -147,7 +147,7 @@ class BoardNetwork(CategoricalNetwork):
         policy = policy.add(self.slots(self.policy_square(features), player), alpha=SQUARE_GAIN)
         legal = legal.add(self.slots(by_square, player), alpha=SQUARE_GAIN)
         value, reward, end = (scalars + overall).split(self._scalars, 1)
-        return Reading(policy, RULE_GAIN * legal, value, reward, RULE_GAIN * end[:, 0])
+        return Reading(policy, RULE_GAIN * legal, value, reward, RULE_GAIN * end[:, 0], features)
 
     def hand_over(self, position: Tensor, passes: Tensor) -> Tensor:
         """Returns the game's own planes, in the other player's view where `passes` is 1."""

@@ -40,6 +40,8 @@ class Reading(NamedTuple):
     """`[B, S_r]` for the move that led to the position."""
     end: Tensor
     """`[B]` that this move ended the game."""
+    features: Tensor | None = None
+    """`[B, N, C]` of the squares of a board, for auxiliary losses."""
 
 
 class Change(NamedTuple):
@@ -162,7 +164,8 @@ class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
         position = torch.cat(positions)
         player = torch.cat(players)
         steps = len(positions), len(observation)
-        reading = Reading(*(each.unflatten(0, steps) for each in self.read(position, player)))
+        read = self.read(position, player)
+        reading = Reading(*(each.unflatten(0, steps) for each in read if each is not None))
         turns = torch.stack([change.turn for change in changes])
         if stays is not None and self.has_chance and self.spec.has_turn_head:
             # The true turn would reveal the outcome, so the value changes its sign instead.

@@ -34,6 +34,7 @@ from muzero.learner.learner import Learner
 from muzero.learner.losses.ownership import OwnershipLoss
 from muzero.learner.losses.registry import requirements
 from muzero.network.base import MuZeroNetwork, NetworkSpec
+from muzero.network.boards.network import BoardNetwork
 from muzero.network.chance import StochasticNetwork
 from muzero.network.factory import make_network
 from muzero.network.grids.network import GridNetwork
@@ -116,9 +117,8 @@ class Builder:
         network = make_network(self.config.network, self.network_spec, seed)
         if board := dict(self.spec.info_shapes).get(OWNERSHIP):
             weight = self.config.learner.ownership_loss_weight
-            network.auxiliary_losses["ownership"] = OwnershipLoss(
-                network.latent_shape, board, weight
-            )
+            tower = network.tower.towers if isinstance(network, BoardNetwork) else network
+            network.auxiliary_losses["ownership"] = OwnershipLoss(tower.latent_shape, board, weight)
         if isinstance(network, GridNetwork) and self.config.reanalyze.graph_simulations:
             # With a cost per move, a value of 0 would draw the searches into every dead end.
             network.start_values_at(

@@ -1,6 +1,6 @@
 """The training, search and budget settings of a two-player game whose network has been chosen."""
 
-from muzero.config.environments import GymConfig
+from muzero.config.environments import GymConfig, OpenSpielConfig
 from muzero.config.networks import MLPConfig
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
@@ -17,11 +17,14 @@ OPENING_FRACTION, OPENING_LENGTH, MAX_OPENING_MOVES = 0.9, 0.7, 128
 """Random openings last up to `OPENING_LENGTH` of a random game. Values are learned from the end
 of the game backwards, and random moves reach it cheaply.
 """
+STRONG_LEVEL = 2
+STRONG_OPENING_LENGTH = 0.15
+"""From that size level, an agent is so strong that a long random opening decides its game."""
 MAX_LAMBDA, RETURNS_PER_GAME = 0.95, 7.0
 """Lambda is raised until a game lasts `RETURNS_PER_GAME` times the horizon `1 / (1 - lambda)`."""
 LEGAL_WEIGHT_PER_ACTION = 1 / 8
-IMITATION_LEGAL_WEIGHT = 1 / 32
-"""Per action, for offline runs that search with the rules."""
+AUXILIARY_LEGAL_WEIGHT = 1 / 32
+"""Per action, for runs that search with the rules."""
 AFTERSTATE_EPSILON = 0.4
 """An afterstate's value is corrected only if its action is played."""
 MAX_POLICY_ENTRIES = 100_000_000
@@ -58,7 +61,7 @@ def fit_training(command: Command, spec: EnvSpec, derived: Derived, has_chance: 
     budget = config.replay.max_env_steps
     if budget and learns_model and "debug" not in command.given and not config.data.paths:
         command = _fit_budget(command, budget)
-    elif num_moves := min(round(OPENING_LENGTH * derived.game_length), MAX_OPENING_MOVES):
+    elif num_moves := _opening_moves(command.config, derived, follows_rule):
         command = command.choose(
             {
                 "selfplay.opening_fraction": OPENING_FRACTION,
@@ -69,10 +72,33 @@ def fit_training(command: Command, spec: EnvSpec, derived: Derived, has_chance: 
     command = _fit_search(_fit_capacity(command, spec, follows_rule), spec, derived, has_chance)
     if not follows_rule:
         return command
+    command = _fit_ownership(command, spec)
     if config.env.kind == "open_spiel" and config.evaluation.opponents == ["random"]:
         command = command.choose({"evaluation.elo": True}, "random play is soon always beaten")
     squares = derived.board.height * derived.board.width if derived.board else 1
     return fit_data_flow(fit_simulations(command), spec, _played_length(command, derived), squares)
+
+
+def _opening_moves(config: Config, derived: Derived, follows_rule: bool) -> int:
+    is_strong = follows_rule and size_level(config) >= STRONG_LEVEL
+    fraction = STRONG_OPENING_LENGTH if is_strong else OPENING_LENGTH
+    return min(round(fraction * derived.game_length), MAX_OPENING_MOVES)
+
+
+def _fit_ownership(command: Command, spec: EnvSpec) -> Command:
+    """Adds the final board as a target to long runs, if the game is scored by it."""
+    config = command.config
+    if not (isinstance(config.env, OpenSpielConfig) and size_level(config)) or config.data.paths:
+        return command
+    from muzero.envs.open_spiel.games.ownership import has_ownership
+    from muzero.envs.open_spiel.loading import load_game
+
+    stores_whole_games = config.selfplay.segment_length >= (spec.max_episode_steps or 0)
+    if not (
+        has_board_network(config) and stores_whole_games and has_ownership(load_game(config.env))
+    ):
+        return command
+    return command.choose({"env.ownership": True}, "the final board shows where a game was won")
 
 
 def _played_length(command: Command, derived: Derived) -> float:
@@ -105,8 +131,8 @@ def _fit_board_training(command: Command, spec: EnvSpec, has_chance: bool) -> Co
     weight = LEGAL_WEIGHT_PER_ACTION * spec.num_actions
     reason = f"the search must know which of {spec.num_actions:,} actions are legal"
     if config.search.dynamics == "rules":
-        weight = IMITATION_LEGAL_WEIGHT * spec.num_actions if config.data.offline else 0.0
-        reason = "the legal moves are a denser signal than one recorded move"
+        weight = AUXILIARY_LEGAL_WEIGHT * spec.num_actions
+        reason = "the legal moves are a dense signal of what the pieces can do"
     if weight > config.learner.legal_loss_weight:
         command = command.choose({"learner.legal_loss_weight": weight}, reason)
     return command

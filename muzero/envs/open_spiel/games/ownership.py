@@ -7,10 +7,15 @@ import pyspiel
 from muzero.envs.open_spiel.games import go
 
 
+def has_ownership(game: pyspiel.Game) -> bool:
+    """Returns whether the game is scored by the owners of its points."""
+    return game.get_type().short_name in ("go", "othello")
+
+
 def ownership_shape(game: pyspiel.Game) -> tuple[int, ...]:
     """Returns the board's `(H, W)`. Raises ValueError for games other than Go and Othello."""
     name = game.get_type().short_name
-    if name not in ("go", "othello"):
+    if not has_ownership(game):
         raise ValueError(
             f"env.ownership=true is available for go and othello only, not for {name}; set "
             "env.ownership=false"

@@ -33,6 +33,8 @@ class BoardUnrolled(NamedTuple):
     """`[K, B]`."""
     change: Change
     """The transition's prediction of the first move."""
+    features: Tensor | None = None
+    """`[K+1, B, N, C]` of the squares of a board."""
 
 
 class CategoricalTerms(MuZeroObjective):
@@ -67,7 +69,7 @@ class CategoricalTerms(MuZeroObjective):
         later = excluded_moves(reading.legal[1:], inputs.policy[1:])
         is_illegal = torch.cat(((inputs.legal == 0)[None] & (inputs.policy[:1] == 0.0), later))
         unrolled = unrolled._replace(policy_logits=reading.policy - ILLEGAL_PENALTY * is_illegal)
-        rules = reading.legal[0], reading.end[1:], prediction
+        rules = reading.legal[0], reading.end[1:], prediction, reading.features
         return BoardUnrolled(*unrolled, *rules)  # type: ignore[arg-type,return-value]
 
     def terms(self, unrolled: Any, inputs: Inputs, scale: Tensor) -> dict[str, Part]:

@@ -163,7 +163,8 @@ def _fit_network(command: Command, derived: Derived) -> Command:
     has_counts = derived.counts is not None and (needs_counts or derived.counts.is_one_hot)
     if has_counts and derived.num_frames > 1 and _may_stack_frames(command):
         raise Unsuitable("counts do not show the passes that end a game")
-    command = command.reject("env.ownership")
+    if derived.board is None:
+        command = command.reject("env.ownership")
     if "network" in command.given and not (has_counts and command.given["network"] == "mlp"):
         return command.reject("network")
     if has_counts:
