@@ -25,6 +25,10 @@ class Probe:
     """Whether all entries of all observation tensors were 0 or 1."""
 
 
+_PROBES: dict[tuple[type, str], Probe] = {}
+"""By class and game string. A run loads its game dozens of times before it starts."""
+
+
 def load_game(config: OpenSpielConfig) -> pyspiel.Game:
     """Loads the configured game. With `env.seats`, simultaneous moves become hidden turns.
 
@@ -84,6 +88,13 @@ def sample_chance(state: pyspiel.State, rng: np.random.Generator) -> int:
 
 def probe(game: pyspiel.Game) -> Probe:
     """Plays a fixed set of random games. Raises ValueError if one has no legal action."""
+    key = type(game), str(game)
+    if key not in _PROBES:
+        _PROBES[key] = _measure(game)
+    return _PROBES[key]
+
+
+def _measure(game: pyspiel.Game) -> Probe:
     from open_spiel.python.observation import make_observation
 
     rng = np.random.default_rng(0)
