@@ -32,6 +32,8 @@ class Counts:
     highest: IndexArray
     has_chance: bool = False
     """Whether chance follows a move, so that a predicted position is an afterstate."""
+    soft_ends: bool = False
+    """Whether the search uses the probability of the game's end. Older saved runs round it."""
 
     @property
     def is_one_hot(self) -> bool:

@@ -116,6 +116,7 @@ def derive(config: EnvConfig) -> Derived:
                 and (counts := find_counts(games.frames))
             ):
                 summary = f"a position is {len(counts.lowest)} counts, without a board"
+                counts = replace(counts, soft_ends=True)
                 return Derived(length, summary=summary, counts=counts, num_frames=num_frames)
             return Derived(length, num_frames=num_frames)
         planes, handover, layout, rate, _ = max(readings, key=lambda reading: reading.hit_rate)
@@ -140,6 +141,7 @@ def derive(config: EnvConfig) -> Derived:
     board = replace(board, counter_steps=_counter_steps(planes, view, handover, games))
     if num_frames > 1:
         board = replace(board, counts_passes=True, pays_only_at_end=_pays_only_at_end(config))
+    board = replace(board, soft_ends=not board.pays_only_at_end)
     return Derived(
         length,
         board,

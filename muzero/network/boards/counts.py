@@ -111,7 +111,14 @@ class CountNetwork(CategoricalNetwork):
             lowest, highest = np.append(counts.lowest, 0), np.append(counts.highest, 1)
             counts = replace(counts, lowest=lowest, highest=highest)
         shape = len(counts.lowest), 1
-        super().__init__(spec, shape, value_support, reward_support, has_chance=counts.has_chance)
+        super().__init__(
+            spec,
+            shape,
+            value_support,
+            reward_support,
+            has_chance=counts.has_chance,
+            soft_ends=counts.soft_ends,
+        )
         self._parts = spec.num_actions, spec.num_actions, value_support.size, reward_support.size, 1
         # As integers, so that a cast of the network to bfloat16 does not round them.
         factors = torch.tensor(np.rint(counts.factors * FACTOR_STEPS)).long()

@@ -90,7 +90,14 @@ class BoardNetwork(CategoricalNetwork):
         self._counts_passes = self._remembers and board.counts_passes
         num_planes = board.num_planes + 2 * self._remembers + self._counts_passes + board.has_chance
         shape = board.height * board.width, num_planes
-        super().__init__(spec, shape, value_support, reward_support, has_chance=board.has_chance)
+        super().__init__(
+            spec,
+            shape,
+            value_support,
+            reward_support,
+            has_chance=board.has_chance,
+            soft_ends=board.soft_ends,
+        )
         self._board = board.height, board.width
         self._scalars = value_support.size, reward_support.size, 1
         self._parts = spec.num_actions, spec.num_actions, sum(self._scalars)

@@ -22,9 +22,8 @@ from muzero.network.transition import Outcome, Transition
 
 RULE_GAIN = 2.0
 """Factor of the logits of legal moves and of the game's end, which must saturate."""
-PLAYING = 0.0
-ENDED = 1.0
 PAST_THE_END = 2.0
+"""Replaces the probability that the game has ended, one move after that became certain."""
 
 
 class Reading(NamedTuple):
@@ -58,15 +57,17 @@ class Change(NamedTuple):
 class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
     """Reads the value, the last reward and the end of the game from a position, as distributions.
 
-    A latent is the flattened position, the player to move, and whether the game has ended. The
-    value of a position that has just ended is learned, so that it makes up for an uncertain reward.
-    Values and rewards after that are 0.
+    A latent is the flattened position, the player to move, and the probability that the game has
+    ended. The value of a position that has just ended is learned, so that it makes up for an
+    uncertain reward. Later values and rewards count only as far as the game goes on.
 
     In a game with chance, a predicted position is marked as an afterstate. Its value is trained on
     what really followed, and so averages over the outcomes.
 
     Args:
         shape: `(N, P)`.
+        soft_ends: Whether to keep the probability of an end instead of rounding it. With rounding,
+            a series of possible wins, such as checks, is worth more than one certain win.
     """
 
     transition: Transition[Change]
@@ -79,6 +80,7 @@ class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
         reward_support: Support,
         *,
         has_chance: bool = False,
+        soft_ends: bool = False,
     ) -> None:
         super().__init__()
         self.has_chance = has_chance
@@ -87,6 +89,7 @@ class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
         self.reward_support = reward_support
         self.latent_shape = (shape[0] * shape[1] + 2,)
         self._shape = shape
+        self._soft_ends = soft_ends
 
     @abstractmethod
     def follow(self, position: Tensor, state: Tensor, passes: Tensor) -> Tensor:
@@ -114,19 +117,20 @@ class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
         return Node(latent[:, :-2].unflatten(1, self._shape), latent[:, -2].long())
 
     def output(self, latent: Tensor, action: Tensor, step: Step[Tensor, Reading]) -> NetworkOutput:
-        """Tracks the end of the game, after which values and rewards are 0."""
+        """Weighs the value and the reward by the probability that the move is played at all."""
         reading = step.reading
-        is_playing = _phase(latent) == PLAYING
-        phase = torch.where(is_playing, ENDED * (reading.end > 0.0), PAST_THE_END)
-        is_paid = is_playing
+        playing = (1.0 - _phase(latent)).clamp(min=0.0)
+        ends = reading.end.sigmoid() if self._soft_ends else (reading.end > 0.0).to(playing.dtype)
+        phase = torch.where(playing > 0.0, _phase(latent) + playing * ends, PAST_THE_END)
+        paid = playing
         sees_passes = self.spec.num_stacked_frames > 1  # otherwise it cannot predict the end
         if sees_passes and self.spec.board is not None and self.spec.board.pays_only_at_end:
             # Each possible end would add a little reward, so a winner would never pass.
-            is_paid = phase == ENDED
+            paid = playing * (reading.end > 0.0)
         return NetworkOutput(
             _packed(step.node.state, step.node.player, phase),
-            reading.reward * is_paid[:, None],
-            reading.value * is_playing[:, None],
+            _weighted(reading.reward, paid),
+            _weighted(reading.value, playing),
             step.policy,
             step.change.turn if self.spec.has_turn_head else None,
         )
@@ -181,6 +185,15 @@ class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
             turns if self.spec.has_turn_head else None,
         )
         return unrolled, reading, changes[0]
+
+
+def _weighted(logits: Tensor, weight: Tensor) -> Tensor:
+    """Scales the means of distributions by `weight` `[B]`, by mixing in the uniform one."""
+    weight = weight[:, None].to(logits.dtype)
+    is_mixed = weight < 1.0
+    weight = weight * is_mixed  # the unused logarithms stay finite
+    mixed = weight * logits.shape[1] * logits.softmax(1) + (1.0 - weight)
+    return torch.where(is_mixed, mixed.log(), logits)
 
 
 def _phase(latent: Tensor) -> Tensor:

@@ -141,7 +141,12 @@ def _with_source_view(board: Board, source: Config, config: Config) -> Board:
     theirs = Board(**from_plain(saved))
     if (theirs.entries.shape, theirs.squares.shape) != (board.entries.shape, board.squares.shape):
         return board
-    return replace(theirs, has_chance=board.has_chance, pays_only_at_end=board.pays_only_at_end)
+    return replace(
+        theirs,
+        has_chance=board.has_chance,
+        soft_ends=board.soft_ends,
+        pays_only_at_end=board.pays_only_at_end,
+    )
 
 
 def _is_backgammon(env: EnvConfig) -> bool:
