@@ -25,8 +25,8 @@ class Probe:
     """Whether all entries of all observation tensors were 0 or 1."""
 
 
-_PROBES: dict[tuple[type, str], Probe] = {}
-"""By class and game string. A run loads its game dozens of times before it starts."""
+_PROBES: dict[tuple[type, str, int], Probe] = {}
+"""A cache, since a run loads its game dozens of times before it starts."""
 
 
 def load_game(config: OpenSpielConfig) -> pyspiel.Game:
@@ -88,7 +88,7 @@ def sample_chance(state: pyspiel.State, rng: np.random.Generator) -> int:
 
 def probe(game: pyspiel.Game) -> Probe:
     """Plays a fixed set of random games. Raises ValueError if one has no legal action."""
-    key = type(game), str(game)
+    key = type(game), str(game), NUM_PROBE_GAMES
     if key not in _PROBES:
         _PROBES[key] = _measure(game)
     return _PROBES[key]

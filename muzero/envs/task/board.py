@@ -48,7 +48,7 @@ class Board:
     has_chance: bool = False
     """Whether chance follows a move, so that a predicted position is an afterstate."""
     soft_ends: bool = False
-    """Whether the search uses the probability of the game's end. Older saved runs round it."""
+    """Whether the search uses the probability of the game's end. Otherwise it is rounded."""
     counts_passes: bool = False
     """Whether a position with stacked frames has a plane for the number of consecutive passes."""
     pays_only_at_end: bool = False

@@ -33,7 +33,7 @@ class Counts:
     has_chance: bool = False
     """Whether chance follows a move, so that a predicted position is an afterstate."""
     soft_ends: bool = False
-    """Whether the search uses the probability of the game's end. Older saved runs round it."""
+    """Whether the search uses the probability of the game's end. Otherwise it is rounded."""
 
     @property
     def is_one_hot(self) -> bool:
