@@ -10,6 +10,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Any, NoReturn, TypeVar
 
+from muzero.host.closed_output import ignoring_closed_output
 from muzero.host.engine_command import EngineError
 from muzero.host.garbage import spare_collections
 from muzero.host.interrupt import (
@@ -55,12 +56,10 @@ def reporting_errors() -> Iterator[None]:
     """
     spare_collections()
     try:
-        with recording_interrupts():
+        with recording_interrupts(), ignoring_closed_output():
             yield
     except KeyboardInterrupt as error:
         fail(str(error) or "stopped", INTERRUPTED)
-    except BrokenPipeError:  # the reader of the output, such as `head`, has exited
-        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
     except ValueError as error:
         if shows_traceback(error):
             raise

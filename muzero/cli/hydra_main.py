@@ -41,6 +41,7 @@ from muzero.config.store import (
     to_config,
 )
 from muzero.config.validate import check
+from muzero.host.closed_output import ignoring_closed_output
 from muzero.host.durable import DISK_FULL
 from muzero.host.interrupt import INTERRUPTED, plain_interrupt
 from muzero.host.literal import quote
@@ -130,7 +131,8 @@ def hydra_main(
             if shows != "job":
                 fail(str(error))
             note = f"These are not the settings of a run, which cannot start:\n{error}"
-            print(textwrap.indent(note, "# ", lambda line: True))
+            with ignoring_closed_output():
+                print(textwrap.indent(note, "# ", lambda line: True))
             _show(composed, package=_option(given, "--package", "-p"))
 
     def run(composed: DictConfig) -> float | None:
@@ -186,7 +188,8 @@ def _show(config: Config | DictConfig, package: str | None) -> None:
         settings = OmegaConf.select(settings, package)
         if not OmegaConf.is_config(settings):
             fail(f"--package {package}: the config has no such section")
-    print(OmegaConf.to_yaml(settings), end="")
+    with ignoring_closed_output():
+        print(OmegaConf.to_yaml(settings), end="")
 
 
 def _prepared(arguments: Sequence[str], *, writes: bool) -> list[str]:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, NoReturn
 from muzero.cli.command import fail, shows_traceback
 from muzero.cli.hydra_main import hydra_main, is_sweep
 from muzero.config.schema import Config
+from muzero.host.closed_output import ignoring_closed_output
 from muzero.host.interrupt import INTERRUPTED
 from muzero.host.literal import command_line
 from muzero.host.log_file import write_traceback
@@ -58,7 +59,8 @@ def train(config: Config) -> float | None:
         if shows_traceback(error):
             raise
         raise ValueError(f"{error}\n{resume_hint(run_dir, error)}") from error
-    _print_summary(runtime, metrics)
+    with ignoring_closed_output():
+        _print_summary(runtime, metrics)
     if was_asked_to_end() and is_sweep():
         fail("stopped: the sweep ends with this run", INTERRUPTED)
     return objective(metrics)

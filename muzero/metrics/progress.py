@@ -15,6 +15,7 @@ from rich.table import Table
 from rich.text import Text
 
 from muzero.config.schema import LoggerConfig
+from muzero.host.closed_output import discard_output
 from muzero.host.log_file import DETAIL
 
 MODES = ("auto", "live", "plain", "none")
@@ -24,10 +25,16 @@ Values = dict[str, float]
 """The newest known value of each metric."""
 
 
+class _TrainingConsole(Console):
+    def on_broken_pipe(self) -> None:
+        """Continues without output. Rich would exit before the run is saved."""
+        discard_output()
+
+
 @cache
 def shared_console() -> Console:
     """Returns the process's only console; a second one would garble the live display."""
-    return Console()
+    return _TrainingConsole()
 
 
 def rich_handler(level: int | str = 0) -> RichHandler:

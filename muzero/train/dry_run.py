@@ -7,6 +7,7 @@ from dataclasses import replace
 from muzero.config.algorithms import algorithm_of
 from muzero.config.checks.single import settings
 from muzero.config.schema import Config
+from muzero.host.closed_output import ignoring_closed_output
 from muzero.train.preparation import check_for_task
 from muzero.train.resolve import order
 from muzero.train.resolve.command import Choice, Recompose, Settings, as_overrides
@@ -69,4 +70,5 @@ class DryRun:
                 text = reason if choice.is_note else f"Because {reason}:"
                 lines += ["", *textwrap.wrap(text, _WIDTH, break_on_hyphens=False)]
                 lines += [f"    {each}" for each in as_overrides(own)]
-        print(*lines, "", "Nothing was trained or written.", sep="\n")
+        with ignoring_closed_output():
+            print(*lines, "", "Nothing was trained or written.", sep="\n")

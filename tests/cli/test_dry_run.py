@@ -1,6 +1,8 @@
 """`--dry-run` and `--cfg job` show what a run would use, and write nothing."""
 
+import os
 import re
+from contextlib import redirect_stdout
 
 import pytest
 import yaml
@@ -8,10 +10,11 @@ import yaml
 from muzero.config.checks.single import settings
 from muzero.config.compose import compose_unchecked
 from muzero.config.store import load_config, plain_settings, save_config
+from muzero.train import main
 from muzero.train.resolve.command import as_overrides
 from muzero.train.resolve.order import complete
 from tests.train.test_algorithm import adapted
-from tests.typed import type_command
+from tests.typed import run_as_command, type_command
 
 PENDULUM = "env=gym env.id=Pendulum-v1 replay.max_env_steps=4000"
 
@@ -64,3 +67,15 @@ def test_previews_report_a_command_that_cannot_start(tmp_path):
     assert "Missing" in printed(f"{command} --dry-run", tmp_path, status=2).err
     assert "leave out -m" in printed("-m seed=1,2 --dry-run", tmp_path, status=2).err
     assert not list(tmp_path.iterdir())
+
+
+@pytest.mark.parametrize("buffering", [1, 1_000_000], ids=["lines", "blocks"])
+def test_preview_ends_quietly_if_its_reader_has_exited(tmp_path, buffering):
+    def with_closed_output():
+        reader, writer = os.pipe()
+        os.close(reader)
+        with open(writer, "w", buffering) as pipe, redirect_stdout(pipe):
+            main()
+
+    command = "muzero-train", "experiment=tictactoe", "--dry-run"
+    assert run_as_command(with_closed_output, *command, folder=tmp_path).err == ""

@@ -28,6 +28,7 @@ def interrupt(
     sign: str,
     code: int,
     by: signal.Signals = signal.SIGINT,
+    closes_output: bool = False,
 ) -> tuple[str, str]:
     """Interrupts a command after the first line with `sign`; returns its later output."""
     errors = folder / "errors"
@@ -48,6 +49,8 @@ def interrupt(
             while sign not in (line := process.stdout.readline()):
                 assert line and time.monotonic() < started + PATIENCE_SECONDS, errors.read_text()
             time.sleep(1.0)
+            if closes_output:
+                process.stdout.close()
             os.killpg(process.pid, by)
             started = time.monotonic()
             rest, _ = process.communicate(timeout=PATIENCE_SECONDS)
@@ -100,6 +103,27 @@ def test_env_subprocesses_survive_until_the_run_is_saved(
     assert errors == ""
     step = open_checkpoint(tmp_path / "run").step
     assert f"stopped and saved at learner step {step} of 1000000" in rest
+
+
+@pytest.mark.medium
+def test_run_is_saved_if_ctrl_c_also_ends_the_reader_of_its_output(tmp_path: Path) -> None:
+    _, errors = interrupt(
+        "train",
+        "experiment=tictactoe",
+        "debug=smoke",
+        "learner.num_steps=1000000",
+        "runtime.checkpoint_interval=1000000",
+        "evaluation.games=0",
+        "logger.progress=plain",
+        "logger.progress_interval_seconds=0.1",
+        "run_dir=run",
+        folder=tmp_path,
+        sign="loss",
+        code=0,
+        closes_output=True,
+    )
+    assert errors == ""
+    assert open_checkpoint(tmp_path / "run").step > 0
 
 
 @pytest.mark.slow

@@ -1,0 +1,22 @@
+"""Handles a standard output whose reader, such as `head` or `tee`, has exited."""
+
+import os
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+
+def discard_output() -> None:
+    """Redirects the standard output to the null device, so that later writes succeed."""
+    with open(os.devnull, "wb") as null:
+        os.dup2(null.fileno(), sys.stdout.fileno())
+
+
+@contextmanager
+def ignoring_closed_output() -> Iterator[None]:
+    """Leaves the block quietly if it prints to a closed pipe."""
+    try:
+        yield
+        print(end="", flush=True)  # otherwise buffered text fails when the interpreter exits
+    except BrokenPipeError:
+        discard_output()
