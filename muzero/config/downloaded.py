@@ -49,7 +49,7 @@ _EXEMPT = (
 )
 # These describe the author's machine and accounts. Without them the defaults apply.
 _AUTHORS_OWN = {
-    "runtime": ("address", "max_workers", "device"),
+    "runtime": ("address", "max_workers", "device", "on_lost_server"),
     "logger": ("wandb", "wandb_project", "wandb_mode"),
 }
 

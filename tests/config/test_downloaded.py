@@ -92,6 +92,11 @@ def test_shipped_agents_and_environments_need_no_permission(monkeypatch):
         restrict({"env": {key: env[key] for key in env.keys() & {"id", "game", "kwargs"}}}, path)
 
 
+def test_agent_trained_on_a_fleet_needs_no_permission(tmp_path):
+    runtime = plain_settings(compose(["runtime=ray", "runtime.on_lost_server=wait"]))["runtime"]
+    assert load_config(downloaded(tmp_path, runtime=runtime)).runtime.on_lost_server == "local"
+
+
 def test_missing_well_known_package_is_not_taken_from_the_working_directory(tmp_path, monkeypatch):
     def missing(name: str) -> None:
         raise metadata.PackageNotFoundError(name)
