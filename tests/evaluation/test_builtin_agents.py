@@ -15,6 +15,7 @@ from muzero.runtime.assembly.components import Builder
 from muzero.runtime.players import agent_player, load_agent, load_player, open_checkpoint
 from muzero.storage.runs import builtin_agents, run_folder
 from tests.evaluation.states import state_of
+from tests.typed import type_command
 
 
 @pytest.fixture(scope="module")
@@ -24,11 +25,12 @@ def player() -> AgentPlayer:
 
 
 def test_builtin_agents_are_small_and_load() -> None:
-    assert builtin_agents() == ["breakout", "connect_four", "othello", "pong"]
+    assert builtin_agents() == ["breakout", "connect_four", "go", "othello", "pong"]
     for name in builtin_agents():
         folder = run_folder(f"builtin:{name}")
         assert open_checkpoint(folder).parts == ["acting"]
-        assert sum(path.stat().st_size for path in folder.rglob("*")) < 2_000_000
+        limit = 5_000_000 if name == "go" else 2_000_000
+        assert sum(path.stat().st_size for path in folder.rglob("*")) < limit
 
 
 @pytest.mark.parametrize(
@@ -63,6 +65,13 @@ def test_othello_agent_beats_rollouts() -> None:
     opponents = {"rollout:20": make_opponent("rollout:20", game)}
     (report,) = evaluate_opponents(player, opponents, game, games=16, max_opening_moves=4, seed=1)
     assert report["wins"] >= 13  # it wins 95 %; see docs/results.md for the losses
+
+
+@pytest.mark.medium
+def test_go_agent_beats_rollouts(tmp_path) -> None:
+    match = "run=builtin:go", "opponent=rollout:20", "games=8", "simulations=4"
+    result = type_command("muzero-evaluate", *match, folder=tmp_path).result
+    assert result["wins"] == 8
 
 
 @pytest.mark.medium
