@@ -20,6 +20,7 @@ from muzero.host.log_file import DETAIL
 
 MODES = ("auto", "live", "plain", "none")
 _FRAMES_PER_SECOND = 4.0
+_STALE_SECONDS = 30.0  # the log records of a large game are minutes apart
 
 Values = dict[str, float]
 """The newest known value of each metric."""
@@ -115,9 +116,10 @@ class Progress:
         self._take(row, force=force)
 
     def tick(self, learner_step: int, env_steps: int) -> None:
-        """Displays the step counts while the first `update` takes longer than one interval."""
+        """Displays the step counts while an `update` is overdue, so that no run looks stuck."""
         since = self._entered_at if self._shown_at is None else self._shown_at
-        if not self._has_row and self._clock() - since >= self._interval:
+        patience = max(self._interval, _STALE_SECONDS) if self._has_row else self._interval
+        if self._clock() - since >= patience:
             self._take({"learner_step": learner_step, "env_steps": env_steps}, force=True)
 
     def _take(self, row: Mapping[str, float | None], *, force: bool) -> None:

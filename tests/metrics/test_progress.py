@@ -91,6 +91,17 @@ def test_progress_is_shown_before_the_first_record():
     ]
 
 
+def test_progress_is_shown_between_distant_records():
+    shown, output, clock = make()
+    with shown:
+        shown.update({"learner_step": 100})
+        for step in range(101, 170):
+            clock.now += 1.0
+            shown.tick(step, 0)
+    steps = [line.split("/")[0] for line in output.getvalue().splitlines()[1:]]
+    assert steps == ["step 100", "step 130", "step 160"]
+
+
 def test_time_limit_is_shown_before_the_first_step():
     shown, output, clock = make()
     with shown:
