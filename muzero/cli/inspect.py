@@ -1,6 +1,7 @@
 """`muzero-inspect`: shows a run's checkpoints, config, stored games or a search tree."""
 
 import json
+import sys
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -107,7 +108,11 @@ def _model(run_dir: Path, arguments: InspectArguments) -> None:
     from muzero.report.writer import write_report
 
     diagnosis = diagnose(
-        run_dir, step=arguments.step, games=arguments.games, num_steps=arguments.steps
+        run_dir,
+        step=arguments.step,
+        games=arguments.games,
+        num_steps=arguments.steps,
+        on_progress=lambda stage: print(stage, file=sys.stderr),
     )
     print(diagnosis.text())
     # Built-in, exported and downloaded agents have no metrics, and so no report to add to.

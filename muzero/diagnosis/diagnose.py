@@ -1,7 +1,7 @@
 """Runs all measurements of a diagnosis on a saved agent."""
 
 import math
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
@@ -13,11 +13,13 @@ from muzero.config.algorithms import algorithm_of
 from muzero.config.store import load_config
 from muzero.diagnosis.action_values import action_values
 from muzero.diagnosis.chance import chance_statistics
+from muzero.diagnosis.exact_states import exact_states
 from muzero.diagnosis.trajectories import Player, collect
 from muzero.diagnosis.unroll_errors import policy_statistics, unroll_errors
 from muzero.diagnosis.verdict import verdict
 from muzero.envs.registry import make_env
 from muzero.network.chance import StochasticNetwork
+from muzero.network.changes.base import ChangesNetwork
 from muzero.report.diagnosis import Diagnosis, Score
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.periodic_evaluation.evaluator import RunEvaluator, limited_env, with_short_plans
@@ -38,6 +40,7 @@ def diagnose(
     num_steps: int = 200,
     simulations: Sequence[int] = SIMULATIONS,
     seed: int = 0,
+    on_progress: Callable[[str], None] = lambda _: None,
 ) -> Diagnosis:
     """Measures the model of a run on fresh games, on the CPU.
 
@@ -47,6 +50,7 @@ def diagnose(
         num_steps: Steps played in each of `NUM_ENVS` environments for the prediction errors.
         simulations: Simulation budgets to compare, starting with 0.
         seed: Selects the games, none of which training has evaluated.
+        on_progress: Called with a description of each stage, which can take minutes.
 
     Raises:
         ValueError: If the run has no usable checkpoint, or `games` or `num_steps` is below 2.
@@ -78,8 +82,10 @@ def diagnose(
         player = Player(env, agent, config.targets.gamma)
         # Restoring a snapshot replays the episode so far, so snapshots are taken early.
         times = rng.permutation(num_steps // 2)[:NUM_SNAPSHOTS].tolist()
+        on_progress(f"Playing {num_steps} steps in each of {NUM_ENVS} environments")
         data = collect(player, num_steps, times, rng)
         if is_learned:
+            on_progress("Comparing action values with real rollouts")
             try:
                 values = action_values(network, player, data.snapshots, rng)
             except ValueError as error:
@@ -95,15 +101,24 @@ def diagnose(
     if isinstance(network, StochasticNetwork):
         trained_edges *= 2  # each step of the environment is two edges of the tree
         chance = chance_statistics(network, data) if is_learned else None
+    exact = None
+    if is_learned and isinstance(network, ChangesNetwork):
+        exact = exact_states(network, data)
+
+    scores = []
+    for count in simulations:
+        on_progress(f"Evaluating {games} games with {count} simulations")
+        scores.append(_score(builder, weights, version, count, seed))
     diagnosis = Diagnosis(
         step=version,
         reward_std=float(data.reward.std()),
         return_std=float(data.returns.std()),
         errors=unroll_errors(network, data, max_depth),
         policy=policy,
-        scores=[_score(builder, weights, version, count, seed) for count in simulations],
+        scores=scores,
         action_values=values,
         chance=chance,
+        exact_states=exact,
         searches_beyond_unroll=is_learned and (config.search.max_depth or math.inf) > trained_edges,
         model=model,
         notes=notes,

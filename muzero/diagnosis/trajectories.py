@@ -115,6 +115,8 @@ class Trajectories:
     """False for the random opening moves."""
     reward: FloatArray
     ended: BoolArray
+    passes: BoolArray
+    """Whether the other player moves next."""
     returns: FloatArray
     """Discounted returns, bootstrapped with the network's value where the data end."""
     snapshots: list[Snapshot]
@@ -148,6 +150,8 @@ def collect(
         new_opening = rng.integers(longest_opening + 1, size=batch_size)
         opening_left = np.where(transitions[-1].ended, new_opening, opening_left - 1)
     observation, legal, action, is_searched = map(np.stack, zip(*steps, strict=True))
-    reward, _, ended, _ = map(np.stack, zip(*transitions, strict=True))
+    reward, discount, ended, _ = map(np.stack, zip(*transitions, strict=True))
     returns = discounted_returns(transitions)
-    return Trajectories(observation, legal, action, is_searched, reward, ended, returns, snapshots)
+    return Trajectories(
+        observation, legal, action, is_searched, reward, ended, discount < 0.0, returns, snapshots
+    )

@@ -12,6 +12,8 @@ Prediction = TypeVar("Prediction")
 """The raw outputs of a transition: a tensor, or a `NamedTuple` of them."""
 TRANSITION_LOSSES = ("next_frame", "reward", "frame_end")
 """The names that the losses of a layout's transition may have."""
+EXACT = 0.1
+"""An entry of a state that is predicted within this counts as exact."""
 
 
 class Outcome(NamedTuple):
@@ -45,3 +47,8 @@ class Transition(Protocol[Prediction]):
 
     def parameters(self) -> Iterator[nn.Parameter]:
         """Yields its weights."""
+
+
+def is_exact(predicted: Tensor, real: Tensor) -> Tensor:
+    """Returns `[B]` whether the states `[B, *S]` agree in every entry."""
+    return ((predicted - real).abs() < EXACT).flatten(1).all(1)

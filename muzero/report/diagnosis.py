@@ -96,6 +96,8 @@ class Diagnosis:
     scores: list[Score]
     action_values: ActionValues | None
     chance: ChanceStatistics | None = None
+    exact_states: float | None = None
+    """Fraction of the next states that a model of changes predicts exactly."""
     searches_beyond_unroll: bool = False
     """Whether `search.max_depth` lets the learned dynamics go deeper than they were trained."""
     model: str = "latent"
@@ -140,6 +142,8 @@ class Diagnosis:
                 }
             ),
         }
+        if self.exact_states is not None:
+            tables["Transition"] = _measures({"fraction of next states exact": self.exact_states})
         if (values := self.action_values) is not None:
             tables[f"Action values at {values.num_positions} positions"] = _measures(
                 {

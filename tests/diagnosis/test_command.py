@@ -25,7 +25,9 @@ def test_command_prints_the_diagnosis_and_adds_it_to_the_report(released, capsys
     inspect(InspectArguments(run=str(run_dir), show="model", games=4, steps=10), [])
     diagnosis = Diagnosis.load(run_dir)
     assert [score.simulations for score in diagnosis.scores] == [0, 4, 16, 64]
-    assert diagnosis.text() in capsys.readouterr().out
+    printed = capsys.readouterr()
+    assert diagnosis.text() in printed.out
+    assert "Evaluating 4 games with 64 simulations" in printed.err
     assert diagnosis.verdict[0] in (run_dir / "report.html").read_text()
 
 

@@ -4,17 +4,21 @@ from dataclasses import replace
 
 import numpy as np
 import pytest
+import torch
 
 from muzero.config.environments import GymConfig
 from muzero.diagnosis.action_values import action_values, summarize
+from muzero.diagnosis.exact_states import exact_states
 from muzero.diagnosis.trajectories import Player, Transition, collect, discounted_returns
 from muzero.diagnosis.unroll_errors import policy_statistics, unroll_errors
 from muzero.diagnosis.verdict import verdict
 from muzero.envs.registry import make_env
 from muzero.evaluation.agent import Agent
 from muzero.inference.local import LocalModel
+from muzero.network.changes.categorical import Change
 from muzero.report.diagnosis import ActionValues, Diagnosis, PolicyStatistics, Score
 from tests.diagnosis.corridor import DISCOUNT, ENV_ID, ExactNetwork
+from tests.train.test_boards import builder
 
 
 def measure(network):
@@ -48,6 +52,25 @@ def test_wrong_dynamics_are_blamed_and_the_value_function_is_not():
     assert values.model_vs_one_step == pytest.approx(-1, abs=1e-4)
     assert values.one_step_vs_rollout == pytest.approx(1, abs=1e-4)
     assert values.taken_bias < 0 < values.untaken_bias
+
+
+def test_transition_that_keeps_the_stones_is_exact_only_for_passes():
+    def keep_stones(position, player, action):
+        following = position[..., :4].clone()
+        following[..., 3] = 1.0 - following[..., 3]  # the color to move
+        return Change(following, torch.zeros(len(action)))
+
+    go = builder("env=open_spiel env.game=go env.parameters.board_size=3")
+    network = go.network().eval()
+    network.transition.forward = keep_stones
+    player = Player(make_env(go.config.env, 4), go.agent(4, 0), 1.0)
+    rng = np.random.default_rng(0)
+    player.choose = lambda: go.spec.actions.random_moves(player.legal, rng)
+    data = collect(player, 30, [], rng)
+
+    is_pass = data.action[:-1][(data.is_searched & ~data.ended)[:-1]] == 9
+    assert 0 < is_pass.mean() < 1
+    assert exact_states(network, data) == pytest.approx(is_pass.mean())
 
 
 def test_returns_flip_sign_between_players_and_bootstrap_at_truncation():

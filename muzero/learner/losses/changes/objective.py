@@ -23,10 +23,7 @@ from muzero.learner.objective import Loss, Objective
 from muzero.network.base import MuZeroNetwork
 from muzero.network.changes.base import ChangesNetwork
 from muzero.network.changes.scalar import ScalarNetwork
-from muzero.network.transition import TRANSITION_LOSSES, Outcome
-
-EXACT = 0.1
-"""An entry of a state that is predicted within this counts as exact."""
+from muzero.network.transition import TRANSITION_LOSSES, Outcome, is_exact
 
 
 class ChangesObjective(Objective[Any]):
@@ -88,8 +85,8 @@ class ChangesObjective(Objective[Any]):
     def metrics(self, loss: Loss, inputs: Inputs) -> dict[str, Tensor]:
         """Adds the fraction of next states that the transition predicts exactly."""
         predicted = self.network.transition.outcome(loss.unrolled.change).state
-        is_exact = ((predicted - self._real.state).abs() < EXACT).flatten(1).all(1)
-        exact = masked_mean(is_exact.float(), inputs.weight * inputs.observation_mask[0])
+        weight = inputs.weight * inputs.observation_mask[0]
+        exact = masked_mean(is_exact(predicted, self._real.state).float(), weight)
         return self._head.metrics(loss, inputs) | {"exact_frames": exact}
 
     def finish_step(self) -> None:
