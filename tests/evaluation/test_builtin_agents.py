@@ -25,11 +25,11 @@ def player() -> AgentPlayer:
 
 
 def test_builtin_agents_are_small_and_load() -> None:
-    assert builtin_agents() == ["breakout", "connect_four", "go", "othello", "pong"]
+    assert builtin_agents() == ["breakout", "chess", "connect_four", "go", "othello", "pong"]
     for name in builtin_agents():
         folder = run_folder(f"builtin:{name}")
         assert open_checkpoint(folder).parts == ["acting"]
-        limit = 5_000_000 if name == "go" else 2_000_000
+        limit = 5_000_000 if name in ("chess", "go") else 2_000_000
         assert sum(path.stat().st_size for path in folder.rglob("*")) < limit
 
 
@@ -65,6 +65,14 @@ def test_othello_agent_beats_rollouts() -> None:
     opponents = {"rollout:20": make_opponent("rollout:20", game)}
     (report,) = evaluate_opponents(player, opponents, game, games=16, max_opening_moves=4, seed=1)
     assert report["wins"] >= 13  # it wins 95 %; see docs/results.md for the losses
+
+
+@pytest.mark.medium
+def test_chess_agent_mates_a_random_player(tmp_path) -> None:
+    match = "run=builtin:chess", "opponent=random", "games=8", "simulations=16"
+    result = type_command("muzero-evaluate", *match, folder=tmp_path).result
+    assert result["wins"] >= 6
+    assert result["losses"] == 0
 
 
 @pytest.mark.medium
