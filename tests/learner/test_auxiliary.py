@@ -6,6 +6,8 @@ import torch
 
 from muzero.config.learner import LearnerConfig
 from muzero.learner import AuxiliaryLoss, Learner
+from muzero.learner.device.asynchronous import can_capture
+from muzero.learner.losses.ownership import OwnershipLoss
 from muzero.network import make_network
 from tests.learner.small import FLAT, MLP
 
@@ -66,3 +68,12 @@ def test_mistakes_are_explained(make_batch):
     needy.needs_next_observation = True
     with pytest.raises(ValueError, match="next_observations=true"):
         learner_with(offset=needy)
+
+
+def test_only_a_custom_loss_prevents_the_cuda_graph():
+    network = make_network(MLP, FLAT, 0)
+    config = LearnerConfig(cuda_graph=None)
+    network.auxiliary_losses["ownership"] = OwnershipLoss((4, 3, 3), (3, 3), weight=1.0)
+    assert can_capture(network, config, reads_batches=False)
+    network.auxiliary_losses["offset"] = Offset()
+    assert not can_capture(network, config, reads_batches=False)

@@ -17,6 +17,7 @@ from muzero.learner.device.transfer import Download
 from muzero.learner.diagnostics import LearnerReport, read_results
 from muzero.learner.gradient_check import is_builtin
 from muzero.learner.inputs import Inputs
+from muzero.learner.losses.ownership import OwnershipLoss
 from muzero.learner.optimizer import step_on_device
 from muzero.network.base import MuZeroNetwork
 
@@ -28,7 +29,8 @@ Backward = Callable[[Inputs], tuple[dict[str, Tensor], Tensor]]
 
 def can_capture(network: MuZeroNetwork, config: LearnerConfig, reads_batches: bool) -> bool:
     """Returns whether a CUDA graph would compute the same step, and logs the reason if not."""
-    is_custom = not is_builtin(network) or network.auxiliary_losses
+    has_custom_loss = any(type(x) is not OwnershipLoss for x in network.auxiliary_losses.values())
+    is_custom = not is_builtin(network) or has_custom_loss
     if reads_batches:
         reason = "one of its losses prepares each batch on the host"
     elif config.imagination_interval > 1:
