@@ -185,7 +185,8 @@ def diagnosis_html(run_dir: Path) -> str:
         diagnosis = Diagnosis.load(run_dir)
     except (ValueError, TypeError, KeyError):
         # A damaged file must not stop a training run from writing its report.
-        return f"<p>{DIAGNOSIS_FILE} cannot be read. Run muzero-inspect show=model again.</p>"
+        advice = "Run muzero-inspect run=RUN show=model again."
+        return f"<p>{DIAGNOSIS_FILE} cannot be read. {advice}</p>"
     sentences = [f"Measured at learner step {diagnosis.step:,}.", *diagnosis.verdict]
     return f"<p>{escape(' '.join([*sentences, *diagnosis.notes]))}</p>" + "".join(
         f"<p class=faint>{escape(title)}</p>{sections.table(*table)}"

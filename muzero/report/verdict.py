@@ -114,7 +114,8 @@ def _advice(config: Config, found: _Findings) -> str:
     if config.env.seats:  # there is no model to diagnose
         return level
     return (
-        f"{level} If that is not good enough, muzero-inspect show=model looks for the weakest part."
+        f"{level} If that is not good enough, muzero-inspect run=RUN show=model looks for the "
+        "weakest part."
     )
 
 

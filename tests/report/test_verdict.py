@@ -52,6 +52,7 @@ def test_short_run_without_evaluations_is_not_judged_by_its_first_episodes():
 def test_level_run_reports_its_last_evaluation():
     said = judge(np.minimum(20.0 * STEPS, 300.0), (250.0, 402.0, 398.0, 400.0))
     assert said.startswith("The agent scores 400 ± 3, and") and "no longer" in said
+    assert "muzero-inspect run=RUN show=model" in said
 
 
 def test_run_at_its_highest_score_is_not_told_to_train_for_longer():
