@@ -60,7 +60,7 @@ DERIVED = {
     "seats": ("SeatNetwork", f"{GAME}=leduc_poker"),
     "grid": ("GridNetwork", "env=minatar algorithm=muzero reanalyze=off"),
     "table": ("TableNetwork", f"env=gym env.id={TOUR} algorithm=muzero reanalyze=off"),
-    "sprites": ("SpriteNetwork", "env=gym env.id=tests.sprites.games:Rain-v0 algorithm=muzero"),
+    "sprites": ("SpriteNetwork", "env=gym env.id=tests.sprites.games:Drops-v0 algorithm=muzero"),
     "board_with_passes": ("BoardNetwork", f"{GAME}=go env.parameters.board_size=5"),
     "grid_imagined": ("GridNetwork", "env=minatar algorithm=muzero"),
     # Attention with a learned bias, whose CUDA kernels pad 5 rows but not 16.

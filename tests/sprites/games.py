@@ -4,7 +4,7 @@ import gymnasium
 import numpy as np
 
 RED, GREEN, BLUE, WHITE = (200, 0, 0), (0, 200, 0), (0, 0, 200), (255, 255, 255)
-TASK = ("env=gym", "env.id=tests.sprites.games:Rain-v0")
+TASK = ("env=gym", "env.id=tests.sprites.games:Drops-v0")
 
 
 def screen(*boxes, shape=(210, 160)):
@@ -82,5 +82,5 @@ class Road(gymnasium.Env):
         return image, 0.0, False, False, {}
 
 
-gymnasium.register("Rain-v0", Rain, max_episode_steps=90)
+gymnasium.register("Drops-v0", Rain, max_episode_steps=90)
 gymnasium.register("Road-v0", Road, max_episode_steps=200)

@@ -13,7 +13,7 @@ LAYOUTS = {
     "counts": "env=open_spiel env.game=mancala",
     "grid": "env=gym env.id=tests.grids.games:GridWalk-v0",
     "table": "env=gym env.id=tests.tables.tasks:Pick-v0",
-    "sprites": "env=gym env.id=tests.sprites.games:Rain-v0",
+    "sprites": "env=gym env.id=tests.sprites.games:Drops-v0",
 }
 
 

@@ -215,6 +215,6 @@ class Lamp(gymnasium.Env):
 
 
 def test_random_start_state_is_not_counted_as_chance():
-    gymnasium.register("Lamp-v0", Lamp)
-    run, _ = fit_scales(compose(["env=gym", "env.id=Lamp-v0", "targets.discount=0.9"]))
+    gymnasium.register("RandomLamp-v0", Lamp)
+    run, _ = fit_scales(compose(["env=gym", "env.id=RandomLamp-v0", "targets.discount=0.9"]))
     assert run.env.stochastic is False
