@@ -79,10 +79,12 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     """Skips tests whose marker requires a missing package or device.
 
     The longest tests, those with Ray or whole runs, go first, so that parallel workers finish at
-    about the same time.
+    about the same time. Tests with JAX go last, because it warns at every later fork, such as the
+    start of Ray.
     """
     items.sort(
         key=lambda item: (
+            item.get_closest_marker("oracle") is not None,
             _WHOLE_RUNS.isdisjoint(item.path.parts),
             item.get_closest_marker("ray") is None,
         )

@@ -127,7 +127,7 @@ def test_an_export_says_how_to_compute_its_inputs(run, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("runtime", ["local", "ray"])
+@pytest.mark.parametrize("runtime", ["local", pytest.param("ray", marks=pytest.mark.ray)])
 def test_an_untuned_run_catches_most_drops(runtime, tmp_path):
     """Random play catches about one of the five."""
     settings = "replay.max_env_steps=8000", "replay.samples_per_insert=2", f"runtime={runtime}"
