@@ -27,8 +27,9 @@ defaults:
 hydra:
   output_subdir: null # the trainer writes its own config.yaml to the run directory
   job: { name: train }
+  # The microseconds separate runs that start in the same second.
   run:
-    dir: ${first:${resume},runs/${folder_name:env.name}/${now:%Y-%m-%d_%H-%M-%S}}
+    dir: ${first:${resume},runs/${folder_name:env.name}/${now:%Y-%m-%d_%H-%M-%S_%f}}
   sweep:
-    dir: runs/sweeps/${now:%Y-%m-%d_%H-%M-%S}
+    dir: runs/sweeps/${now:%Y-%m-%d_%H-%M-%S_%f}
     subdir: ${hydra.job.num}

@@ -14,7 +14,9 @@ import muzero
 from muzero.config.compose import compose
 from muzero.config.store import load_config
 from muzero.runtime.assembly.components import Builder
+from muzero.train import from_python
 from muzero.train.preparation import _newest
+from tests.clock import SameSecond
 from tests.envs.scripted_envs import Scripted
 
 SMOKE = ("experiment=tictactoe", "debug=smoke", "logger.progress=none", "logger.tensorboard=false")
@@ -163,6 +165,14 @@ def test_train_returns_a_resumable_run(tmp_path: Path, monkeypatch: pytest.Monke
         run.plot("learner/los")
     with pytest.raises(ValueError, match=r"name a file that ends in \.svg"):
         run.plot().save("curves.png")
+
+
+def test_runs_that_start_in_the_same_second_get_separate_directories(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr(from_python, "datetime", SameSecond())
+    short = *SMOKE, "runtime.overlap=false", "learner.num_steps=1", "evaluation.games=0"
+    runs = [muzero.train(*short, f"seed={seed}") for seed in (1, 2)]
+    assert [load_config(run.folder).seed for run in runs] == [1, 2]
 
 
 @pytest.mark.parametrize(

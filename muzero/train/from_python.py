@@ -2,9 +2,9 @@
 
 import logging
 import shlex
-import time
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 
@@ -33,6 +33,7 @@ from muzero.train.resolve.order import Resolver
 logger = logging.getLogger(__name__)
 
 _FILE_FORMAT = "%(asctime)s %(levelname)s %(name)s: %(message)s"  # same as the command
+_TIME_FORMAT = "%Y-%m-%d_%H-%M-%S_%f"  # as in conf/config.yaml
 
 
 def train(
@@ -120,7 +121,7 @@ def _value(settings: Sequence[str], name: str) -> str | None:
 
 def _new_folder(config: Config) -> Path:
     name = folder_name("name", _root_=OmegaConf.create({"name": config.env.name}))
-    return Path("runs", name, time.strftime("%Y-%m-%d_%H-%M-%S"))
+    return Path("runs", name, datetime.now().strftime(_TIME_FORMAT))
 
 
 @contextmanager

@@ -18,6 +18,7 @@ from muzero.cli.hydra_main import hydra_main, prepare_arguments
 from muzero.config.compose import compose
 from muzero.config.schema import Config
 from muzero.config.store import save_config
+from tests.clock import SameSecond
 from tests.typed import _kept_state, run_as_command
 
 
@@ -60,6 +61,14 @@ def test_a_run_and_its_resumption(tmp_path: Path) -> None:
     out, _ = command(*resumed, folder=tmp_path)
     assert json.loads(out.splitlines()[-1]) == ["tictactoe", 3, steps + 1, run_dir, run_dir]
     assert len(list(run.parent.iterdir())) == 1
+
+
+def test_runs_that_start_in_the_same_second_get_separate_directories(tmp_path, monkeypatch):
+    monkeypatch.setattr("hydra.core.utils.datetime", SameSecond())
+    for seed in (1, 2):
+        command("experiment=tictactoe", f"seed={seed}", folder=tmp_path)
+    configs = sorted(tmp_path.glob("runs/tictactoe/2030-01-31_12-00-00*/config.yaml"))
+    assert sorted(yaml.safe_load(path.read_text())["seed"] for path in configs) == [1, 2]
 
 
 def test_a_run_that_cannot_start_leaves_nothing(tmp_path: Path) -> None:
