@@ -98,6 +98,10 @@ class LearnerConfig:
     """With `network.action_values` and continuous actions: returns bootstrap from the lower of the
     two critics instead of their mean. With null, a new run does so if random episodes terminate.
     """
+    greedy_returns: bool = False
+    """With `network.action_values` and discrete actions: a return stops before an action that the
+    target network now values clearly below the best one, as in Watkins's Q(λ).
+    """
     novelty_bonus: float = limited(1.0, AT_LEAST_0)
     """With `network.action_values`: initial [bonus for unusual
     states](methods.md#action-values), in standard deviations of the returns. 0 disables it.

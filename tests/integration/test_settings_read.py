@@ -81,6 +81,7 @@ ELSEWHERE = {
     "LearnerConfig.novelty_bonus",
     "LearnerConfig.reweights_imagination",
     "LearnerConfig.clipped_double_q",
+    "LearnerConfig.greedy_returns",
     "MLPConfig.embedding_size",
     "MLPConfig.observes_mask",
     "MLPConfig.relative_scales",

@@ -1,5 +1,7 @@
 """Action values reach the closed-form values of small tasks, and trust only an accurate model."""
 
+from dataclasses import replace
+
 import numpy as np
 import pytest
 import torch
@@ -160,6 +162,30 @@ def test_returns_stop_before_random_actions_and_at_the_end():
     # The critics start at 0, so a priority is the return.
     returns = learner.step(batch).priorities[:4]
     np.testing.assert_allclose(returns, [111 + 1_000, 11 + 2_000, 1 + 4_000, 11], rtol=1e-6)
+
+
+@pytest.mark.parametrize("backend", ["auto", "torch"])
+@pytest.mark.parametrize(
+    ("is_on", "expected"), [(True, [111, 111, 11, 1, 111, 111]), (False, [111] * 6)]
+)
+def test_greedy_returns_stop_before_clearly_worse_actions(backend, is_on, expected):
+    # Action 0 is the best, 1 is nearly as good, and 2 is worse unless it is the only legal one.
+    kinds = np.arange(SIZE) % 6
+    action = np.array([[0, 0, 0], [0, 1, 1], [0, 0, 2], [0, 2, 0], [2, 0, 0], [0, 2, 0]])[kinds]
+    next_legal = np.ones((SIZE, 3, 3), np.bool_)
+    next_legal[kinds == 5, 0, :2] = False
+    reward = np.tile([1.0, 20.0, 400.0], (SIZE, 1))
+    ones = np.ones((SIZE, 3), np.int64)
+    batch = batch_of(kinds % 3, action, reward, ones, ones, legal=ones)
+
+    learner = learner_of(3, steps=3, greedy_returns=is_on, backend=backend, optimizer="adamw")
+    with torch.no_grad():
+        # The state's value, and the advantages. The best action is worth 0.
+        bias = learner.target.network.critic.values.layers()[-1]
+        bias[..., :4] = torch.tensor([-0.2, 0.2, 0.15, -0.35])
+
+    returns = learner.step(replace(batch, next_legal=next_legal)).priorities[:6]
+    np.testing.assert_allclose(returns, expected, atol=1e-3)
 
 
 @pytest.mark.medium

@@ -1,4 +1,4 @@
-"""The defaults for continuous actions follow from the terminations and the budget."""
+"""The defaults of action values follow from the actions, the terminations and the budget."""
 
 import pytest
 
@@ -22,3 +22,16 @@ def test_caution_and_length_of_returns(task, expected):
     config = resolved(f"env=gym env.id={task}")
     caution = config.learner.clipped_double_q, config.selfplay.held_action_rate
     assert (*caution, config.targets.td_steps) == expected
+
+
+@pytest.mark.parametrize(
+    ("task", "expected"),
+    [
+        ("MountainCar-v0", True),
+        ("MountainCar-v0 learner.greedy_returns=false", False),
+        ("MountainCar-v0 replay.max_env_steps=4000", False),
+        ("Pendulum-v1", False),
+    ],
+)
+def test_discrete_actions_get_greedy_returns_without_a_budget_of_steps(task, expected):
+    assert resolved(f"env=gym env.id={task}").learner.greedy_returns is expected

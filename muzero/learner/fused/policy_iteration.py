@@ -20,7 +20,12 @@ from muzero.accel.action_values.critics import (
 from muzero.accel.action_values.network import FusedActionValues
 from muzero.accel.training.kernels import Array
 from muzero.config.learner import LearnerConfig
-from muzero.learner.losses.policy_iteration import ACTION_NOISE, ENTROPY_RATE, TARGET_ENTROPY
+from muzero.learner.losses.policy_iteration import (
+    ACTION_NOISE,
+    ENTROPY_RATE,
+    GREEDY_MARGIN,
+    TARGET_ENTROPY,
+)
 from muzero.network.row_actions import LARGEST_MEAN, LOG_STD_SPAN, LOWEST_LOG_STD
 
 
@@ -52,6 +57,13 @@ class QLearning:
         if explores:
             action = np.where(noise[0, :, :1] < 0.0, self._target.best(noise[1] + excluded), action)
         return value, action
+
+    def is_greedy(self, latent: Array, action: Array, legal: BoolArray | None) -> BoolArray:
+        """Returns whether each action's value is within `GREEDY_MARGIN` of the best, as `[B]`."""
+        _, advantage, legal_logits = self._target.mean_outputs(latent)
+        best = self._target.best(advantage + barrier(legal_logits, legal))
+        gap: Array = (advantage * (best - action)).sum(1)
+        return gap <= GREEDY_MARGIN
 
     def improve(
         self, latent: Array, action: Array, legal: Array | None, noise: Array

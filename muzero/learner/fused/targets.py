@@ -125,11 +125,26 @@ class TargetMaker:
     ) -> tuple[Array, Array, tuple[npt.NDArray[Any], ...]]:
         """Returns the rewards and discounts `[B]` of the returns, and their ends in `[B, K]`."""
         is_included = np.ones_like(paid)
-        np.cumprod(batch.policy_mask[:, 1:-1], 1, out=is_included[:, 1:])
+        np.cumprod(self._follows_policy(batch), 1, out=is_included[:, 1:])
         length = is_included.sum(1).astype(np.int64)
         end = np.arange(len(paid)), length - 1
         reward = (self._discounts[:-1] * paid * is_included).sum(1)
         return reward, self._discounts[length] * batch.observation_mask[end], end
+
+    def _follows_policy(self, batch: Batch) -> Array:
+        """Returns `[B, K - 1]`: 0 for the steps after the first that a return must not include."""
+        follows: Array = batch.policy_mask[:, 1:-1]
+        iteration = self._iteration
+        if not (self._config.greedy_returns and isinstance(iteration, QLearning) and follows.size):
+            return follows
+
+        assert batch.next_observation is not None
+        samples, steps = np.indices(follows.shape).reshape(2, -1)
+        observation = torch.from_numpy(batch.next_observation[samples, steps])
+        legal = None if batch.next_legal is None else batch.next_legal[samples, steps]
+        latent = self._network.latent(self._module.encoder(observation).numpy(), legal)
+        action = self._network.critic.encode(batch.action[samples, steps + 1])
+        return follows * iteration.is_greedy(latent, action, legal).reshape(follows.shape)
 
     def _returns(self, ends: Ends, noise: Array, *, explores: bool) -> tuple[Array, Array]:
         """Returns the returns, with the novelty bonus, and the actions at their ends."""

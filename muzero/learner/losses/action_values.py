@@ -25,7 +25,7 @@ from muzero.learner.auxiliary import AuxiliaryLoss
 from muzero.learner.context import AVERAGED_TARGET, NEXT_OBSERVATION, TARGET_NETWORK, Context
 from muzero.learner.inputs import Inputs
 from muzero.learner.losses.cross_entropy import Part
-from muzero.learner.losses.policy_iteration import make_policy_iteration
+from muzero.learner.losses.policy_iteration import QLearning, make_policy_iteration
 from muzero.learner.objective import Loss, Objective
 from muzero.network.action_values.network import ActionValueNetwork
 from muzero.network.action_values.transition import Difference, change_to
@@ -207,15 +207,33 @@ class ActionValueObjective(Objective[Predictions]):
     def _n_step(self, inputs: Inputs) -> tuple[Tensor, Tensor, Tensor]:
         """Returns the rewards and discounts `[B]` of the returns, and where they end.
 
-        A return stops before a step without a policy target: a random action or the episode's end.
         The ends are indices of `inputs.next_observation`.
         """
         size = len(inputs.weight)
-        is_included = F.pad(inputs.policy_mask[1:-1].cumprod(0), (0, 0, 1, 0), value=1.0)
+        is_included = F.pad(self._follows_policy(inputs).cumprod(0), (0, 0, 1, 0), value=1.0)
         reward = (self._discounts[None, :-1] @ (inputs.reward * is_included))[0]
         length = is_included.sum(0).long()
         last = (length - 1) * size + torch.arange(size, device=length.device)
         return reward, self._discounts[length] * inputs.observation_mask.take(last), last
+
+    def _follows_policy(self, inputs: Inputs) -> Tensor:
+        """Returns `[K - 1, B]`: 0 for the steps after the first that a return must not include.
+
+        A step has no policy target if its action was random or the episode has ended.
+        `learner.greedy_returns` also excludes the mistakes of earlier policies, which would keep
+        the value of a rarely tried first action too low.
+        """
+        follows = inputs.policy_mask[1:-1]
+        iteration = self._iteration
+        if not (self.config.greedy_returns and isinstance(iteration, QLearning) and len(follows)):
+            return follows
+
+        assert inputs.next_observation is not None
+        features = self._target.encoder(inputs.next_observation[: follows.numel()])
+        legal = None if inputs.next_legal is None else inputs.next_legal[:-1].flatten(0, 1)
+        latent = self._encoded(features, legal)
+        action = self.network.critic.encode(inputs.action[1:].flatten(0, 1), latent)
+        return follows * iteration.is_greedy(latent, action, legal).view_as(follows)
 
     def _return(self, reward: Tensor, discount: Tensor, latent: Tensor, value: Tensor) -> Tensor:
         """Returns `reward + discount * value`, with a bonus for bootstrapping from unusual states.

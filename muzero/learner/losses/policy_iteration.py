@@ -25,6 +25,8 @@ ACTION_NOISE = 0.3
 TARGET_ENTROPY = -1.0
 """Per dimension of a continuous action, as in SAC."""
 ENTROPY_RATE = 0.003
+GREEDY_MARGIN = 0.1
+"""In standard deviations of the returns. Without it, noise would stop a return at every tie."""
 
 
 class Evaluation(NamedTuple):
@@ -72,6 +74,12 @@ class QLearning:
         return Evaluation(
             value, torch.where(is_random, self._target.best(noise[1] + excluded), best)
         )
+
+    def is_greedy(self, latent: Tensor, action: Tensor, legal: Tensor | None) -> Tensor:
+        """Returns whether each action's value is within `GREEDY_MARGIN` of the best, as `[B]`."""
+        _, advantage, legal_logits = self._target.mean_outputs(latent)
+        best = self._target.best(advantage + barrier(legal_logits, legal))
+        return (advantage * (best - action)).sum(1) <= GREEDY_MARGIN
 
     def improve(
         self, latent: Tensor, action: Tensor, legal: Tensor | None, noise: Tensor

@@ -137,7 +137,7 @@ def capacity_limit(config: Config, spec: EnvSpec) -> Settings:
 
 
 def training_settings(config: Config, spec: EnvSpec) -> Settings:
-    """Returns the replay buffer's capacity, and how to learn from images or continuous actions."""
+    """Returns the replay buffer's capacity, and the settings for this kind of task."""
     settings = capacity_limit(config, spec)
     if image_shapes(spec):
         settings["targets.discount"] = discount_for(spec.max_episode_steps, IMAGE_HORIZON)
@@ -150,6 +150,9 @@ def training_settings(config: Config, spec: EnvSpec) -> Settings:
         settings |= block("continuous")
         if (config.replay.max_env_steps or inf) <= SHORT_CONTROL_BUDGET:
             settings["targets.td_steps"] = 1
+    elif not config.data.offline and config.replay.max_env_steps is None:
+        # Most of the replay buffer then comes from policies that the agent has long outgrown.
+        settings["learner.greedy_returns"] = True
     budget = config.replay.max_env_steps
     if isinstance(config.env, AtariConfig) and budget is not None and budget <= SHORT_ATARI_BUDGET:
         settings |= LONG_RETURNS
