@@ -17,7 +17,7 @@ def snippets(page: str, until: str = "## Documentation") -> str:
 
 def test_readme(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.chdir(tmp_path)
-    code = snippets("README.md").split("search = Search(")[0]
+    code = snippets("README.md").split("from mcts import")[0]
     assert code.count('"learner.num_steps=2000")') == 1
     exec(code.replace('"learner.num_steps=2000")', SMALL), found := {})
     assert found["move"].visits[found["move"].action] > 0

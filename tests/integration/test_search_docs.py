@@ -40,7 +40,6 @@ def test_the_readme_shows_the_same_search():
             exec(text, namespace)
     readme = (PAGE.parents[1] / "README.md").read_text(encoding="utf-8")
     shown = next(text for _, _, text in BLOCK.findall(readme) if "SearchSettings(" in text)
-    exec("from mcts import Search, SearchSettings, run\nmodel = TicTacToe()", namespace)
     output = io.StringIO()
     with contextlib.redirect_stdout(output):
         exec(shown, namespace)

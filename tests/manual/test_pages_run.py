@@ -54,7 +54,6 @@ REDUCED = {
 EXTERNAL = re.compile(r"hf://|runtime\.address=|host=|wandb|=cuda")
 """Commands that need a service, a cluster or a GPU. They are parsed in the quick suite."""
 CONTEXT = {
-    "README.md": "from mcts import Search, SearchSettings, run\nmodel = TicTacToe()",
     "docs/systems.md": """
 import threading
 from muzero.config.compose import compose
