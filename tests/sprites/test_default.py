@@ -15,7 +15,7 @@ PONG = "env=atari env.game=pong replay.min_size=32 runtime.device=cpu"
 
 @pytest.mark.parametrize(
     ("name", "arguments", "colour"),
-    [("Rain", {}, 0x00C800), ("Road", {}, 0x00C800), ("Rain", {"look": "no_avatar"}, -1)],
+    [("Drops", {}, 0x00C800), ("Road", {}, 0x00C800), ("Drops", {"look": "no_avatar"}, -1)],
 )
 def test_the_avatar_is_what_the_actions_move(name, arguments, colour):
     config = GymConfig(id=f"tests.sprites.games:{name}-v0", name=name, kwargs=arguments)
