@@ -173,7 +173,7 @@ _ROWS = (
             *("learner.imagination_weight", "learner.novelty_bonus", "network.embedding_size"),
             *("network.observes_mask", "network.relative_scales", "learner.imagination_interval"),
             *("learner.reweights_imagination", "learner.clipped_double_q"),
-            "learner.greedy_returns",
+            *("learner.greedy_returns", "learner.huber_threshold"),
         ),
         options={"network": "mlp", "targets": "td", "reanalyze": "off"},
         also_reads=lambda config: (

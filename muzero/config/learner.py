@@ -102,6 +102,11 @@ class LearnerConfig:
     """With `network.action_values` and discrete actions: a return stops before an action that the
     target network now values clearly below the best one, as in Watkins's Q(λ).
     """
+    huber_threshold: float | None = limited(None, POSITIVE)
+    """With `network.action_values`: error above which the critics' loss is linear, in standard
+    deviations of the returns; null keeps it quadratic. Use it with a priority exponent of 1 and no
+    importance weights. Otherwise the critics are biased toward the median return.
+    """
     novelty_bonus: float = limited(1.0, AT_LEAST_0)
     """With `network.action_values`: initial [bonus for unusual
     states](methods.md#action-values), in standard deviations of the returns. 0 disables it.

@@ -82,6 +82,7 @@ ELSEWHERE = {
     "LearnerConfig.reweights_imagination",
     "LearnerConfig.clipped_double_q",
     "LearnerConfig.greedy_returns",
+    "LearnerConfig.huber_threshold",
     "MLPConfig.embedding_size",
     "MLPConfig.observes_mask",
     "MLPConfig.relative_scales",

@@ -188,6 +188,20 @@ def test_greedy_returns_stop_before_clearly_worse_actions(backend, is_on, expect
     np.testing.assert_allclose(returns, expected, atol=1e-3)
 
 
+@pytest.mark.parametrize("backend", ["auto", "torch"])
+@pytest.mark.parametrize(("threshold", "expected"), [(None, 0.25), (0.03, 0.0)])
+def test_huber_loss_learns_the_median_from_uniform_samples(backend, threshold, expected):
+    zeros = np.zeros((SIZE, 1), np.int64)
+    reward = np.arange(SIZE)[:, None] % 4 == 0
+    batch = batch_of(zeros[:, 0], zeros, reward, zeros, zeros, LEGAL)
+    settings = {"huber_threshold": threshold, "imagination_weight": 0.0, "optimizer": "adamw"}
+    learner = learner_of(2, num_steps=100, backend=backend, **settings)
+    train(learner, lambda rng: batch)
+
+    errors = learner.step(batch).priorities
+    np.testing.assert_allclose(errors[:2], [1.0 - expected, expected], atol=0.02)
+
+
 @pytest.mark.medium
 @pytest.mark.parametrize(("is_random", "low", "high"), [(False, 0.5, 1.0), (True, 0.0, 0.01)])
 def test_only_a_model_that_explains_errors_is_trusted(is_random, low, high):

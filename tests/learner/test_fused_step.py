@@ -110,6 +110,7 @@ def autograd_calls(monkeypatch):
         ({}, 1.0),
         ({"reweights_imagination": True, "clipped_double_q": False}, 1.0),
         ({"greedy_returns": True}, 1.0),
+        ({"huber_threshold": 0.5}, 1.0),
         ({"imagination_interval": 3, "max_gradient_norm": 0.1, "policy_loss_weight": 0.3}, 1e-5),
         ({"imagination_weight": 0.0, "novelty_bonus": 0.0, "value_loss_weight": 2.0}, 30.0),
     ],

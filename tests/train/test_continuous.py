@@ -35,3 +35,34 @@ def test_caution_and_length_of_returns(task, expected):
 )
 def test_discrete_actions_get_greedy_returns_without_a_budget_of_steps(task, expected):
     assert resolved(f"env=gym env.id={task}").learner.greedy_returns is expected
+
+
+@pytest.mark.parametrize(
+    ("task", "expected"),
+    [
+        ("Pendulum-v1", (0.03, 0.0, 0.1)),
+        ("Pendulum-v1 replay.importance_exponent=0 learner.imagination_weight=1", (0.03, 0.0, 1.0)),
+        ("Pendulum-v1 replay.max_env_steps=4000", (None, 0.3, 1.0)),
+        ("MountainCar-v0", (None, 1.0, 1.0)),
+    ],
+)
+def test_continuous_actions_get_loss_adjusted_replay_without_a_budget_of_steps(task, expected):
+    config = resolved(f"env=gym env.id={task}")
+    learner = config.learner
+    found = learner.huber_threshold, config.replay.importance_exponent, learner.imagination_weight
+    assert found == expected
+
+
+@pytest.mark.parametrize(
+    ("sampling", "threshold"),
+    [
+        ("replay=uniform", None),
+        ("replay.prioritized=false", None),
+        ("replay.priority_exponent=0.5", None),
+        ("replay.importance_exponent=0.3", None),
+        ("replay.final_importance_exponent=1", None),
+        ("replay.prioritized=false learner.huber_threshold=1", 1.0),
+    ],
+)
+def test_huber_loss_is_not_chosen_where_it_would_learn_medians(sampling, threshold):
+    assert resolved(f"env=gym env.id=Pendulum-v1 {sampling}").learner.huber_threshold == threshold

@@ -151,13 +151,17 @@ class FusedStep:
             model, model_losses, metrics["reward_error"] = self._model_gradients(batch, targets)
             losses |= model_losses
         error = values - (targets.value - center) / std
-        weighted = error * (weight / (len(values) * weight.sum()))
-        losses["value"] = float((weighted * error).sum())
+        threshold = self._config.huber_threshold
+        clipped = error if threshold is None else np.clip(error, -threshold, threshold)
+        weighted = clipped * (weight / (len(values) * weight.sum()))
+        # The Huber loss is `clipped * extent`, which is the squared error below the threshold.
+        extent = 2.0 * error - clipped
+        losses["value"] = float((weighted * extent).sum())
         critic = backward((2.0 * self._weights["value"]) * weighted, self._weights["policy"])
         total = {"loss": sum(self._weights[name] * loss for name, loss in losses.items())}
         value, target = network.unit * value, network.unit * targets.value[:size]
         if all_metrics:
-            losses["value"] = float(mean(error * error))
+            losses["value"] = float(mean(clipped * extent))
             total |= metrics | {f"{name}_loss": loss for name, loss in losses.items()}
             total |= self._metrics(batch, targets.latent[:size], value, target)
         return _Gradients(critic, model, total, np.abs(value - target))

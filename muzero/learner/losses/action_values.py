@@ -321,7 +321,7 @@ class ActionValueObjective(Objective[Predictions]):
         """Returns the losses of the critics, the policy and the model."""
         network, targets, weight = self.network, self._targets, inputs.weight
         mean, std = network.value_scale.unbind()
-        error = (unrolled.values - (targets.value - mean) / std).square().mean(0)
+        error = self._value_loss(unrolled.values - (targets.value - mean) / std).mean(0)
         parts = {"policy": _part(unrolled.policy_loss)}
         if unrolled.model is None:
             return parts | {"value": _part(error, weight)}
@@ -335,6 +335,13 @@ class ActionValueObjective(Objective[Predictions]):
         before, real = targets.steps
         losses = network.transition.losses(unrolled.model._replace(state=before), real)
         return parts | {name: _part(each) for name, each in losses.items()}
+
+    def _value_loss(self, error: Tensor) -> Tensor:
+        """Returns the squared error, continued linearly above `learner.huber_threshold`."""
+        threshold = self.config.huber_threshold
+        if threshold is None:
+            return error.square()
+        return 2.0 * F.huber_loss(error, torch.zeros_like(error), reduction="none", delta=threshold)
 
     @torch.no_grad()
     def _measure_model(self, values: Tensor, importance: Tensor) -> None:

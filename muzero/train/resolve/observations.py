@@ -1,6 +1,6 @@
 """Chooses the settings of action values that follow from the observations and the hardware."""
 
-from math import ceil, inf, prod
+from math import ceil, prod
 
 from muzero.config.discount import discount_for
 from muzero.config.environments import AtariConfig
@@ -148,7 +148,9 @@ def training_settings(config: Config, spec: EnvSpec) -> Settings:
             settings["selfplay.epsilon"] = PIXEL_EPSILON
     elif spec.actions.num_coordinates and not config.data.offline:
         settings |= block("continuous")
-        if (config.replay.max_env_steps or inf) <= SHORT_CONTROL_BUDGET:
+        if config.replay.max_env_steps is None:
+            settings |= block("continuous_unlimited")
+        elif config.replay.max_env_steps <= SHORT_CONTROL_BUDGET:
             settings["targets.td_steps"] = 1
     elif not config.data.offline and config.replay.max_env_steps is None:
         # Most of the replay buffer then comes from policies that the agent has long outgrown.

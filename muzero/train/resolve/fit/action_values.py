@@ -4,6 +4,7 @@ from dataclasses import replace
 
 from muzero.config.algorithms import ALGORITHMS
 from muzero.config.networks import MLPConfig
+from muzero.config.replay import ReplayConfig
 from muzero.config.schema import Config
 from muzero.config.validate import problems
 from muzero.envs.base import EnvSpec
@@ -114,9 +115,18 @@ def _fit_observations(command: Command) -> tuple[Command, Effort]:
     if "targets.td_steps" in settings and "learner.num_unroll_steps" in command.stated:
         settings["targets.td_steps"] = config.learner.num_unroll_steps  # they have to be equal
     command = command.choose(settings, f"they suit learning from observations of shape {shape}")
+    if "learner.huber_threshold" in settings and not _samples_by_error(command.config.replay):
+        reason = "with this replay sampling, the Huber loss would be biased toward median returns"
+        command = command.choose({"learner.huber_threshold": None}, reason)
     if settings := observations.search_device(spec, size):
         command = command.choose(settings, "encoding images takes longer than a call to a GPU")
     return command, observations.effort(spec, size)
+
+
+def _samples_by_error(replay: ReplayConfig) -> bool:
+    """Returns whether sampling is proportional to the error, and no importance weights undo it."""
+    is_reweighted = replay.importance_exponent or replay.final_importance_exponent
+    return replay.prioritized and replay.priority_exponent >= 1.0 and not is_reweighted
 
 
 def _network(command: Command, spec: EnvSpec, size: str) -> Settings:
