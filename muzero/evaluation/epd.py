@@ -8,13 +8,16 @@ from typing import Any, NamedTuple
 import pyspiel
 
 from muzero.envs.open_spiel.games.chess_moves import parse_move
-from muzero.envs.open_spiel.games.fen import state_from_fen
+from muzero.envs.open_spiel.games.fen import state_from_fen, without_stale_rights
 from muzero.evaluation.base import Player
 from muzero.host.text_files import read_text
 
 BATCH_SIZE = 16
 """A tree of 800 simulations takes tens of megabytes."""
-_RECORD = re.compile(r"((?:\S+\s+){3}[^\s;]+(?:\s+[0-9]+){0,2})(.*)")
+_RECORD = re.compile(r"((?:\S+\s+){3}[^\s;]+(?:\s+[0-9]+){0,2})(?:\s+-(?![^\s;]))*(.*)")
+"""Some suites have dashes in place of the move counters."""
+_WORD = re.compile(r'"(?:[^"\\]|\\.)*"|\S+')
+_GRADED = ("bm", "am")
 _OPERATION = re.compile(r'(?:"(?:[^"\\]|\\.)*"|[^;])+')
 
 
@@ -47,14 +50,29 @@ def read_epd(path: Path, game: pyspiel.Game) -> list[Problem]:
     return problems
 
 
+def _operations(text: str) -> dict[str, list[str]]:
+    """Returns the operands by opcode. Raises ValueError if moves to grade would be lost."""
+    operations: dict[str, list[str]] = {}
+    for operation in _OPERATION.findall(text):
+        opcode, *operands = _WORD.findall(operation) or [""]
+        if hidden := next((word for word in operands if word in _GRADED), None):
+            raise ValueError(
+                f"{hidden} is inside the field {operation.strip()[:40]!r}; put a semicolon "
+                "before it, or quotes around a comment"
+            )
+        name = opcode.lower()
+        earlier = operations.get(name, []) if name in _GRADED else []
+        operations[name] = earlier + operands
+    return operations
+
+
 def _problem(line: str, place: str, game: pyspiel.Game) -> Problem:
     record = _RECORD.fullmatch(line)
     fen, rest = record.groups() if record else (line, "")
-    operations = {
-        words[0]: words[1:] for words in map(str.split, _OPERATION.findall(rest)) if words
-    }
+    operations = _operations(rest)
     if "hmvc" in operations:
         fen = " ".join(fen.split()[:4] + operations["hmvc"])
+    fen = without_stale_rights(fen)
     state = state_from_fen(game, fen)
     if state.is_terminal():
         raise ValueError("the game is over in this position; remove it")

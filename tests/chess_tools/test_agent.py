@@ -122,3 +122,16 @@ def test_evaluate_grades_epd(chess_run, tmp_path, capsys):
     evaluate(arguments, ["search.max_num_considered_actions=32"])
     report = json.loads(capsys.readouterr().out.splitlines()[-1])["files"][str(path)]
     assert report["search"] == {"solved": 1, "missed": ["line 2"]}
+
+
+@pytest.mark.parametrize(
+    ("position", "move"),
+    [
+        ("8/8/3k4/8/8/2B5/3K4/8 w - - 0 70", "c3h8"),
+        ("8/8/3k4/8/8/2r5/3K4/8 w - - moves d2c3 d6d5 c3d3", "d5e5"),
+        ("4k3/pp6/8/8/8/8/PP6/4K2R w KQkq e6 0 1", "e1g1"),
+    ],
+)
+def test_engine_moves_wherever_the_controller_continues(talk, position, move):
+    *_, answer = talk([f"position fen {position}", f"go searchmoves {move}"])
+    assert answer.split()[:2] == ["bestmove", move]

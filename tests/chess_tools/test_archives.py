@@ -71,3 +71,25 @@ def test_game_ends_at_an_unclaimed_draw():
 def test_variant_is_another_game():
     (record,) = parse(GAME.replace("Standard", "King of the Hill"), "chess")
     assert record.cause is Cause.OTHER_GAME
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        GAME.replace("e5", 'e5 {See\n\n[Event "Other"]\n[Result "1-0"]\n\n1. e4 }') * 2,
+        GAME.replace("[%clk", "[\n%clk") * 2,
+        GAME.replace("Blitz", "{Blitz;").replace("e5", 'e5 ; { [Event "?"]\n') * 2,
+        ("{Exported\nyesterday}\n" + GAME) * 2,
+        GAME.strip() * 2,
+    ],
+)
+def test_games_are_split_at_the_tags_outside_comments(tmp_path, text):
+    (tmp_path / "a.pgn").write_text(text)
+    episodes = read(configure(tmp_path, "env=open_spiel", "env.game=chess", "targets.discount=1"))
+    assert [each.root_value.tolist() for each in episodes] == [[-1, 1, -1, 1]] * 2
+
+
+def test_unclosed_comment_costs_only_its_own_game(tmp_path):
+    (tmp_path / "a.pgn").write_text(GAME.replace("Qh4#", "{ Qh4#") + GAME)
+    settings = "env=open_spiel", "env.game=chess", "data.skip_invalid=true"
+    assert [len(each.root_value) for each in read(configure(tmp_path, *settings))] == [4]

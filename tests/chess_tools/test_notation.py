@@ -7,7 +7,7 @@ import pyspiel
 import pytest
 
 from muzero.envs.open_spiel.games.chess_moves import parse_move, uci_move
-from muzero.envs.open_spiel.games.fen import state_from_fen
+from muzero.envs.open_spiel.games.fen import drawn_moves, state_from_fen
 from muzero.evaluation.arena import GameRecord, Setup
 from muzero.evaluation.epd import grade, read_epd
 from muzero.evaluation.pgn import to_pgn
@@ -118,3 +118,43 @@ def test_pgn_has_the_moves_the_result_and_escaped_names(seat, score, colour):
     game = pytest.importorskip("chess.pgn").read_game(io.StringIO(text))
     assert game.end().board().result() == game.headers["Result"] == "0-1"
     assert game.headers[colour] == "agent" and r'"a\"] b"]' in text
+
+
+@pytest.mark.parametrize("pieces", ["Kk", "KkB", "Kkn", "KkBb"])
+def test_positions_without_mating_material_keep_their_legal_moves(pieces):
+    rng = random.Random(0)
+    for _ in range(60):
+        board = chess.Board.empty()
+        board.turn = rng.random() < 0.5
+        squares = rng.sample(list(chess.SquareSet(chess.BB_DARK_SQUARES)), len(pieces))
+        board.set_piece_map(dict(zip(squares, map(chess.Piece.from_symbol, pieces), strict=True)))
+        if board.was_into_check():
+            continue
+        expected = {}
+        for move in board.legal_moves:
+            board.push(move)
+            expected[move.uci()] = board.epd()
+            board.pop()
+        assert drawn_moves(state_from_fen(GAME, board.fen())) == expected
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        f"{MATE} - bm Ra8 Ra7;",
+        f"{MATE} - - am Ra6; bm Ra6 Ra7 Ra8",
+        f'{MATE} bm Ra8; c0 "I am sure"; BM Ra7;',
+        f"{MATE.replace('- -', 'KQkq e6')} bm Ra8 Ra7;",
+    ],
+)
+def test_epd_as_suites_write_it_loses_no_operation(line, tmp_path):
+    (tmp_path / "a.epd").write_text(line)
+    (problem,) = read_epd(tmp_path / "a.epd", GAME)
+    state = state_from_fen(GAME, problem.fen)
+    assert {uci_move(state, each) for each in problem.solutions} == {"a1a7", "a1a8"}
+
+
+def test_epd_operation_without_a_semicolon_is_rejected(tmp_path):
+    (tmp_path / "a.epd").write_text(f'{MATE} id "1" am Ra7; bm Ra7 Ra8;')
+    with pytest.raises(ValueError, match=r"line 1: am is inside .* semicolon"):
+        read_epd(tmp_path / "a.epd", GAME)

@@ -8,12 +8,17 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TextIO
 
 from muzero.envs.open_spiel.games.chess_moves import WHITE, parse_move
-from muzero.envs.open_spiel.games.fen import state_from_fen, without_claimable_draw
+from muzero.envs.open_spiel.games.fen import (
+    drawn_moves,
+    state_from_fen,
+    without_claimable_draw,
+    without_stale_rights,
+)
 from muzero.envs.states import State
 from muzero.host.version import __version__
 from muzero.play.analyst import MAX_SIMULATIONS
 from muzero.play.uci.limits import Limits
-from muzero.play.uci.search import Analyse, MoveSearch, Request
+from muzero.play.uci.search import NO_MOVE, Analyse, MoveSearch, Request
 
 DEFAULT_SIMULATIONS = 800
 _DEFAULT_OVERHEAD = 20
@@ -133,11 +138,17 @@ class Engine:
         if words[:end] == ["startpos"]:
             state = self._start.clone()
         elif words[:1] == ["fen"]:
-            state = state_from_fen(self._start.get_game(), " ".join(words[1:end]))
+            given = " ".join(words[1:end])
+            if (fen := without_stale_rights(given)) != given:
+                self._warn(f"ignoring impossible castling or en passant rights; using {fen}")
+            state = state_from_fen(self._start.get_game(), fen)
         else:
             raise ValueError("write position startpos or position fen FEN, and then moves e2e4 ...")
 
         for move in words[end + 1 :]:
+            if state.is_terminal() and (following := drawn_moves(state).get(move)):
+                state = state_from_fen(state.get_game(), following)
+                continue
             if (action := parse_move(state, move)) is None:
                 raise ValueError(f"illegal move {move!r} in the position {state}")
             state.apply_action(action)
@@ -156,13 +167,16 @@ class Engine:
             self._warn(f"nodes must be from 1 to {MAX_SIMULATIONS}; using {simulations}")
 
         is_white = state.current_player() == WHITE
+        # The controller decides when a game is drawn. Until then, any legal move is as good.
+        drawn = sorted(drawn_moves(state), key=lambda move: move not in limits.moves)
         request = Request(
             state,
-            self._allowed(limits.moves),
+            [] if drawn else self._allowed(limits.moves),
             simulations,
             limits.seconds(is_white=is_white, overhead=self._options["Move Overhead"]),
             limits.numbers.get("depth", math.inf),
             waits=bool(limits.flags & {"infinite", "ponder"}),
+            default_move=drawn[0] if drawn else NO_MOVE,
         )
         self._search = MoveSearch(self._analyse, request, self._send)
         self._running = self._thread.submit(self._search.run)

@@ -50,6 +50,8 @@ class Request(NamedTuple):
     """Length of the principal variation at which to stop."""
     waits: bool
     """Whether the time does not run, and the move is held back, until `release` or `stop`."""
+    default_move: str = NO_MOVE
+    """The answer if nothing is searched."""
 
 
 class MoveSearch:
@@ -62,7 +64,7 @@ class MoveSearch:
         self._start = time.monotonic()
         self._deadline = math.inf
         self._released = threading.Event()
-        self._variation = [NO_MOVE]
+        self._variation = [request.default_move]
         if not request.waits:
             self.release()
 
