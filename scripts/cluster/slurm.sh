@@ -76,6 +76,20 @@ if [ "${#nodes[@]}" -gt 1 ]; then
     started+=("$!")
 fi
 
+# The trainer counts the cluster once, to plan its sizes and roles, so every node must have joined.
+joined() {
+    ray status --address "$address" |
+        awk '/^[A-Z]/ {is_up = /^(Active|Idle):/} is_up && $1 ~ /^[0-9]+$/ {count += $1} END {print count + 0}'
+}
+deadline=$((SECONDS + ${JOIN_SECONDS:-600}))
+until [ "$(joined)" -ge "${#nodes[@]}" ]; do
+    if [ "$SECONDS" -ge "$deadline" ]; then
+        echo "only $(joined) of ${#nodes[@]} nodes have joined Ray; see the errors above, or raise JOIN_SECONDS" >&2
+        exit 1
+    fi
+    sleep 0.5
+done
+
 # SLURM signals only this script, so forward the signal and wait for the trainer to save.
 runtime=(runtime=ray)
 if [[ " $* " == *" resume="* ]]; then

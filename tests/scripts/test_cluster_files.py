@@ -76,7 +76,11 @@ def fake_commands(folder: Path) -> None:
             '  echo "$RAY_USAGE_STATS_REPORT_URL" ~/ray_bootstrap_config.y* > "$CALLS.head"\nfi\n'
             # the head answers once it has been started
             'if [[ "$1" == status ]]; then '
-            'until grep -q -- "ray start --head" "$CALLS"; do sleep 0.02; done; fi\n'
+            'until grep -q -- "ray start --head" "$CALLS"; do sleep 0.02; done\n'
+            # two more nodes appear in the fourth answer
+            'printf "Active:\\n (no active nodes)\\nIdle:\\n 1 node_a\\n"\n'
+            'if (($(grep -c "^ray status" "$CALLS") > 3)); then printf " 1 node_%s\\n" b c; fi\n'
+            'printf "Pending:\\n 2 nodes\\n"; fi\n'
             'if [[ "$*" == *--block* ]]; then exec sleep 30; fi'
         ),
         "muzero-train": (
@@ -149,8 +153,15 @@ def test_slurm_script_starts_head_workers_and_trainer(tmp_path: Path) -> None:
     assert trainer == (
         f"muzero-train experiment=connect_four seed=3 runtime=ray runtime.address={address}"
     )
-    status = next(n for n, call in enumerate(calls) if call.startswith("ray status"))
-    assert calls.index(trainer) > status
+    assert sum(call.startswith("ray status") for call in calls[: calls.index(trainer)]) == 4
+
+
+def test_slurm_script_does_not_train_on_a_part_of_its_nodes(tmp_path: Path, monkeypatch) -> None:
+    monkeypatch.setenv("JOIN_SECONDS", "0")
+    process = start_slurm(tmp_path, "experiment=hex")
+    assert "of 3 nodes have joined" in process.communicate(timeout=20)[0]
+    assert process.returncode == 1
+    assert not any(call.startswith("muzero-train") for call in calls_of(tmp_path))
 
 
 def test_slurm_script_gives_all_processes_of_a_job_a_new_secret_token(tmp_path: Path) -> None:
