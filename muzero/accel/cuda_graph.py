@@ -1,4 +1,4 @@
-"""CUDA graph evaluator: captures the recurrent step once and replays it in a single launch.
+"""CUDA graph evaluator: captures each kind of step once and replays it in a single launch.
 
 A graph replays its operations at fixed addresses, so a step reads its indices and actions from
 static buffers and writes to static buffers. Latents stay in the cache (slab) on the device. Only
@@ -34,6 +34,12 @@ Capture = Callable[[Callable[[], None]], Callable[[], None]]
 
 class Capturable(Evaluator, Protocol):
     """An evaluator whose recurrent step can be recorded, such as `ModuleEvaluator`."""
+
+    has_static_roots: bool
+    """Whether `root_step` can be recorded too. A custom representation may branch on its input."""
+
+    def root_step(self, observation: Tensor) -> tuple[Tensor, Tensor, Tensor]:
+        """Return the roots' latents, policy logits and values, without synchronizing."""
 
     def step(self, slab: Tensor, source: Tensor, target: Tensor, action: Tensor) -> Tensor:
         """Run a step on the device without synchronizing, and return its outputs as one tensor."""
@@ -114,6 +120,37 @@ class StaticStep:
         return output
 
 
+class StaticRoots:
+    """Captured root inference of one batch size. Padding elements keep earlier observations.
+
+    Args:
+        example: The observations of any call, on the device.
+    """
+
+    def __init__(
+        self, modules: Capturable, num_rows: int, example: Tensor, capture: Capture
+    ) -> None:
+        self._observation = torch.cat([example[:1]] * num_rows)
+        self._latent: Tensor
+        self._output: Tensor
+
+        def step() -> None:
+            self._latent, logits, value = modules.root_step(self._observation)
+            self._output = torch.cat([logits.float(), value.float()[:, None]], 1)
+
+        self._replay = capture(step)
+
+    def run(self, observation: Tensor, slab: Tensor, rows: Rows | None) -> Answer:
+        """Evaluate `n <= b` observations, and store their latents if `rows` is given."""
+        count = len(observation)
+        self._observation[:count].copy_(observation)
+        self._replay()
+        if rows is not None:
+            slab.index_copy_(0, rows.on_device()[1], self._latent[:count])
+        output = self._output[:count].cpu().numpy()
+        return Answer(output[:, :-1], output[:, -1], None, None)
+
+
 class GraphEvaluator:
     """Evaluator that replays the steps of another one as CUDA graphs.
 
@@ -141,6 +178,7 @@ class GraphEvaluator:
         self._sizes = row_counts(batch_size)
         self._capture = capture or self._capture_graph
         self._steps: dict[tuple[Step, int], StaticStep] = {}
+        self._roots: dict[tuple[object, ...], StaticRoots] = {}
         self._stream = torch.cuda.Stream(device) if device.type == "cuda" else None
         self._pool = torch.cuda.graph_pool_handle() if device.type == "cuda" else None
 
@@ -154,7 +192,13 @@ class GraphEvaluator:
     def initial(self, observation: Tensor, slab: Tensor, rows: Rows | None) -> Answer:
         """Run root inference on this evaluator's stream."""
         with self._on_stream():
-            return self._modules.initial(observation, slab, rows)
+            if not (self._modules.has_static_roots and 0 < len(observation) <= self._sizes[-1]):
+                return self._modules.initial(observation, slab, rows)
+            size = self._size_for(len(observation))
+            key = size, observation.dtype, observation.shape[1:]
+            if key not in self._roots:
+                self._roots[key] = StaticRoots(self._modules, size, observation, self._capture)
+            return self._roots[key].run(observation, slab, rows)
 
     @torch.inference_mode()
     def recurrent(self, slab: Tensor, rows: Rows) -> Answer:
@@ -167,7 +211,7 @@ class GraphEvaluator:
         Returns:
             The output on the host, and the graph's batch size.
         """
-        size = next(size for size in self._sizes if size >= len(rows.action))
+        size = self._size_for(len(rows.action))
         with self._on_stream():
             step = self._steps.get((function, size))
             if step is None:
@@ -177,6 +221,9 @@ class GraphEvaluator:
             if self._stream is not None:
                 self._stream.synchronize()
         return output, size
+
+    def _size_for(self, count: int) -> int:
+        return next(size for size in self._sizes if size >= count)
 
     def _on_stream(self) -> AbstractContextManager[object]:
         if self._stream is None:

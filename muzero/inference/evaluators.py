@@ -37,6 +37,8 @@ class ModuleEvaluator:
             dtype = torch.float32
         self.memory_dtype = dtype
         self._device = device
+        packages = {type(module).__module__.partition(".")[0] for module in network.modules()}
+        self.has_static_roots = packages <= {"muzero", "torch"}
         shape = network.latent_shape
         self._is_image = len(shape) == 3
         # Channels-last latents are gathered and scattered without a change of layout.
@@ -53,13 +55,17 @@ class ModuleEvaluator:
     @torch.inference_mode()
     def initial(self, observation: Tensor, slab: Tensor, rows: Rows | None) -> Answer:
         """Run representation and prediction, and store the latents if `rows` is given."""
-        network = self._network
-        with self._autocast():
-            output = root_output(network, observation)
+        latent, logits, value = self.root_step(observation)
         if rows is not None:
-            slab.index_copy_(0, rows.on_device()[1], self._to_memory(output.latent))
-        value = network.value_support.decode(output.value_logits)
-        return Answer(_to_array(output.policy_logits), _to_array(value), None, None)
+            slab.index_copy_(0, rows.on_device()[1], latent)
+        return Answer(_to_array(logits), _to_array(value), None, None)
+
+    def root_step(self, observation: Tensor) -> tuple[Tensor, Tensor, Tensor]:
+        """Return the roots' latents, policy logits and values, without synchronizing."""
+        with self._autocast():
+            output = root_output(self._network, observation)
+        value = self._network.value_support.decode(output.value_logits)
+        return self._to_memory(output.latent), output.policy_logits, value
 
     @torch.inference_mode()
     def recurrent(self, slab: Tensor, rows: Rows) -> Answer:

@@ -73,3 +73,18 @@ def test_auto_keeps_only_small_compiled_mlps_on_the_cpu(monkeypatch):
     assert not is_on_cpu("auto", mlp, backend="torch")
     monkeypatch.setattr(local, "MAX_CPU_PARAMETERS", mlp.num_parameters() - 1)
     assert not is_on_cpu("auto", mlp)
+
+
+@pytest.mark.gpu
+def test_roots_and_the_leaves_of_the_rules_are_replayed_as_a_graph():
+    network = moved(ResNetConfig(**RESNET), BOARD).eval()
+    model, reference = models_of(LocalModel, network)
+    observation = observations(network.spec, BATCH_SIZE)[:2:-1].copy()
+    simulated.counts.clear()
+    found = model.predict(observation)
+    if IS_SIMULATED:
+        assert [simulated.counts[name] for name in ("syncs", "replays")] == [1, 1]
+        assert simulated.counts["launches"] <= 4
+    expected = reference.predict(observation)
+    np.testing.assert_allclose(found.prior_logits, expected.prior_logits, **CLOSE)
+    np.testing.assert_allclose(found.value, expected.value, **CLOSE)
