@@ -12,6 +12,16 @@ def discard_output() -> None:
         os.dup2(null.fileno(), sys.stdout.fileno())
 
 
+def discard_closed_terminal() -> None:
+    """Redirects to the null device those standard streams whose terminal has been closed."""
+    for descriptor in (1, 2):
+        try:
+            os.write(descriptor, b"")
+        except OSError:
+            with open(os.devnull, "wb") as null:
+                os.dup2(null.fileno(), descriptor)
+
+
 @contextmanager
 def ignoring_closed_output() -> Iterator[None]:
     """Leaves the block quietly if it prints to a closed pipe."""

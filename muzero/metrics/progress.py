@@ -1,5 +1,6 @@
 """The training display: a live panel on a terminal, or plain lines in a pipe."""
 
+import errno
 import time
 from collections.abc import Callable, Mapping
 from datetime import timedelta
@@ -15,7 +16,7 @@ from rich.table import Table
 from rich.text import Text
 
 from muzero.config.schema import LoggerConfig
-from muzero.host.closed_output import discard_output
+from muzero.host.closed_output import discard_closed_terminal, discard_output
 from muzero.host.log_file import DETAIL
 
 MODES = ("auto", "live", "plain", "none")
@@ -30,6 +31,15 @@ class _TrainingConsole(Console):
     def on_broken_pipe(self) -> None:
         """Continues without output. Rich would exit before the run is saved."""
         discard_output()
+
+    def __exit__(self, *error: object) -> None:
+        """Writes the buffered text. A closed terminal can reject it before SIGHUP arrives."""
+        try:
+            super().__exit__(*error)
+        except OSError as failure:
+            if failure.errno != errno.EIO:
+                raise
+            discard_closed_terminal()
 
 
 @cache

@@ -1,4 +1,4 @@
-"""Handles SIGTERM and Ctrl-C: the first finishes the step and saves, the second stops at once."""
+"""Handles signals to stop: the first finishes the step and saves, the second stops at once."""
 
 import signal
 import threading
@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from types import FrameType
 
+from muzero.host.closed_output import discard_closed_terminal
 from muzero.host.interrupt import raise_when_safe
 
 
@@ -15,6 +16,8 @@ class StopRequested(BaseException):
 
 class GracefulStop:
     """Context in which the first SIGTERM or SIGINT sets `requested` and the second interrupts.
+
+    SIGHUP, from a terminal that closes, sets `requested` too, unless `nohup` has it ignored.
 
     Signals cannot be caught outside the main thread, such as in a notebook's worker. `request`
     still works there.
@@ -40,6 +43,8 @@ class GracefulStop:
             _running.append(self)
             for number in (signal.SIGTERM, signal.SIGINT):
                 self._previous[number] = signal.signal(number, self._handle)
+            if signal.getsignal(signal.SIGHUP) is signal.SIG_DFL:
+                self._previous[signal.SIGHUP] = signal.signal(signal.SIGHUP, self._hang_up)
         return self
 
     def __exit__(self, *error: object) -> None:
@@ -58,6 +63,11 @@ class GracefulStop:
             yield
         finally:
             self._interrupts = False
+
+    def _hang_up(self, number: int, frame: FrameType | None) -> None:
+        discard_closed_terminal()
+        if not self._requested:  # both the shell and the kernel send one
+            self._handle(number, frame)
 
     def _handle(self, number: int, frame: FrameType | None) -> None:
         global _was_asked

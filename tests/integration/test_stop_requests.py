@@ -1,6 +1,7 @@
 """Ctrl-C sent to a command's process group ends it within seconds, without losing anything."""
 
 import os
+import pty
 import signal
 import subprocess
 import sys
@@ -180,4 +181,31 @@ def test_a_fleet_leaves_its_evaluation_to_the_resumed_run(tmp_path: Path) -> Non
         code=0,
     )
     assert "is left to the" in rest
+    assert open_checkpoint(tmp_path / "run").step > 0
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("runtime", ["local", pytest.param("ray", marks=pytest.mark.ray)])
+def test_closing_the_terminal_saves_the_run(tmp_path: Path, runtime: str) -> None:
+    settings = (
+        f"experiment=tictactoe debug=smoke runtime={runtime} learner.num_steps=1000000 run_dir=run "
+        "runtime.checkpoint_interval=1000000 evaluation.games=0"
+    )
+    program = "import signal; signal.signal(signal.SIGHUP, signal.SIG_DFL)" + HEEDS_CTRL_C
+    command = [sys.executable, "-c", program.format("train"), *settings.split()]
+    terminal, device = pty.openpty()
+    streams = {"stdout": device, "stderr": device}
+    with subprocess.Popen(command, cwd=tmp_path, start_new_session=True, **streams) as process:
+        try:
+            os.close(device)
+            shown = b""
+            while b"loss" not in shown:
+                shown += os.read(terminal, 4096)
+            os.close(terminal)
+            for _ in range(2):  # from the shell, and from the kernel
+                os.killpg(process.pid, signal.SIGHUP)
+                time.sleep(0.01)
+            assert process.wait(PATIENCE_SECONDS) == 0
+        finally:
+            process.kill()
     assert open_checkpoint(tmp_path / "run").step > 0

@@ -12,6 +12,7 @@ from ray.exceptions import AuthenticationError
 
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.host.machine import usable_cores
+from muzero.host.second_process import blocking_hangups, import_path
 from muzero.runtime.fleet.authentication import (
     ADVICE,
     configure_authentication,
@@ -99,7 +100,10 @@ class Cluster:
                 stack.enter_context(without_api_server())  # the address `local` starts a head too
                 if self.is_local:
                     stack.enter_context(on_loopback())
-                    stack.enter_context(environment(_local_variables(config.device)))
+                    stack.enter_context(
+                        environment(_local_variables(config.device) | import_path())
+                    )
+                    stack.enter_context(blocking_hangups())
                 ray.init(**options)
         except (AuthenticationError, RuntimeError, ValueError, OSError) as error:
             self._clean_up()
