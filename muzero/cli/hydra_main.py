@@ -277,7 +277,7 @@ def _run(
         if not isinstance(error, ValueError) or shows_traceback(error):
             raise
         if has_log:
-            fail(f"{error}\n(the traceback is in {write_traceback(error)})")
+            fail(f"{error}\n({write_traceback(error)})")
         fail(f"{error}\n(HYDRA_FULL_ERROR=1 shows the traceback)" if has_started else str(error))
 
 

@@ -69,7 +69,7 @@ def train(config: Config) -> float | None:
 def _stop(run_dir: Path, error: Exception) -> NoReturn:
     """Exits after a fatal error, naming the checkpoint to resume from."""
     hint = resume_hint(run_dir, error)
-    fail(f"{error}\n{hint}\n(the traceback is in {write_traceback(error)})", 1)
+    fail(f"{error}\n{hint}\n({write_traceback(error)})", 1)
 
 
 def _print_summary(runtime: "Runtime", metrics: dict[str, float]) -> None:

@@ -31,18 +31,19 @@ class LogFile(logging.FileHandler):
             super().close()
 
 
-def write_traceback(error: Exception) -> str | None:
+def write_traceback(error: Exception) -> str:
     """Write the traceback of `error` to the log files only, keeping the terminal output short.
 
-    Returns the path of the last log file written, or None if there is none.
+    Returns a clause that says where to find it.
     """
     where = (type(error), error, error.__traceback__)
     record = logging.LogRecord(
         __name__, logging.ERROR, __file__, 0, "stopped by an error", (), where
     )
-    written = None
+    hint = "HYDRA_FULL_ERROR=1 shows the traceback"
     for handler in logging.getLogger().handlers:
         if isinstance(handler, logging.FileHandler):
             handler.handle(record)
-            written = handler.baseFilename
-    return written
+            if not getattr(handler, "_is_silent", False):  # as on a full disk
+                hint = f"the traceback is in {handler.baseFilename}"
+    return hint
