@@ -173,7 +173,7 @@ class GymConfig(EnvConfig):
     """
 
     def __getstate__(self) -> Any:
-        return user_code.section_state(self, self.factory)
+        return user_code.section_state(self, self.factory or self.id)
 
     def __setstate__(self, state: Any) -> None:
         user_code.restore_section(self, state)

@@ -13,7 +13,8 @@ from multiprocessing.connection import Connection
 from typing import Any, NamedTuple, Self
 
 from muzero.config.schema import Config
-from muzero.envs.gym.registered import register, registration
+from muzero.envs.gym.registered import share_registration
+from muzero.host.second_process import import_path
 from muzero.host.user_code import passed_through_user_code
 from muzero.runtime.assembly.devices import configure_torch
 
@@ -69,7 +70,7 @@ class Child:
         parent_end, child_end = socket.socketpair()
         # A new interpreter, because multiprocessing would import the user's main module again.
         command = _COMMAND.format(child_end.fileno(), module, niceness)
-        environment = os.environ | {"PYTHONPATH": os.pathsep.join(filter(None, sys.path))}
+        environment = os.environ | import_path()
         self._process = subprocess.Popen(
             [sys.executable, "-c", command],
             pass_fds=[child_end.fileno()],
@@ -83,7 +84,8 @@ class Child:
         try:
             with parent_end:
                 _set_timeout(parent_end, START_SECONDS)  # it reads only after its imports
-                self.send("config", config, registration(config.env))
+                share_registration(config.env)
+                self.send("config", config)
                 _set_timeout(parent_end, timeout_seconds)
         except BaseException:
             self.close()
@@ -211,8 +213,7 @@ def serve(file_descriptor: int, module: str, niceness: int) -> None:
     """Main function of the child: serves calls until the pipe is closed."""
     pipe: Connection[Any, Any] = Connection(file_descriptor)
     try:
-        _, (config, known) = pipe.recv()
-        register(known)
+        _, (config,) = pipe.recv()
         configure_torch(config.runtime.learner_threads)
         service = importlib.import_module(module).service(config)
     except EOFError:

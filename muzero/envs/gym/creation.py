@@ -21,6 +21,7 @@ from muzero.envs.gym.minatar import MinAtarAdapter, is_minatar
 from muzero.envs.gym.pettingzoo import adapted, pettingzoo_spec
 from muzero.envs.gym.plugins import register_plugin
 from muzero.envs.gym.pool import Pool
+from muzero.envs.gym.registered import receive_registration
 from muzero.envs.gym.simulator import FirstOfBatch, Simulator
 from muzero.envs.gym.wrappers import repeated
 from muzero.envs.named_objects import load_named
@@ -106,6 +107,7 @@ def prepare_rendering() -> None:
 
 def import_id(config: GymConfig) -> None:
     """Imports what registers `env.id`; raises ValueError if that fails."""
+    receive_registration(config)
     module, _, _ = config.id.rpartition(":")
     package = module.partition(".")[0]
     if package in _EXTRAS and importlib.util.find_spec(package) is None:

@@ -1,16 +1,33 @@
 """Sends environments registered by a script or notebook to the other processes of its run."""
 
+import inspect
 import sys
+from dataclasses import replace
 from importlib.machinery import ModuleSpec
 from importlib.util import module_from_spec
+from typing import Any
 
 import cloudpickle
 
 from muzero.config.environments import EnvConfig, GymConfig
 from muzero.envs.user_modules import is_unguarded_script
+from muzero.host import user_code
 
-_RECEIVED: dict[str, bytes] = {}
-"""Registrations by script name, which this process forwards to its children."""
+_REGISTERED: set[str] = set()
+"""The ids whose registration this process has received and applied."""
+
+
+def share_registration(config: EnvConfig) -> None:
+    """Makes pickled copies of `config` carry its registration. Raises as `registration` does."""
+    if isinstance(config, GymConfig) and not user_code.was_received(config.id):
+        user_code.remember(config.id, registration(config))
+
+
+def receive_registration(config: GymConfig) -> None:
+    """Applies the registration that came with `config` from another process, if there is one."""
+    if user_code.was_received(config.id) and config.id not in _REGISTERED:
+        register(user_code.recall(config.id))
+        _REGISTERED.add(config.id)
 
 
 def registration(config: EnvConfig) -> bytes | None:
@@ -28,19 +45,24 @@ def registration(config: EnvConfig) -> bytes | None:
     ):
         return None
     module, _, environment_id = config.id.rpartition(":")
-    if module and module in _RECEIVED:
-        return _RECEIVED[module]
     if module and not is_unguarded_script(module):
         return None
     import gymnasium  # not needed by the other adapters
-    from gymnasium.envs.registration import find_highest_version, get_env_id, parse_env_id
+    from gymnasium.envs.registration import (
+        find_highest_version,
+        get_env_id,
+        load_env_creator,
+        parse_env_id,
+    )
 
     namespace, name, version = parse_env_id(environment_id)
     if version is None:  # as in gymnasium.make
         version = find_highest_version(namespace, name)
     spec = gymnasium.registry.get(get_env_id(namespace, name, version))
-    if spec is None or str(spec.entry_point or spec.vector_entry_point).startswith("gymnasium."):
+    if spec is None or _is_builtin(spec):
         return None
+    if str(spec.entry_point).startswith("__main__:"):  # other processes have another main module
+        spec = replace(spec, entry_point=load_env_creator(str(spec.entry_point)))
     try:
         known: bytes = cloudpickle.dumps((module, spec))
     except Exception as error:  # whatever the class refers to may raise anything
@@ -53,6 +75,12 @@ def registration(config: EnvConfig) -> bytes | None:
     return known
 
 
+def _is_builtin(spec: Any) -> bool:
+    """Returns False for a variant of Gymnasium's own environments that a script has registered."""
+    is_own = str(spec.entry_point or spec.vector_entry_point).startswith("gymnasium.")
+    return is_own and f'"{spec.id}"' in inspect.getsource(sys.modules["gymnasium.envs"])
+
+
 def register(known: bytes | None) -> None:
     """Registers the result of `registration` from another process."""
     if known is None:
@@ -62,5 +90,4 @@ def register(known: bytes | None) -> None:
     script, spec = cloudpickle.loads(known)
     if script:  # counts as imported: running it would start another training run
         sys.modules.setdefault(script, module_from_spec(ModuleSpec(script, None)))
-        _RECEIVED[script] = known
-    gymnasium.registry.setdefault(spec.id, spec)
+    gymnasium.registry[spec.id] = spec

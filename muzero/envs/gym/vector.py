@@ -22,7 +22,7 @@ from muzero.envs.actions import ActionArray
 from muzero.envs.base import BoolArray, FloatArray, IntArray
 from muzero.envs.gym.adapter import Row, make_row
 from muzero.envs.gym.info import INFO
-from muzero.envs.gym.registered import register, registration
+from muzero.envs.gym.registered import share_registration
 from muzero.envs.gym.rules import StepResult
 from muzero.envs.states import RunningEnv
 from muzero.host.interrupt import deferring_stops
@@ -144,7 +144,8 @@ class AsyncRows:
 
     def __init__(self, config: GymConfig, batch_size: int, num_actions: int):
         """Raises ValueError if the environments cannot be created."""
-        make = functools.partial(_make_in_subprocess, os.getpid(), registration(config), config)
+        share_registration(config)
+        make = functools.partial(_make_in_subprocess, os.getpid(), config)
         with ExitStack() as started:
             with deferring_stops(), _without_main_script():
                 self._envs = _Workers(
@@ -209,12 +210,11 @@ def _without_main_script() -> Iterator[None]:
         sys.modules["__main__"] = main
 
 
-def _make_in_subprocess(parent: int, known: bytes | None, config: GymConfig, index: int) -> Row:
+def _make_in_subprocess(parent: int, config: GymConfig, index: int) -> Row:
     """Calls `make_row` in a subprocess. Gymnasium also calls it in the parent, for the spaces."""
     if os.getpid() != parent:
         leave_signals_to_parent(grace_seconds=_GRACE_SECONDS)
         signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT})
-        register(known)
     return make_row(config, index)
 
 

@@ -10,6 +10,7 @@ from muzero.checkpoint import Checkpoint
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.data.dataset import Dataset
+from muzero.envs.gym.registered import share_registration
 from muzero.host.machine import available_memory, usable_cores
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.devices import configure_torch
@@ -73,6 +74,7 @@ class FleetRuntime(Runtime):
         self._sampled_before = 0  # before that incarnation started
         self._is_blocked = False  # whether the limiter left a worker idle in this iteration
         builder = Builder.of(config)
+        share_registration(config.env)
         weights = sum(p.numel() * 4 for p in builder.network().parameters())
         replay = replay_bytes(builder)
         size = store_bytes(available_memory(), replay, weights, usable_cores())

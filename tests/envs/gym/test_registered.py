@@ -74,3 +74,13 @@ def test_importable_environment_is_not_sent():
     ):
         assert registration(config) is None
     register(None)
+
+
+def test_variant_of_a_builtin_environment_is_sent():
+    gymnasium.register(
+        "OwnLake-v0", gymnasium.spec("FrozenLake-v1").entry_point, max_episode_steps=7
+    )
+    known = registration(GymConfig(id="OwnLake-v0", name="lake"))
+    del gymnasium.registry["OwnLake-v0"]
+    register(known)
+    assert gymnasium.registry.pop("OwnLake-v0").max_episode_steps == 7
