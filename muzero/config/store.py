@@ -158,7 +158,9 @@ def save_changes(config: Config, run_dir: str | Path, learner_step: int) -> list
     target = Path(run_dir) / CONFIG_FILE
     before, after = (plain_settings(each) for each in (load_config(run_dir), config))
     changes = [
-        f"{section}.{name}: {old} -> {after[section][name]}"
+        "env.interface"
+        if name == "interface"
+        else f"{section}.{name}: {old} -> {after[section][name]}"
         for section, settings in before.items()
         if isinstance(settings, dict)
         for name, old in settings.items()
@@ -218,7 +220,11 @@ def _write(config: Config, target: Path, header: list[str]) -> None:
 
 
 def load_config(
-    run_dir: str | Path, overrides: Sequence[str] = (), *, plays: bool = False
+    run_dir: str | Path,
+    overrides: Sequence[str] = (),
+    *,
+    plays: bool = False,
+    resizes: bool = False,
 ) -> Config:
     """Loads a run's config and applies `overrides`, such as `learner.num_steps=20000`.
 
@@ -226,6 +232,7 @@ def load_config(
 
     Args:
         plays: Whether the agent will only play, so that `ENV_ARGUMENTS` may change.
+        resizes: An earlier name of `plays`.
 
     Raises:
         ValueError: There is no run, or an override is unknown, has the wrong type or is not
@@ -250,7 +257,7 @@ def load_config(
         raise ValueError(f"{path} cannot be read: {error}{_repair(run)}") from error
     if absent := [str(name) for name in merged if name not in saved and name not in _NOT_SAVED]:
         _warn_if_truncated(run, *absent)
-    free = ("evaluation.env_kwargs", *(ENV_ARGUMENTS if plays else ()))
+    free = ("evaluation.env_kwargs", *(ENV_ARGUMENTS if plays or resizes else ()))
     for override in overrides:
         _apply(merged, override, run, overrides, free)
     config = to_config(merged)

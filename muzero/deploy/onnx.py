@@ -24,6 +24,9 @@ from muzero.deploy.playthrough import Playthrough, play_through
 from muzero.deploy.policy import Policy
 from muzero.deploy.preprocessing import Preprocessing
 from muzero.deploy.seats import MEANINGS, SeatPolicy, describe_seats, example_inputs
+from muzero.deploy.single_frames import StackedInput, with_single_frames
+from muzero.envs.gym.frames import MASK
+from muzero.envs.interface import takes_single_frames
 from muzero.host.extras import install_extra
 from muzero.network.base import MuZeroNetwork
 from muzero.network.chance import StochasticNetwork
@@ -93,6 +96,8 @@ def search_files(
             files[f"{name}.onnx"], outputs = _export(module.eval(), inputs)
             if module is policy:
                 _compare_with_agent(policy, outputs, played, latent)
+        if takes_single_frames(builder.config.env) and module is not recurrent:
+            files[f"{name}.onnx"] = _with_single_frames(files[f"{name}.onnx"], module, inputs)
         texts = meanings(name, own_meanings)
         if builder.spec.sprites is not None:
             texts["observation"] = "The table of sprites; see frame.description."
@@ -101,8 +106,24 @@ def search_files(
             "inputs": _signature(texts, _arrays(module.inputs, inputs)),
             "outputs": _signature(texts, outputs),
         }
+    if builder.spec.sprites is not None:
+        logging.getLogger(__name__).warning(
+            "These models take a table of sprites, which SpriteTracker computes from screens (see "
+            "docs/formats.md). For models that take images, train with env.sprites=false"
+        )
     description = describe(builder, step, steps, played.mask_layout) | {"models": models}
     return files | _described(description | entries)
+
+
+def _with_single_frames(model: bytes, module: Graph, inputs: tuple[Tensor, ...]) -> bytes:
+    count = module.network.spec.num_stacked_frames
+    shapes = {name: x.shape[1:] for name, x in _arrays(module.inputs, inputs).items()}
+    if isinstance(module, Policy):
+        stacked = {name: StackedInput(x[1:], x) for name, x in shapes.items() if name != MASK}
+    else:
+        shape = shapes["observation"]
+        stacked = {"observation": StackedInput((shape[0] // count, *shape[1:]), shape)}
+    return with_single_frames(model, stacked, count)
 
 
 def action_value_files(

@@ -10,7 +10,7 @@ from typing import Any
 
 import numpy as np
 import numpy.typing as npt
-from ale_py import roms
+from ale_py import ALEInterface, LoggerMode, roms
 from ale_py.vector_env import AtariVectorEnv
 from gymnasium.vector import AutoresetMode
 from numpy.random import SeedSequence
@@ -48,16 +48,20 @@ class AtariEnv:
     `episodic_life`, losing a life terminates the episode and the next one continues the same game.
     """
 
-    def __init__(self, config: AtariConfig, batch_size: int, *, pausable: bool = False):
+    def __init__(
+        self, config: AtariConfig, batch_size: int, *, pausable: bool = False, is_raw: bool = False
+    ):
         """Raises ValueError if there is no such game.
 
         Args:
             pausable: Gives each game its own vector environment and thread, because ale-py cannot
                 step only some games of one. The games are the same, and `pause_games` saves time.
+            is_raw: Whether a frame is the last screen as it is, without resizing or pooling.
         """
         size = 1 if pausable else batch_size
         self._groups = [
-            (slice(x, x + size), _make(config, size)) for x in range(0, batch_size, size)
+            (slice(x, x + size), _make(config, size, is_raw=is_raw))
+            for x in range(0, batch_size, size)
         ]
         envs = [env for _, env in self._groups]
         self._release = weakref.finalize(self, _release, envs)  # also runs at exit
@@ -247,12 +251,13 @@ class AtariEnv:
         self._lives[rows] = info["lives"]
 
 
-def _make(config: AtariConfig, batch_size: int) -> AtariVectorEnv:
+def _make(config: AtariConfig, batch_size: int, *, is_raw: bool = False) -> AtariVectorEnv:
     games = roms.get_all_rom_ids()
     if config.game not in games:
         close = difflib.get_close_matches(config.game, games, n=3)
         hint = f"; did you mean {', '.join(close)}?" if close else ""
         raise ValueError(f"env.game={config.game} is not a game of ale-py{hint}")
+    height, width = _screen_size(config.game) if is_raw else (config.screen_size,) * 2
     return AtariVectorEnv(
         config.game,
         batch_size,
@@ -261,12 +266,12 @@ def _make(config: AtariConfig, batch_size: int) -> AtariVectorEnv:
         # the previous frame.
         autoreset_mode=AutoresetMode.NEXT_STEP,
         max_num_frames_per_episode=_NO_LIMIT,
-        img_height=config.screen_size,
-        img_width=config.screen_size,
+        img_height=height,
+        img_width=width,
         grayscale=config.grayscale,
         stack_num=1,
         frameskip=config.frame_skip,
-        maxpool=config.frame_skip > 1,
+        maxpool=config.frame_skip > 1 and not is_raw,
         noop_max=config.noop_max + 1,  # ale-py's bound is exclusive
         repeat_action_probability=config.repeat_action_probability,
         full_action_space=config.full_action_space,
@@ -275,6 +280,14 @@ def _make(config: AtariConfig, batch_size: int) -> AtariVectorEnv:
         reward_clipping=False,
         use_fire_reset=False,
     )
+
+
+def _screen_size(game: str) -> tuple[int, int]:
+    ALEInterface.setLoggerMode(LoggerMode.Error)
+    emulator = ALEInterface()
+    emulator.loadROM(str(roms.get_rom_path(game)))
+    height, width = emulator.getScreenDims()
+    return height, width
 
 
 def _release(envs: list[AtariVectorEnv]) -> None:
@@ -293,9 +306,10 @@ def _max_game_steps(config: AtariConfig) -> int:
 
 def _spec(config: AtariConfig, env: AtariVectorEnv) -> EnvSpec:
     game_steps = _max_game_steps(config)
+    sides = (env.single_observation_space.shape or ())[1:3]
     return EnvSpec(
         name=config.name,
-        frame_shape=(1 if config.grayscale else 3, config.screen_size, config.screen_size),
+        frame_shape=(1 if config.grayscale else 3, *sides),
         frame_dtype=np.dtype(np.uint8),
         observation_scale=1.0 / 255.0,
         num_stacked_frames=config.num_stacked_frames,

@@ -49,6 +49,10 @@ FOUND_HISTORY = "found_history"
 """Present if the run, and not its command, decided that the agent sees its history."""
 PROBE_STEPS = "probe_steps"
 """The steps of random play that count against `replay.max_env_steps`."""
+FALLBACKS = "fallbacks"
+"""What the run does without, each with its cause and its remedy, for the summary."""
+NO_CHANCE = "assumes_no_chance"
+"""Present while a run relies on that guess: the roles whose graph search it chose because of it."""
 INHERITED = "inherited"
 """Until a new run's config is complete: the entries that it takes from `init_from`."""
 
@@ -57,6 +61,13 @@ def saved_interface(config: EnvConfig) -> dict[str, Any]:
     """Returns the description, which must not be modified. Empty for runs saved without one."""
     with reading_interface():
         return {} if config.interface is None else _parse(config.interface)
+
+
+def takes_single_frames(config: EnvConfig) -> bool:
+    """Returns whether frames are stacked to show passes, so that one frame is a whole position."""
+    saved = saved_interface(config)
+    has_passes = saved.get(TASK, {}).get("num_frames", 1) > 1 and saved["spec"]["num_players"] == 2
+    return has_passes and config.num_stacked_frames > 1
 
 
 def selfplay_budget(config: Config) -> int | None:

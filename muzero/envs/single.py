@@ -10,12 +10,14 @@ import numpy.typing as npt
 from gymnasium import spaces
 
 from muzero.config.environments import AtariConfig, EnvConfig, GymConfig, OpenSpielConfig
-from muzero.envs.base import EnvSpec
+from muzero.envs.base import BatchedEnv, EnvSpec, TimeStep
 from muzero.envs.gym.creation import make_gym
 from muzero.envs.gym.wrappers import AnyEnv, with_masks
 from muzero.envs.registry import make_env, make_spec
 from muzero.envs.rendering import AtariStage, Scene, ScreenStage, Stage
 from muzero.envs.single_seats import SeatEnv
+from muzero.envs.sprites.spec import SCREEN
+from muzero.envs.whole_games import whole_games
 
 logger = logging.getLogger(__name__)
 
@@ -45,7 +47,12 @@ def make_single(config: EnvConfig, render_mode: str | None = None) -> AnyEnv:
         stage = ScreenStage(config)
         return AtariGame(stage.spec, stage)
     if isinstance(config, AtariConfig):
-        return AtariGame(spec, AtariStage(config, spec))
+        from muzero.envs.atari import AtariEnv  # needs ale-py
+
+        raw = None
+        if config.interface is None:  # any agent may play it, also one of sprites
+            raw = AtariEnv(replace(whole_games(config), grayscale=False), 1, is_raw=True)
+        return AtariGame(spec, AtariStage(config, spec), raw)
     assert isinstance(config, GymConfig), f"no single-environment adapter for {config.kind}"
     if render_mode is not None:
         config = replace(config, kwargs={**config.kwargs, "render_mode": render_mode})
@@ -57,12 +64,18 @@ def make_single(config: EnvConfig, render_mode: str | None = None) -> AnyEnv:
 
 
 class AtariGame(gymnasium.Env[npt.NDArray[np.uint8], Any]):
-    """An Atari game with the agent's frames, raw rewards, and a color `render()`."""
+    """An Atari game with the agent's frames, raw rewards, and a color `render()`.
+
+    Args:
+        raw: The same game with full screens, which it plays in lockstep for `info["screen"]`.
+    """
 
     metadata = {"render_modes": ["rgb_array"]}  # noqa: RUF012  (Gymnasium's own form)
     render_mode = "rgb_array"
 
-    def __init__(self, spec: EnvSpec, stage: Stage):
+    def __init__(self, spec: EnvSpec, stage: Stage, raw: BatchedEnv | None = None):
+        self._raw = raw
+        self._info: dict[str, Any] = {}
         self._stage, self._limit, self._num_steps = stage, spec.max_episode_steps, 0
         self.observation_space = spaces.Box(0, 255, spec.frame_shape, np.uint8)
         self.action_space = spaces.Discrete(len(stage.actions))
@@ -74,8 +87,11 @@ class AtariGame(gymnasium.Env[npt.NDArray[np.uint8], Any]):
         """Starts a game that derives from `seed`."""
         super().reset(seed=seed)
         self._num_steps = 0
-        self._scene = self._stage.reset(int(self.np_random.integers(2**31)))
-        return self._scene.frame, {}
+        game_seed = int(self.np_random.integers(2**31))
+        self._scene = self._stage.reset(game_seed)
+        if self._raw is not None:
+            self._info = _with_screen(self._raw.reset(game_seed))
+        return self._scene.frame, dict(self._info)
 
     def step(self, action: int) -> tuple[npt.NDArray[np.uint8], float, bool, bool, dict[str, Any]]:
         """Plays `action` for `env.frame_skip` frames."""
@@ -87,7 +103,10 @@ class AtariGame(gymnasium.Env[npt.NDArray[np.uint8], Any]):
         is_truncated = scene.is_over and self._num_steps == self._limit
         # The frame after the end belongs to the next game.
         frame = before.frame if scene.is_over else scene.frame
-        return frame, scene.score, scene.is_over and not is_truncated, is_truncated, {}
+        if self._raw is not None and not scene.is_over:
+            self._info = _with_screen(self._raw.step(np.array([int(action)])))
+        terminated = scene.is_over and not is_truncated
+        return frame, scene.score, terminated, is_truncated, dict(self._info)
 
     def render(self) -> npt.NDArray[np.uint8]:
         """Returns the screen as `[H, W, 3]`."""
@@ -99,3 +118,9 @@ class AtariGame(gymnasium.Env[npt.NDArray[np.uint8], Any]):
     def close(self) -> None:
         """Frees the emulators."""
         self._stage.close()
+        if self._raw is not None:
+            self._raw.close()
+
+
+def _with_screen(step: TimeStep) -> dict[str, Any]:
+    return {SCREEN: step.frame[0].transpose(1, 2, 0)}

@@ -3,12 +3,19 @@
 Shapes: `B` environments, `*F` shape of one frame, `*O` shape of an observation.
 """
 
+from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 
 from muzero.envs.base import BoolArray, EnvSpec
+
+
+def as_stacks(given: npt.NDArray[Any], shape: Sequence[int], num_frames: int) -> npt.NDArray[Any]:
+    """Repeats frames `[B, *F]` to fill observations of `shape`. Other arrays pass unchanged."""
+    is_single = given.shape[1:] == (shape[0] // num_frames, *shape[1:])
+    return np.concatenate([given] * num_frames, 1) if is_single else given
 
 
 class FrameStack:

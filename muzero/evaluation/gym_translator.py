@@ -23,7 +23,8 @@ from muzero.envs.gym.frames import MASK
 from muzero.envs.gym.parts import encode_action
 from muzero.envs.gym.pettingzoo import adapted
 from muzero.envs.gym.wrappers import RepeatedActions, layers, repeated
-from muzero.envs.interface import FOUND_HISTORY, saved_interface
+from muzero.envs.interface import FOUND_HISTORY, saved_interface, takes_single_frames
+from muzero.envs.stacking import as_stacks
 from muzero.envs.states import STATE, RunningEnv, State
 from muzero.evaluation.histories import Histories
 from muzero.evaluation.translator import PREVIOUS_ACTION, Positions
@@ -49,6 +50,7 @@ class GymTranslator:
         self._sees_actions = bool(config.previous_action)
         self._num_stacked = stacked = config.num_stacked_frames
         self._found_history = FOUND_HISTORY in saved_interface(config)
+        self._takes_single = takes_single_frames(config)
         self.histories = Histories(stacked)
         channels, *board = self._frames.frame_shape
         self._shape = (channels * stacked, *board)
@@ -79,8 +81,13 @@ class GymTranslator:
                     "expected a batch of observations; wrap a single observation in a list, or "
                     "pass it to agent.choose"
                 ) from error
-        if not any(isinstance(item, dict | tuple) for item in given):
+        if self._takes_single and len(given) and _is_one_of(self._space, given[0]):
+            given = [[each] * self._num_stacked for each in given]
+            to_play = None if to_play is None else np.repeat(to_play, self._num_stacked)
+        elif not any(isinstance(item, dict | tuple) for item in given):
             given = np.asarray(given)
+            if self._takes_single and given.shape[1:] != self._own_shape:
+                given = as_stacks(given, self._shape, self._num_stacked)
             shape = given.shape[1:]
             if shape == self._shape and (shape != self._own_shape or self._frames.is_plain):
                 layout = self._frames.layout
@@ -232,6 +239,16 @@ class GymTranslator:
             return actions + self.first_action
         own = [self._actions.to_env(action) for action in actions]
         return own if isinstance(space, spaces.Dict | spaces.Tuple) else np.stack(own)
+
+
+def _is_one_of(space: Any, value: Any) -> bool:
+    """Returns whether `value` has the structure and the shapes of a single observation."""
+    if isinstance(space, spaces.Dict):
+        keys = space.keys() & value.keys() if isinstance(value, Mapping) else ()
+        return bool(keys) and all(_is_one_of(space[key], value[key]) for key in keys)
+    if isinstance(space, spaces.Tuple):
+        return isinstance(value, tuple) and all(map(_is_one_of, space, value))
+    return not isinstance(value, tuple | Mapping) and np.shape(value) == space.shape
 
 
 class AtariTranslator:

@@ -18,11 +18,13 @@ from open_spiel.python.algorithms.minimax import alpha_beta_search
 from mcts.base import BoolArray, IntArray
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.actions import ActionArray
+from muzero.envs.interface import saved_interface, takes_single_frames
 from muzero.envs.open_spiel.frames import OpenSpielFrames
 from muzero.envs.open_spiel.games.chess_moves import is_chess
 from muzero.envs.open_spiel.games.features import Checkers, numbering_of
 from muzero.envs.open_spiel.loading import load_game
 from muzero.envs.open_spiel.returns import returns_of
+from muzero.envs.stacking import as_stacks
 from muzero.evaluation.agent import BatchedAgent
 from muzero.evaluation.exact import TOLERANCE, ExactValues, check_kind
 from muzero.evaluation.translator import Positions
@@ -206,6 +208,9 @@ class StatesTranslator:
     def _observed(self, observation: npt.NDArray[Any]) -> Positions:
         """Removes the player that `GameEnv` appends to each frame if actions are renumbered."""
         num_frames, (size,) = self._config.num_stacked_frames, Checkers.shape
+        if takes_single_frames(self._config):
+            shape = saved_interface(self._config)["spec"]["observation_shape"]
+            observation = as_stacks(observation, shape, num_frames)
         if self._numbering.mirror is None or observation.shape[1:] != (num_frames * (size + 1),):
             return Positions(observation)
         frames = observation.reshape(-1, num_frames, size + 1)[..., :size]

@@ -12,6 +12,7 @@ import numpy as np
 from muzero.config.environments import EnvConfig, GymConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.base import EnvSpec, FloatArray
+from muzero.envs.sprites.spec import SCREEN
 from muzero.envs.sprites.table import Sprites
 from muzero.envs.sprites.tracker import Screens, SpriteTracker, as_screens
 from muzero.evaluation.gym_translator import GymTranslator
@@ -86,7 +87,7 @@ class SpriteTranslator:
         if self._gym:
             seen = self._gym.position(observation, info)
         else:
-            seen = Positions(np.asarray(observation)[None])
+            seen = Positions(np.asarray(info.get(SCREEN, observation))[None])
         screens = self._screens(seen.observation[0])
         frame = self.histories.track(None, screens, self._number(info.get(PREVIOUS_ACTION)))
         return seen._replace(observation=frame)

@@ -9,6 +9,9 @@ from muzero.envs.base import EnvSpec
 from muzero.envs.sprites.table import FRAME_SIZE, Sprites
 from muzero.envs.task.grid import MAX_SIDE
 
+SCREEN = "screen"
+"""The entry of `info` in which an Atari game with resized frames gives the full screen."""
+
 
 def why_no_screen(config: EnvConfig, spec: EnvSpec) -> str | None:
     """Returns why the frames of an adapter cannot be read as sprites, as far as its spec shows."""
