@@ -50,10 +50,10 @@ def fit_data_flow(
         window = min(window, capacity)
 
     # A GPU needs large batches, and fills a large window quickly.
-    allowed = max(capacity // 2, window) if searching_gpus(config) else window
+    allowed = max(capacity // 2, window) if _fills_gpu(config) else window
     games = min(allowed / WINDOW_PER_FLIGHT / per_game, _useful_games(config, num_squares))
     games = max(games // FEWEST_GAMES, 1) * FEWEST_GAMES
-    may_grow = searching_gpus(config) and config.replay.max_env_steps is None
+    may_grow = _fills_gpu(config) and config.replay.max_env_steps is None
     if games < config.selfplay.num_games or may_grow:
         reason = f"each game holds back about {per_game / workers:.0f} positions"
         command = command.choose({"selfplay.num_games": int(games)}, reason)
@@ -74,8 +74,12 @@ def fit_data_flow(
     return command.choose(changed, f"about {games * per_game:,.0f} positions are in flight")
 
 
+def _fills_gpu(config: Config) -> bool:
+    return searching_gpus(config) > 0.0 and size_level(config) > 0
+
+
 def _useful_games(config: Config, num_squares: int) -> float:
-    if searching_gpus(config):
+    if _fills_gpu(config):
         return GPU_GAMES
     return float(CPU_SQUARES / num_squares / 2 ** size_level(config))
 

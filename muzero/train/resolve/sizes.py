@@ -25,7 +25,7 @@ BASE_ENV_STEPS = 320_000
 """About what the board network does in `BASE_MINUTES`. They convert budgets of steps."""
 MAX_UNTIMED_LEVEL = 2
 GPU_LEVELS = 2
-"""With a budget of steps, each level makes the run longer. A GPU affords this many more."""
+"""With a large budget of steps, each level makes the run longer. A GPU affords this many more."""
 
 
 class Growth(NamedTuple):
@@ -114,8 +114,9 @@ def size_level(config: Config) -> int:
         by_steps = _level(config.learner.num_steps / BASE_LEARNER_STEPS)
     else:
         return by_time
-    has_gpu = hardware_of(config).gpus > 0
-    return min(min(by_steps, MAX_UNTIMED_LEVEL) + GPU_LEVELS * has_gpu, by_time)
+    # Only level 0 was measured with little data, and larger batches would mean fewer updates.
+    grows = by_steps > 0 and hardware_of(config).gpus > 0
+    return min(min(by_steps, MAX_UNTIMED_LEVEL) + GPU_LEVELS * grows, by_time)
 
 
 def _level(ratio: float) -> int:
@@ -129,12 +130,12 @@ def fit_sizes(command: Command, *, reuses: bool = True) -> Command:
         reuses: Whether to raise the replay ratio.
     """
     config = command.config
+    if (level := size_level(config)) == 0 or "debug" in command.given:
+        return command
     if hardware_of(config).gpus:
         precision: Settings = {"learner.bfloat16": None}
         precision |= {"search.bfloat16": None} if searching_gpus(config) else {}
         command = command.choose(precision, "recent GPUs are faster in bfloat16")
-    if (level := size_level(config)) == 0 or "debug" in command.given:
-        return command
 
     learner = config.learner
     settings: Settings = {
