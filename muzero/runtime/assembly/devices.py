@@ -28,6 +28,13 @@ def has_gpu(name: str) -> bool:
     return torch.cuda.is_available() if name == "auto" else name.startswith("cuda")
 
 
+def free_gpu_memory(name: str) -> int | None:
+    """Returns the free bytes of the GPU that `runtime.device` selects; None if there is none."""
+    if not torch.cuda.is_available() or name == "cpu":
+        return None
+    return int(torch.cuda.mem_get_info(choose_device(name))[0])
+
+
 def choose_device(name: str) -> torch.device:
     """Returns the device that `runtime.device` selects.
 

@@ -26,13 +26,10 @@ from muzero.runtime.fleet.cluster import Cluster
 from muzero.runtime.fleet.gpus import evaluator_gpus, plan_gpus
 from muzero.runtime.fleet.learner_actors import CONTROL, LearnerActor
 from muzero.runtime.fleet.match_actors import EvaluatorActor, GatekeeperActor
-from muzero.runtime.fleet.models import GROUPS
 from muzero.runtime.fleet.search_actors import InferenceActor, WorkerActor
+from muzero.runtime.fleet.server_size import num_clients
 
 logger = logging.getLogger(__name__)
-
-# A restarted worker may attach to a server before its predecessor's channel is released.
-_SPARE_WORKERS = 1
 
 
 class Placement:
@@ -150,8 +147,7 @@ class Placement:
         if gpus == 0.0:
             is_local = self._cluster.is_local
             options["scheduling_strategy"] = self._supervisor_node if is_local else "SPREAD"
-        workers = -(-self.max_workers() // self._runtime.num_inference_servers) + _SPARE_WORKERS
-        clients = workers * (GROUPS + int(config.reanalyze.takes_leases))
+        clients = num_clients(config, self.max_workers())
         actor_class = _remote(InferenceActor, **options)
         return actor_class.remote(
             _with_device(config, gpus), clients, self._runtime.deadline_seconds

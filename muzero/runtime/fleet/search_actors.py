@@ -10,7 +10,6 @@ from typing import Any
 
 import ray
 
-from mcts.pipeline import split_rows
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.inference import (
@@ -30,6 +29,7 @@ from muzero.runtime.fleet.calls import RayCalls, ask
 from muzero.runtime.fleet.messages import ServerAddress, StoreLost
 from muzero.runtime.fleet.models import CentralModels, OwnModels
 from muzero.runtime.fleet.process import prepare_process
+from muzero.runtime.fleet.server_size import client_size
 from muzero.runtime.fleet.worker import SearchWorker
 from muzero.weights import to_tensors
 
@@ -138,18 +138,14 @@ class InferenceActor(Actor):
 def _make_server(builder: Builder, clients: int) -> InferenceServer:
     """Returns an inference server with room for `clients` clients."""
     config = builder.config
-    search, selfplay, reanalyze = config.search, config.selfplay, config.reanalyze
-    rows = split_rows(selfplay.num_games)  # of the larger group
-    simulations = selfplay.num_simulations or search.num_simulations
-    if reanalyze.takes_leases:
-        rows = max(rows, reanalyze.batch_size)
-        simulations = max(simulations, reanalyze.num_simulations or search.num_simulations)
+    search = config.search
+    rows, num_nodes = client_size(config)
     default = BatchingRule()
     return InferenceServer(
         builder.network(),
         max_clients=clients,
         rows_per_client=rows,
-        num_nodes=simulations + 1,
+        num_nodes=num_nodes,
         discount=config.targets.gamma,
         rule=BatchingRule(max_rows=max(rows, default.max_rows)),
         observation_dtype=builder.spec.frame_dtype,
