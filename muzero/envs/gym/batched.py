@@ -8,6 +8,7 @@ from contextlib import closing
 from dataclasses import replace
 from functools import partial
 from typing import Any
+from weakref import WeakKeyDictionary
 
 import numpy as np
 
@@ -33,6 +34,7 @@ from muzero.envs.gym.simulated import SimulatedEnv, check_simulator
 from muzero.envs.gym.simulator import FirstOfBatch
 from muzero.envs.gym.vector import AsyncRows, LoopRows, Positions
 from muzero.envs.interface import with_interface
+from muzero.envs.probe_progress import count_moves
 from muzero.envs.states import GameRules, RunningEnv
 
 __all__ = ["GymEnv", "describe_env", "make_batch", "make_spec"]
@@ -44,6 +46,8 @@ Without a limit, an endless episode would fill the memory, and resuming would ta
 run itself.
 """
 _ROWS: dict[str, type[LoopRows | AsyncRows]] = {"sync": LoopRows, "async": AsyncRows}
+_REPEATS_TURNS: WeakKeyDictionary[type, dict[str, bool]] = WeakKeyDictionary()
+"""By the game's class, so that a notebook's new definition is tested again."""
 
 
 def describe_env(config: GymConfig) -> GymConfig:
@@ -108,7 +112,7 @@ def _inspect(config: GymConfig) -> tuple[EnvSpec, Row]:
         if isinstance(env.unwrapped, FirstOfBatch):
             notes += check_simulator(config, env.unwrapped.simulator)
         turn_order = resolve_turn_order(
-            config.turn_order, config.num_players, lambda: _repeats_turns(env)
+            config.turn_order, config.num_players, lambda: _repeats_turns(config, env)
         )
     finally:
         env.close()
@@ -323,13 +327,24 @@ def _reward_scale(config: GymConfig) -> float:
     return 1.0 if config.reward_scale is None else config.reward_scale
 
 
-def _repeats_turns(env: Row) -> bool:
+def _repeats_turns(config: GymConfig, env: Row) -> bool:
+    """Calls `_finds_repeated_turn` once for each game, since every spec and batch needs it."""
+    arguments = config.kwargs, getattr(env.unwrapped.spec, "kwargs", None)
+    key = repr((config.id, config.factory, arguments, config.action_repeat or 1, env.num_actions))
+    known = _REPEATS_TURNS.setdefault(type(_innermost(env)), {})
+    if key not in known:
+        known[key] = _finds_repeated_turn(env)
+    return known[key]
+
+
+def _finds_repeated_turn(env: Row) -> bool:
     """Returns whether a player moves twice in a row in a fixed set of random games."""
     rng = np.random.default_rng(0)
     everything = np.ones(env.num_actions, np.bool_)
     for game in range(NUM_PROBE_GAMES):
         _, info = env.reset(seed=game)
         for _ in range(MAX_PROBE_STEPS):
+            count_moves("the order of turns")
             mover = info["to_play"]
             legal = info.get("action_mask", everything)
             _, _, terminated, truncated, info = env.step(env.actions.form.random_move(legal, rng))

@@ -352,7 +352,8 @@ def leaves_of(name: str, space: Space[Any], path: _Path = ()) -> Iterator[Leaf]:
             count = space.shape[0]
             stacked = (
                 f". If these are {count} stacked frames, as from FrameStackObservation, remove "
-                f"that wrapper and set env.num_stacked_frames={count}"
+                f"that wrapper and set env.num_stacked_frames={count}. A screen of flat colours "
+                "needs no stack, which would keep it from being read as sprites"
             )
             raise ValueError(
                 f"env.id={name} has observations of the shape {space.shape}; they must be flat or "

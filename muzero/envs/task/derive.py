@@ -34,12 +34,16 @@ from muzero.envs.task.planes import (
     split_levels,
     with_constants,
 )
-from muzero.envs.task.symmetries import find_symmetries
+from muzero.envs.task.symmetries import find_symmetries, why_untested
 
 logger = logging.getLogger(__name__)
 
 CLEARLY_MORE_HITS = 0.05
 """Gain in the fraction of moves that change their square, for which the axes are swapped."""
+_ASYMMETRIC = (
+    "rotated and mirrored random games were not valid games; a symmetry must preserve the initial "
+    "position and the meaning of each plane"
+)
 
 
 class Derived(NamedTuple):
@@ -60,6 +64,8 @@ class Derived(NamedTuple):
     """Frames that show the passes before a position; 1 if the game has none."""
     changes_regions: bool = False
     """Whether connected squares with equal content change together, as a captured group does."""
+    why_no_symmetries: str | None = None
+    """For a board without any, the cause and its remedy."""
 
     def with_chance(self) -> "Derived":
         """Returns the description of a game in which chance follows a move."""
@@ -121,6 +127,9 @@ def derive(config: EnvConfig) -> Derived:
             return Derived(length, num_frames=num_frames)
         planes, handover, layout, rate, _ = max(readings, key=lambda reading: reading.hit_rate)
         symmetries = None if spec.symmetries else find_symmetries(env, games, planes, layout)
+        why_no_symmetries = None
+        if not (symmetries or spec.symmetries):
+            why_no_symmetries = why_untested(games, planes, layout) or _ASYMMETRIC
         boards = planes.read(games.frames)
         moves = _moves(boards, handover, games)
         is_pass = moves.changed.sum(1) == 0
@@ -150,6 +159,7 @@ def derive(config: EnvConfig) -> Derived:
         branching_factor=branching,
         num_frames=num_frames,
         changes_regions=_changes_regions(planes, boards[games.continued], moves, layout),
+        why_no_symmetries=why_no_symmetries,
     )
 
 

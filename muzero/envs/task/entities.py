@@ -53,6 +53,20 @@ def why_no_grid_or_table(config: Config, spec: EnvSpec) -> str | None:
     return None
 
 
+def layout_advice(spec: EnvSpec) -> str:
+    """Returns what could give a single-player task a layout."""
+    if spec.actions.is_row:
+        return "it needs a Discrete action space"
+    if spec.num_stacked_frames > 1:
+        return "set it to 1 if one observation shows the whole state"
+    if len(spec.frame_shape) == 1:
+        return (
+            "if the numbers are the cells of a board, reshape them to a Box with its rows and "
+            "columns (see docs/one_player.md)"
+        )
+    return "use a few integer codes for cells, or an unscaled screen (see docs/one_player.md)"
+
+
 def _may_have_table(spec: EnvSpec) -> bool:
     return bool(row_counts(part_shapes(spec.frame_shape, spec.layout), spec.num_actions))
 

@@ -9,6 +9,7 @@ import numpy as np
 import numpy.typing as npt
 
 from muzero.envs.base import BatchedEnv, BoolArray, FloatArray
+from muzero.envs.probe_progress import count_moves
 from muzero.envs.symmetry import IndexArray
 
 NUM_MOVES = 2_000
@@ -54,6 +55,7 @@ def play_games(env: BatchedEnv) -> Games:
             position = flat_frame(env, now.frame), now.legal[0], int(now.to_play[0])
             action = int(rng.choice(np.flatnonzero(now.legal[0])))
             now = env.step(np.array([action]))
+            count_moves("what moves change")
             moves.append((game, *position, action, now.score[0], now.terminated[0]))
             if now.terminated[0] or now.truncated[0]:
                 break

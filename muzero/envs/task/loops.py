@@ -52,7 +52,7 @@ class Loops(NamedTuple):
         if (deviations > self.errors + ROUNDING * abs(idle_reward)).any():
             return "some loops earn more than others"
         if self.num_ended_waits:
-            return "time or chance can end a wait"
+            return "time, chance or hidden state can end a wait"
         if idle_reward > 0.0 and self.num_terminations:
             return "loops earn rewards that the end of an episode would stop"
         return None

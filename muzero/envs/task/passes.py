@@ -8,6 +8,7 @@ from collections import Counter
 import numpy as np
 
 from muzero.envs.base import BatchedEnv, BoolArray
+from muzero.envs.probe_progress import count_moves
 from muzero.envs.task.games import Games
 
 MAX_PASSES = 6
@@ -61,6 +62,7 @@ def _repeats_to_end(env: BatchedEnv, games: Games, move: int) -> int:
         if step.truncated[0] or not step.legal[0, action]:
             break
         step = env.step(np.array([action]))
+        count_moves("passes")
         if step.terminated[0]:
             return max(count - len(earlier), 0)
     return 0

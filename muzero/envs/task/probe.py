@@ -20,6 +20,7 @@ from muzero.envs.sprites.table import Sprites
 from muzero.envs.task.allowance import Allowance, repeat_of
 from muzero.envs.task.derive import derive
 from muzero.envs.task.description import DECLARED, TaskDescription, declared_properties
+from muzero.envs.task.draws import NUM_REPLAYED_MOVES, replay_differs
 from muzero.envs.task.entities import (
     declared_table,
     find_entities,
@@ -284,7 +285,15 @@ class Probe:
         before, action, after = played.steps
         rate = surprise_rate(found, found.bits(before), action, found.bits(after))
         task = replace(task, entities=found, surprise_rate=rate)
+        if not (task.has_chance or task.draws_random_numbers or spec.is_batched):
+            differs = self._once("replay", config.env, lambda: self._replay_differs(config))
+            task = replace(task, draws_random_numbers=differs)
         return _with(task, "layout", "grid", found.summary)
+
+    def _replay_differs(self, config: Config) -> bool:
+        wanted = min(self.played(config).longest, NUM_REPLAYED_MOVES)
+        num_moves = self.steps(config).take(wanted, 2 * repeat_of(config.env))
+        return replay_differs(config.env, num_moves)
 
     def _with_game(self, task: TaskDescription, config: Config) -> TaskDescription:
         env = config.env
@@ -345,10 +354,13 @@ def _with_loops(task: TaskDescription, played: RandomPlay) -> TaskDescription:
     # The search of a grid compares the states that its moves reach, so chance does not mislead it.
     if task.layout != "grid" and (played.stochastic or len(loops.rates) == 0):
         return task
+    if len(loops.rates) == 0:
+        # A cost of every move would apply in a loop too, but a reward is usually one for progress.
+        idle_reward = min(float(np.median(played.rewards)), 0.0)
+        return _with(task, "idle_reward", idle_reward, "random play closed no loop")
     if loops.is_blocked.all():  # staying is then the task, and not an invalid move
         loops = loops._replace(is_blocked=np.zeros_like(loops.is_blocked))
-    rates = loops.rates[~loops.is_blocked]
-    idle_reward = float(np.median(rates if len(rates) else played.rewards))
+    idle_reward = float(np.median(loops.rates[~loops.is_blocked]))
     if evidence := loops.why_waiting_pays(idle_reward):
         return _with(task, "idle_reward", None, evidence)
     return _with(task, "idle_reward", idle_reward, "loops gain nothing")

@@ -4,7 +4,6 @@ Shapes: `B` games played at once, `T` steps.
 """
 
 import math
-import operator
 from dataclasses import dataclass, field, replace
 from itertools import compress
 from typing import Any
@@ -16,9 +15,10 @@ from muzero.config.environments import EnvConfig, GymConfig
 from muzero.envs.base import EnvSpec
 from muzero.envs.layout import frame_values
 from muzero.envs.normalization import Moments
+from muzero.envs.probe_progress import count_moves
 from muzero.envs.registry import make_env
 from muzero.envs.stacking import FrameStack
-from muzero.envs.task.draws import generator_positions
+from muzero.envs.task.draws import DrawWatch
 from muzero.envs.task.grid import grid_channels
 from muzero.envs.task.hidden_state import MOST_FEATURES, Trace
 from muzero.envs.task.loops import LoopFinder, Loops, joined
@@ -151,6 +151,7 @@ def play_randomly(
         measures = env.spec.frame_dtype == np.float32
     moments, has_illegal_actions = None, False
     draws = False
+    watch = DrawWatch(env)
     layout = env.spec.layout
     steps: list[tuple[npt.NDArray[Any], ...]] = []
     num_kept = _num_kept_steps(env.spec)
@@ -179,13 +180,13 @@ def play_randomly(
             actions = env.spec.actions.random_moves(now.legal, rng)
             previous = now
             is_watched = len(steps) * num_rows < num_kept and isinstance(config, GymConfig)
-            generators = generator_positions(env) if is_watched and not draws else None
+            if is_watched and not draws:
+                watch.before_step(ended)
             now = env.step(actions)
+            count_moves("rewards and chance", num_rows)
             ended = now.terminated | now.truncated
             finished |= ended
-            if generators is not None:
-                drew = map(operator.ne, generators, generator_positions(env))
-                draws = any(compress(drew, [*~ended, not ended.any()]))
+            draws = draws or (is_watched and watch.has_drawn(ended))
             if len(steps) * num_rows < num_kept:
                 before, after = (
                     frame_values(layout, each).reshape(num_rows, -1) for each in (frame, now.frame)

@@ -12,6 +12,8 @@ from muzero.envs.task.grid import Grid
 
 MOST_SURPRISES = 0.03
 """With a higher `surprise_rate`, the model cannot be exact."""
+MIN_EXPLAINED = 10
+"""Surprises that must have recurred exactly before all of them are ascribed to distant cells."""
 
 
 def surprise_rate(grid: Grid, before: BoolArray, action: IndexArray, after: BoolArray) -> float:
@@ -20,6 +22,8 @@ def surprise_rate(grid: Grid, before: BoolArray, action: IndexArray, after: Bool
     An object is a surprise if it leaves its cell although it stayed the last time that it had the
     same cell, neighbors, row, column, features and action, or the other way round. Arrivals do not
     count: they may come from afar, and the model samples new objects well.
+
+    The rate is 0 if whole states predict those moves, as with the distant discs of Hanoi.
     """
     shape, size = (-1, grid.height, grid.width, grid.num_planes), grid.size - grid.num_features
     planes = before[:, :size].reshape(shape)
@@ -35,4 +39,20 @@ def surprise_rate(grid: Grid, before: BoolArray, action: IndexArray, after: Bool
         outcome = leaves[move, y, x].tobytes()
         is_surprising[move] |= last.get(key, outcome) != outcome
         last[key] = outcome
-    return float(is_surprising.mean())
+    return (
+        0.0 if _are_explained(is_surprising, before, action, after) else float(is_surprising.mean())
+    )
+
+
+def _are_explained(
+    is_surprising: BoolArray, before: BoolArray, action: IndexArray, after: BoolArray
+) -> bool:
+    """Returns whether repeated moves always had the same outcome, and include enough surprises."""
+    outcomes: dict[tuple[bytes, int], bytes] = {}
+    num_explained = 0
+    for move in range(len(action)):
+        key = before[move].tobytes(), int(action[move])
+        num_explained += bool(is_surprising[move]) and key in outcomes
+        if outcomes.setdefault(key, after[move].tobytes()) != after[move].tobytes():
+            return False
+    return num_explained >= MIN_EXPLAINED

@@ -6,15 +6,35 @@ Shapes: `F` entries of a flattened frame, `A` actions, `N` squares.
 import numpy as np
 
 from muzero.envs.base import BatchedEnv, TimeStep
+from muzero.envs.probe_progress import count_moves
 from muzero.envs.symmetry import IndexArray, Symmetries, dihedral
 from muzero.envs.task.action_layouts import Layout
-from muzero.envs.task.games import Games, flat_frame
+from muzero.envs.task.games import MAX_GAME_LENGTH, Games, flat_frame
 from muzero.envs.task.planes import Planes
 
 NUM_GAMES, MIN_GAMES = 20, 5
 """Finished games that a symmetry is verified on."""
 MAX_OPTIONS = 32
 """With more options, random games do not show what becomes of each."""
+
+
+def why_untested(games: Games, planes: Planes, layout: Layout) -> str | None:
+    """Returns why `find_symmetries` cannot test a game and what would help, or None if it can."""
+    squares = layout.squares[0]
+    num_options = len(np.unique(layout.options[squares[:, 0] < planes.height * planes.width]))
+    if games.terminated.sum() < MIN_GAMES:
+        return (
+            f"fewer than {MIN_GAMES} random games ended within {MAX_GAME_LENGTH} moves; a rule "
+            "that ends long games in a draw would allow the test"
+        )
+    if num_options > MAX_OPTIONS:
+        return (
+            f"a square has {num_options} actions, and at most {MAX_OPTIONS} can be tested; number "
+            "the moves by their square and direction"
+        )
+    if (layout.squares[1] != squares).any():
+        return "an action has another square for each player; number the moves alike for both"
+    return None
 
 
 def find_symmetries(
@@ -28,12 +48,7 @@ def find_symmetries(
     size = planes.height * planes.width
     finished = games.game[games.terminated][:NUM_GAMES].tolist()
     squares = layout.squares[0]
-    options = np.unique(layout.options[squares[:, 0] < size])
-    if (
-        len(finished) < MIN_GAMES
-        or len(options) > MAX_OPTIONS
-        or (layout.squares[1] != squares).any()
-    ):
+    if why_untested(games, planes, layout):
         return None
     found = [(np.arange(size), np.arange(games.frames.shape[1]), np.arange(len(squares)))]
     for cells in dihedral(planes.height, planes.width, size).cells[1:]:
@@ -100,6 +115,7 @@ class _Replay:
             if not images:
                 return False
             self._images[self._options[action]] = {self._options[each] for each in images}
+            count_moves("the symmetries")
             played.append(images[0])
             now = self._env.step(np.array(images[:1]))
             if not self._ends(now, move):
@@ -112,6 +128,7 @@ class _Replay:
             if not now.legal[0, action]:  # the game is not reproducible, which `_ends` will show
                 break
             now = self._env.step(np.array([action]))
+            count_moves("the symmetries")
         return now
 
     def _shows(self, now: TimeStep, move: int) -> bool:
