@@ -3,11 +3,14 @@
 from muzero.config.algorithms import algorithm_of
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
+from muzero.envs.interface import FALLBACKS, saved_interface
 from muzero.network.base import MuZeroNetwork
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.fleet.gpus import evaluator_gpus, plan_gpus
 from muzero.runtime.hardware import hardware_of, num_workers
 from muzero.runtime.memory import memory_need
+
+_LABEL_WIDTH = 11
 
 
 def summary(builder: Builder, network: MuZeroNetwork) -> dict[str, str]:
@@ -20,8 +23,10 @@ def summary(builder: Builder, network: MuZeroNetwork) -> dict[str, str]:
         lines["layout"] = entities.summary
     elif spec.board is not None:
         lines["layout"] = f"a board of {spec.board.height}x{spec.board.width} squares"
+    lines["algorithm"] = _algorithm(config)
+    if fallbacks := saved_interface(config.env).get(FALLBACKS):
+        lines["fallback"] = f"\n{'fallback:':<{_LABEL_WIDTH}}".join(fallbacks)
     return lines | {
-        "algorithm": _algorithm(config),
         "network": f"{type(network).__name__} with {network.num_parameters():,} parameters",
         "budget": _budget(config),
         "hardware": f"learner on {builder.device}, {_actors(config)}",
@@ -58,7 +63,7 @@ def plan(builder: Builder) -> dict[str, str]:
 
 def aligned(lines: dict[str, str]) -> str:
     """Formats labelled lines."""
-    return "\n".join(f"{label + ':':<11}{text}" for label, text in lines.items())
+    return "\n".join(f"{label + ':':<{_LABEL_WIDTH}}{text}" for label, text in lines.items())
 
 
 def _algorithm(config: Config) -> str:
@@ -67,6 +72,8 @@ def _algorithm(config: Config) -> str:
         parts.append("with the rules")
     if config.reanalyze.fresh_fraction > 0.0:
         parts.append("with reanalyze")
+    if config.reanalyze.imagines and config.reanalyze.min_trust == 1.0:
+        parts.append("without search in training (reanalyze.min_trust=1)")
     return ", ".join(parts)
 
 

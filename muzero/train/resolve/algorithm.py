@@ -15,7 +15,7 @@ from muzero.config.store import config_dir
 from muzero.config.validate import problems
 from muzero.envs.interface import DERIVED, saved_interface, with_derived
 from muzero.envs.registry import describe_env, has_two_players, make_spec, why_seats
-from muzero.envs.task.entities import why_no_layout
+from muzero.envs.task.entities import layout_advice, why_no_layout
 from muzero.network.checks import network_problems
 from muzero.network.custom import is_layout
 from muzero.runtime.assembly.networks import network_spec
@@ -46,6 +46,8 @@ class Candidate(NamedTuple):
     reason: str
     borrows: bool = False
     """Whether it keeps its settings, but learns a latent model."""
+    why_not_muzero: str | None = None
+    """What the task's spaces lack for `algorithm=muzero`, and the remedy."""
 
 
 class Attempt(NamedTuple):
@@ -120,7 +122,7 @@ def fit_algorithm(command: Command, options: Sequence[Candidate], own: Sequence[
                     f"algorithm={candidate.name} cannot train {command.config.env.name}: {error}; "
                     f"use algorithm={other.name}"
                 ) from error
-            command = command.note(f"algorithm={candidate.name} is not used, because {error}")
+            command = _passed_over(command, candidate.name, str(error))
             continue
         if len(options) == 1:
             return fitted
@@ -131,10 +133,16 @@ def fit_algorithm(command: Command, options: Sequence[Candidate], own: Sequence[
         passed_over.setdefault(candidate.name, objections[0].partition(";")[0])
 
     best, passed_over = min(attempts, key=lambda x: (len(x[0].invalid), len(x[0].ignored)))
+    chosen = best.command
     for name, reason in passed_over.items():
         used = algorithm_of(best.command.config).name
         logger.warning("Using algorithm=%s instead of %s, because %s", used, name, reason)
-    return best.command
+        chosen = _passed_over(chosen, name, f"{reason}; remove that from the command to get it")
+    return chosen
+
+
+def _passed_over(command: Command, name: str, reason: str) -> Command:
+    return command.fall_back(f"algorithm={name} is not used, because {reason}")
 
 
 def _is_open(group: str, option: str) -> bool:
@@ -166,13 +174,16 @@ def _for_task(config: Config) -> list[Candidate]:
     last = Candidate("latent", "no other algorithm supports the task and the command")
     if has_two_players(config.env):
         own = Candidate("muzero", "the game has two players and perfect information")
-        is_discrete = not make_spec(config.env).actions.is_row
-        return [own, own._replace(borrows=True), last] if is_discrete else [last]
+        if make_spec(config.env).actions.is_row:
+            return [last._replace(why_not_muzero="its actions are vectors; make them Discrete")]
+        return [own, own._replace(borrows=True), last]
     if config.env.kind == "open_spiel":
-        return [last]
+        reason = "it reads OpenSpiel games of two players only; wrap this one in a gymnasium.Env"
+        return [last._replace(why_not_muzero=reason)]
     others = [Candidate("action_values", "the task has one player"), last]
-    if why_no_layout(config, make_spec(config.env)):
-        return others
+    spec = make_spec(config.env)
+    if missing := why_no_layout(config, spec):
+        return [x._replace(why_not_muzero=f"{missing}; {layout_advice(spec)}") for x in others]
     return [Candidate("muzero", "the task has one player, and a grid, a table or sprites"), *others]
 
 
@@ -207,6 +218,12 @@ def _fitted(command: Command, candidate: Candidate) -> Command:
     fit = resolve_name(ALGORITHMS[name].fit)
     command = replace(command, choices=(preset, *command.choices))
     fitted: Command = fit(command, borrows=True) if candidate.borrows else fit(command)
+    if candidate.why_not_muzero:
+        fitted = _passed_over(fitted, "muzero", candidate.why_not_muzero)
+    if (used := algorithm_of(fitted.config).name) != label:
+        reason = f"it stands in for algorithm={label}, whose training settings it keeps"
+        preset = preset._replace(algorithm=used, reason=reason)
+        fitted = replace(fitted, choices=(preset, *fitted.choices[1:]))
     return fitted
 
 

@@ -64,6 +64,9 @@ class Command:
     conflicts: tuple[str, ...] = ()
     """Its settings that the algorithm does not support in this task."""
     warnings: tuple[str, ...] = ()
+    fallbacks: tuple[str, ...] = ()
+    will_start: bool = False
+    """Whether this process will run it, and not only show its plan."""
 
     @property
     def chosen(self) -> Settings:
@@ -153,6 +156,10 @@ class Command:
     def warn(self, text: str) -> "Command":
         """Adds a warning, which is logged if the run uses these choices."""
         return replace(self, warnings=(*self.warnings, text))
+
+    def fall_back(self, text: str) -> "Command":
+        """Adds a line to the summary: what the run does without, why, and what to change."""
+        return replace(self, fallbacks=(*self.fallbacks, text))
 
     def with_derived(self, derived: Mapping[str, Any]) -> "Command":
         """Saves what random play showed about a board or a grid in the environment's interface."""

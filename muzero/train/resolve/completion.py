@@ -5,12 +5,15 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
+from muzero.config.environments import GymConfig
 from muzero.config.legacy import transition_of
 from muzero.config.schema import Config
 from muzero.envs.check import copy_problem
 from muzero.envs.interface import (
     DERIVED,
+    FALLBACKS,
     FOUND_HISTORY,
+    NO_CHANCE,
     PROBE_STEPS,
     RANDOM_SCORE,
     TASK,
@@ -61,6 +64,7 @@ class Completion:
     def run(self) -> Config:
         """Returns the complete config. A game with seats is not probed."""
         task = None
+        adapted = saved_interface(self.config.env)
         if self.config.env.seats:
             self.config = complete_seats(self.config)
             self.config.env = describe_env(self.config.env)
@@ -72,6 +76,10 @@ class Completion:
             self._normalize()
         if task is not None:
             self._record(task)
+            self._save(
+                NO_CHANCE, adapted.get(NO_CHANCE, [] if _is_exact(self.config, task) else None)
+            )
+        self._save(FALLBACKS, adapted.get(FALLBACKS))
 
         config = with_settings(self.config, make_spec(self.config.env))
         if config.init_from is None:
@@ -159,6 +167,15 @@ class Completion:
             "\n".join(task.lines()),
             extra=DETAIL,
         )
+
+
+def _is_exact(config: Config, task: TaskDescription) -> bool:
+    """Returns whether the model has no chance outcomes because random play showed none."""
+    if not isinstance(config.env, GymConfig) or task.has_chance or config.env.stochastic:
+        return False
+    if config.network.has_entities or config.network.has_action_values:  # they allow for chance
+        return False
+    return config.search.dynamics == "learned" and not make_spec(config.env).actions.is_row
 
 
 def _needs_probe(config: Config) -> bool:

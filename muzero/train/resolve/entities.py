@@ -10,7 +10,7 @@ from muzero.envs.registry import describe_env, make_spec
 from muzero.envs.resizing import resized
 from muzero.envs.task.board import to_plain
 from muzero.envs.task.description import DECLARED, TaskDescription
-from muzero.envs.task.entities import why_no_layout
+from muzero.envs.task.entities import layout_advice, why_no_layout
 from muzero.envs.task.grid import Grid
 from muzero.envs.task.surprises import MOST_SURPRISES
 from muzero.envs.task.tiles import TiledGrid
@@ -21,7 +21,7 @@ from muzero.train.resolve.budget import MUZERO_EFFORT, Effort, fit_muzero_budget
 from muzero.train.resolve.command import Command, Settings, Unsuitable, block, source_config
 from muzero.train.resolve.data_flow import fit_data_flow
 from muzero.train.resolve.observations import atari_episodes, capacity_limit
-from muzero.train.resolve.puzzles import fit_graph_search, is_puzzle
+from muzero.train.resolve.puzzles import fit_graph_search
 from muzero.train.resolve.roles import fit_roles
 from muzero.train.resolve.sizes import fit_simulations, fit_sizes
 
@@ -59,6 +59,11 @@ def fit(command: Command) -> Command:
     if has_sprites:
         screens = {"env.sprites": True, "env.num_stacked_frames": 1}
         command = command.choose(screens | atari_episodes(command.config), task.evidence["layout"])
+        if layout[kind]["avatar_colour"] < 0:
+            command = command.fall_back(
+                "no avatar, because no sprite followed the random actions, so the agent may learn "
+                "little; env.sprites=false trains on pixels instead"
+            )
     config = command.config
     spec = make_spec(config.env)
 
@@ -94,8 +99,8 @@ def fit(command: Command) -> Command:
         settings["reanalyze.max_share"] = reanalyze_share(command.config, per_sample)
     command = command.choose(settings, "training tries actions once each, in many positions")
     command = fit_data_flow(fit_simulations(command), spec)
-    if is_puzzle(command, task):
-        command = fit_graph_search(command, spec.num_actions)
+    if kind == "grid":
+        command = fit_graph_search(command, task, spec.num_actions)
 
     # A graph search explores by its plans, which held actions would override.
     may_hold = kind in ("grid", "custom") and not command.config.selfplay.graph_simulations
@@ -151,12 +156,13 @@ def _describe(command: Command) -> tuple[TaskDescription, dict[str, Any]]:
     if is_free and is_inexact and isinstance(task.entities, TiledGrid) and not config.init_from:
         raise Unsuitable(
             f"hidden state or chance decides {task.surprise_rate:.0%} of random moves between "
-            "its tiles"
+            "its tiles; algorithm=muzero selects it anyway"
         )
     if is_free and is_inexact and not config.init_from and not _is_short(config):
         raise Unsuitable(
             f"hidden state or chance decides {task.surprise_rate:.0%} of random moves, and it then "
-            f"pays only with replay.max_env_steps of at most {SMALL_BUDGET:,}"
+            f"pays only with replay.max_env_steps of at most {SMALL_BUDGET:,}; algorithm=muzero "
+            "selects it anyway"
         )
     if is_free and task.num_frames > 1 and task.evidence["num_frames"] == DECLARED:
         raise Unsuitable(f"the environment declares that its state needs {task.num_frames} frames")
@@ -198,7 +204,7 @@ def saved_layout(config: Config, task: TaskDescription) -> dict[str, Any]:
         if theirs.grid is not None and saved["spec"] == saved_interface(config.env)["spec"]:
             return {"grid": to_plain(theirs.grid)}
     if task.entities is None:
-        raise Unsuitable(f"{task.evidence['layout']} (see docs/one_player.md)")
+        raise Unsuitable(f"{task.evidence['layout']}; {layout_advice(spec)}")
     return {task.layout: to_plain(task.entities)}
 
 

@@ -17,6 +17,8 @@ from muzero.config.overrides import check_backbone
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.config.validate import check
+from muzero.envs.interface import FALLBACKS, NO_CHANCE, with_interface
+from muzero.envs.probe_progress import showing_progress
 from muzero.envs.task.probe import Probe
 from muzero.host.log_file import DETAIL
 from muzero.train.resolve.command import (
@@ -41,7 +43,8 @@ class Resolver:
     """Resolves one run at a time, with one probe for both steps.
 
     Args:
-        joins_cluster: Whether to count the hardware of the cluster at `runtime.address`.
+        joins_cluster: Whether the run will start. It then counts the hardware of the cluster at
+            `runtime.address`, and tests a fleet's requirements before it chooses one.
     """
 
     def __init__(self, observe: Observer | None = None, *, joins_cluster: bool = False) -> None:
@@ -59,9 +62,18 @@ class Resolver:
         Raises:
             ValueError: A setting is invalid, or the algorithm does not support the task.
         """
+        with showing_progress(config.env.name):
+            return self._adapt(config, overrides, recompose)
+
+    def _adapt(self, config: Config, overrides: Sequence[str], recompose: Recompose) -> Config:
         if any(not each.startswith(_BY_BACKBONE) for each in single_problems(config)):
             check(config)  # the choices would compute with invalid values
-        from muzero.train.resolve import algorithm, inheritance, recorded  # they import torch
+        from muzero.train.resolve import (  # they import torch
+            algorithm,
+            inheritance,
+            memory,
+            recorded,
+        )
 
         self._probe = Probe()
         config, recompose = self._with_cluster(config, recompose)
@@ -82,8 +94,10 @@ class Resolver:
         recipe = given_settings(overrides).get("experiment")
         overrides = algorithm.without_task_recipe(config, overrides)
         plain = Command(config, given_settings(overrides), recompose, self._probe, recipe)
+        plain = replace(plain, will_start=self._joins_cluster)
         command = algorithm.fit_algorithm(plain, options, list(own))
         check_backbone(command.config, overrides)
+        command = memory.fit_memory(command)
         for warning in command.warnings:
             logger.warning("%s", warning)
         for count, choice in enumerate(command.choices, 1):
@@ -95,13 +109,14 @@ class Resolver:
             command.config, overrides, lambda more: command.recompose(chosen + more)
         )
         self._report(config, Choice({}, "they suit the recorded data"))
-        return config
+        return _with_guesses(config, command)
 
     def complete(self, config: Config) -> Config:
         """Returns a new run's config without unset settings, and with its task's description."""
         from muzero.train.resolve.completion import Completion  # imports torch
 
-        return Completion(config, self._probe, self._report).run()
+        with showing_progress(config.env.name):
+            return Completion(config, self._probe, self._report).run()
 
     def _with_cluster(self, config: Config, recompose: Recompose) -> tuple[Config, Recompose]:
         """Adds the hardware of the cluster, if the command names one but not its hardware."""
@@ -130,6 +145,18 @@ class Resolver:
             logger.info("%s", choice.reason)
         if self._observe:
             self._observe(config, choice)
+
+
+def _with_guesses(config: Config, command: Command) -> Config:
+    """Saves the fallbacks, and the graph searches that the run may revise."""
+    roles = ("selfplay", "evaluation")
+    entries = {
+        FALLBACKS: list(command.fallbacks),
+        NO_CHANCE: [role for role in roles if command.chosen.get(f"{role}.graph_simulations")],
+    }
+    if found := {name: entry for name, entry in entries.items() if entry}:
+        return replace(config, env=with_interface(config.env, **found))
+    return config
 
 
 def adapt(config: Config, overrides: Sequence[str], recompose: Recompose) -> Config:

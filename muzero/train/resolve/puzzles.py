@@ -1,8 +1,11 @@
 """Chooses the graph search for a grid without chance."""
 
+from muzero.config.schema import Config
 from muzero.envs.task.description import DECLARED, TaskDescription
 from muzero.envs.task.surprises import MOST_SURPRISES
+from muzero.runtime.hardware import searching_gpus
 from muzero.train.resolve.command import SEARCH_SIZE, Command, block
+from muzero.train.resolve.sizes import size_level
 
 REANALYZED_NODES = 4
 """Per graph. The states of one graph are so alike that many small graphs teach more."""
@@ -23,27 +26,63 @@ _OF_TREES = {
 """A role keeps the tree search if the command changes one of its settings."""
 
 
-def is_puzzle(command: Command, task: TaskDescription) -> bool:
-    """Returns whether a fixed sequence of moves, none of them waiting, can be best on this grid."""
+def why_no_puzzle(config: Config, task: TaskDescription) -> str | None:
+    """Returns why no fixed sequence of moves is best on this grid, with the remedy; else None."""
+    is_declared = task.evidence.get("has_chance") == DECLARED
+    if task.has_chance and is_declared:
+        return "the environment declares chance, which the tree search handles"
+    if task.surprise_rate > MOST_SURPRISES and not task.has_chance:
+        return (
+            f"nearby cells do not explain {task.surprise_rate:.0%} of random moves; show hidden "
+            'state, or if there is none, declare metadata["muzero"] = {"surprise_rate": 0}'
+        )
+    if task.has_chance:
+        return (
+            "equal random moves had different outcomes; if the cause is hidden state and not "
+            "chance, add that state to the observation"
+        )
+    if task.draws_random_numbers and not is_declared:
+        return (
+            "moves draw random numbers; if those do not affect the grid, declare "
+            'metadata["muzero"] = {"has_chance": False}'
+        )
+    if task.has_path_rewards:
+        return "the last reward depends on the path; pay each move's part in that move"
+    if task.idle_reward is None:
+        return (
+            f"waiting may pay ({task.evidence.get('idle_reward', 'loops were not tested')}); if it "
+            'never does, declare the reward of an idle move in metadata["muzero"]["idle_reward"]'
+        )
+    if config.search.dynamics != "learned" or not config.network.has_grid:
+        return "it needs the learned model of a grid; set search.dynamics=learned and network=grid"
+    if config.search.revisit_cost == 0.0:
+        return "search.revisit_cost=0 states that loops may pay; remove that setting to get it"
+    return None
+
+
+def fit_graph_search(command: Command, task: TaskDescription, num_actions: int) -> Command:
+    """Lets each role search a graph, or notes why it does not."""
     config = command.config
-    may_draw = task.draws_random_numbers and task.evidence.get("has_chance") != DECLARED
-    is_exact = not (task.has_chance or may_draw or task.surprise_rate > MOST_SURPRISES)
-    return (
-        is_exact
-        and not task.has_path_rewards
-        and task.idle_reward is not None
-        and config.search.dynamics == "learned"
-        and config.network.has_grid
-        and config.search.revisit_cost != 0.0  # which states that loops may pay
-    )
+    automatic = [role for role in _OF_TREES if f"{role}.graph_simulations" not in command.stated]
+    if reason := why_no_puzzle(config, task):
+        where = "" if len(automatic) == len(_OF_TREES) else f" in {' or '.join(automatic)}"
+        return (
+            command.fall_back(f"no graph search{where}, because {reason}") if automatic else command
+        )
 
-
-def fit_graph_search(command: Command, num_actions: int) -> Command:
-    """Lets each role search a graph."""
     settings = block("puzzles")
-    if command.config.reanalyze.imagines and num_actions <= MOST_REANALYZED_ACTIONS:
+    if config.reanalyze.imagines and num_actions <= MOST_REANALYZED_ACTIONS:
         settings["reanalyze.graph_simulations"] = REANALYZED_NODES * num_actions
     for role, names in _OF_TREES.items():
-        if command.changes(*names):
-            settings.pop(f"{role}.graph_simulations", None)
-    return command.choose(settings, "random play shows no chance, so plans can be followed")
+        name = f"{role}.graph_simulations"
+        changed = command.changes(*names)
+        if changed and (count := settings.pop(name, None)) and role in automatic:
+            command = command.fall_back(
+                f"no graph search in {role}, because the command changes the tree search "
+                f"({changed[0]}); add {name}={count} to keep it"
+            )
+    command = command.choose(settings, "random play shows no chance, so plans can be followed")
+    is_small = config.runtime.kind == "local" and size_level(config) == 0
+    if is_small and searching_gpus(config) and command.config.selfplay.graph_simulations:
+        return command.choose({"search.device": "cpu"}, "a graph search makes many small calls")
+    return command

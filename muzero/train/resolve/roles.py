@@ -6,6 +6,7 @@ from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
 from muzero.host.machine import available_memory
 from muzero.runtime.hardware import hardware_of, num_workers
+from muzero.runtime.portability import why_no_fleet
 from muzero.train.resolve.command import Command, Settings
 
 FLEET_CORES = 8
@@ -33,7 +34,9 @@ def fit_roles(command: Command) -> Command:
     has_spare = cores >= FLEET_CORES or gpus > command.config.learner.replicas
     names_runtime = command.stated & _OF_LOCAL_RUNS
     if has_spare and not names_runtime and not command.config.data.offline:
-        if is_long:  # a run with a time limit is not reproducible in any case
+        if is_long and command.will_start and (obstacle := why_no_fleet(command.config)):
+            command = command.fall_back(f"no fleet for the {cores} cores, because {obstacle}")
+        elif is_long:  # a run with a time limit is not reproducible in any case
             command = command.choose({"runtime": "ray"}, reason)
         else:
             command = command.note(f"runtime=ray would use all {cores} cores and {gpus} GPUs")

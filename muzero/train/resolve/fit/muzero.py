@@ -88,6 +88,8 @@ def fit(command: Command, *, borrows: bool = False) -> Command:
         # The weights of a source that marks none have no input for that.
         if has_chance and (source is None or _source_has(source, "has_chance")):
             derived = derived.with_chance()
+    if derived.why_no_symmetries:
+        command = command.fall_back(f"no symmetries, because {derived.why_no_symmetries}")
     if command.config.env.num_stacked_frames < derived.num_frames:
         command = command.warn(
             f"{env.name}: a move can leave the position unchanged, and the network does not see "
@@ -167,7 +169,9 @@ def _fit_network(command: Command, derived: Derived) -> Command:
     needs_counts = config.search.dynamics == "learned" or source is not None
     has_counts = derived.counts is not None and (needs_counts or derived.counts.is_one_hot)
     if has_counts and derived.num_frames > 1 and _may_stack_frames(command):
-        raise Unsuitable("counts do not show the passes that end a game")
+        raise Unsuitable(
+            "counts do not show the passes that end a game; add their number to the observation"
+        )
     if derived.board is None:
         command = command.reject("env.ownership")
     if "network" in command.given and not (has_counts and command.given["network"] == "mlp"):
@@ -179,7 +183,7 @@ def _fit_network(command: Command, derived: Derived) -> Command:
             counts["network.hidden_sizes"] = list(sizes)
         return command.insist(counts, "the observation is a list of counts")
     if derived.board is None:
-        raise Unsuitable("the actions are not played on a board")
+        raise Unsuitable(_why_no_board(make_spec(config.env)))
 
     reason = "the actions are played on a board"
     if source is not None:
@@ -193,6 +197,18 @@ def _fit_network(command: Command, derived: Derived) -> Command:
     if config.network.size is not None:
         widths = {f"network.{name}": widths[f"network.{name}"] for name in _POOLING}
     return command.choose({"network": "board"} | widths, reason)
+
+
+def _why_no_board(spec: EnvSpec) -> str:
+    if spec.layout is not None or len(spec.frame_shape) != 3:
+        return (
+            "no board was found in the observation; return one array [planes, rows, columns], with "
+            "other numbers as constant planes (see docs/games.md)"
+        )
+    return (
+        "the actions are not played on a board; if they are, declare the square of each in "
+        "action_layout (see docs/games.md)"
+    )
 
 
 def _fit_transition(command: Command, derived: Derived) -> Command:
