@@ -216,6 +216,10 @@ class SelfPlayConfig:
     """On a grid: the edges that a [graph search](methods.md#graph-search) may evaluate at the start
     of an episode, and again in every 256 moves. Self-play follows its plans. 0 disables it.
     """
+    familiar_count: int | None = limited(None, Range(1, 255))
+    """With `graph_simulations`: once every nearby action has been played this often in its local
+    pattern, exploration heads for unvisited states instead. With null, it only seeks rare patterns.
+    """
     segment_length: int = limited(200, AT_LEAST_1)
     """Number of positions after which a running episode is sent to the replay buffer as a segment.
     """

@@ -72,9 +72,19 @@ class Situations:
 
 
 class Explorer(Planner):
-    """Searches breadth-first, and takes the path to the rarest move nearby."""
+    """Searches breadth-first, and takes the path to the rarest move nearby.
 
-    def __init__(self, model: PackedModel, num_simulations: int, simulations_per_move: int) -> None:
+    Args:
+        familiar_count: If even that move has been played this often, the plan stays empty.
+    """
+
+    def __init__(
+        self,
+        model: PackedModel,
+        num_simulations: int,
+        simulations_per_move: int,
+        familiar_count: int | None = None,
+    ) -> None:
         super().__init__(
             model,
             num_simulations=num_simulations,
@@ -83,6 +93,7 @@ class Explorer(Planner):
             keeps_graphs=False,
         )
         self.situations = Situations(model)
+        self._familiar_count = familiar_count
 
     def _run(self, search: GraphSearch) -> None:
         """Treats an untried move as the end of an episode, so that a search stops at the first."""
@@ -101,6 +112,9 @@ class Explorer(Planner):
     def _choose(self, graph: Graph) -> Path | None:
         depth = graph.nodes["depth"][:, None]
         is_allowed: BoolArray = graph.arrays.edges["child"][: len(graph)] != ILLEGAL
-        scores = DISTANCE_DISCOUNT**depth / (0.1 + self.situations.rarest(graph.states))
+        counts = self.situations.rarest(graph.states)
+        scores = DISTANCE_DISCOUNT**depth / (0.1 + counts)
         best = (scores * (is_allowed & (depth != NONE))).argmax()
+        if self._familiar_count is not None and counts.flat[best] >= self._familiar_count:
+            return None
         return graph.path_through(*divmod(int(best), scores.shape[1]))

@@ -41,6 +41,10 @@ class Plan:
     last_action: int | None = None
     graph: Graph | None = None
 
+    def is_valid(self, key: int, legal: BoolArray) -> bool:
+        """Returns whether it has a legal move for the state with this `state_key`."""
+        return bool(self.moves and self.moves[0].key == key and legal[self.moves[0].action])
+
     def advance(self, action: int) -> None:
         """Records the move that was played."""
         del self.moves[:1]
@@ -108,8 +112,7 @@ class Planner:
             if plan.graph is not None:
                 plan.graph.move(plan.last_action, states[row], legal[row])
             plan.last_action = None
-            move = plan.moves[0] if plan.moves else None
-            if move is None or move.key != _key(states[row]) or not legal[row, move.action]:
+            if not plan.is_valid(state_key(states[row]), legal[row]):
                 plan.moves = []
                 if self._budget(plan) >= self._least:
                     due.append(row)
@@ -157,7 +160,7 @@ class Planner:
 
     def _moves(self, path: Path) -> list[Move]:
         values = path.values + self.model.idle_value
-        return list(map(Move, map(_key, path.states), path.actions.tolist(), values.tolist()))
+        return list(map(Move, map(state_key, path.states), path.actions.tolist(), values.tolist()))
 
     def _budget(self, plan: Plan) -> int:
         earned = self.num_simulations + self._per_move * plan.num_moves
@@ -179,5 +182,6 @@ class Planner:
         plan.graph = None
 
 
-def _key(state: States) -> int:
+def state_key(state: States) -> int:
+    """Returns the checksum of one packed state `[W]`."""
     return zlib.crc32(state.tobytes())

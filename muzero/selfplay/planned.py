@@ -3,16 +3,19 @@
 Shapes: `B` games, `n` searched games, `A` actions, `*O` observation shape.
 """
 
+import math
 from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 
+from mcts.graph.storage import States
 from muzero.envs.actions import ActionArray, BoolArray
 from muzero.envs.base import TimeStep
+from muzero.planning.frontier import CLOSED, Frontier
 from muzero.planning.model import PackedModel
 from muzero.planning.novelty import Explorer
-from muzero.planning.planner import Move, Plan, Planner
+from muzero.planning.planner import Move, Plan, Planner, state_key
 
 MOVES_PER_BUDGET = 256
 EXPLORING_MOVES_PER_BUDGET = 64
@@ -28,14 +31,21 @@ class PlannedMoves:
 
     Args:
         num_simulations: See `SelfPlayConfig.graph_simulations`.
+        familiar_count: See `SelfPlayConfig`.
     """
 
     def __init__(
-        self, model: PackedModel, num_games: int, num_simulations: int, max_moves: int | None
+        self,
+        model: PackedModel,
+        num_games: int,
+        num_simulations: int,
+        max_moves: int | None,
+        familiar_count: int | None = None,
     ) -> None:
         per_move = -(-num_simulations // EXPLORING_MOVES_PER_BUDGET)
         self._model = model
-        self._explorer = Explorer(model, num_simulations, per_move)
+        self._explorer = Explorer(model, num_simulations, per_move, familiar_count)
+        self._frontier = None if familiar_count is None else Frontier()
         self._planner = Planner(
             model,
             num_simulations=num_simulations,
@@ -46,6 +56,8 @@ class PlannedMoves:
         )
         self._plans = [Plan() for _ in range(num_games)]
         self._num_rewards = 0
+        self._seeks_states = np.zeros(num_games, np.bool_)
+        """`[B]` the episodes that ignore local patterns, and only head for the frontier."""
 
     def replace(
         self,
@@ -64,21 +76,60 @@ class PlannedMoves:
         """
         before = sum(plan.num_simulations for plan in self._plans)
         states = self._model.observe(observation)
-        explores = rows < len(self._plans) * (1.0 - self._num_rewards / ENOUGH_REWARDS)
+        explores = rows < len(self._plans) * self._exploring_fraction()
         exploits = ~explores & self._model.is_trusted
-        for planner, is_its in ((self._explorer, explores), (self._planner, exploits)):
+        seeks_patterns = explores & ~self._seeks_states[rows]
+        for planner, is_its in ((self._explorer, seeks_patterns), (self._planner, exploits)):
             games = rows[is_its]
-            plans = [self._plans[game] for game in games]
-            planner.update(plans, states[games], legal[games])
-            for index, plan in zip(np.flatnonzero(is_its), plans, strict=True):
-                if plan.moves:
-                    actions[index] = plan.moves[0].action
+            planner.update([self._plans[game] for game in games], states[games], legal[games])
+        self._plan_to_frontier(rows[explores], states, legal)
+
+        for index in np.flatnonzero(explores | exploits):
+            if moves := self._plans[rows[index]].moves:
+                actions[index] = moves[0].action
         return sum(plan.num_simulations for plan in self._plans) - before
+
+    def _exploring_fraction(self) -> float:
+        progress = self._num_rewards / ENOUGH_REWARDS
+        if self._frontier is not None and self._model.is_trusted:  # saved runs keep their schedule
+            progress = math.sqrt(progress)  # plans find a known reward sooner than novelty does
+        return 1.0 - progress
+
+    def _plan_to_frontier(
+        self, games: npt.NDArray[np.intp], states: States, legal: BoolArray
+    ) -> None:
+        """Gives those of the `games` that have no plan a path to an untried move."""
+        if self._frontier is None or len(games) == 0:
+            return
+        keys = list(map(state_key, states[games]))
+        self._frontier.add_states(keys, legal[games])
+        claimed = {plan.moves[-1][:2] for plan in self._plans if plan.moves}
+        for game, key in zip(games.tolist(), keys, strict=True):
+            plan = self._plans[game]
+            if not plan.is_valid(key, legal[game]):
+                plan.moves = self._frontier.path(key, claimed, first_action=key + game)
+                claimed.update(move[:2] for move in plan.moves[-1:])
+
+    def _extend_frontier(self, states: States, action: ActionArray, after: TimeStep) -> None:
+        if self._frontier is None:
+            return
+        reached = list(map(state_key, self._model.observe(after.frame)))
+        # Where episodes begin in known states, half of them are spent on covering those. Patterns
+        # run out late, because the model's errors look like new ones.
+        for game in np.flatnonzero(after.terminated | after.truncated):
+            self._seeks_states[game] = game % 2 == 1 and reached[game] in self._frontier
+        self._frontier.add_states(reached, after.legal)
+        # The frame after an end belongs to the next episode.
+        for game in np.flatnonzero(~after.truncated):
+            child = CLOSED if after.terminated[game] else reached[game]
+            self._frontier.add_move(state_key(states[game]), int(action[game]), child)
 
     def advance(self, observation: npt.NDArray[Any], action: ActionArray, after: TimeStep) -> None:
         """Records the moves `[B]` that were played at `observation`, and their results."""
         if self._num_rewards < ENOUGH_REWARDS:
-            self._explorer.situations.add(self._model.observe(observation), action)
+            states = self._model.observe(observation)
+            self._explorer.situations.add(states, action)
+            self._extend_frontier(states, action, after)
             self._num_rewards += int(
                 self._model.beats_waiting(after.reward, after.terminated).sum()
             )
@@ -103,6 +154,9 @@ class PlannedMoves:
         if self._num_rewards < ENOUGH_REWARDS:
             arrays["plan_situations"] = self._explorer.situations.counts.copy()
             arrays["plan_context"] = self._explorer.situations.context_planes.copy()
+            if self._frontier is not None:
+                arrays["plan_frontier"] = self._frontier.state()
+                arrays["plan_seeks_states"] = self._seeks_states.copy()
         return arrays
 
     def restore(self, arrays: dict[str, npt.NDArray[Any]]) -> None:
@@ -112,6 +166,9 @@ class PlannedMoves:
         self._num_rewards = int(arrays["plan_rewards"][0])
         self._explorer.situations.counts[:] = arrays.get("plan_situations", 0)
         self._explorer.situations.context_planes[:] = arrays.get("plan_context", True)
+        if self._frontier is not None and "plan_frontier" in arrays:
+            self._frontier.restore(arrays["plan_frontier"])
+            self._seeks_states[:] = arrays["plan_seeks_states"]
         moves = (Move(key, action, 0.0) for key, action in arrays["plan_moves"].tolist())
         self._plans = [
             Plan([next(moves) for _ in range(length)], num_moves, num_simulations)

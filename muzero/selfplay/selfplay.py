@@ -4,7 +4,7 @@ Shapes: `B` games, `A` actions.
 """
 
 from bisect import bisect_right
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import asdict
 from typing import Any
 
@@ -19,6 +19,7 @@ from muzero.envs.base import OWNERSHIP, BatchedEnv, TimeStep
 from muzero.envs.stacking import FrameStack
 from muzero.envs.states import SpotCheckedEnv, State, states_of
 from muzero.envs.task.loops import LoopFinder
+from muzero.envs.task.outcomes import MIN_CONTRADICTIONS, OutcomeCheck
 from muzero.inference.entity_models import LearnedModel
 from muzero.inference.pair import ModelPair
 from muzero.inference.rules import RulesModel, SearchModel, model_input, takes_mask
@@ -62,6 +63,7 @@ class SelfPlay:
         max_policy_actions: See `ReplayConfig.max_policy_actions`.
         check_observation: Receives each batch of observations; see `ConversionCheck`.
         keeps_best_episode: See `BestEpisode`. It needs one player and discrete actions.
+        assumes_no_chance: See `NO_CHANCE`. Unless it is None, self-play tests that guess.
     """
 
     def __init__(
@@ -84,6 +86,7 @@ class SelfPlay:
         keeps_best_episode: bool = False,
         min_trust: float | None = None,
         max_policy_actions: int | None = None,
+        assumes_no_chance: Sequence[str] | None = None,
     ) -> None:
         self.env, self.search = env, search
         self._check_observation = check_observation
@@ -102,6 +105,8 @@ class SelfPlay:
             min_trust=min_trust,
         )
         self._idle_reward = idle_reward if revisit_cost else None
+        self._outcomes = None if assumes_no_chance is None else OutcomeCheck()
+        self._plans_by_guess = "selfplay" in (assumes_no_chance or ())
         self._planned = None
         if config.graph_simulations and isinstance(model, LearnedModel):
             self._planned = PlannedMoves(
@@ -109,6 +114,7 @@ class SelfPlay:
                 env.batch_size,
                 config.graph_simulations,
                 env.spec.max_episode_steps,
+                config.familiar_count,
             )
         if isinstance(model, RulesModel) and isinstance(env, SpotCheckedEnv):
             env.spot_check(model.rules)
@@ -226,7 +232,23 @@ class SelfPlay:
         if self._planned is not None:
             self._planned.advance(observation, action, after)
         self._check_loops(step, action, after)
+        self._check_outcomes(observation, action, after)
         return self._advance(step, action, after, observation)
+
+    def _check_outcomes(
+        self, observation: npt.NDArray[Any], action: ActionArray, after: TimeStep
+    ) -> None:
+        """Stops following plans if these moves show chance or hidden state."""
+        if self._outcomes is None:
+            return
+        playing = self._time_step.playing
+        self.totals.contradictions += self._outcomes.add(
+            observation, action, after, self.moves, playing
+        )
+        if self.totals.contradictions >= MIN_CONTRADICTIONS:
+            self._outcomes = None
+            if self._plans_by_guess:
+                self._planned = None
 
     def _check_loops(self, before: TimeStep, action: ActionArray, after: TimeStep) -> None:
         """Turns the cost of loops off if these moves show that waiting can pay."""
@@ -307,6 +329,8 @@ class SelfPlay:
         arrays |= self.openings.state() | self._exploration.state() | self._held.state() | seats
         if self._idle_reward is not None:
             arrays |= self._loops.state()
+        if self._outcomes is not None:
+            arrays |= self._outcomes.state()
         if self._planned is not None:
             arrays |= self._planned.state()
         meta = {
@@ -358,6 +382,8 @@ class SelfPlay:
         self._exploration.restore(arrays)
         self._held.restore(arrays)
         self._loops.restore(arrays)
+        if self._outcomes is not None:
+            self._outcomes.restore(arrays)
         if self._planned is not None:
             self._planned.restore(arrays)
         self.moves[:] = arrays["moves"]

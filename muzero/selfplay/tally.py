@@ -21,6 +21,8 @@ class Totals:
     """Moves whose reward was not 0."""
     useful_loops: int = 0
     """Times that an actor found that waiting can pay, contrary to `search.idle_reward`."""
+    contradictions: int = 0
+    """Repeated moves that had another outcome, in a run that assumes no chance."""
 
 
 class Tally:

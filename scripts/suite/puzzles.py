@@ -5,6 +5,7 @@ import os
 import re
 import time
 from functools import cache
+from itertools import permutations
 from pathlib import Path
 from statistics import median
 from typing import Any
@@ -100,6 +101,60 @@ class Fifteen(gymnasium.Env[Any, Any]):
         return self.tiles.copy(), float(is_solved), is_solved, False, {"success": is_solved}
 
 
+class SmallPuzzle(gymnasium.Env[Any, Any]):
+    """A puzzle with one start and a few hundred states. Only the solution earns a reward."""
+
+    start: tuple[tuple[int, ...], ...]
+
+    def __init__(self) -> None:
+        shape = np.shape(self.start)
+        self.observation_space = spaces.Box(0, int(np.max(self.start)), shape, np.int64)
+
+    def reset(self, *, seed: int | None = None, options: Any = None) -> tuple[Any, dict[str, Any]]:
+        super().reset(seed=seed)
+        self.cells = np.array(self.start)
+        return self.cells.copy(), {}
+
+    def move(self, action: int) -> bool:
+        """Changes `cells` if the action is possible, and returns whether the puzzle is solved."""
+        raise NotImplementedError
+
+    def step(self, action: Any) -> Step:
+        is_solved = self.move(int(action))
+        return self.cells.copy(), float(is_solved), is_solved, False, {"success": is_solved}
+
+
+class Hanoi(SmallPuzzle):
+    """The Tower of Hanoi with five discs: 243 states, and 31 moves. A row is a peg."""
+
+    start = ((5, 4, 3, 2, 1), (0, 0, 0, 0, 0), (0, 0, 0, 0, 0))
+    action_space = spaces.Discrete(6)
+
+    def move(self, action: int) -> bool:
+        source, target = list(permutations(self.cells, 2))[action]
+        top = np.count_nonzero(source) - 1
+        free = np.count_nonzero(target)
+        if top >= 0 and (free == 0 or target[free - 1] > source[top]):
+            target[free] = source[top]
+            source[top] = 0
+        return bool(self.cells[2].all())
+
+
+class Five(SmallPuzzle):
+    """The 2x3 sliding puzzle from its hardest position: 360 states, and 21 moves."""
+
+    start = ((4, 5, 0), (1, 2, 3))
+    action_space = spaces.Discrete(len(MOVES))
+
+    def move(self, action: int) -> bool:
+        gap = tuple(np.argwhere(self.cells == 0)[0])
+        row, column = moved(gap, action)
+        if 0 <= row < 2 and 0 <= column < 3:
+            self.cells[gap] = self.cells[row, column]
+            self.cells[row, column] = 0
+        return bool(self.cells.tolist() == [[1, 2, 3], [4, 5, 0]])
+
+
 def play(agent: Agent, seeds: range) -> Result:
     """Plays one episode at a time, and returns the scores and the work of the search."""
     env = agent.make_env()
@@ -134,3 +189,5 @@ def planned(trial: Trial, run: Run, *, overrides: tuple[str, ...] = ()) -> Resul
 
 gymnasium.register("SuiteBoxoban-v0", f"{__name__}:Boxoban", max_episode_steps=120)
 gymnasium.register("SuiteFifteen-v0", f"{__name__}:Fifteen", max_episode_steps=120)
+gymnasium.register("SuiteHanoi-v0", f"{__name__}:Hanoi", max_episode_steps=60)
+gymnasium.register("SuiteFive-v0", f"{__name__}:Five", max_episode_steps=40)
