@@ -1,4 +1,4 @@
-"""A run's verdict: its score next to random play, whether it still rose, and what to try next.
+"""A run's verdict: its score next to baselines, whether it still rose, and what to try next.
 
 Shapes: `n` log records.
 """
@@ -18,6 +18,8 @@ CLEAR = 2.0
 """Standard errors by which two scores must differ."""
 NOTABLE = 0.05
 """Fraction of the whole gain that a late rise or fall must exceed."""
+FAR_BELOW = 0.5
+"""Fraction of self-play's gain that the final agent may lack before the verdict says so."""
 MIN_RECORDS = 3
 """Log records that a mean of self-play needs, since its error is estimated from their spread."""
 _OPPONENT = re.compile(r"evaluation/(.+)/(win_rate|mean_return)")
@@ -53,14 +55,14 @@ class _Findings(NamedTuple):
     late: list[Estimate]
     """The last two stages of the curve that shows the trend, or fewer."""
     gain: float
+    problem: str | None = None
+    """A finding that replaces the usual advice."""
 
 
 def random_score(config: Config) -> Estimate | None:
     """Returns the score of random play, if the start of the run measured it."""
     saved = saved_interface(config.env).get(RANDOM_SCORE)
-    # Evaluation episodes of another length, or in other levels, have other scores.
-    is_same = config.evaluation.max_episode_steps is None and not config.evaluation.env_kwargs
-    is_comparable = config.evaluation.games == 0 or is_same
+    is_comparable = config.evaluation.games == 0 or _has_training_episodes(config)
     return Estimate(*saved) if saved and is_comparable else None
 
 
@@ -100,6 +102,8 @@ def _advice(config: Config, found: _Findings) -> str:
             "An earlier evaluation was clearly better. Use that agent with checkpoint=best, and "
             "confirm it with muzero-evaluate."
         )
+    if found.problem:
+        return found.problem
     if found.has_learned is False:
         return (
             "It has not clearly learned anything. Check the warnings in train.log and run "
@@ -144,8 +148,38 @@ def _of_scores(config: Config, table: MetricsTable) -> _Findings | None:
         # An agent that was trained before may have nothing left to learn.
         has_learned = None if config.init_from else final.exceeds(baseline)
     else:
-        return _Findings(f"{result}.", None, evaluations, late, 0.0)
-    return _Findings(result, has_learned, evaluations, late, final.mean - baseline.mean)
+        result = f"{result}."
+        has_learned = None
+    gain = 0.0 if baseline is None else final.mean - baseline.mean
+
+    problem = None
+    if (constant := _constant_score(table)) is not None:
+        result += f" The best constant action scores {constant}."
+        if has_learned is not False and not final.exceeds(constant):
+            problem = (
+                "The agent is not clearly better than that, so it may have learned only to avoid "
+                f"the cost of random actions. Train for longer: raise {_limit(config)}."
+            )
+    if evaluations and len(scores) >= MIN_RECORDS and _has_training_episodes(config):
+        start = float(scores.min()) if baseline is None else baseline.mean
+        if played.mean > start and played.exceeds(final, FAR_BELOW * (played.mean - start)):
+            result += f" The agent is far below the {played} of its own self-play."
+            problem = (
+                "Without exploration it may get stuck, often because of hidden state. Add that "
+                "state to the observation, or let the agent vary its moves with evaluation.noise=1."
+            )
+    return _Findings(result, has_learned, evaluations, late, gain, problem)
+
+
+def _constant_score(table: MetricsTable) -> Estimate | None:
+    means = table.measured("evaluation/constant_score")[1]
+    errors = table.measured("evaluation/constant_score_error")[1]
+    return Estimate(means[-1], errors[-1]) if len(means) and len(errors) else None
+
+
+def _has_training_episodes(config: Config) -> bool:
+    """Returns False if evaluation has other levels or another length, and so other scores."""
+    return config.evaluation.max_episode_steps is None and not config.evaluation.env_kwargs
 
 
 def _of_exploitability(table: MetricsTable) -> _Findings | None:

@@ -18,6 +18,7 @@ from muzero.runtime.intervals import Intervals
 from muzero.runtime.periodic_evaluation.outcomes import Evaluations
 from muzero.runtime.periodic_evaluation.run_off import run_off
 from muzero.runtime.periodic_evaluation.worker import Evaluation
+from muzero.runtime.revision import Revision, revise
 from muzero.runtime.signals import GracefulStop
 from muzero.selfplay import Totals
 
@@ -92,7 +93,7 @@ class Runtime(ABC):
             while self._is_learning and not stop.requested:
                 before = self.learner_step
                 self._advance()
-                self._allow_useful_loops()
+                self._revise_guesses()
                 self._update_intervals(before)
                 progress.seconds_left = self._seconds_left
                 if self.learner_step > before:
@@ -104,7 +105,7 @@ class Runtime(ABC):
                 if self._stop_step is not None and self.learner_step >= self._stop_step:
                     stop.request(f"stopping after learner step {self.learner_step}")
             self._end(stop)
-            self._allow_useful_loops()
+            self._revise_guesses()
         if not stop.requested:
             comparison = run_off(config, self.checkpoints, self.evaluations, self.learner_step)
             self._log(verdict(config, History.of(self.run_dir).table(), comparison))
@@ -159,20 +160,16 @@ class Runtime(ABC):
     def _end(self, stop: GracefulStop) -> None:
         """Evaluates the final weights unless a stop was requested, and saves the run."""
 
-    def _allow_useful_loops(self) -> None:
-        """Saves `search.revisit_cost=0` once self-play has refuted `search.idle_reward`."""
-        search = self.config.search
-        if search.idle_reward is None or not self.totals.useful_loops:
+    def _revise_guesses(self) -> None:
+        """Applies and saves the settings that follow from what self-play has refuted."""
+        config = self.config
+        if not (warnings := revise(config, self.totals)):
             return
-        search.revisit_cost = 0.0
-        search.idle_reward = None
-        # A plan never waits.
-        for role in (self.config.selfplay, self.config.evaluation):
-            role.graph_simulations = 0
-        self.evaluations.allows_loops = True
+        self.evaluations.revision = Revision.of(config)
         if (self.run_dir / CONFIG_FILE).is_file():  # a runtime that Python code built may have none
-            save_changes(self.config, self.run_dir, self.learner_step)
-        self._log("self-play shows that waiting can pay, so from now on search.revisit_cost=0")
+            save_changes(config, self.run_dir, self.learner_step)
+        for warning in warnings:
+            self._log(warning, logging.WARNING)
 
     def _crossed(self, interval: int, before: int) -> bool:
         """Whether a multiple of `interval` was passed since step `before`; False if it is 0."""

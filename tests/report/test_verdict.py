@@ -145,3 +145,23 @@ def test_run_without_evaluation_logs_and_reports_its_verdict(tmp_path, caplog):
     page = (tmp_path / "report.html").read_text(encoding="utf-8")
     assert f"random play {random}." in caplog.text and f"random play {random}." in page
     assert ">random</text>" in page
+
+
+def test_agent_far_below_its_own_self_play_is_reported():
+    assert "far below" in judge(np.full(40, 200.0), (60.0,) * 4)
+    assert "hidden state" in judge(np.full(40, 200.0), (20.0,) * 4)
+    assert "far below" not in judge(np.full(40, 200.0), (170.0,) * 4)
+    assert "far below" not in judge(
+        np.full(40, 200.0), (60.0,) * 4, "evaluation.max_episode_steps=9"
+    )
+
+
+@pytest.mark.parametrize(("score", "is_beaten"), [(-5.0, True), (994.0, True), (2_000.0, False)])
+def test_agent_must_beat_the_best_constant_action(score, is_beaten):
+    config = compose(["env=gym", "env.id=CartPole-v1", "evaluation.games=10"])
+    config.env = with_interface(config.env, **{RANDOM_SCORE: (-60.0, 1.0)})
+    row = {"score_mean": score, "score_std": 9, "constant_score": 994, "constant_score_error": 2}
+    row = {"learner_step": 1, "env_steps": 1} | {f"evaluation/{k}": x for k, x in row.items()}
+    said = verdict(config, make_table([row]))
+    assert "The best constant action scores 994 ± 2." in said
+    assert ("not clearly better than that" in said) == is_beaten

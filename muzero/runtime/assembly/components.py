@@ -15,6 +15,7 @@ from muzero.config.discount import fit_discount
 from muzero.config.legacy import transition_of
 from muzero.config.schema import Config
 from muzero.envs.base import OWNERSHIP, EnvSpec
+from muzero.envs.interface import NO_CHANCE, saved_interface
 from muzero.envs.registry import make_env, make_rules, make_spec
 from muzero.envs.task.conversion import ConversionCheck
 from muzero.evaluation.agent import Agent
@@ -227,6 +228,7 @@ class Builder:
             keeps_best_episode=config.network.has_entities,
             min_trust=config.reanalyze.min_trust if config.reanalyze.imagines else None,
             max_policy_actions=config.replay.max_policy_actions,
+            assumes_no_chance=saved_interface(config.env).get(NO_CHANCE),
         )
 
     def _conversion_check(self) -> ConversionCheck | None:

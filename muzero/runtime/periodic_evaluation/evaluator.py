@@ -40,6 +40,7 @@ _EXACT, _RETURNS = ("nash_conv", "exploitability"), ("mean_return", "standard_er
 SHORT_PLANS = 4_096
 """About the simulations that the tree search spends on an episode."""
 _SCORES = {"mean": "score_mean", "std": "score_std", "min": "score_min", "iqm": "score_iqm"}
+_OPTIONAL = ("success_rate", "constant_score", "constant_score_error")
 Reports = Callable[[int, Path | None], list[dict[str, Any]]]
 """Evaluates an agent with a seed, and may write its games to a directory."""
 
@@ -249,8 +250,7 @@ def as_metrics(reports: Sequence[dict[str, Any]]) -> dict[str, float]:
             metrics["evaluation/simulations_per_move"] = report["simulations_per_move"]
         if "episodes" in report:
             metrics |= {f"evaluation/{name}": report[key] for key, name in _SCORES.items()}
-            if "success_rate" in report:
-                metrics["evaluation/success_rate"] = report["success_rate"]
+            metrics |= {f"evaluation/{name}": report[name] for name in _OPTIONAL if name in report}
             continue
         if "nash_conv" in report:
             metrics |= {f"evaluation/{name}": report[name] for name in _EXACT if name in report}

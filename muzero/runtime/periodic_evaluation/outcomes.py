@@ -25,6 +25,7 @@ from muzero.runtime.periodic_evaluation.worker import (
     Evaluation,
     Task,
 )
+from muzero.runtime.revision import Revision
 from muzero.weights import Arrays, to_arrays
 
 
@@ -78,8 +79,8 @@ class Evaluations:
         """Whether the learner's current weights are the best and have not been saved yet."""
         self.has_news = False
         """Whether there is a result that no checkpoint holds yet. The saver resets it."""
-        self.allows_loops = False
-        """Whether the run has turned `search.revisit_cost` off since it started."""
+        self.revision: Revision | None = None
+        """Set if the run has withdrawn a guess since it started."""
 
     @property
     def due(self) -> list[int]:
@@ -97,7 +98,7 @@ class Evaluations:
             return
         self._log(f"evaluating learner step {step}", logging.INFO)
         folder = self._run_dir / "evaluation" / f"step_{step:08d}"
-        task = Task(step, weights, folder, self._metrics.shows_images, self.allows_loops)
+        task = Task(step, weights, folder, self._metrics.shows_images, self.revision)
         if self._config.elo:
             task = task._replace(opponents=self._rated.opponents)
             self._pending = {each: self._pending[each] for each in self.due} | {step: weights}

@@ -16,6 +16,7 @@ from muzero.evaluation.pictures import PolicyPictures
 from muzero.host.engine_command import EngineError
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.child import Child, ChildDied
+from muzero.runtime.periodic_evaluation.constant import constant_score
 from muzero.runtime.periodic_evaluation.evaluator import (
     RunEvaluator,
     for_evaluation,
@@ -25,6 +26,7 @@ from muzero.runtime.periodic_evaluation.evaluator import (
 from muzero.runtime.periodic_evaluation.gatekeeping import Candidate, Gatekeeper
 from muzero.runtime.periodic_evaluation.no_progress import ProgressCheck
 from muzero.runtime.periodic_evaluation.rating import Rated, Rating, make_judge, rate
+from muzero.runtime.revision import Revision
 from muzero.runtime.signals import interruptible
 from muzero.weights import Arrays, to_tensors
 
@@ -60,8 +62,8 @@ class Task(NamedTuple):
     """Directory to write the games to."""
     draws: bool
     """Whether to render the policy image."""
-    allows_loops: bool = False
-    """Whether the run has turned `search.revisit_cost` off since it started."""
+    revision: Revision | None = None
+    """Set if the run has withdrawn a guess since it started."""
     opponents: Sequence[Rated] = ()
     """With `evaluation.elo`: the earlier weights to play."""
 
@@ -76,19 +78,20 @@ class EvaluationWorker:
     def __init__(self, builder: Builder) -> None:
         self._builder = builder = with_short_plans(for_evaluation(builder))
         self._evaluator, self._progress = RunEvaluator(builder), ProgressCheck(builder)
-        self._allows_loops = False
+        self._revision: Revision | None = None
 
     def evaluate(self, task: Task) -> Evaluated:
         """Runs the evaluation, renders the policy image if requested, and checks for progress."""
-        if task.allows_loops and not self._allows_loops:
-            self._allows_loops = True
-            self._builder.config.search.revisit_cost = 0.0
-            self._builder.config.evaluation.graph_simulations = 0
-            self._evaluator = RunEvaluator(self._builder)
+        if task.revision is not None and task.revision != self._revision:
+            self._revision = task.revision
+            self._builder.config.search.revisit_cost = task.revision.revisit_cost
+            self._builder.config.evaluation.graph_simulations = task.revision.graph_simulations
+            self._evaluator = RunEvaluator(with_short_plans(self._builder))
         weights = to_tensors(task.weights)
         try:
             with deferred_warnings() as warnings:
                 reports = self._evaluator.evaluate(weights, task.step, task.folder)
+                reports = [report | self._constant_score for report in reports]
         except EngineError as error:  # another program's fault must not end a long run
             return Evaluated([], None, f"learner step {task.step} is not evaluated: {error}")
         pictures = self._pictures if task.draws else None
@@ -98,6 +101,10 @@ class EvaluationWorker:
             rating = rate(self._builder, self._judge, Candidate(task.step, weights), task.opponents)
         warning = self._progress.warning(task.step, reports)
         return Evaluated(reports, picture, warning, warnings, rating)
+
+    @cached_property
+    def _constant_score(self) -> dict[str, float]:
+        return constant_score(self._builder)
 
     @cached_property
     def _judge(self) -> Gatekeeper:
