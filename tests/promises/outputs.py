@@ -49,6 +49,10 @@ def decisions(run: Path) -> dict[str, list[float]]:
         move = agent.choose(*agent.make_env().reset(seed=0))
         found[f"value_{num_simulations}"] = [move.value]
         found[f"policy_{num_simulations}"] = list(move.policy.values())
+    if load_config(run).evaluation.graph_simulations:  # a number of simulations selects the tree
+        agent = muzero.load_agent(run)
+        move = agent.choose(*agent.make_env().reset(seed=0))
+        found["plan"] = [move.value, agent.effort.simulations, *move.visits.values()]
     return found
 
 

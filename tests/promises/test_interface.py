@@ -1,6 +1,6 @@
 """The functions, commands, settings and metrics of all releases keep working.
 
-The text files in this directory list those of ef90e79, 18f48a9, 7aa07f9, 79ae70f and 3e454a0.
+The text files in this directory list those of each release that CONTRIBUTING.md names.
 Lines are added for each release and never removed.
 """
 

@@ -1,6 +1,6 @@
 """Runs saved by the releases from 79ae70f on open and resume, for each family of models.
 
-Each stopped at learner step 10. The first line of its `config.yaml` is the command that made it.
+The first line of each `config.yaml` is the command that made the run.
 """
 
 import importlib.util
@@ -16,6 +16,8 @@ from muzero.metrics import read_rows
 from tests.promises.outputs import decisions
 
 OF_3E454A0 = ["grid", "tiles", "table", "history", "dice_counts", "last_move"]
+OF_45730A28 = ["sprites", "graph", "pooled", "sparse"]
+"""These trained for hundreds of steps, so that their outputs depend on every head."""
 NAMES = [
     "q_discrete",
     "q_continuous",
@@ -29,6 +31,7 @@ NAMES = [
     "board_counts",
     "seats",
     *OF_3E454A0,
+    *OF_45730A28,
 ]
 
 
@@ -36,7 +39,8 @@ NAMES = [
 def runs(tmp_path: Path, name: str) -> Path:
     if name == "history":
         pytest.importorskip("popgym")
-    release = "3e454a0" if name in OF_3E454A0 else "79ae70f"
+    releases = dict.fromkeys(OF_3E454A0, "3e454a0") | dict.fromkeys(OF_45730A28, "45730a28")
+    release = releases.get(name, "79ae70f")
     with tarfile.open(Path(__file__).with_name(f"format_1_{release}.tar.xz")) as archive:
         archive.extraction_filter = getattr(tarfile, "data_filter", None)  # Python 3.11.4 and newer
         archive.extractall(tmp_path)
@@ -54,7 +58,7 @@ def test_agent_decides_as_it_did(runs: Path, name: str) -> None:
 def test_run_resumes_with_its_data_and_loss_terms(runs: Path, name: str) -> None:
     before = read_rows(runs / name / "metrics.jsonl")
     # With learner.imagination_interval=4, the model's losses are next measured in step 20.
-    steps = 25 if name == "history" else 15
+    steps = int(before[-1]["learner_step"]) + (15 if name == "history" else 5)
     settings = f"learner.num_steps={steps}", f"runtime.log_interval={steps}"
     muzero.train(f"resume={runs / name}", *settings)
     *kept, added = read_rows(runs / name / "metrics.jsonl")
