@@ -2,11 +2,13 @@
 
     python examples/custom_layout.py
 
-A layout is a state, a prediction and a transition. The search, reanalyze and the objective are
-those of grids and tables. Arguments are passed on as settings.
+A layout recognizes its tasks, and gives them defaults, a network and a picture. The search,
+reanalyze, the report and the export are those of grids and tables. Arguments are passed on as
+settings.
 """
 
 import sys
+from dataclasses import dataclass
 
 import gymnasium
 import numpy as np
@@ -15,6 +17,7 @@ from torch import nn
 from torch.nn import functional as F
 
 import muzero
+from muzero.layouts import Defaults, Layout, Match, register_layout
 from muzero.network import Outcome, Prediction, ScalarNetwork, zero_init
 
 SIZE = 10
@@ -72,7 +75,7 @@ class RingTransition(nn.Module):
         self.cells = nn.Sequential(around(2, WIDTH, 1), nn.ReLU(), around(WIDTH, 1, 0))
 
     def forward(self, state, player, action):
-        switch = F.one_hot(action, SIZE).to(state.dtype)
+        switch = F.one_hot(action, state.shape[1]).to(state.dtype)
         return self.cells(torch.stack([state, switch], 1))[:, 0]
 
     def outcome(self, prediction, chance=None):
@@ -85,23 +88,65 @@ class RingTransition(nn.Module):
         return {"next_frame": each.sum(1) * real.continues}  # a terminal state is not stored
 
 
-class Ring(ScalarNetwork):
-    """The layout, whose state is the observation itself."""
-
-    def __init__(self, spec, *, value_support, reward_support):
-        super().__init__(
-            spec,
-            reward_support=reward_support,
-            state_size=SIZE,
-            prediction=RingPrediction(),
-            transition=RingTransition(),
-        )
+class RingNetwork(ScalarNetwork):
+    """The state is the observation itself."""
 
     def to_state(self, observation):
         return self.numbers(observation)
 
 
+@register_layout
+@dataclass(frozen=True)
+class Ring(Layout):
+    """The layout. Its fields are what `detect` has found, and are saved with the run."""
+
+    name = "ring"
+    defaults = Defaults(settings={"learner.num_steps": 800, "evaluation.num_simulations": 16})
+
+    length: int
+
+    @property
+    def size(self):
+        return self.length
+
+    @classmethod
+    def why_unfit(cls, config, spec):
+        has_cells = spec.frame_shape == (spec.num_actions,)
+        return super().why_unfit(config, spec) or (None if has_cells else "it is not a ring")
+
+    @classmethod
+    def num_sample_steps(cls, spec, values):
+        return 256
+
+    @classmethod
+    def detect(cls, sample):
+        before, action, after = sample.steps
+        length = sample.spec.num_actions
+        move, cell = np.nonzero(before != after)
+        if set((cell - action[move]) % length) != {length - 1, 0, 1}:
+            return "an action does not change its own cell and both neighbors"
+        return Match(cls(length))
+
+    def build(self, config, spec, *, value_support, reward_support):
+        return RingNetwork(
+            spec,
+            reward_support=reward_support,
+            state_size=self.length,
+            prediction=RingPrediction(),
+            transition=RingTransition(),
+        )
+
+    def draw(self, state):
+        row, column = np.mgrid[-24:24, -24:24]
+        cell = (np.arctan2(row, column) % (2 * np.pi) / (2 * np.pi) * self.length).astype(int)
+        colors = np.where(state[cell, None] > 0.5, (255, 200, 0), (60, 60, 70))
+        is_on_ring = np.abs(np.hypot(row, column) - 18) < 5
+        return np.where(is_on_ring[..., None], colors, 255).astype(np.uint8)
+
+    def describe_export(self, description):
+        description["ring_length"] = self.length
+
+
 if __name__ == "__main__":
-    settings = "env.max_episode_steps=10", "env.reward_scale=1", "learner.num_steps=800"
-    run = muzero.train(*settings, *sys.argv[1:], env=Lamps, network=Ring)
+    run = muzero.train("env.max_episode_steps=10", "env.reward_scale=1", *sys.argv[1:], env=Lamps)
     print(f"solved {run.metrics['evaluation/score_mean'][-1]:.0%} of the puzzles")

@@ -92,7 +92,7 @@ def _targets(model: PackedModel, graphs: list[Graph], config: ReanalyzeConfig) -
     # A graph stores no priors, so this is the policy that repeated improvement converges to.
     temperature = Improvement.of(config, value).temperature * max(1.0 - config.prior_weight, 1e-3)
 
-    records = np.zeros(len(states), imagined_dtype(model.grid, legal.shape[1]))
+    records = np.zeros(len(states), imagined_dtype(model.layout, legal.shape[1]))
     records["state"] = model.unpack(states)
     records["legal"] = legal
     records["policy"] = masked_softmax(qvalues / temperature, legal)

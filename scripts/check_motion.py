@@ -17,10 +17,10 @@ from torch import Tensor
 import muzero
 from muzero.config.store import load_config
 from muzero.envs.registry import make_env
-from muzero.envs.sprites import table
-from muzero.envs.sprites.table import split_frames
-from muzero.network.sprites.network import SpriteNetwork
-from muzero.network.sprites.transition import in_earlier_order
+from muzero.layouts.sprites import table
+from muzero.layouts.sprites.network import SpriteNetwork
+from muzero.layouts.sprites.table import split_frames
+from muzero.layouts.sprites.transition import in_earlier_order
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.players import acting_weights, open_checkpoint
 from muzero.storage.runs import run_folder

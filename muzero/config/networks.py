@@ -15,6 +15,7 @@ from muzero.config.limits import (
     one_of,
 )
 from muzero.host import user_code
+from muzero.layouts.registry import network_layout
 
 NUM_CHANCE_CODES = 32
 """Default number of chance codes (Stochastic MuZero, appendix)."""
@@ -106,15 +107,10 @@ class NetworkConfig:
             self.num_chance_codes = NUM_CHANCE_CODES
 
     @property
-    def has_grid(self) -> bool:
-        """Whether it is the network of a single-player grid, as in `network=grid`."""
-        return (self.kind, self.encoder) == ("resnet", "grid")
-
-    @property
     def has_entities(self) -> bool:
         """Whether it is the network of a single-player layout."""
-        is_custom_layout = (self.kind, self.transition) == ("custom", "changes")
-        return self.has_grid or self.kind in ("table", "sprites") or is_custom_layout
+        layout = network_layout(self)
+        return layout is not None and layout.num_players == 1
 
     @property
     def has_action_values(self) -> bool:

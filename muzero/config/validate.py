@@ -187,8 +187,7 @@ def _search(config: Config, facts: Facts) -> Iterator[str]:
                 "search.pipelined is true with search.dynamics='rules', whose moves are made by "
                 "one thread at a time; set pipelined to false"
             )
-    if config.env.has_sprites:
-        yield from layouts.sprite_problems(config)
+    yield from layouts.tracking_problems(config)
     if search.dynamics == "rules":
         if config.env.kind == "atari":
             yield (

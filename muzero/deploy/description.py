@@ -8,7 +8,6 @@ from muzero.config.environments import OpenSpielConfig
 from muzero.deploy.preprocessing import Preprocessing
 from muzero.envs.interface import interface_settings
 from muzero.envs.normalization import LINEAR_RANGE
-from muzero.envs.sprites import table
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.searches import search_settings
 
@@ -90,13 +89,6 @@ _FRAMES = {
     "gym": "The Gymnasium observation after the steps in `preprocessing`.",
     "atari": "The screen after the standard Atari preprocessing, with the settings in env.",
 }
-_SPRITES = (
-    "A table of sprites, which all models take in place of the screen. Compute it with "
-    "muzero.envs.sprites.tracker.SpriteTracker.from_export(this description), which does not "
-    "import PyTorch. Call reset() before an episode, and see(screens, previous_action) at each "
-    "step, with uint8 screens [count, height, width, 3] (for Atari the last two) and the index "
-    "of the previous action or None. The entry `sprites` has the layout."
-)
 _MOVER_VIEW = (
     "Backgammon features from the view of the player to move: the observation of muzero.make_env "
     "without its last feature, which is that player. When player 1 moves, the network's action i "
@@ -149,14 +141,8 @@ def describe(
         "dynamics": config.search.dynamics,
         "search": asdict(search_settings(config.search, config.evaluation.num_simulations or None)),
     }
-    if spec.sprites is not None:
-        description["frame"]["description"] = _SPRITES
-        description["sprites"] = {
-            "parts": dict(zip(table.Parts._fields, table.PART_SIZES, strict=True)),
-            "columns": list(table.COLUMNS),
-            "avatar_colour": spec.sprites.avatar_colour,
-            "avatar_box": spec.sprites.avatar_box.tolist(),
-        }
+    if spec.state_layout is not None:
+        spec.state_layout.describe_export(description)
     if isinstance(config.env, OpenSpielConfig):
         from muzero.deploy.planes import describe_planes  # other games need no OpenSpiel
 

@@ -28,6 +28,7 @@ from muzero.deploy.single_frames import StackedInput, with_single_frames
 from muzero.envs.gym.frames import MASK
 from muzero.envs.interface import takes_single_frames
 from muzero.host.extras import install_extra
+from muzero.layouts.registry import tracked_layout
 from muzero.network.base import MuZeroNetwork
 from muzero.network.chance import StochasticNetwork
 from muzero.runtime.assembly.components import Builder
@@ -99,18 +100,15 @@ def search_files(
         if takes_single_frames(builder.config.env) and module is not recurrent:
             files[f"{name}.onnx"] = _with_single_frames(files[f"{name}.onnx"], module, inputs)
         texts = meanings(name, own_meanings)
-        if builder.spec.sprites is not None:
-            texts["observation"] = "The table of sprites; see frame.description."
+        if tracked_layout(builder.config.env):
+            texts["observation"] = "The output of a tracker; see frame.description."
         models[name] = {
             "file": f"{name}.onnx",
             "inputs": _signature(texts, _arrays(module.inputs, inputs)),
             "outputs": _signature(texts, outputs),
         }
-    if builder.spec.sprites is not None:
-        logging.getLogger(__name__).warning(
-            "These models take a table of sprites, which SpriteTracker computes from screens (see "
-            "docs/formats.md). For models that take images, train with env.sprites=false"
-        )
+    if (layout := builder.spec.state_layout) and layout.export_warning:
+        logging.getLogger(__name__).warning(layout.export_warning)
     description = describe(builder, step, steps, played.mask_layout) | {"models": models}
     return files | _described(description | entries)
 

@@ -19,6 +19,7 @@ from muzero.envs.gym.frames import MASK
 from muzero.evaluation.agent import Agent
 from muzero.evaluation.choice import Frames
 from muzero.inference.rules import plant_roots
+from muzero.layouts.registry import tracked_layout
 
 NUM_POSITIONS = 48
 LONGEST_EPISODE = 24
@@ -55,6 +56,7 @@ def play_through(agent: Agent, env: Any, steps: Preprocessing) -> Playthrough:
     """Plays in the result of `agent.make_env` with `agent.choose`; the agent must not search."""
     agent.frames = frames = _RecordedFrames(agent.frames.num_stacked_frames)
     rng, num_frames = np.random.default_rng(0), steps.spec.num_stacked_frames
+    is_tracked = agent.env_config is not None and tracked_layout(agent.env_config) is not None
     inputs: list[Arrays] = []
     outputs: list[Arrays] = []
     observations, masks, legal = [], [], []
@@ -64,7 +66,7 @@ def play_through(agent: Agent, env: Any, steps: Preprocessing) -> Playthrough:
         action, recent = None, list[Arrays]()
         for _ in range(min(LONGEST_EPISODE, NUM_POSITIONS - len(inputs))):
             choice = agent.choose(observation, info, previous_action=action)
-            seen = observation if steps.spec.sprites is None else frames.newest[0]
+            seen = frames.newest[0] if is_tracked else observation
             frame = _frame_inputs(steps, seen, info, action)
             recent = [*recent[1:], frame] if recent else [frame] * num_frames
             inputs.append(frame if num_frames == 1 else _stacked(recent))

@@ -13,13 +13,9 @@ import numpy.typing as npt
 
 from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
 from muzero.envs.layout import FrameLayout
-from muzero.envs.sprites.table import Sprites
 from muzero.envs.symmetry import Symmetries
-from muzero.envs.task.board import Board
-from muzero.envs.task.counts import Counts
-from muzero.envs.task.custom import CustomLayout
-from muzero.envs.task.grid import Grid
-from muzero.envs.task.table import Table
+from muzero.layouts.base import Layout
+from muzero.layouts.released import with_released_fields
 
 FloatArray = npt.NDArray[np.float32]
 IntArray = npt.NDArray[np.int32]
@@ -34,6 +30,7 @@ MOST_ACTIONS = 2**20
 """Maximum policy size. At this size the last layer takes 1 GB and a stored position 4 MB."""
 
 
+@with_released_fields
 @dataclass(frozen=True, slots=True, kw_only=True)
 class EnvSpec:
     """Static description of an environment, as the rest of the trainer needs it."""
@@ -86,18 +83,8 @@ class EnvSpec:
     """Whether a batched simulator plays the games, which cannot be restored or copied."""
     symmetries: Symmetries | None = field(default=None, compare=False)
     """Board symmetries that leave the game unchanged; None if none are known."""
-    board: Board | None = field(default=None, compare=False)
-    """The board that a new run derived and saved in `env.interface`; None if it has none."""
-    counts: Counts | None = field(default=None, compare=False)
-    """Likewise, for a game whose position is a list of counts instead."""
-    grid: Grid | None = field(default=None, compare=False)
-    """Likewise, for a single-player task on a grid."""
-    table: Table | None = field(default=None, compare=False)
-    """Likewise, for a single-player task with a row for each entity."""
-    sprites: Sprites | None = field(default=None, compare=False)
-    """Likewise, for a screen of flat colours."""
-    custom_layout: CustomLayout | None = field(default=None, compare=False)
-    """Likewise, for the layout of a custom network."""
+    state_layout: Layout | None = field(default=None, compare=False)
+    """How `algorithm=muzero` reads a frame, as a new run found it and saved it; None without."""
     notes: tuple[str, ...] = field(default=(), compare=False)
     """Non-obvious decisions about how the environment is interpreted, for the user to check."""
     warnings: tuple[str, ...] = field(default=(), compare=False)
@@ -130,9 +117,10 @@ class EnvSpec:
             )
 
     @property
-    def entities(self) -> Grid | Table | Sprites | CustomLayout | None:
-        """The cells or rows of a single-player task, if its network reads them."""
-        return self.grid or self.table or self.sprites or self.custom_layout
+    def entities(self) -> Layout | None:
+        """The `state_layout` of a single-player task."""
+        layout = self.state_layout
+        return layout if layout is not None and layout.num_players == 1 else None
 
     @property
     def observation_shape(self) -> tuple[int, ...]:

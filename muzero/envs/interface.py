@@ -17,14 +17,10 @@ from muzero.config.environments import EnvConfig, GymConfig
 from muzero.config.schema import Config
 from muzero.config.supports import fit_supports
 from muzero.envs.base import EnvSpec
-from muzero.envs.sprites.table import Sprites
 from muzero.envs.symmetry import Symmetries
-from muzero.envs.task.board import Board, from_plain
-from muzero.envs.task.counts import Counts
-from muzero.envs.task.custom import CustomLayout
-from muzero.envs.task.grid import Grid
-from muzero.envs.task.table import Table
-from muzero.envs.task.tiles import TiledGrid
+from muzero.layouts.base import Layout
+from muzero.layouts.plain import from_plain
+from muzero.layouts.registry import from_entry
 
 AnyConfig = TypeVar("AnyConfig", bound=EnvConfig)
 
@@ -183,22 +179,16 @@ def as_trained(config: EnvConfig, spec: EnvSpec) -> EnvSpec:
 def with_derived(spec: EnvSpec, derived: dict[str, Any]) -> EnvSpec:
     """Returns `spec` with the descriptions that the entry `DERIVED` has."""
     with reading_interface():
-        if "board" in derived:
-            spec = replace(spec, board=Board(**from_plain(derived["board"])))
-        if "counts" in derived:
-            spec = replace(spec, counts=Counts(**from_plain(derived["counts"])))
-        if "grid" in derived:
-            kind = TiledGrid if "tiles" in derived["grid"] else Grid
-            spec = replace(spec, grid=kind(**from_plain(derived["grid"])))
-        if "table" in derived:
-            spec = replace(spec, table=Table(**from_plain(derived["table"])))
-        if "sprites" in derived:
-            spec = replace(spec, sprites=Sprites(**from_plain(derived["sprites"])))
-        if "custom" in derived:
-            spec = replace(spec, custom_layout=CustomLayout(**derived["custom"]))
+        spec = replace(spec, state_layout=from_entry(derived) or spec.state_layout)
         if "symmetries" in derived:
             spec = replace(spec, symmetries=Symmetries(**from_plain(derived["symmetries"])))
     return spec
+
+
+def saved_layout(config: EnvConfig) -> Layout | None:
+    """Returns the layout in the description, if it has one."""
+    with reading_interface():
+        return from_entry(saved_interface(config).get(DERIVED, {}))
 
 
 def changed_warning(change: str) -> str:

@@ -16,9 +16,10 @@ from muzero.envs.interface import (
     saved_interface,
     with_interface,
 )
-from muzero.envs.sprites.spec import with_sprites
 from muzero.envs.states import ChanceRules
+from muzero.envs.tracked import TrackedEnv
 from muzero.host.extras import install_extra
+from muzero.layouts.registry import tracked_layout
 
 if TYPE_CHECKING:
     from muzero.envs.open_spiel.rules import OpenSpielRules
@@ -52,11 +53,9 @@ def make_env(config: EnvConfig, batch_size: int, *, pausable: bool = False) -> B
     """
     if batch_size < 1:
         raise ValueError(f"batch_size={batch_size} must be at least 1")
-    if config.has_sprites:
-        from muzero.envs.sprites.batched import SpriteEnv  # imports Numba, which is slow
-
+    if tracked_layout(config):
         spec = make_spec(config)
-        return SpriteEnv(make_screens(config, batch_size), spec)
+        return TrackedEnv(make_screens(config, batch_size), spec)
     module, class_name = _adapter(config)
     options = {"pausable": pausable} if isinstance(config, AtariConfig) else {}
     env: BatchedEnv = getattr(module, class_name)(config, batch_size, **options)
@@ -64,19 +63,32 @@ def make_env(config: EnvConfig, batch_size: int, *, pausable: bool = False) -> B
 
 
 def make_screens(config: EnvConfig, batch_size: int) -> BatchedEnv:
-    """Creates environments whose frames are the screens that `env.sprites` reads."""
+    """Creates environments whose frames are the screens that a tracker reads."""
     if isinstance(config, GymConfig):
-        return make_env(replace(config, sprites=False), batch_size)
+        return make_env(untracked(config), batch_size)
     from muzero.envs.atari_screens import AtariScreens
 
     assert isinstance(config, AtariConfig)
     return AtariScreens(config, batch_size)
 
 
+def untracked(config: AnyConfig) -> AnyConfig:
+    """Returns the settings under which an adapter's observations pass through no tracker."""
+    layout = tracked_layout(config)
+    changes: dict[str, Any] = {str(layout.env_setting): False} if layout else {}
+    return replace(config, **changes)
+
+
+def _tracked_spec(config: EnvConfig, module: Any) -> EnvSpec:
+    spec: EnvSpec = module.make_spec(config)
+    layout = tracked_layout(config)
+    return spec if layout is None else layout.tracked_spec(config, spec)
+
+
 def make_spec(config: EnvConfig) -> EnvSpec:
     """Returns the environment's spec without keeping it open. Raises as `make_env` does."""
     module, _ = _adapter(config)
-    return as_trained(config, with_sprites(config, module.make_spec(config)))
+    return as_trained(config, _tracked_spec(config, module))
 
 
 def why_seats(config: EnvConfig) -> str | None:
@@ -121,9 +133,7 @@ def describe_env(config: AnyConfig) -> AnyConfig:
         config = module.describe_env(config)
     if inherited:
         config = with_interface(config, **inherited, **{INHERITED: inherited})
-    return with_interface(
-        config, spec=describe_spec(config, with_sprites(config, module.make_spec(config)))
-    )
+    return with_interface(config, spec=describe_spec(config, _tracked_spec(config, module)))
 
 
 @overload

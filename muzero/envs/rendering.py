@@ -14,9 +14,9 @@ import numpy.typing as npt
 
 from muzero.config.environments import AtariConfig, EnvConfig, GymConfig
 from muzero.envs.base import BoolArray, EnvSpec, TimeStep
-from muzero.envs.sprites.drawing import LEGEND, draw_sprites
 from muzero.envs.states import State
 from muzero.envs.whole_games import whole_games
+from muzero.layouts.registry import tracked_layout
 
 Image = npt.NDArray[np.uint8]
 ATARI_FRAMES_PER_SECOND = 60
@@ -287,19 +287,17 @@ class ScreenStage:
         )
 
 
-class SpriteStage:
-    """Shows the observed screen with the sprites that the agent sees in it."""
-
-    remark = LEGEND
+class TrackedStage:
+    """Shows the observed screen with what the layout's tracker sees in it."""
 
     def __init__(self, config: EnvConfig, spec: EnvSpec) -> None:
-        from muzero.envs.sprites.tracker import SpriteTracker  # imports Numba, which is slow
-
-        assert isinstance(config, AtariConfig | GymConfig) and spec.sprites is not None
+        assert isinstance(config, AtariConfig | GymConfig) and spec.state_layout is not None
+        self._layout = spec.state_layout
+        self.remark = self._layout.legend
         self._screens: Stage = (
             GymStage(config, spec) if isinstance(config, GymConfig) else ScreenStage(config)
         )
-        self._tracker = SpriteTracker(spec.sprites)
+        self._tracker = self._layout.tracker()
         self.actions = self._screens.actions
         self.steps_per_second = self._screens.steps_per_second
 
@@ -322,13 +320,9 @@ class SpriteStage:
         self._screens.close()
 
     def _tracked(self, scene: Scene, action: int | None, *, draws: bool) -> Scene:
-        from muzero.envs.sprites.tracker import as_screens
-
-        screens = as_screens(scene.frame)
-        frame = self._tracker.see(screens, action)
-        return replace(
-            scene, frame=frame, picture=draw_sprites(screens[-1], frame) if draws else ""
-        )
+        frame = self._tracker.track(scene.frame, action)
+        picture = self._layout.annotate(scene.frame, frame) if draws else ""
+        return replace(scene, frame=frame, picture=picture)
 
 
 def _format_action(action: Any) -> str:
@@ -342,8 +336,8 @@ def _format_action(action: Any) -> str:
 
 def make_stage(config: EnvConfig, spec: EnvSpec) -> Stage:
     """Creates the rendering environment. Raises ValueError if that is not possible."""
-    if config.has_sprites:
-        return SpriteStage(config, spec)
+    if tracked_layout(config):
+        return TrackedStage(config, spec)
     if isinstance(config, GymConfig):
         return GymStage(config, spec)
     assert isinstance(config, AtariConfig), f"{config.kind} is played, not watched"

@@ -479,11 +479,9 @@ class Agent:
         noise = self._noise.draw(search.settings, legal)
         model = self._slots.model
         # Long episodes, searched in small batches, spend most of their time on the calls.
-        if (
-            isinstance(model, LocalModel)
-            and model.spec.sprites
-            and search.settings.kind == "gumbel"
-        ):
+        layout = model.spec.state_layout if isinstance(model, LocalModel) else None
+        if layout and layout.batched_roots and search.settings.kind == "gumbel":
+            assert isinstance(model, LocalModel)
             model = RootBatch(model, search.settings, root, legal, noise)
         output = run(search, model, root, legal, noise)
         output = self._noise.choose(search.settings, output, legal)

@@ -5,7 +5,7 @@ import math
 import time
 from collections.abc import Callable, Mapping
 from contextlib import closing
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import partial
 from typing import TYPE_CHECKING, Any, cast
 
@@ -14,7 +14,7 @@ import numpy.typing as npt
 
 from mcts.base import BoolArray, RootOutput
 from muzero.config.environments import GymConfig
-from muzero.envs.registry import describe_env, make_rules, make_spec
+from muzero.envs.registry import describe_env, make_rules, make_spec, untracked
 from muzero.envs.states import RunningEnv, start_key
 from muzero.evaluation.agent import Agent
 from muzero.evaluation.beam import LONGEST_EPISODE, BeamSearch
@@ -24,6 +24,7 @@ from muzero.evaluation.planned_episode import play_planned
 from muzero.evaluation.planning_agent import PlanningAgent
 from muzero.inference.local import LocalModel
 from muzero.inference.rules import NetworkRulesModel, model_input
+from muzero.layouts.registry import tracked_layout
 
 if TYPE_CHECKING:
     import gymnasium
@@ -104,11 +105,11 @@ def solve(
             return solve(agent, own, seconds=seconds, seed=seed, options=options, clock=clock)
     deadline = clock() + seconds
     translator = agent.translator
-    if config.sprites:  # the search steps and compares images
+    if tracked_layout(config):  # the search steps and compares images
         from muzero.evaluation.gym_translator import GymTranslator
 
         translator = GymTranslator(config)
-        config = describe_env(replace(config, sprites=False))
+        config = describe_env(untracked(config))
     assert translator is not None
     instance = Instance(seed, options)
     seen = translator.position(*instance.checked_reset(env))
@@ -172,13 +173,9 @@ def solve(
 
 
 def _predict(network: LocalModel, observation: npt.NDArray[Any], legal: BoolArray) -> RootOutput:
-    """Evaluates frames. Lines that reach one image are merged, so its sprites have no motion."""
-    if (sprites := network.spec.sprites) is not None:
-        from muzero.envs.sprites.tracker import SpriteTracker, as_screens  # imports Numba
-
-        observation = np.stack(
-            [SpriteTracker(sprites).see(as_screens(x), None) for x in observation]
-        )
+    """Evaluates frames. Lines that reach one image are merged, so a tracker sees no motion."""
+    if (layout := network.spec.state_layout) and layout.env_setting:
+        observation = np.stack([layout.tracker().track(each, None) for each in observation])
     return network.predict(model_input(network, observation, legal))
 
 

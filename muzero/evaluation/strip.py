@@ -13,10 +13,9 @@ import numpy as np
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.base import EnvSpec
 from muzero.envs.rendering import Scene, Stage, make_stage
-from muzero.envs.sprites.drawing import LEGEND, draw_paths
 from muzero.envs.stacking import FrameStack
 from muzero.evaluation.agent import BatchedAgent
-from muzero.evaluation.imagined_line import draw_line, grid_model, imagine_line, sprite_model
+from muzero.evaluation.imagined_line import draw_line, imagining_model, with_prediction
 from muzero.host.durable import replace_file
 from muzero.inference.local import LocalModel
 from muzero.metrics.png import png_url
@@ -66,11 +65,10 @@ def keep_strip(
                 title, choose = f"an episode of learner step {step}", _live(spec, agent)
             else:
                 choose = _recorded(spec, actions)
-            if spec.sprites is not None:
-                title += f". {LEGEND}"
+            if spec.state_layout and spec.state_layout.legend:
+                title += f". {spec.state_layout.legend}"
             stage = make_stage(config, spec)
-            model = getattr(agent, "model", None)
-            model = grid_model(model) or sprite_model(model)
+            model = imagining_model(getattr(agent, "model", None))
             positions = _play(stage, _stage_seed(config, seed), choose, len(actions), model)
         path.parent.mkdir(parents=True, exist_ok=True)
         # Write atomically, because the run's report reads this file.
@@ -142,11 +140,11 @@ def _play(
         if model is None or not (line := actions[:-1][number : number + IMAGINED_MOVES]):
             continue
         scene = scenes[number]
-        if model.spec.sprites is not None and not isinstance(scene.picture, str):
-            marked = draw_paths(scene.picture, imagine_line(model, scene.frame, line))
+        if not isinstance(scene.picture, str):
+            marked = with_prediction(model, scene.picture, scene.frame, line)
             position |= _picture(replace(scene, picture=marked))
-        else:
-            position["imagined"] = png_url(draw_line(model, frames[number:][: len(line) + 1], line))
+        if (imagined := draw_line(model, frames[number:][: len(line) + 1], line)) is not None:
+            position["imagined"] = png_url(imagined)
     return [*positions.values(), last]
 
 

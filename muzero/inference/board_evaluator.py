@@ -8,7 +8,7 @@ from torch import Tensor
 from muzero.accel.inference.board_tower import CompiledTower
 from muzero.accel.inference.toom_cook_tower import ToomCookTower, suits_transform
 from muzero.inference.evaluators import ModuleEvaluator
-from muzero.network.boards.network import BoardNetwork
+from muzero.layouts.board.network import BoardNetwork
 
 MIN_TRANSFORMED_BATCH = 4
 """Transformed kernels are up to 13 times as large, so loading them dominates smaller batches."""

@@ -31,7 +31,7 @@ class EntityRulesModel(NetworkRulesModel):
     def read_nodes(self, rows: NodeArray, nodes: NodeArray) -> FloatArray:
         """Returns the states `[n, S]`, which are also the start of the learned model's latents."""
         spec = self.rules.spec
-        entities = spec.grid or spec.table
+        entities = spec.entities
         assert entities is not None and self._stacks is not None
         return entities.states(self._stacks[rows, nodes], spec.layout).astype(np.float32)
 

@@ -9,7 +9,7 @@ from muzero.accel.grids.modules import KernelGridTower, KernelGridTransition
 from muzero.accel.interface import Answer, Rows
 from muzero.accel.training.apply import TrainingKernels
 from muzero.inference.evaluators import ModuleEvaluator
-from muzero.network.grids.network import GridNetwork
+from muzero.layouts.grid.network import GridNetwork
 
 
 class GridEvaluator(ModuleEvaluator):

@@ -4,7 +4,7 @@ Shapes: `B` batch size, `*O` observation shape.
 """
 
 import logging
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import Any
 
 import numpy as np
@@ -13,39 +13,22 @@ import torch
 from torch import Tensor
 
 from mcts.base import ROOT_INDEX, FloatArray, ModelOutput, RootOutput, Selection
-from muzero.accel.action_values.network import has_fused_form
 from muzero.accel.cuda_graph import ChanceGraphEvaluator, GraphEvaluator
-from muzero.accel.inference.mlp import FusedMLP
-from muzero.accel.inference.resnet import FusedResNet, is_fusable
 from muzero.accel.interface import Answer, Evaluator, Rows, RowsOfActions
 from muzero.accel.out_of_memory import SEARCH_ADVICE, explain_out_of_memory
 from muzero.accel.standard_layers import has_builtin_layers
-from muzero.frozen.compiled import FusedStochasticMLP
-from muzero.frozen.networks.chance_mlp import StochasticMLP
-from muzero.inference.action_value_evaluator import ActionValueEvaluator
 from muzero.inference.base import NetworkModel, NodeArray, check_sizes
-from muzero.inference.board_evaluator import BoardEvaluator
+from muzero.inference.compiled import COMPILED_MLPS, compiled_evaluator
 from muzero.inference.evaluators import ModuleEvaluator, StochasticEvaluator
-from muzero.inference.grid_evaluator import GridEvaluator
 from muzero.inference.precision import bfloat16_unit
 from muzero.network.base import MuZeroNetwork
-from muzero.network.boards.network import BoardNetwork
 from muzero.network.chance import StochasticNetwork
 from muzero.network.changes.scalar import ScalarNetwork, trust_of
-from muzero.network.grids.network import GridNetwork
-from muzero.network.mlp import MLPNetwork
-from muzero.network.resnet import ResNetNetwork
 
 _logger = logging.getLogger(__name__)
 
 MAX_CPU_PARAMETERS = 1_000_000
 """Size of the largest MLP that `search.device=auto` keeps on the CPU."""
-
-_COMPILED_MLPS: dict[type, Callable[..., Evaluator]] = {
-    MLPNetwork: FusedMLP,
-    StochasticMLP: FusedStochasticMLP,
-}
-"""By exact type: the kernels read the layers directly and would bypass a subclass's methods."""
 
 
 class LocalModel(NetworkModel):
@@ -218,7 +201,7 @@ def make_evaluator(
     if device.type == "cpu" and backend == "auto":
         unit = bfloat16_unit() if bfloat16 else "float32"
         if unit is not None:
-            compiled = _compiled(network, batch_size, bfloat16, num_threads)
+            compiled = compiled_evaluator(network, batch_size, bfloat16, num_threads)
         if bfloat16:
             _logger.info("search.bfloat16: %s", _describe_bfloat16(unit, compiled is not None))
     uses_graphs = device.type == "cuda" and cuda_graph
@@ -243,36 +226,12 @@ def choose_search_device(
     Every simulation on a GPU costs a round trip, in which the compiled CPU kernels would have
     finished a small MLP.
     """
-    is_mlp = type(network) in _COMPILED_MLPS
+    is_mlp = type(network) in COMPILED_MLPS
     is_compiled = backend == "auto" and is_mlp and has_builtin_layers(network)
     prefers_cpu = is_compiled and network.num_parameters() <= MAX_CPU_PARAMETERS
     if setting == "cpu" or (setting == "auto" and prefers_cpu):
         return torch.device("cpu")
     return learner_device
-
-
-def _compiled(
-    network: MuZeroNetwork, batch_size: int, bfloat16: bool, num_threads: int
-) -> Evaluator | None:
-    """Return a compiled evaluator for the network, or None if it is not supported."""
-    options: dict[str, Any] = {
-        "batch_size": batch_size,
-        "bfloat16": bfloat16,
-        "num_threads": num_threads,
-    }
-    if type(network) is GridNetwork and not bfloat16:
-        return GridEvaluator(network)
-    if has_fused_form(network) and not bfloat16:
-        return ActionValueEvaluator(network)
-    if not has_builtin_layers(network):
-        return None
-    if type(network) in _COMPILED_MLPS:
-        return _COMPILED_MLPS[type(network)](network, **options)
-    if type(network) is ResNetNetwork and is_fusable(network):
-        return FusedResNet(network, **options)
-    if type(network) is BoardNetwork and network.tower.towers.norm != "group":
-        return BoardEvaluator(network, **options)
-    return None
 
 
 def _describe_bfloat16(unit: str | None, is_compiled: bool) -> str:

@@ -88,9 +88,9 @@ class RevisitCost:
     def remember(self, frames: Sequence[npt.NDArray[Any]]) -> Keys:
         """Returns the memory `[1, H]` of an episode whose earlier frames are `frames`."""
         spec, memory = self._model.spec, no_memories(1)
-        assert spec.grid is not None
+        assert spec.entities is not None
         if frames := frames[-MEMORY:]:
-            states = spec.grid.states(np.stack(frames), getattr(spec, "layout", None))
+            states = spec.entities.states(np.stack(frames), getattr(spec, "layout", None))
             memory[0, -len(frames) :] = self._keys.of(states.astype(np.float32))
         return memory
 
@@ -124,6 +124,6 @@ def make_revisit_cost(
     """
     if not cost or settings is None or not isinstance(model, EntityModel):
         return None
-    if model.spec.grid is None:
+    if model.spec.entities is None or not model.spec.entities.has_binary_states:
         return None
     return RevisitCost(model, cost, settings.num_simulations + 1, idle_reward)

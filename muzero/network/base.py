@@ -13,18 +13,14 @@ import torch
 from torch import Tensor, nn
 
 from muzero.envs.actions import PLAIN, ActionSpec
-from muzero.envs.sprites.table import Sprites
 from muzero.envs.symmetry import Symmetries
-from muzero.envs.task.board import Board
-from muzero.envs.task.counts import Counts
-from muzero.envs.task.custom import CustomLayout
-from muzero.envs.task.grid import Grid
-from muzero.envs.task.table import Table
+from muzero.layouts.base import Layout
+from muzero.layouts.released import with_released_fields
 from muzero.network.auxiliary import SimSiam
 from muzero.network.layers import ConvNorm, halve_gradient
 from muzero.network.support import Support
 
-BUILTIN_PACKAGES = ("muzero.network.", "muzero.frozen.networks.")
+BUILTIN_PACKAGES = ("muzero.network.", "muzero.layouts.", "muzero.frozen.networks.")
 """Prefixes of the modules that define the built-in networks and their layers."""
 LEAST_LEGAL_LOGIT = -1.0
 """Moves with a lower logit count as illegal. An untrained network, with 0, allows all moves."""
@@ -32,6 +28,7 @@ ILLEGAL_PENALTY = 100.0
 """Subtracted from the policy logits of those moves, so that Q-values cannot outweigh it."""
 
 
+@with_released_fields
 @dataclass(frozen=True, slots=True, kw_only=True)
 class NetworkSpec:
     """The properties of an environment that determine a network's inputs and outputs."""
@@ -56,18 +53,8 @@ class NetworkSpec:
     """Whether the frames between a move and its chance outcome are stored (`env.afterstates`)."""
     symmetries: Symmetries | None = field(default=None, compare=False, repr=False)
     """Board symmetries that leave the game unchanged; None if none are known."""
-    board: Board | None = field(default=None, compare=False, repr=False)
-    """The planes and action layout of a board game, for `network.transition=changes`."""
-    counts: Counts | None = field(default=None, compare=False, repr=False)
-    """What that transition needs in a game without a board."""
-    grid: Grid | None = field(default=None, compare=False, repr=False)
-    """What it needs on a single-player grid."""
-    table: Table | None = field(default=None, compare=False, repr=False)
-    """Likewise, for a single-player task with a row for each entity."""
-    sprites: Sprites | None = field(default=None, compare=False, repr=False)
-    """Likewise, for a screen of flat colours."""
-    custom_layout: CustomLayout | None = field(default=None, compare=False, repr=False)
-    """Likewise, for the layout of a custom network."""
+    state_layout: Layout | None = field(default=None, compare=False, repr=False)
+    """How `network.transition=changes` reads an observation."""
     is_binary: bool = False
     """Whether all entries of an observation are 0 or 1."""
     discount: float = 1.0
@@ -86,9 +73,10 @@ class NetworkSpec:
     """Lowest and highest return, in training units. Supports without a set range fit them."""
 
     @property
-    def entities(self) -> Grid | Table | Sprites | CustomLayout | None:
-        """The cells or rows of a single-player task, if its network reads them."""
-        return self.grid or self.table or self.sprites or self.custom_layout
+    def entities(self) -> Layout | None:
+        """The `state_layout` of a single-player task."""
+        layout = self.state_layout
+        return layout if layout is not None and layout.num_players == 1 else None
 
 
 class NetworkOutput(NamedTuple):
@@ -202,6 +190,11 @@ class MuZeroNetwork(nn.Module, ABC):
     @property
     def projected_shape(self) -> tuple[int, ...]:
         """Shape of the part of a latent state that `project` reads."""
+        return self.latent_shape
+
+    @property
+    def feature_shape(self) -> tuple[int, ...]:
+        """Shape of the features that an unroll offers to auxiliary losses."""
         return self.latent_shape
 
     def project(self, latent: Tensor, with_predictor: bool) -> Tensor:

@@ -2,9 +2,13 @@
 
 import inspect
 from copy import deepcopy
+from dataclasses import replace
 
 from muzero.config.networks import CustomNetworkConfig, NetworkConfig
+from muzero.envs.base import EnvSpec
 from muzero.envs.named_objects import load_named
+from muzero.layouts.base import Layout
+from muzero.layouts.custom import CustomLayout
 from muzero.network.base import MuZeroNetwork, NetworkSpec
 from muzero.network.chance import StochasticNetwork
 from muzero.network.changes.scalar import ScalarNetwork
@@ -24,6 +28,9 @@ def build(
     """
     setting = f"network.target={config.target}"
     target = load_named(config.target, "network.target")
+    supports = {"value_support": value_support, "reward_support": reward_support}
+    if layout_class(config) is not None:
+        return _of_layout(config, spec, supports)
     if not (isinstance(target, type) and issubclass(target, MuZeroNetwork)):
         raise ValueError(
             f"{setting} must be a subclass of muzero.network.MuZeroNetwork; "
@@ -38,7 +45,6 @@ def build(
         )
     if inspect.isabstract(target):
         raise ValueError(f"{setting} must define {', '.join(sorted(target.__abstractmethods__))}")
-    supports = {"value_support": value_support, "reward_support": reward_support}
     signature = inspect.signature(target.__init__)
     try:
         signature.bind(None, spec, **supports, **config.kwargs)
@@ -65,7 +71,42 @@ def is_layout(config: NetworkConfig) -> bool:
     if not isinstance(config, CustomNetworkConfig):
         return False
     target = load_named(config.target, "network.target")
-    return isinstance(target, type) and issubclass(target, ScalarNetwork)
+    return isinstance(target, type) and issubclass(target, ScalarNetwork | Layout)
+
+
+def layout_class(config: NetworkConfig) -> type[Layout] | None:
+    """Returns the user's `Layout` that `network.target` names, if it names one."""
+    if not isinstance(config, CustomNetworkConfig):
+        return None
+    target = load_named(config.target, "network.target")
+    return target if isinstance(target, type) and issubclass(target, Layout) else None
+
+
+def with_user_layout(spec: EnvSpec, config: NetworkConfig) -> EnvSpec:
+    """Replaces the saved fields of a user's layout by an instance of its class."""
+    saved = spec.state_layout
+    if not isinstance(saved, CustomLayout) or saved.fields is None:
+        return spec
+    layout = layout_class(config)
+    return spec if layout is None else replace(spec, state_layout=layout.from_plain(saved.fields))
+
+
+def _of_layout(
+    config: CustomNetworkConfig, spec: NetworkSpec, supports: dict[str, Support]
+) -> ScalarNetwork:
+    layout = spec.entities
+    if layout is None or not config.has_entities:
+        raise ValueError(
+            f"network.target={config.target} is a layout, which needs algorithm=muzero and "
+            "network.transition=changes, for one player"
+        )
+    network = layout.build(config, spec, **supports)
+    if not isinstance(network, ScalarNetwork) or network.state_size != layout.size:
+        raise ValueError(
+            f"network.target={config.target}: build must return a muzero.network.ScalarNetwork "
+            f"whose state_size is the layout's size, {layout.size}"
+        )
+    return network
 
 
 def build_encoder(

@@ -7,16 +7,13 @@ from typing import Any
 from muzero.config.legacy import transition_of
 from muzero.config.networks import MLPConfig, NetworkConfig
 from muzero.frozen.networks import board_model, chance_mlp, chance_resnet, frame_model, value_prefix
+from muzero.layouts.base import Layout
+from muzero.layouts.registry import built_in_layouts
 from muzero.network import custom, encoder, mlp, resnet, seats
 from muzero.network.action_values import network as action_values
 from muzero.network.base import MuZeroNetwork, NetworkSpec
-from muzero.network.boards import counts
-from muzero.network.boards import network as boards
 from muzero.network.encoders.choice import choose_encoder, is_packed
 from muzero.network.encoders.images import IMAGE_ENCODERS
-from muzero.network.grids import network as grids
-from muzero.network.sprites import network as sprites
-from muzero.network.tables import network as tables
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,6 +64,17 @@ class Model:
     """Yields a message for each further requirement of the class that is not met."""
 
 
+def _of_layout(layout: type[Layout]) -> Model:
+    assert layout.model is not None
+    name, backbone, encoder, reads_parts = layout.model
+
+    def build(config: NetworkConfig, spec: NetworkSpec, **supports: Any) -> MuZeroNetwork:
+        return layout.of(spec).build(config, spec, **supports)
+
+    options = (PARTS,) if reads_parts else ()
+    return Model(name, backbone, "changes", (encoder,), build, options, layout.network_problems)
+
+
 _ALL = ("flat", *IMAGE_ENCODERS)
 
 MODELS = (
@@ -84,7 +92,6 @@ MODELS = (
     Model("SeatNetwork", "mlp", "latent", ("flat",), seats.build, (SEATS,)),
     Model("StochasticMLP", "mlp", "codes", ("flat",), chance_mlp.build),
     Model("FrameModel", "mlp", "frames", ("flat",), frame_model.build, (), frame_model.problems),
-    Model("CountNetwork", "mlp", "changes", ("flat",), counts.build, (), counts.problems),
     Model("ResNetNetwork", "resnet", "latent", ("conv",), resnet.build),
     Model(
         "ValuePrefixResNet",
@@ -97,10 +104,7 @@ MODELS = (
     ),
     Model("StochasticResNet", "resnet", "codes", ("conv",), chance_resnet.build),
     Model("BoardModel", "resnet", "frames", ("conv",), board_model.build, (), board_model.problems),
-    Model("BoardNetwork", "resnet", "changes", ("conv",), boards.build, (), boards.problems),
-    Model("GridNetwork", "resnet", "changes", ("grid",), grids.build, (PARTS,), grids.problems),
-    Model("TableNetwork", "table", "changes", ("auto",), tables.build, (PARTS,), tables.problems),
-    Model("SpriteNetwork", "sprites", "changes", ("auto",), sprites.build, (), sprites.problems),
+    *map(_of_layout, built_in_layouts()),
     Model("network.target", "custom", "latent", ("auto",), custom.build, (PARTS,)),
     Model("network.target", "custom", "changes", ("auto",), custom.build, (PARTS,)),
     Model(

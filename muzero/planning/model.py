@@ -1,4 +1,4 @@
-"""The learned model of a grid, on states that are packed into words.
+"""The learned model of a binary layout, on states that are packed into words.
 
 Shapes: `n` states, `S` bits and `W` words of a state, `*O` observation shape.
 """
@@ -42,10 +42,14 @@ class PackedModel:
     """
 
     def __init__(self, model: LearnedModel, idle_reward: float | None) -> None:
-        assert model.spec.grid is not None
+        layout = model.spec.entities
+        if layout is None or not layout.has_binary_states:
+            raise ValueError(
+                "a graph search needs a layout with binary states; set graph_simulations to 0"
+            )
         self.network = model
-        self.grid = model.spec.grid
-        self.num_words = -(-self.grid.size // WORD_BITS)
+        self.layout = layout
+        self.num_words = -(-self.layout.size // WORD_BITS)
         self.idle_value = idle_value(idle_reward, model.discount)
         can_wait = idle_reward is not None and model.discount < 1.0
         self.settings = GraphSettings(
@@ -67,7 +71,9 @@ class PackedModel:
 
     def observe(self, observation: npt.NDArray[Any]) -> States:
         """Returns the states `[n, W]` of observations `[n, *O]`."""
-        return self.pack(self.grid.states(observation, getattr(self.network.spec, "layout", None)))
+        return self.pack(
+            self.layout.states(observation, getattr(self.network.spec, "layout", None))
+        )
 
     def pack(self, bits: BoolArray) -> States:
         """Converts `[n, S]` to `[n, W]`."""
@@ -78,7 +84,7 @@ class PackedModel:
 
     def unpack(self, states: States) -> BoolArray:
         """Reverses `pack`."""
-        return np.unpackbits(states.view(np.uint8), axis=1, count=self.grid.size).view(np.bool_)
+        return np.unpackbits(states.view(np.uint8), axis=1, count=self.layout.size).view(np.bool_)
 
     def step(self, state: States, action: IntArray) -> Successors:
         """Evaluates any number of edges."""
@@ -105,5 +111,5 @@ class PackedModel:
         logits = output.prior_logits
         legal = logits > logits.max(1, keepdims=True) - ILLEGAL_PENALTY / 2
 
-        bits = model.read_nodes(rows, children)[:, : self.grid.size] > 0.5
+        bits = model.read_nodes(rows, children)[:, : self.layout.size] > 0.5
         return Successors(self.pack(bits), reward, discount, value, legal)

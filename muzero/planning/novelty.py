@@ -32,12 +32,13 @@ class Situations:
         num_actions = model.network.spec.num_actions
         self.counts = np.zeros((NUM_COUNTS // num_actions, num_actions), np.uint8)
         """`[K, A]`."""
-        self.context_planes = np.ones(model.grid.num_planes, np.bool_)
+        planes, features = self._split(np.zeros((1, model.num_words), np.uint64))
+        self.context_planes = np.ones(planes.shape[3], np.bool_)
         """The planes whose presence anywhere in the grid is part of a situation."""
         rng = np.random.default_rng(0)
         # Small enough that their sums are exact in float64.
-        self._of_planes = rng.integers(2**36, size=(model.grid.num_planes, 4)) * 1.0
-        self._of_features = rng.integers(2**36, size=model.grid.num_features) * 1.0
+        self._of_planes = rng.integers(2**36, size=(planes.shape[3], 4)) * 1.0
+        self._of_features = rng.integers(2**36, size=features.shape[1]) * 1.0
 
     def add(self, states: States, actions: IntArray) -> None:
         """Counts `n` real moves. Those of the first call are taken as the starts of levels."""
@@ -55,9 +56,7 @@ class Situations:
 
     def _split(self, states: States) -> tuple[BoolArray, BoolArray]:
         """Returns the planes `[n, H, W, P]` and the features."""
-        grid = self._model.grid
-        planes, features = np.split(self._model.unpack(states), [grid.size - grid.num_features], 1)
-        return planes.reshape(len(states), grid.height, grid.width, grid.num_planes), features
+        return self._model.layout.split(self._model.unpack(states))
 
     def _of(self, states: States) -> npt.NDArray[np.int64]:
         """Returns the situations of each state, one for each pair of adjacent cells."""

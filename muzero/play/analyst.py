@@ -22,10 +22,9 @@ from muzero.checkpoint import CheckpointError, CheckpointManager
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.numbering import UNCHANGED
 from muzero.envs.rendering import Image
-from muzero.envs.sprites.drawing import draw_paths
 from muzero.envs.states import State
 from muzero.envs.task.loops import Keys
-from muzero.evaluation.imagined_line import draw_line, grid_model, imagine_line, sprite_model
+from muzero.evaluation.imagined_line import draw_line, imagining_model, with_prediction
 from muzero.evaluation.noise import ChoiceNoise
 from muzero.evaluation.players import AgentPlayer
 from muzero.evaluation.repeats import move_keys, with_repeat_cost
@@ -311,8 +310,8 @@ class Analyst:
     def imagine(
         self, frames: Sequence[npt.NDArray[Any]], actions: Sequence[int], step: int
     ) -> Image | None:
-        """Return the result of `draw_line`, or None if the run has no model of a grid."""
-        if (model := grid_model(self._unroller)) is None:
+        """Return the result of `draw_line`, or None if the run's layout has no picture."""
+        if (model := imagining_model(self._unroller)) is None:
             return None
         with self._exclusive():
             self._load(step)
@@ -322,11 +321,11 @@ class Analyst:
         self, picture: Image, frame: npt.NDArray[Any], actions: Sequence[int], step: int
     ) -> Image:
         """Return the screen of `frame` with the predicted paths of its sprites, if it has any."""
-        if (model := sprite_model(self._unroller)) is None:
+        if (model := imagining_model(self._unroller)) is None:
             return picture
         with self._exclusive():
             self._load(step)
-            return draw_paths(picture, imagine_line(model, frame, actions))
+            return with_prediction(model, picture, frame, actions)
 
     def _board_player(self) -> AgentPlayer:
         assert self._player is not None, "only OpenSpiel's games have states"

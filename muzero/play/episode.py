@@ -207,9 +207,12 @@ class Episode(Versioned):
         self._stack.reset_rows(np.ones(1, np.bool_), self.scene.frame[None])
         self.analysis, self.actions, self.values = None, [], []
         self.scores = [0.0] * len(self.scores)
-        has_grid = self.analyst.builder.spec.grid is not None
-        self._frames, self._imagined = [self.scene.frame.copy()] * has_grid, None
-        counts_moves = self.analyst.builder.config.search.revisit_cost and not has_grid
+        layout = self.analyst.builder.spec.entities
+        self._frames = [self.scene.frame.copy()] if layout else []
+        self._imagined = None
+        counts_moves = self.analyst.builder.config.search.revisit_cost and not (
+            layout and layout.has_binary_states
+        )
         self._moves = no_memories(1) if counts_moves else None
 
     def _imagine(self, analysis: Analysis) -> str | None:

@@ -10,10 +10,7 @@ from typing import Any
 import numpy as np
 import numpy.typing as npt
 
-from muzero.envs.sprites.table import Sprites
-from muzero.envs.task.custom import CustomLayout
-from muzero.envs.task.grid import Grid
-from muzero.envs.task.table import Table
+from muzero.layouts.base import Layout
 
 Records = npt.NDArray[np.void]
 
@@ -23,13 +20,11 @@ _FIRST_FIELDS = ("state", "legal", "policy", "value", "weight")
 """The fields of a checkpoint that does not list them."""
 
 
-def imagined_dtype(
-    entities: Grid | Table | Sprites | CustomLayout, num_actions: int
-) -> np.dtype[np.void]:
+def imagined_dtype(entities: Layout, num_actions: int) -> np.dtype[np.void]:
     """Returns the record of one position: its state, legal actions and targets."""
     return np.dtype(
         [
-            ("state", np.bool_ if isinstance(entities, Grid) else np.float32, (entities.size,)),
+            ("state", np.bool_ if entities.has_binary_states else np.float32, (entities.size,)),
             ("legal", np.bool_, (num_actions,)),
             ("policy", np.float32, (num_actions,)),
             ("value", np.float32),

@@ -15,6 +15,7 @@ from muzero.envs.resizing import with_current_size
 from muzero.evaluation.agent import Agent
 from muzero.evaluation.choice import Frames
 from muzero.evaluation.players import AgentPlayer, StatesTranslator
+from muzero.layouts.registry import tracked_layout
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.devices import choose_device
 from muzero.runtime.best_episode import best_episode
@@ -182,11 +183,11 @@ def make_agent(
 def add_translator(builder: Builder, agent: Agent) -> None:
     """Lets an agent that searches take its environment's own observations."""
     config = builder.config
-    if config.env.has_sprites:
-        from muzero.evaluation.sprite_translator import SpriteTranslator  # needs Gymnasium
+    if tracked_layout(config.env):
+        from muzero.evaluation.tracking_translator import TrackingTranslator  # needs Gymnasium
 
-        agent.translator = sprites = SpriteTranslator(config.env, builder.spec)
-        agent.histories = sprites.histories
+        agent.translator = tracking = TrackingTranslator(config.env, builder.spec)
+        agent.histories = tracking.histories
     elif isinstance(config.env, GymConfig):
         from muzero.evaluation.gym_translator import GymTranslator  # other games need no Gymnasium
 

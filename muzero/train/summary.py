@@ -19,10 +19,8 @@ def summary(builder: Builder, network: MuZeroNetwork) -> dict[str, str]:
     spec = builder.spec
     actions = spec.actions.described(spec.num_actions)
     lines = {"task": f"{spec.name}: {actions}, observation {list(spec.observation_shape)}"}
-    if entities := spec.grid or spec.table or spec.sprites:
-        lines["layout"] = entities.summary
-    elif spec.board is not None:
-        lines["layout"] = f"a board of {spec.board.height}x{spec.board.width} squares"
+    if spec.state_layout is not None:
+        lines["layout"] = spec.state_layout.summary
     lines["algorithm"] = _algorithm(config)
     if fallbacks := saved_interface(config.env).get(FALLBACKS):
         lines["fallback"] = f"\n{'fallback:':<{_LABEL_WIDTH}}".join(fallbacks)

@@ -6,7 +6,7 @@ import numpy as np
 
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
-from muzero.envs.task.custom import CustomLayout
+from muzero.layouts.custom import CustomLayout
 from muzero.replay.batch import Batch
 from muzero.replay.imagined import imagined_dtype
 from muzero.replay.recorder import Recorder
@@ -38,7 +38,7 @@ class NumberedWork:
             frame_shape=(1,),
             frame_dtype=np.dtype(np.float32),
             num_actions=1,
-            custom_layout=LAYOUT,
+            state_layout=LAYOUT,
         )
         self._selfplay = config.selfplay
         self._game_length = game_length

@@ -10,10 +10,10 @@ import torch
 from mcts.base import Selection
 from muzero.accel.grids import tower
 from muzero.accel.training.apply import TrainingKernels
-from muzero.envs.task.grid import Grid
 from muzero.inference import LocalModel
+from muzero.layouts.grid.layout import Grid
+from muzero.layouts.grid.network import GridNetwork
 from muzero.network import NetworkSpec, Support
-from muzero.network.grids.network import GridNetwork
 
 BATCH = 5
 CASES = {

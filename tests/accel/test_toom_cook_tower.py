@@ -4,8 +4,8 @@ import pytest
 import torch
 
 from muzero.accel.inference.toom_cook_tower import ToomCookTower, suits_transform
+from muzero.layouts.board.network import Tower
 from muzero.network import NetworkSpec
-from muzero.network.boards.network import Tower
 from muzero.network.towers import Towers
 
 

@@ -41,7 +41,7 @@ OTHER_CLASSES = {
         ("AtariEnv", "AtariScreens"),
         "it runs only the ROMs of ale-py, so it cannot present the task",
     ),
-    "SpriteEnv": "it only converts the screens of another adapter",
+    "TrackedEnv": "it only converts the screens of another adapter",
     "SeatBatch": "it only batches the games of the adapters with seats",
     **dict.fromkeys(
         ("AtariGame", "FirstOfBatch", "GameEnv", "SeatEnv"),

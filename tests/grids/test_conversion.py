@@ -6,7 +6,7 @@ import pytest
 import muzero
 from muzero.envs.registry import make_env
 from muzero.envs.task.conversion import ConversionCheck
-from muzero.envs.task.planes import split_levels
+from muzero.layouts.board.planes import split_levels
 from tests.grids.games import SPRITES, TASK, Walk, draw
 from tests.tables.tasks import TOUR
 from tests.train.test_boards import MANCALA, TIC_TAC_TOE, builder

@@ -4,7 +4,8 @@ import numpy as np
 import pytest
 
 from muzero.envs.layout import FrameLayout, ObservationPart
-from muzero.envs.task.grid import find_grid, grid_channels
+from muzero.layouts.grid.detection import find_grid
+from muzero.layouts.grid.layout import grid_channels
 
 
 def described(frames, layout=None, actions=None, after=None, num_actions=2):

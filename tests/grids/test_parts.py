@@ -7,15 +7,15 @@ import torch
 from mcts import Search, SearchSettings
 from muzero.config.learner import LearnerConfig
 from muzero.config.replay import ReanalyzeConfig
-from muzero.envs.task.grid import Grid
 from muzero.evaluation import Agent
-from muzero.evaluation.imagined_line import MISMATCH, draw_line
+from muzero.evaluation.imagined_line import draw_line
 from muzero.inference import LocalModel
+from muzero.layouts.grid.layout import ERROR_COLOR, Grid
+from muzero.layouts.grid.network import GridNetwork
+from muzero.layouts.grid.transition import Flips
 from muzero.learner.muon import orthogonalize
 from muzero.learner.optimizer import make_optimizer
 from muzero.network import NetworkSpec, Support
-from muzero.network.grids.network import GridNetwork
-from muzero.network.grids.transition import Flips
 from muzero.replay.imagined import ImaginedPool, imagined_dtype
 from reanalyze.imagine import Imagination
 from reanalyze.leases import Roots
@@ -125,7 +125,7 @@ def test_automatic_cost_gives_up_at_most_half_of_the_value_above_idling(value, i
 
 def test_the_picture_marks_only_cells_that_the_model_got_wrong():
     def num_marked(frames):
-        return (draw_line(exact_model(1), frames, [1, 1]) == MISMATCH).all(2).sum()
+        return (draw_line(exact_model(1), frames, [1, 1]) == ERROR_COLOR).all(2).sum()
 
     assert num_marked(list(FRAMES[:3])) == 0 < num_marked(list(FRAMES[[0, 1, 3]]))
 

@@ -4,9 +4,9 @@ import numpy as np
 import pytest
 import torch
 
-from muzero.envs.task.board import from_plain, to_plain
-from muzero.envs.task.tiles import TiledGrid, find_tiled_grid, tile_sides
-from muzero.network.grids.layers import TileCodes
+from muzero.layouts.grid.layers import TileCodes
+from muzero.layouts.grid.tiles import TiledGrid, find_tiled_grid, tile_sides
+from muzero.layouts.plain import from_plain, to_plain
 from tests.grids.games import draw
 
 RNG = np.random.default_rng(0)

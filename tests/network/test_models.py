@@ -9,15 +9,17 @@ import pytest
 import torch
 
 from muzero.config.compose import compose
+from muzero.config.environments import OpenSpielConfig
 from muzero.config.limits import choices_of
 from muzero.config.networks import MLPConfig, NetworkConfig, ResNetConfig
 from muzero.envs.layout import FrameLayout, ObservationPart
-from muzero.envs.task.grid import find_grid
+from muzero.layouts.grid.detection import find_grid
 from muzero.network import NetworkSpec, StructuredSpec, make_network
 from muzero.network.checks import network_problems
 from muzero.network.encoders.choice import choose_encoder, suited_encoder
 from muzero.network.encoders.observation import make_encoder
 from muzero.network.models import MODELS, Choice, num_chance_codes, unsupported
+from tests.envs.task.detected import detected
 from tests.envs.task.test_derive import of_game
 
 ENCODERS, TRANSITIONS = (
@@ -53,16 +55,19 @@ def test_table_covers_the_choices_of_the_settings():
 @pytest.mark.parametrize("backbone", [MLPConfig, ResNetConfig])
 def test_every_combination_builds_its_class_or_gets_advice_that_works(backbone):
     extra = {"value_prefix_size": 4} if backbone is ResNetConfig else {"action_values": True}
-    built, derived = set(), {"board": of_game("tic_tac_toe").board, "counts": of_game("nim").counts}
+    built = set()
+    nim = detected(OpenSpielConfig(game="nim", name="nim"), "counts")
+    layouts = {"BoardNetwork": of_game("tic_tac_toe").found, "CountNetwork": nim.found}
     frames = np.eye(18)
-    derived["grid"] = find_grid(
+    layouts["GridNetwork"] = find_grid(
         np.arange(18).reshape(2, 3, 3), frames, np.zeros(18, int), frames, 9
     )
     for encoder, transition, options in product(ENCODERS, TRANSITIONS, ({}, extra)):
         config = backbone(encoder=encoder, transition=transition, **options, **SMALL)
-        spec = replace(BOARD, shows_afterstates=not config.has_action_values, **derived)
+        spec = replace(BOARD, shows_afterstates=not config.has_action_values)
         choice = Choice.of(config, spec)
         if choice.model is not None:
+            spec = replace(spec, state_layout=layouts.get(choice.model.name))
             network = make_network(config, spec, 0)
             assert type(network).__name__ == choice.model.name
             assert num_chance_codes(config, spec) == getattr(network, "num_chance_codes", 0)

@@ -5,8 +5,8 @@ import numpy as np
 import torch
 from gymnasium import spaces
 
-from muzero.network.grids.network import GridPrediction
-from muzero.network.grids.transition import Flips, GridTransition
+from muzero.layouts.grid.network import GridPrediction
+from muzero.layouts.grid.transition import Flips, GridTransition
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.players import make_agent
 from tests.grids.games import MOVES

@@ -7,7 +7,7 @@ import pytest
 
 import muzero
 from muzero.config.store import load_config
-from muzero.envs.sprites.tracker import SpriteTracker
+from muzero.layouts.sprites.tracker import SpriteTracker
 from tests.train.layouts import LAYOUTS
 
 onnxruntime = pytest.importorskip("onnxruntime")

@@ -4,7 +4,7 @@ import pytest
 
 from muzero.config.algorithms import algorithm_of
 from muzero.config.environments import GymConfig
-from muzero.envs.task.sprites import find_sprites
+from muzero.layouts.sprites.detection import find_sprites
 from tests.sprites.games import TASK
 from tests.train import layouts
 from tests.train.test_algorithm import adapted

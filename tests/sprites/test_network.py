@@ -5,9 +5,9 @@ import pytest
 import torch
 
 from muzero.config.networks import SpritesConfig
-from muzero.envs.sprites import table
-from muzero.envs.sprites.table import FRAME_SIZE, split_frames
-from muzero.envs.sprites.tracker import SpriteTracker
+from muzero.layouts.sprites import table
+from muzero.layouts.sprites.table import FRAME_SIZE, split_frames
+from muzero.layouts.sprites.tracker import SpriteTracker
 from muzero.network.base import NetworkSpec
 from muzero.network.factory import make_network
 from muzero.network.transition import Outcome

@@ -14,8 +14,8 @@ import muzero
 from muzero.config.store import load_config
 from muzero.envs.gym.batched import episode_seed
 from muzero.envs.registry import make_env, make_spec
-from muzero.envs.sprites.drawing import AVATAR, MOVING, PATH
-from muzero.envs.sprites.tracker import SpriteTracker
+from muzero.layouts.sprites.drawing import AVATAR, MOVING, PATH
+from muzero.layouts.sprites.tracker import SpriteTracker
 from muzero.play.analyst import Analyst
 from muzero.play.episode import Episode
 from muzero.runtime.assembly.components import Builder

@@ -6,10 +6,11 @@ import numpy as np
 import pytest
 from scipy import ndimage
 
-from muzero.envs.sprites import table
-from muzero.envs.sprites.regions import MOST_REGIONS, find_regions, pack_colours
-from muzero.envs.sprites.table import Sprites, split_frames
-from muzero.envs.sprites.tracker import SpriteTracker
+from muzero.layouts.sprites import table
+from muzero.layouts.sprites.layout import Sprites
+from muzero.layouts.sprites.regions import MOST_REGIONS, find_regions, pack_colours
+from muzero.layouts.sprites.table import split_frames
+from muzero.layouts.sprites.tracker import SpriteTracker
 from tests.sprites.games import BLUE, GREEN, RED, WHITE, screen
 
 BOX = np.array([[80, 180, 8, 6], [30, 2, 2, 2]], np.float32)

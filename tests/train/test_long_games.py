@@ -11,7 +11,7 @@ from muzero.config.checks.effect import warnings
 from muzero.config.store import load_config
 from muzero.envs.registry import make_env, make_spec
 from muzero.envs.stacking import FrameStack
-from muzero.envs.task.counts import find_counts
+from muzero.layouts.counts.layout import find_counts
 from muzero.network.transition import Outcome
 from tests.learner.small import assert_equal
 from tests.train.test_algorithm import adapted

@@ -16,9 +16,9 @@ from muzero.accel.grids import tower
 from muzero.accel.training.fusing import empty, fuses_serially, padded
 from muzero.accel.training.kernels import Array
 from muzero.accel.training.vectors import LANES, PANEL
-from muzero.network.grids.layers import GridTower
-from muzero.network.grids.network import NEIGHBORS, GridPrediction
-from muzero.network.grids.transition import GridTransition
+from muzero.layouts.grid.layers import GridTower
+from muzero.layouts.grid.network import NEIGHBORS, GridPrediction
+from muzero.layouts.grid.transition import GridTransition
 
 
 def _array(x: Tensor) -> Array:

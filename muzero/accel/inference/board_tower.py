@@ -12,7 +12,7 @@ from torch import Tensor
 from muzero.accel.inference.panels import BFLOAT16_BITS, FLOAT32
 from muzero.accel.inference.resnet_layers import ResNetLayers
 from muzero.accel.interface import Rows
-from muzero.network.boards.network import BoardNetwork
+from muzero.layouts.board.network import BoardNetwork
 from muzero.network.resnet import ResNetNetwork
 
 

@@ -25,7 +25,7 @@ from muzero.accel.training.convolution import MAX_SIDE, MIN_SIDE, bases_for
 from muzero.accel.training.fusing import as_rows, empty
 from muzero.accel.training.kernels import Array
 from muzero.accel.training.vectors import PANEL
-from muzero.network.boards.network import Tower
+from muzero.layouts.board.network import Tower
 from muzero.network.squares import to_squares
 
 

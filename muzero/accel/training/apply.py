@@ -16,8 +16,8 @@ from muzero.accel.training.modules import (
     KernelScaling,
     KernelTrunk,
 )
+from muzero.layouts.grid.network import GridPrediction
 from muzero.network.encoders.observation import ObservationEncoder
-from muzero.network.grids.network import GridPrediction
 from muzero.network.layers import ConvNorm, LatentScaling
 from muzero.network.mlp import MLPNetwork, Trunk
 from muzero.network.row_actions import RowInput

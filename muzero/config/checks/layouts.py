@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from muzero.config.checks.model import Unused
 from muzero.config.schema import Config
+from muzero.layouts.registry import tracked_layout
 
 IMAGINATION = (
     *("reanalyze.min_trust", "reanalyze.horizon", "reanalyze.imagined_per_sample"),
@@ -45,16 +46,19 @@ def problems(config: Config) -> Iterator[str]:
         )
 
 
-def sprite_problems(config: Config) -> Iterator[str]:
-    """Yields a message for each setting that conflicts with `env.sprites`."""
+def tracking_problems(config: Config) -> Iterator[str]:
+    """Yields a message for each setting that conflicts with the tracker of a layout."""
+    if (layout := tracked_layout(config.env)) is None:
+        return
+    switch = f"env.{layout.env_setting}"
     for name, value, needed in (
-        ("network", config.network.kind, "sprites"),
+        ("network", config.network.kind, layout.name),
         ("search.dynamics", config.search.dynamics, "learned"),
         ("env.num_stacked_frames", config.env.num_stacked_frames, 1),
         ("data.paths", config.data.paths, []),
     ):
         if value != needed:
-            yield f"env.sprites is true, which needs {name}={needed}; set it, or env.sprites=false"
+            yield f"{switch} is true, which needs {name}={needed}; set it, or {switch}=false"
 
 
 def unused(config: Config) -> Unused:

@@ -8,6 +8,7 @@ from muzero.config.environments import OpenSpielConfig
 from muzero.config.replay import PROBE_FRACTION
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config
+from muzero.layouts.registry import network_layout, tracked_layout
 
 
 def learning_problems(config: Config, facts: Facts) -> Iterator[str]:
@@ -128,7 +129,7 @@ def _end_of_data(config: Config, facts: Facts) -> Iterator[str]:
         return
     needed = steps_to_fill(config, facts)
     held_back = needed - replay.min_size
-    if config.env.has_sprites:  # its probe counts against the budget
+    if tracked_layout(config.env):  # its probe counts against the budget
         needed = math.ceil(needed / (1.0 - PROBE_FRACTION))
     if replay.max_env_steps < needed:
         yield (
@@ -208,8 +209,13 @@ def _revisits(config: Config, facts: Facts) -> Iterator[str]:
 
 
 def _graph_search(config: Config) -> Iterator[str]:
+    layout = network_layout(config.network)
+    # A user's layout is checked when it has been imported.
+    may_compare = layout is not None and (
+        layout.has_binary_states or config.network.kind == "custom"
+    )
     for role in ("selfplay", "reanalyze", "evaluation"):
-        if (count := getattr(config, role).graph_simulations) and not config.network.has_grid:
+        if (count := getattr(config, role).graph_simulations) and not may_compare:
             yield (
                 f"{role}.graph_simulations is {count}, which needs algorithm=muzero on a "
                 "single-player grid (docs/one_player.md); set it to 0"

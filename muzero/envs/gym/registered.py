@@ -62,7 +62,8 @@ def registration(config: EnvConfig) -> bytes | None:
     if spec is None or _is_builtin(spec):
         return None
     if str(spec.entry_point).startswith("__main__:"):  # other processes have another main module
-        spec = replace(spec, entry_point=load_env_creator(str(spec.entry_point)))
+        creator: Any = load_env_creator(str(spec.entry_point))
+        spec = replace(spec, entry_point=creator)
     try:
         known: bytes = cloudpickle.dumps((module, spec))
     except Exception as error:  # whatever the class refers to may raise anything

@@ -1,6 +1,5 @@
 """Describes a task: what its environment declares, and what random play shows.
 
 `probe.py` plays and calls the detectors, and `description.py` is its result. A run saves that, so a
-resumed or loaded run never derives it again. The layouts are `board.py`, `counts.py`, `grid.py`,
-`tiles.py` and `table.py`.
+resumed or loaded run never derives it again.
 """

@@ -8,24 +8,26 @@ from typing import Any
 import numpy as np
 
 from muzero.config.checks.single import field_problems
-from muzero.config.limits import AT_LEAST_0, AT_LEAST_1, FRACTION, limited, one_of
-from muzero.envs.sprites.table import Sprites
-from muzero.envs.task.derive import Derived
-from muzero.envs.task.grid import Grid
-from muzero.envs.task.table import Table
+from muzero.config.limits import AT_LEAST_0, AT_LEAST_1, FRACTION, limited
+from muzero.envs.symmetry import Symmetries
+from muzero.layouts.base import Layout
+from muzero.layouts.plain import to_plain
+from muzero.layouts.registry import all_layouts, as_entry
 
 METADATA_KEY = "muzero"
 """The entry of an environment's `metadata` that declares any of the `Properties`."""
 DECLARED = "declared by the environment"
 """The evidence for such a property."""
+MOST_SURPRISES = 0.03
+"""With a higher `surprise_rate`, the model cannot be exact."""
 
 
 @dataclass(frozen=True, kw_only=True)
 class Properties:
     """What the spaces do not say about a task. Rewards are in the environment's own units."""
 
-    layout: str = one_of("board", "counts", "grid", "table", "sprites", "none", default="none")
-    """How `algorithm=muzero` reads an observation."""
+    layout: str = "none"
+    """The name of the layout in which `algorithm=muzero` reads an observation."""
     has_chance: bool = False
     """Whether an action can have different outcomes at one observation."""
     surprise_rate: float = limited(0.0, FRACTION)
@@ -62,20 +64,31 @@ class TaskDescription(Properties):
     """Whether those included a whole episode."""
     draws_random_numbers: bool = False
     """Whether a move on a grid did, which suggests chance even if no position was repeated."""
-    game: Derived | None = None
-    """The conversion for two players."""
-    entities: Grid | Table | Sprites | None = None
-    """The conversion for one player."""
+    num_players: int = 1
+    found: Layout | None = None
+    misfits: tuple[str, ...] = ()
+    """Without a layout, why each that was tried does not fit."""
+    symmetries: Symmetries | None = None
+    """Verified symmetries, if the environment has none of its own."""
+    changes_regions: bool = False
+    """Whether connected squares with equal content change together, as a captured group does."""
+    fallbacks: tuple[str, ...] = ()
+    """What the layout does without, each with its cause and its remedy."""
 
     def properties(self) -> dict[str, Any]:
         """Returns the `Properties` as JSON types."""
         return {each.name: getattr(self, each.name) for each in fields(Properties)}
 
+    def entry(self) -> dict[str, Any]:
+        """Returns the layout and the symmetries in the form that `env.interface` saves."""
+        entry = as_entry(self.found) if self.found else {}
+        return entry | ({"symmetries": to_plain(self.symmetries)} if self.symmetries else {})
+
     def lines(self) -> list[str]:
         """Returns one line of text for each property."""
         lines = []
         for name, value in self.properties().items():
-            if self.game is None and name in ("game_length", "branching_factor"):
+            if self.num_players == 1 and name in ("game_length", "branching_factor"):
                 continue
             text = f"{value:.3g}" if isinstance(value, float) else str(value)
             source = f" ({self.evidence[name]})" if name in self.evidence else ""
@@ -107,6 +120,8 @@ def declared_properties(name: str, metadata: Mapping[str, Any]) -> dict[str, Any
             )
             raise ValueError(f"{where}: {key} is {given!r}; give it the type {wanted}")
         values[key] = value
+    if values.get("layout", "none") not in (names := [*all_layouts(), "none"]):
+        raise ValueError(f"{where}: layout is {values['layout']!r}; it must be one of {names}")
     if problems := list(field_problems(Properties(**values))):
         raise ValueError(f"{where}: {problems[0]}")
     return values

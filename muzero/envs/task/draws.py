@@ -14,6 +14,7 @@ from typing import Any
 import numpy as np
 
 from muzero.config.environments import EnvConfig
+from muzero.envs.actions import ActionArray
 from muzero.envs.base import BatchedEnv, BoolArray
 from muzero.envs.probe_progress import count_moves
 from muzero.envs.registry import make_env
@@ -64,7 +65,7 @@ def replay_differs(config: EnvConfig, num_moves: int) -> bool:
     rng = np.random.default_rng(0)
     with closing(make_env(config, 1)) as env:
         steps = [env.reset(0)]
-        actions = []
+        actions: list[ActionArray] = []
         while len(actions) < num_moves and not (steps[-1].terminated | steps[-1].truncated).any():
             actions.append(env.spec.actions.random_moves(steps[-1].legal, rng))
             steps.append(env.step(actions[-1]))

@@ -2,7 +2,7 @@
 
 import logging
 from collections.abc import Callable, Mapping
-from contextlib import closing
+from contextlib import ExitStack, closing
 from dataclasses import replace
 from typing import Any, TypeVar
 
@@ -10,30 +10,20 @@ import numpy as np
 
 from muzero.config.environments import EnvConfig, GymConfig
 from muzero.config.schema import Config
-from muzero.envs.base import EnvSpec
 from muzero.envs.check import state_across_resets
 from muzero.envs.interface import FOUND_HISTORY, saved_interface
 from muzero.envs.normalization import Moments
 from muzero.envs.registry import describe_env, make_rules, make_spec
-from muzero.envs.resizing import resized
-from muzero.envs.sprites.table import Sprites
 from muzero.envs.task.allowance import Allowance, repeat_of
-from muzero.envs.task.derive import derive
 from muzero.envs.task.description import DECLARED, TaskDescription, declared_properties
+from muzero.envs.task.detection import Sample, select_layout
 from muzero.envs.task.draws import NUM_REPLAYED_MOVES, replay_differs
-from muzero.envs.task.entities import (
-    declared_table,
-    find_entities,
-    may_have_sprites,
-    why_no_grid_or_table,
-)
-from muzero.envs.task.grid import Grid
 from muzero.envs.task.hidden_state import find_hidden_state
+from muzero.envs.task.passes import keeps_numbers, passes_to_end
 from muzero.envs.task.path_rewards import EPISODES_PER_TRIAL, NUM_TRIALS, find_path_rewards
 from muzero.envs.task.random_play import RandomPlay, omitted_state
-from muzero.envs.task.surprises import MOST_SURPRISES, surprise_rate
-from muzero.envs.task.tiles import TiledGrid, tile_sides
 from muzero.envs.whole_batches import simulator_size
+from muzero.layouts.base import Match
 
 logger = logging.getLogger(__name__)
 
@@ -66,14 +56,14 @@ class Probe:
         """Returns the description of a task without seats.
 
         Args:
-            layout: The one to look for: `grid`, `table`, `sprites` or `any`. None saves that time.
+            layout: The name of the one to look for, or `any`. None saves that time.
 
         Raises:
             ValueError: A declaration is invalid, or a declared layout does not fit.
         """
         env = config.env
         if env.kind == "atari":  # its rewards are clipped, and its loops gain nothing
-            return self._with_sprites(TaskDescription(terminates=True), config, is_stated=True)
+            return self._with_layout(TaskDescription(terminates=True), config, "any", {})
         metadata = self._once("metadata", env, lambda: _metadata(env))
         declared = declared_properties(env.name, metadata)
         task = self._once("play", env, lambda: self._measure(config))
@@ -219,106 +209,65 @@ class Probe:
         return find_path_rewards(env, played.longest, self.steps(config).take(NUM_TRIALS, cost))
 
     def _with_layout(
-        self, task: TaskDescription, config: Config, kind: str, metadata: Mapping[str, Any]
+        self, task: TaskDescription, config: Config, wanted: str, declared: Mapping[str, Any]
     ) -> TaskDescription:
-        spec = make_spec(config.env)
-        if spec.num_players == 2 and not spec.actions.is_row:
-            return self._with_game(task, config)
-        is_stated = kind == "sprites" or config.env.has_sprites
-        may_have = may_have_sprites(config, spec)
-        if not (is_stated and may_have):
-            task = self._with_grid_or_table(task, config, spec, kind, metadata)
-        if may_have and kind == "any" and _has_spurious_tiles(task, spec):
-            plain = replace(task, entities=None, surprise_rate=0.0)
-            found = self._with_sprites(plain, config, is_stated=False)
-            return task if found.entities is None else found
-        if may_have and task.entities is None and (is_stated or kind == "any"):
-            return self._with_sprites(task, config, is_stated=is_stated)
-        return task
-
-    def _with_sprites(
-        self, task: TaskDescription, config: Config, *, is_stated: bool
-    ) -> TaskDescription:
-        from muzero.envs.task import sprites  # imports Numba, which is slow
-
         env = config.env
-        steps = self.steps(config)
-        cost = repeat_of(env) * simulator_size(env, make_spec(env))
+        spec = make_spec(env)
+        with ExitStack() as resources:
+            sample = Sample(
+                config=config,
+                spec=spec,
+                declared=declared,
+                is_named=wanted != "any",
+                once=lambda name, compute: self._once(name, env, compute),
+                played=lambda: self.played(config),
+                allowance=self.steps(config),
+                resources=resources,
+            )
+            if spec.num_players == 2 and not spec.actions.is_row:
+                return self._with_game(task, sample, wanted)
+            task = _with_match(task, select_layout(sample, wanted))
 
-        def check() -> str | None:
-            return sprites.why_not_flat(env, steps.take(sprites.NUM_FLATNESS_STEPS, cost))
-
-        def find() -> tuple[Sprites, bool]:
-            return sprites.find_sprites(env, steps.take(steps.num_moves, cost))
-
-        if is_stated or not (reason := self._once("flatness", env, check)):
-            found, has_moved = self._once("sprites", env, find)
-            if has_moved or is_stated:
-                return _with(replace(task, entities=found), "layout", "sprites", found.summary)
-            reason = "no sprite moves in the random steps that the budget allows"
-        return _with(task, "layout", "none", f"{task.evidence['layout']}, and {reason}")
-
-    def _with_grid_or_table(
-        self,
-        task: TaskDescription,
-        config: Config,
-        spec: EnvSpec,
-        kind: str,
-        metadata: Mapping[str, Any],
-    ) -> TaskDescription:
-        if reason := why_no_grid_or_table(config, spec):
-            return _with(task, "layout", "none", reason)
-
-        played = self.played(config)
-        table = declared_table(spec, metadata)
-        try:
-            found = find_entities(spec, played, kind, table)
-        except ValueError as error:
-            if table is not None:
-                raise ValueError(f"algorithm=muzero cannot read {spec.name}: {error}") from error
-            return _with(task, "layout", "none", str(error))
-        if not isinstance(found, Grid):
-            task = replace(task, entities=resized(found, config.env))
-            return _with(task, "layout", "table", found.summary)
-
-        assert played.steps is not None
-        before, action, after = played.steps
-        rate = surprise_rate(found, found.bits(before), action, found.bits(after))
-        task = replace(task, entities=found, surprise_rate=rate)
-        if not (task.has_chance or task.draws_random_numbers or spec.is_batched):
-            differs = self._once("replay", config.env, lambda: self._replay_differs(config))
+        is_exact = task.found is not None and task.found.has_binary_states
+        if is_exact and not (task.has_chance or task.draws_random_numbers or spec.is_batched):
+            differs = self._once("replay", env, lambda: self._replay_differs(config))
             task = replace(task, draws_random_numbers=differs)
-        return _with(task, "layout", "grid", found.summary)
+        return task
 
     def _replay_differs(self, config: Config) -> bool:
         wanted = min(self.played(config).longest, NUM_REPLAYED_MOVES)
         num_moves = self.steps(config).take(wanted, 2 * repeat_of(config.env))
         return replay_differs(config.env, num_moves)
 
-    def _with_game(self, task: TaskDescription, config: Config) -> TaskDescription:
+    def _with_game(self, task: TaskDescription, sample: Sample, wanted: str) -> TaskDescription:
+        config = sample.config
         env = config.env
-        game = self._once("game", replace(env, num_stacked_frames=1), lambda: derive(env))
-        if isinstance(env, GymConfig) and env.num_stacked_frames < game.num_frames:
-            # In one frame, the end after a pass looks random.
-            stacked = describe_env(replace(env, num_stacked_frames=game.num_frames))
-            task = replace(task, has_chance=self.played(replace(config, env=stacked)).stochastic)
-        task = replace(
-            task,
-            game=game,
-            game_length=float(game.game_length),
-            branching_factor=game.branching_factor,
-            num_frames=game.num_frames,
+        match, measured = self._once(
+            f"game {wanted}", replace(env, num_stacked_frames=1), lambda: _game(sample, wanted)
         )
-        layout = "board" if game.board else "counts" if game.counts else "none"
-        return _with(task, "layout", layout, game.summary)
+        task = replace(_with_match(task, match), **measured)
+        if isinstance(env, GymConfig) and env.num_stacked_frames < task.num_frames:
+            # In one frame, the end after a pass looks random.
+            stacked = describe_env(replace(env, num_stacked_frames=task.num_frames))
+            task = replace(task, has_chance=self.played(replace(config, env=stacked)).stochastic)
+        return task
 
 
-def _has_spurious_tiles(task: TaskDescription, spec: EnvSpec) -> bool:
-    """Any image of very few colours has few tiles of the smallest size, which explain nothing."""
-    grid = task.entities
-    if not isinstance(grid, TiledGrid) or task.surprise_rate <= MOST_SURPRISES:
-        return False
-    return bool(grid.tiles.shape[2] == tile_sides(spec.frame_shape, spec.layout)[-1])
+def _game(sample: Sample, wanted: str) -> tuple[Match | list[str], dict[str, Any]]:
+    """Returns the layout of a two-player game, and the properties that need none."""
+    match = select_layout(sample, wanted)
+    games = sample.games
+    measured = {"num_players": 2, "game_length": float(len(games.game) / (games.game[-1] + 1))}
+    if not isinstance(match, Match) or "num_frames" not in match.properties:
+        measured["num_frames"] = max(passes_to_end(sample.env, games, keeps_numbers(games)), 1)
+    return match, measured
+
+
+def _with_match(task: TaskDescription, match: Match | list[str]) -> TaskDescription:
+    if not isinstance(match, Match):
+        return _with(replace(task, misfits=tuple(match)), "layout", "none", ", and ".join(match))
+    task = replace(task, found=match.layout, **match.properties)
+    return _with(task, "layout", match.layout.name, match.evidence or match.layout.summary)
 
 
 def _with(task: TaskDescription, name: str, value: Any, evidence: str) -> TaskDescription:
@@ -352,7 +301,8 @@ def _with_loops(task: TaskDescription, played: RandomPlay) -> TaskDescription:
     if loops is None or (played.onward < 0.0).any():  # an opponent can leave any loop
         return task
     # The search of a grid compares the states that its moves reach, so chance does not mislead it.
-    if task.layout != "grid" and (played.stochastic or len(loops.rates) == 0):
+    is_exact = task.found is not None and task.found.has_binary_states
+    if not is_exact and (played.stochastic or len(loops.rates) == 0):
         return task
     if len(loops.rates) == 0:
         # A cost of every move would apply in a loop too, but a reward is usually one for progress.

@@ -19,16 +19,12 @@ from muzero.envs.probe_progress import count_moves
 from muzero.envs.registry import make_env
 from muzero.envs.stacking import FrameStack
 from muzero.envs.task.draws import DrawWatch
-from muzero.envs.task.grid import grid_channels
 from muzero.envs.task.hidden_state import MOST_FEATURES, Trace
 from muzero.envs.task.loops import LoopFinder, Loops, joined
-from muzero.envs.task.table import part_shapes, row_counts
-from muzero.envs.task.tiles import has_few_tiles, tile_sides
+from muzero.layouts.registry import all_layouts
 
 NUM_ROWS = 16
 NUM_MOVES = 2_048
-IMAGE_BYTES = 10**8
-"""Limits the images that are kept."""
 RARE_CHANCE = 0.02
 """Randomness in a smaller fraction of moves is ignored: it may be an unobserved time limit."""
 
@@ -55,7 +51,7 @@ class RandomPlay:
     moments: Moments | None
     """Frame statistics, unless `env.normalize_observations` is false or frames have no units."""
     steps: tuple[npt.NDArray[Any], ...] | None = field(default=None, repr=False)
-    """On a grid or table, for the first moves that ended no episode: the numbers before them,
+    """If a layout needs them, for the first moves that ended no episode: the numbers before them,
     the actions, and the numbers after them.
     """
     loops: Loops | None = field(default=None, repr=False)
@@ -107,13 +103,9 @@ class RandomPlay:
         return self.num_ends == 0 and bool((self.rewards == min(0.0, self.rewards.flat[0])).all())
 
 
-def _num_kept_steps(spec: EnvSpec) -> int:
-    """Returns how many steps to keep, in order to find a grid or a table in them."""
-    shape, layout = spec.frame_shape, spec.layout
-    if tile_sides(shape, layout):
-        return min(NUM_MOVES, IMAGE_BYTES // (2 * math.prod(shape) * spec.frame_dtype.itemsize))
-    has_grid = grid_channels(shape, layout) is not None
-    return NUM_MOVES if has_grid or row_counts(part_shapes(shape, layout), spec.num_actions) else 0
+def _num_kept_steps(spec: EnvSpec, values: npt.NDArray[Any]) -> int:
+    """Returns how many steps the layouts need, given the numbers of the latest ones."""
+    return max(each.num_sample_steps(spec, values) for each in all_layouts().values())
 
 
 def play_randomly(
@@ -154,8 +146,7 @@ def play_randomly(
     watch = DrawWatch(env)
     layout = env.spec.layout
     steps: list[tuple[npt.NDArray[Any], ...]] = []
-    num_kept = _num_kept_steps(env.spec)
-    may_have_tiles = bool(tile_sides(env.spec.frame_shape, layout))
+    num_kept = _num_kept_steps(env.spec, np.zeros((0, 0)))
     traced: list[tuple[npt.NDArray[Any], ...]] = []
     is_short = env.spec.observation_shape[0] + env.spec.num_actions <= MOST_FEATURES
     keeps_trace = len(env.spec.observation_shape) == 1 and is_short
@@ -192,8 +183,7 @@ def play_randomly(
                     frame_values(layout, each).reshape(num_rows, -1) for each in (frame, now.frame)
                 )
                 steps.append((before[~ended], actions[~ended], after[~ended]))
-                if may_have_tiles and not has_few_tiles(env.spec.frame_shape, after[~ended]):
-                    num_kept = 0  # these images already rule out a grid
+                num_kept = _num_kept_steps(env.spec, after[~ended])
             if keeps_trace and len(traced) * num_rows < NUM_MOVES:
                 encoded = actions if actions.ndim > 1 else np.eye(env.spec.num_actions)[actions]
                 values = frame_values(layout, frame).astype(np.float64)

@@ -68,6 +68,7 @@ class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
         shape: `(N, P)`.
         soft_ends: Whether to keep the probability of an end instead of rounding it. With rounding,
             a series of possible wins, such as checks, is worth more than one certain win.
+        pays_only_at_end: Whether to ignore the reward of a move after which the game continues.
     """
 
     transition: Transition[Change]
@@ -81,6 +82,7 @@ class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
         *,
         has_chance: bool = False,
         soft_ends: bool = False,
+        pays_only_at_end: bool = False,
     ) -> None:
         super().__init__()
         self.has_chance = has_chance
@@ -90,6 +92,7 @@ class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
         self.latent_shape = (shape[0] * shape[1] + 2,)
         self._shape = shape
         self._soft_ends = soft_ends
+        self._pays_only_at_end = pays_only_at_end
 
     @abstractmethod
     def follow(self, position: Tensor, state: Tensor, passes: Tensor) -> Tensor:
@@ -123,8 +126,7 @@ class CategoricalNetwork(ChangesNetwork[Tensor, Reading]):
         ends = reading.end.sigmoid() if self._soft_ends else (reading.end > 0.0).to(playing.dtype)
         phase = torch.where(playing > 0.0, _phase(latent) + playing * ends, PAST_THE_END)
         paid = playing
-        sees_passes = self.spec.num_stacked_frames > 1  # otherwise it cannot predict the end
-        if sees_passes and self.spec.board is not None and self.spec.board.pays_only_at_end:
+        if self._pays_only_at_end:
             # Each possible end would add a little reward, so a winner would never pass.
             paid = playing * (reading.end > 0.0)
         return NetworkOutput(

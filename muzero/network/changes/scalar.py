@@ -166,6 +166,13 @@ class ScalarNetwork(ChangesNetwork[None, Reading]):
         ValueOutputs(scaled).rescale(self.unit / unit)
         self.unit.copy_(unit)
 
+    @torch.no_grad()
+    def start_values_at(self, value: float) -> None:
+        """Makes the untrained network predict this value."""
+        layer = self.prediction.outputs()[0][0]
+        assert layer is not None
+        layer.get_parameter("bias").copy_(value / self.unit)
+
     def adam_parameters(self) -> list[nn.Parameter]:
         """Returns the weights of output layers and embeddings, which Muon leaves to Adam.
 

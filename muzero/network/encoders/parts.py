@@ -52,13 +52,13 @@ class PartsEncoder(nn.Module):
         return torch.cat(features, 1)
 
 
-def _image_encoder(name: str, config: MLPConfig, images: Images) -> nn.Module:
-    if name != "grid" and is_grid(images.shape):
+def _image_encoder(encoder: str, config: MLPConfig, images: Images) -> nn.Module:
+    if encoder != "grid" and is_grid(images.shape):
         # One setting serves all parts, and strides that suit the others would erase this one.
         (planes, *sides), channels = images.shape, stem_channels(config)
         layers = nn.Sequential(nn.Conv2d(planes, channels, 3, padding=1), nn.ReLU())
         stem = ImageStem(layers, channels * prod(sides))
     else:
-        stem = IMAGE_ENCODERS[name](config, images)
+        stem = IMAGE_ENCODERS[encoder](config, images)
     output = nn.Linear(stem.num_features, config.latent_size)
     return nn.Sequential(stem.layers, nn.Flatten(), output)

@@ -35,10 +35,10 @@ from muzero.learner.learner import Learner
 from muzero.learner.losses.ownership import OwnershipLoss
 from muzero.learner.losses.registry import requirements
 from muzero.network.base import MuZeroNetwork, NetworkSpec
-from muzero.network.boards.network import BoardNetwork
 from muzero.network.chance import StochasticNetwork
+from muzero.network.changes.scalar import ScalarNetwork
+from muzero.network.custom import with_user_layout
 from muzero.network.factory import make_network
-from muzero.network.grids.network import GridNetwork
 from muzero.network.models import num_chance_codes
 from muzero.planning.model import idle_value
 from muzero.replay.augment import SymmetryAugmenter
@@ -65,8 +65,6 @@ if TYPE_CHECKING:
 
 CPU_LATENT_BYTES = 8_000_000
 """With larger states, the calls of imagination cost little compared with their work."""
-SPRITE_ROWS = 64
-"""Room for an agent's `RootBatch`."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,7 +90,7 @@ class Builder:
         Raises:
             ValueError: The environment cannot be created, or does not fit the network or search.
         """
-        spec = with_samples(make_spec(config.env), config.search)
+        spec = with_samples(with_user_layout(make_spec(config.env), config.network), config.search)
         config = fit_discount(config, spec.max_episode_steps)
         num_outcomes = check_simulator(config, spec) if config.search.dynamics == "rules" else 0
         device = config.runtime.device
@@ -118,9 +116,10 @@ class Builder:
         network = make_network(self.config.network, self.network_spec, seed)
         if board := dict(self.spec.info_shapes).get(OWNERSHIP):
             weight = self.config.learner.ownership_loss_weight
-            tower = network.tower.towers if isinstance(network, BoardNetwork) else network
-            network.auxiliary_losses["ownership"] = OwnershipLoss(tower.latent_shape, board, weight)
-        if isinstance(network, GridNetwork) and self.config.reanalyze.graph_simulations:
+            network.auxiliary_losses["ownership"] = OwnershipLoss(
+                network.feature_shape, board, weight
+            )
+        if isinstance(network, ScalarNetwork) and self.config.reanalyze.graph_simulations:
             # With a cost per move, a value of 0 would draw the searches into every dead end.
             network.start_values_at(
                 idle_value(self.config.search.idle_reward, self.config.targets.gamma)
@@ -348,7 +347,7 @@ class Builder:
             settings = self._search_settings(
                 num_simulations, stop_early=self.config.evaluation.stop_early
             )
-        rows = max(batch_size, SPRITE_ROWS) if self.spec.sprites else batch_size
+        rows = max(batch_size, self.spec.entities.batched_roots if self.spec.entities else 0)
         rows = max(rows, PLANNING_ROWS) if plans else rows
         model = self.model(rows, 0 if settings is None else settings.num_simulations)
         make: Callable[..., Agent] = Agent

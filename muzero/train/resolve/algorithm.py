@@ -15,7 +15,7 @@ from muzero.config.store import config_dir
 from muzero.config.validate import problems
 from muzero.envs.interface import DERIVED, saved_interface, with_derived
 from muzero.envs.registry import describe_env, has_two_players, make_spec, why_seats
-from muzero.envs.task.entities import layout_advice, why_no_layout
+from muzero.envs.task.detection import layout_advice, why_no_layout
 from muzero.network.checks import network_problems
 from muzero.network.custom import is_layout
 from muzero.runtime.assembly.networks import network_spec
@@ -184,7 +184,7 @@ def _for_task(config: Config) -> list[Candidate]:
     spec = make_spec(config.env)
     if missing := why_no_layout(config, spec):
         return [x._replace(why_not_muzero=f"{missing}; {layout_advice(spec)}") for x in others]
-    return [Candidate("muzero", "the task has one player, and a grid, a table or sprites"), *others]
+    return [Candidate("muzero", "the task has one player, and a layout"), *others]
 
 
 def _why_excluded(command: Command, candidate: Candidate) -> str | None:

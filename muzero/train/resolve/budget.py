@@ -1,29 +1,17 @@
 """The schedule and the presets that suit a budget of environment steps."""
 
 from collections.abc import Collection
-from typing import NamedTuple
 
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
+from muzero.layouts.base import Effort
 from muzero.train.resolve.command import Command
 
 OPT_OUTS = ("experiment", "debug", "reanalyze")
 """Groups that state how to train, so that the budget only ends data collection."""
-MAX_LEARNER_STEPS = 20_000
-"""The replay ratio is lowered for large budgets, within its range, to stay below this."""
 NUM_EVALUATIONS = 4
 MOST_VIEWED_PLANES = 16
 """The size of an egocentric view grows with the square of the number of planes."""
-
-
-class Effort(NamedTuple):
-    """A range of replay ratios, and the number of learner steps to aim for within it."""
-
-    min_ratio: float
-    max_ratio: float
-    learner_steps: int = MAX_LEARNER_STEPS
-    final_phase: float = 0.15
-    """Extra learner steps after the last data arrive, as a fraction of those before."""
 
 
 MUZERO_EFFORT = Effort(0.5, 8.0, 2_200)

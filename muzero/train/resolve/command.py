@@ -17,6 +17,8 @@ from muzero.envs.interface import DERIVED, with_interface
 from muzero.envs.registry import describe_env
 from muzero.envs.task.description import TaskDescription
 from muzero.envs.task.probe import Probe
+from muzero.layouts.base import Layout
+from muzero.layouts.registry import all_layouts
 from muzero.storage.runs import run_folder
 
 Settings = dict[str, Any]
@@ -126,6 +128,21 @@ class Command:
         """Whether the command itself states that reanalyze is off."""
         is_off = self.composed.reanalyze.fresh_fraction == 0.0
         return is_off and "reanalyze.fresh_fraction" in self.stated
+
+    @property
+    def may_stack_frames(self) -> bool:
+        """Whether neither the command nor `init_from` fixes the number of frames."""
+        return self.composed.init_from is None and "env.num_stacked_frames" not in self.stated
+
+    @property
+    def named_layout(self) -> type[Layout] | None:
+        """The layout that the command asks for, as in `network=board`."""
+        from muzero.network.custom import layout_class  # imports torch
+
+        network = self.composed.network
+        if (named := all_layouts().get(self.given.get("network", ""))) is None:
+            return layout_class(network)
+        return named if named.num_players == 1 or named.has_network(network) else None
 
     @property
     def custom_file(self) -> str | None:

@@ -25,10 +25,12 @@ from muzero.envs.registry import describe_env, make_spec
 from muzero.envs.task.description import TaskDescription
 from muzero.envs.task.probe import Probe
 from muzero.host.log_file import DETAIL
+from muzero.layouts.registry import all_layouts, network_layout, tracked_layout
+from muzero.network.custom import layout_class
 from muzero.train.resolve import encoder, recorded, scales
 from muzero.train.resolve.command import Choice, unset, with_values
 from muzero.train.resolve.fit import action_values
-from muzero.train.resolve.fit.muzero import saved_layout
+from muzero.train.resolve.fit.muzero import layout_entry
 from muzero.train.resolve.fit.seats import complete_seats
 from muzero.train.resolve.game_units import unit_warnings
 from muzero.train.resolve.inheritance import report_differences
@@ -126,10 +128,12 @@ class Completion:
 
         network = given.network
         kind = "any" if layout is not None or transition_of(network) == "changes" else None
-        kind = "grid" if network.has_grid else "table" if network.kind == "table" else kind
+        named = layout_class(network) or network_layout(network)
+        if named and named.name in all_layouts(1) and not named.env_setting:
+            kind = named.name
         task = probe.describe(self.config, kind)
         if layout is None and kind is not None:
-            self._save(DERIVED, saved_layout(self.config, task))
+            self._save(DERIVED, layout_entry(self.config, task))
         return task
 
     def _normalize(self) -> None:
@@ -156,7 +160,7 @@ class Completion:
             logger.warning("%s", warning)
         num_steps = self._probe.steps(config).num_steps
         budget = ", in addition to replay.max_env_steps"
-        if config.env.has_sprites:  # its probe learns something that the agent needs
+        if tracked_layout(config.env):  # its probe learns something that the agent needs
             self._save(PROBE_STEPS, num_steps)
             budget = " of replay.max_env_steps"
         logger.info(
@@ -181,7 +185,7 @@ def _is_exact(config: Config, task: TaskDescription) -> bool:
 def _needs_probe(config: Config) -> bool:
     """Returns False for Atari's pixels, offline runs, and recipes that state all their scales."""
     if config.env.kind == "atari":
-        return config.env.has_sprites
+        return tracked_layout(config.env) is not None
     if config.data.offline:
         return transition_of(config.network) == "changes"
     is_derived = transition_of(config.network) == "changes" or config.network.has_action_values

@@ -4,7 +4,8 @@ from muzero.config.environments import GymConfig, OpenSpielConfig
 from muzero.config.networks import MLPConfig
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
-from muzero.envs.task.derive import Derived
+from muzero.envs.task.description import TaskDescription
+from muzero.layouts.registry import network_layout
 from muzero.train.resolve.budget import fit_muzero_budget, reanalyze_share
 from muzero.train.resolve.command import SEARCH_SIZE, Command, Settings, block
 from muzero.train.resolve.data_flow import fit_data_flow
@@ -22,9 +23,6 @@ STRONG_OPENING_LENGTH = 0.15
 """From that size level, an agent is so strong that a long random opening decides its game."""
 MAX_LAMBDA, RETURNS_PER_GAME = 0.95, 7.0
 """Lambda is raised until a game lasts `RETURNS_PER_GAME` times the horizon `1 / (1 - lambda)`."""
-LEGAL_WEIGHT_PER_ACTION = 1 / 8
-AUXILIARY_LEGAL_WEIGHT = 1 / 32
-"""Per action, for runs that search with the rules."""
 AFTERSTATE_EPSILON = 0.4
 """An afterstate's value is corrected only if its action is played."""
 MAX_POLICY_ENTRIES = 100_000_000
@@ -37,52 +35,44 @@ ROUNDS_PER_BUDGET, FEWEST_GAMES = 500, 16
 """With a budget, few games run at once, so that most are played with trained weights."""
 
 
-def has_board_network(config: Config) -> bool:
-    """Returns whether the config of a two-player game selects `BoardNetwork`."""
-    return config.network.transition == "changes" and config.network.kind == "resnet"
-
-
-def fit_training(command: Command, spec: EnvSpec, derived: Derived, has_chance: bool) -> Command:
+def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
     """Adds the settings that suit the network, the game and the budget."""
     config = command.config
     learns_model = config.search.dynamics == "learned"
-    if has_board_network(config):
-        command = _fit_returns(_fit_board_training(command, spec, has_chance), derived)
-    elif has_chance and config.network.transition == "changes":
-        command = command.choose(block("counts_chance"), "they suit counts and chance")
-        command = _fit_returns(command, derived)
+    if layout := network_layout(config.network):
+        command = layout.fit_training(command, spec, task)
     elif not isinstance(config.network, MLPConfig):
         command = command.choose(block("other_network"), "they suit a large network")
     elif learns_model and config.network.transition != "changes":
         command = command.choose(block("latent_mlp"), "they suit an MLP with a latent model")
     follows_rule = config.network.transition == "changes" and "experiment" not in command.given
     if follows_rule:
-        command = fit_sizes(_fit_storage(fit_roles(command), spec, derived))
+        command = fit_sizes(_fit_storage(fit_roles(command), spec, task))
     budget = config.replay.max_env_steps
     if budget and learns_model and "debug" not in command.given and not config.data.paths:
         command = _fit_budget(command, budget)
-    elif num_moves := _opening_moves(command.config, derived, follows_rule):
+    elif num_moves := _opening_moves(command.config, task, follows_rule):
         command = command.choose(
             {
                 "selfplay.opening_fraction": OPENING_FRACTION,
                 "selfplay.max_opening_moves": num_moves,
             },
-            f"random games last {derived.game_length:.0f} moves",
+            f"random games last {task.game_length:.0f} moves",
         )
-    command = _fit_search(_fit_capacity(command, spec, follows_rule), spec, derived, has_chance)
+    command = _fit_search(_fit_capacity(command, spec, follows_rule), spec, task)
     if not follows_rule:
         return command
     command = _fit_ownership(command, spec)
     if config.env.kind == "open_spiel" and config.evaluation.opponents == ["random"]:
         command = command.choose({"evaluation.elo": True}, "random play is soon always beaten")
-    squares = derived.board.height * derived.board.width if derived.board else 1
-    return fit_data_flow(fit_simulations(command), spec, _played_length(command, derived), squares)
+    squares = task.found.num_cells if task.found else 1
+    return fit_data_flow(fit_simulations(command), spec, _played_length(command, task), squares)
 
 
-def _opening_moves(config: Config, derived: Derived, follows_rule: bool) -> int:
+def _opening_moves(config: Config, task: TaskDescription, follows_rule: bool) -> int:
     is_strong = follows_rule and size_level(config) >= STRONG_LEVEL
     fraction = STRONG_OPENING_LENGTH if is_strong else OPENING_LENGTH
-    return min(round(fraction * derived.game_length), MAX_OPENING_MOVES)
+    return min(round(fraction * task.game_length), MAX_OPENING_MOVES)
 
 
 def _fit_ownership(command: Command, spec: EnvSpec) -> Command:
@@ -94,52 +84,33 @@ def _fit_ownership(command: Command, spec: EnvSpec) -> Command:
     from muzero.envs.open_spiel.loading import load_game
 
     stores_whole_games = config.selfplay.segment_length >= (spec.max_episode_steps or 0)
-    if not (
-        has_board_network(config) and stores_whole_games and has_ownership(load_game(config.env))
-    ):
+    if not (stores_whole_games and has_ownership(load_game(config.env))):
         return command
     return command.choose({"env.ownership": True}, "the final board shows where a game was won")
 
 
-def _played_length(command: Command, derived: Derived) -> float:
+def _played_length(command: Command, task: TaskDescription) -> float:
     """Returns the moves of a game after its random opening."""
     selfplay = command.config.selfplay
     opening = selfplay.opening_fraction * selfplay.max_opening_moves / 2
-    return max(derived.game_length - opening, 1.0)
+    return max(task.game_length - opening, 1.0)
 
 
-def _fit_storage(command: Command, spec: EnvSpec, derived: Derived) -> Command:
+def _fit_storage(command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
     """Adds short segments for long games, and sparse policies for wide ones."""
-    if derived.game_length > LONG_GAME and not command.config.data.offline:
-        reason = f"games last {derived.game_length:.0f} moves"
+    if task.game_length > LONG_GAME and not command.config.data.offline:
+        reason = f"games last {task.game_length:.0f} moves"
         command = command.choose(block("long_games"), reason)
-    count = max(round(STORED_PER_LEGAL * derived.branching_factor), LEAST_STORED)
+    count = max(round(STORED_PER_LEGAL * task.branching_factor), LEAST_STORED)
     if 4 * count <= spec.num_actions:  # it then saves at least half
-        reason = f"about {derived.branching_factor:.0f} of {spec.num_actions:,} actions are legal"
+        reason = f"about {task.branching_factor:.0f} of {spec.num_actions:,} actions are legal"
         command = command.choose({"replay.max_policy_actions": count}, reason)
     return command
 
 
-def _fit_board_training(command: Command, spec: EnvSpec, has_chance: bool) -> Command:
-    config = command.config
-    command = command.choose(block("board_training"), "they suit the board network")
-    if "learner.optimizer" not in command.stated or config.learner.optimizer == "muon":
-        command = command.choose(block("muon", "board_muon"), "Muon learns more in each step")
-    if has_chance:
-        # Chance decides the legal moves, and the model's search stops before it needs them.
-        return command.choose({"learner.legal_loss_weight": 0.5}, "the game has chance")
-    weight = LEGAL_WEIGHT_PER_ACTION * spec.num_actions
-    reason = f"the search must know which of {spec.num_actions:,} actions are legal"
-    if config.search.dynamics == "rules":
-        weight = AUXILIARY_LEGAL_WEIGHT * spec.num_actions
-        reason = "the legal moves are a dense signal of what the pieces can do"
-    if weight > config.learner.legal_loss_weight:
-        command = command.choose({"learner.legal_loss_weight": weight}, reason)
-    return command
-
-
-def _fit_returns(command: Command, derived: Derived) -> Command:
-    td_lambda = min(round(1.0 - RETURNS_PER_GAME / derived.game_length, 2), MAX_LAMBDA)
+def fit_returns(command: Command, task: TaskDescription) -> Command:
+    """Lengthens the returns of a long game."""
+    td_lambda = min(round(1.0 - RETURNS_PER_GAME / task.game_length, 2), MAX_LAMBDA)
     if td_lambda > command.config.targets.td_lambda:
         reason = "the outcome of a long game has to reach its early moves"
         command = command.choose({"targets.td_lambda": td_lambda}, reason)
@@ -174,18 +145,18 @@ def _fit_capacity(command: Command, spec: EnvSpec, follows_rule: bool) -> Comman
     return command
 
 
-def _fit_search(command: Command, spec: EnvSpec, derived: Derived, has_chance: bool) -> Command:
+def _fit_search(command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
     """Trades the search's depth for breadth in the games where depth is expensive."""
     has_rules = command.composed.search.dynamics == "rules"
     has_afterstates = (
-        has_chance and not has_rules and command.config.network.transition == "changes"
+        task.has_chance and not has_rules and command.config.network.transition == "changes"
     )
     if has_afterstates:
         one_move: Settings = {"search.max_depth": 1, "selfplay.epsilon": AFTERSTATE_EPSILON}
         if isinstance(command.config.env, GymConfig):
             one_move["env.stochastic"] = False  # it would ask for chance codes
         command = command.choose(one_move, "the model predicts afterstates")
-        if "network.transition" not in command.given and command.given.get("network") != "board":
+        if "network.transition" not in command.given and command.named_layout is None:
             # Only chance codes let a search or an unroll continue after an afterstate.
             deeper = "selfplay.max_depth", "selfplay.reuse_subtree", "learner.num_unroll_steps"
             command = command.reject("search.max_depth", "env.stochastic", *deeper)
@@ -194,13 +165,13 @@ def _fit_search(command: Command, spec: EnvSpec, derived: Derived, has_chance: b
         return command.choose({"evaluation.num_simulations": None}, reason)
 
     broad = command
-    if has_afterstates or (has_chance and has_rules):
+    if has_afterstates or (task.has_chance and has_rules):
         count = min(spec.num_actions, command.config.search.num_simulations)
         settings = {"selfplay.num_simulations": count, "search.max_num_considered_actions": count}
         if has_rules:
             settings = {"selfplay.max_depth": 1} | settings
         broad = command.choose(settings, "each action averages over its chance outcomes")
-    elif derived.branching_factor > MOST_CANDIDATES:
-        reason = f"a few of {derived.branching_factor:.0f} legal moves would miss most wins"
+    elif task.branching_factor > MOST_CANDIDATES:
+        reason = f"a few of {task.branching_factor:.0f} legal moves would miss most wins"
         broad = command.choose({"search.max_num_considered_actions": MOST_CANDIDATES}, reason)
     return command if broad.changes(*SEARCH_SIZE, "search.kind") else broad

@@ -100,6 +100,8 @@ class Resolver:
         command = memory.fit_memory(command)
         for warning in command.warnings:
             logger.warning("%s", warning)
+        for fallback in command.fallbacks:  # the summary shows them, if the run gets that far
+            logger.info("Fallback: %s", fallback, extra=DETAIL)
         for count, choice in enumerate(command.choices, 1):
             so_far = replace(command, choices=command.choices[:count]) if self._observe else command
             self._report(so_far.config, choice)

@@ -1,8 +1,7 @@
 """Chooses the graph search for a grid without chance."""
 
 from muzero.config.schema import Config
-from muzero.envs.task.description import DECLARED, TaskDescription
-from muzero.envs.task.surprises import MOST_SURPRISES
+from muzero.envs.task.description import DECLARED, MOST_SURPRISES, TaskDescription
 from muzero.runtime.hardware import searching_gpus
 from muzero.train.resolve.command import SEARCH_SIZE, Command, block
 from muzero.train.resolve.sizes import size_level
@@ -53,7 +52,7 @@ def why_no_puzzle(config: Config, task: TaskDescription) -> str | None:
             f"waiting may pay ({task.evidence.get('idle_reward', 'loops were not tested')}); if it "
             'never does, declare the reward of an idle move in metadata["muzero"]["idle_reward"]'
         )
-    if config.search.dynamics != "learned" or not config.network.has_grid:
+    if config.search.dynamics != "learned" or not config.network.has_entities:
         return "it needs the learned model of a grid; set search.dynamics=learned and network=grid"
     if config.search.revisit_cost == 0.0:
         return "search.revisit_cost=0 states that loops may pay; remove that setting to get it"

@@ -17,8 +17,7 @@ from muzero.config.schema import Config
 from muzero.envs.interface import DERIVED, describe_spec, saved_interface, with_interface
 from muzero.envs.normalization import FLOAT32, ORDER_OF_ONE, Moments, Tolerance
 from muzero.envs.registry import make_spec
-from muzero.envs.task.board import to_plain
-from muzero.envs.task.derive import derive
+from muzero.envs.task.probe import Probe
 from muzero.network.encoders.choice import choose_encoder, reads_parts
 from muzero.runtime.assembly.networks import network_spec
 
@@ -102,7 +101,7 @@ def _frames(config: Config) -> "GymFrames | PackedFrames":
 def tolerance_of(config: Config) -> Tolerance | None:
     """Returns the inputs that the network can learn from; None if it has no need for units."""
     network, spec = config.network, network_spec(config, make_spec(config.env))
-    is_symbolic = spec.counts is not None or (spec.board is not None and spec.board.is_binary.all())
+    is_symbolic = spec.state_layout is not None and spec.state_layout.is_symbolic
     if is_symbolic and transition_of(network) == "changes":
         return None
     standardizes = (
@@ -126,9 +125,9 @@ def _with_new_board(config: Config) -> Config | None:
     """Derives a game's board again, since it lists the values of frames; None if that fails."""
     if not (before := saved_interface(config.env).get(DERIVED)):
         return config
-    found = derive(config.env)
-    parts = {name: getattr(found, name) for name in before}
-    if any(part is None for part in parts.values()):
+    task = Probe().describe(config, "any")
+    found = task.entry()
+    if not before.keys() <= found.keys():
         return None
-    described = {name: to_plain(part) for name, part in parts.items()}
+    described = {name: found[name] for name in before}
     return replace(config, env=with_interface(config.env, **{DERIVED: described}))

@@ -17,6 +17,7 @@ from muzero.config.validate import problems
 from muzero.envs.interface import SUPPORT_SETTINGS
 from muzero.envs.registry import make_spec
 from muzero.envs.task.description import TaskDescription
+from muzero.layouts.registry import tracked_layout
 from muzero.network.action_values.network import SMALLEST_UNIT
 from muzero.network.checks import network_problems
 from muzero.runtime.assembly.networks import network_spec
@@ -39,8 +40,6 @@ RANGE_SHARE = 0.25
 ATOMS_PER_UNIT = 8
 TRANSFORMED_ATOMS_PER_UNIT = 16
 REVISIT_COST = 0.1
-SPRITE_REVISIT_COST = 0.5
-"""Higher, because frames with velocities and the previous action repeat less often."""
 
 
 def choose_previous_action(config: Config) -> Choice:
@@ -111,7 +110,8 @@ def choose_revisit_cost(config: Config, task: TaskDescription) -> Choice:
         return Choice({}, "")
     if env.kind == "atari":
         # The screen shows the score, and a game such as Breakout waits forever for FIRE.
-        cost = SPRITE_REVISIT_COST if env.has_sprites else REVISIT_COST
+        layout = tracked_layout(env)
+        cost = (layout and layout.defaults.atari_revisit_cost) or REVISIT_COST
         return Choice({"search.revisit_cost": cost}, "loops gain nothing")
     reason = task.evidence.get("idle_reward", "no useless loops are known")
     if task.idle_reward is None or not isinstance(env, GymConfig):

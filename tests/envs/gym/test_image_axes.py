@@ -11,7 +11,7 @@ from gymnasium.wrappers import FrameStackObservation
 from muzero.config.compose import compose
 from muzero.config.environments import GymConfig
 from muzero.envs.registry import describe_env, make_spec
-from muzero.envs.task.derive import find_channels
+from muzero.layouts.board.detection import find_channels
 from tests.train.test_algorithm import adapted
 
 

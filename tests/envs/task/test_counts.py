@@ -1,8 +1,8 @@
 import numpy as np
 import pytest
 
-from muzero.envs.task.board import from_plain, to_plain
-from muzero.envs.task.counts import MAX_ENTRIES, Counts, find_counts
+from muzero.layouts.counts.layout import MAX_ENTRIES, Counts, find_counts
+from muzero.layouts.plain import from_plain, to_plain
 
 
 def frames(*entries):

@@ -8,20 +8,21 @@ import pyspiel
 import pytest
 
 from muzero.config.environments import GymConfig, OpenSpielConfig
-from muzero.envs.task.action_layouts import declared_layout
-from muzero.envs.task.board import Board, from_plain, to_plain
-from muzero.envs.task.derive import derive
+from muzero.layouts.board.action_layouts import declared_layout
+from muzero.layouts.board.layout import Board
+from muzero.layouts.plain import from_plain, to_plain
+from tests.envs.task.detected import detected
 from tests.envs.task.pawns import COLUMNS, LAYOUT, ROWS, STEPS
 
 
 @cache
 def of_game(name):
-    return derive(OpenSpielConfig(game=name, name=name))
+    return detected(OpenSpielConfig(game=name, name=name))
 
 
 def of_pawns(**kwargs):
     factory = "tests.envs.task.pawns:Pawns"
-    return derive(
+    return detected(
         GymConfig(id="pawns", name="pawns", factory=factory, num_players=2, kwargs=kwargs)
     )
 
@@ -37,19 +38,19 @@ def of_pawns(**kwargs):
     ],
 )
 def test_board_of_a_game(name, shape, num_options, num_symmetries):
-    found = of_game(name)
-    assert (found.board.height, found.board.width) == shape
-    assert found.board.num_square_options == num_options
-    assert len(found.symmetries) == num_symmetries
+    task = of_game(name)
+    assert (task.found.height, task.found.width) == shape
+    assert task.found.num_square_options == num_options
+    assert len(task.symmetries) == num_symmetries
 
 
 @pytest.mark.parametrize("name", ["mancala", "pig", "nim"])
 def test_games_without_squares_get_no_board(name):
-    assert of_game(name).board is None
+    assert of_game(name).found is None
 
 
 def test_squares_are_those_that_the_game_names():
-    state, board = pyspiel.load_game("clobber").new_initial_state(), of_game("clobber").board
+    state, board = pyspiel.load_game("clobber").new_initial_state(), of_game("clobber").found
     for action in state.legal_actions():
         column, row = state.action_to_string(action)[:2]
         assert board.squares[0, action, 0] == (5 - int(row)) * 6 + "abcdef".index(column)
@@ -70,7 +71,7 @@ def test_reflections_reverse_the_rotations_of_pentago():
 
 
 def test_shuffled_actions_are_placed_by_what_they_change():
-    board = of_pawns().board
+    board = of_pawns().found
     squares = np.array([row * COLUMNS + column for row, column, _, _ in STEPS])
     is_placed = board.squares[0, :, 0] < ROWS * COLUMNS
     assert is_placed.mean() == 0.75  # no pawn ever steps from the far row
@@ -85,7 +86,7 @@ def test_symmetry_of_the_moves_is_rejected_if_the_rewards_differ():
 
 
 def test_doubtful_declaration_is_used_with_a_warning(caplog):
-    board = of_pawns(layout=LAYOUT[::-1]).board
+    board = of_pawns(layout=LAYOUT[::-1]).found
     assert board.squares[0, 0, 0] == LAYOUT[-1][0] * COLUMNS + LAYOUT[-1][1]
     assert "It is used anyway" in caplog.text
 
@@ -108,7 +109,7 @@ def test_malformed_declaration_is_rejected(declared, message):
 
 
 def test_saved_board_is_the_derived_one():
-    board = of_game("pentago").board
+    board = of_game("pentago").found
     restored = Board(**from_plain(json.loads(json.dumps(to_plain(board)))))
-    for name in Board.__slots__:
+    for name in vars(board):
         np.testing.assert_array_equal(getattr(restored, name), getattr(board, name), strict=True)

@@ -1,7 +1,7 @@
 """Fits `algorithm=muzero` to a two-player game, from what random games show."""
 
 from dataclasses import replace
-from typing import Any
+from typing import Any, cast
 
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.config.legacy import transition_of
@@ -11,27 +11,15 @@ from muzero.config.validate import problems
 from muzero.envs.base import EnvSpec
 from muzero.envs.interface import DERIVED, saved_interface
 from muzero.envs.registry import describe_env, has_two_players, make_spec
-from muzero.envs.task.board import Board, from_plain, to_plain
-from muzero.envs.task.derive import Derived, find_channels
 from muzero.envs.task.description import TaskDescription
+from muzero.layouts.registry import all_layouts, as_entry, network_layout
 from muzero.train.resolve import entities, games
 from muzero.train.resolve.command import (
     Command,
-    Settings,
     Unsuitable,
-    block,
     group_settings,
     source_config,
 )
-from muzero.train.resolve.sizes import core_minutes
-
-SHORT_RUN = 3.0
-"""In core minutes. Less gets two residual blocks."""
-COUNTS_HIDDEN_SIZES = (128, 128)
-MANY_PLANES = 12
-"""The plain transition passes too few features to tell this many kinds of pieces apart."""
-_POOLING = ("global_pooling", "pooled_legality")
-_WIDTHS = ("num_channels", "num_blocks", "head_channels", "head_hidden_size", *_POOLING)
 
 
 def fit(command: Command, *, borrows: bool = False) -> Command:
@@ -54,16 +42,12 @@ def fit(command: Command, *, borrows: bool = False) -> Command:
     if _is_backgammon(command.composed.env) and not command.changes("env.frame_shape"):
         reason = "backgammon has no board to derive the mover's view from"
         command = command.choose({"env.encoding": "mover_view"}, reason)
-    env = describe_env(command.config.env)
-    is_free = not command.changes("env.channels") and command.composed.init_from is None
-    if is_free and not command.custom_file and (channels := find_channels(env)):
-        reason = "the moves of random games fit that reading of the board"
-        command = command.choose({"env.channels": channels}, reason)
-        env = describe_env(command.config.env)
+    for each in all_layouts(2).values():
+        command = each.fit_env(command)
 
+    env = describe_env(command.config.env)
     spec = make_spec(env)
     task = command.describe("any")
-    derived = _derived(task)
     if file := command.custom_file:
         command = command.note(
             f"Keeping the network and the settings that {file} may have set; network=board selects "
@@ -82,18 +66,18 @@ def fit(command: Command, *, borrows: bool = False) -> Command:
         elif borrows:
             command = _latent_network(command, has_chance)
         else:
-            command = _fit_transition(_fit_network(command, derived), derived)
-        command = _fit_history(command, spec, derived)
-        command = _give_way(games.fit_training(command, spec, derived, has_chance))
+            command = _fit_network(command, task)
+        command = _fit_history(command, spec, task)
+        command = _give_way(games.fit_training(command, spec, replace(task, has_chance=has_chance)))
         # The weights of a source that marks none have no input for that.
-        if has_chance and (source is None or _source_has(source, "has_chance")):
-            derived = derived.with_chance()
-    if derived.why_no_symmetries:
-        command = command.fall_back(f"no symmetries, because {derived.why_no_symmetries}")
-    if command.config.env.num_stacked_frames < derived.num_frames:
+        if task.found and has_chance and (source is None or _source_has(source, "has_chance")):
+            task = replace(task, found=replace(cast("Any", task.found), has_chance=True))
+    for fallback in task.fallbacks:
+        command = command.fall_back(fallback)
+    if command.config.env.num_stacked_frames < task.num_frames:
         command = command.warn(
             f"{env.name}: a move can leave the position unchanged, and the network does not see "
-            f"such passes. If they can end the game, it needs {derived.num_frames} stacked frames "
+            f"such passes. If they can end the game, it needs {task.num_frames} stacked frames "
             "(env.num_stacked_frames)"
         )
     if command.composed.search.dynamics == "learned" and "search.dynamics" not in command.stated:
@@ -102,153 +86,65 @@ def fit(command: Command, *, borrows: bool = False) -> Command:
             f"The search learns the rules. search.dynamics=rules lets it use those of {env.name} "
             f"instead{condition}, which usually plays better after the same time"
         )
-    return command.with_derived(_plain(derived, command.composed))
+    return command.with_derived(_entry(task, command.composed))
 
 
-def saved_layout(config: Config, task: TaskDescription) -> dict[str, Any] | None:
+def layout_entry(config: Config, task: TaskDescription) -> dict[str, Any] | None:
     """Returns the entry `DERIVED` for a recipe that names its network."""
-    if task.game is not None:
-        return _plain(task.game, config)
-    has_layout = config.network.has_entities and task.entities is not None
-    return (
-        entities.saved_layout(config, task) if has_layout else None
-    )  # the network's checks object
+    if task.num_players == 2:
+        return _entry(task, config)
+    if config.network.has_entities and task.found is not None:
+        return as_entry(entities.run_layout(config, task))
+    return None  # the network's checks report that
 
 
-def _derived(task: TaskDescription) -> Derived:
-    """Returns the conversion of a game, with any properties that its environment declares."""
-    return (task.game or Derived(0.0))._replace(
-        game_length=task.game_length,
-        branching_factor=task.branching_factor,
-        num_frames=task.num_frames,
-    )
-
-
-def _plain(derived: Derived, config: Config) -> dict[str, Any]:
+def _entry(task: TaskDescription, config: Config) -> dict[str, Any]:
     source = source_config(config)
-    if derived.board and source is not None and source is not config:  # its weights fix the planes
-        board = replace(derived.board, counts_passes=_source_has(source, "counts_passes"))
-        derived = derived._replace(board=_with_source_view(board, source, config))
-    parts = {"board": derived.board, "counts": derived.counts, "symmetries": derived.symmetries}
-    return {name: to_plain(part) for name, part in parts.items() if part is not None}
-
-
-def _with_source_view(board: Board, source: Config, config: Config) -> Board:
-    """Keeps the view and the counters that the source's weights were trained with."""
-    saved = saved_interface(source.env).get(DERIVED, {}).get("board")
-    of_frames = "name", "encoding", "kwargs"
-    is_same = all(getattr(source.env, x, None) == getattr(config.env, x, None) for x in of_frames)
-    if saved is None or not is_same:
-        return board
-    theirs = Board(**from_plain(saved))
-    if (theirs.entries.shape, theirs.squares.shape) != (board.entries.shape, board.squares.shape):
-        return board
-    return replace(
-        theirs,
-        has_chance=board.has_chance,
-        soft_ends=board.soft_ends,
-        pays_only_at_end=board.pays_only_at_end,
-    )
+    if task.found and source is not None and source is not config:
+        task = replace(task, found=task.found.inherited(source, config) or task.found)
+    return task.entry()
 
 
 def _is_backgammon(env: EnvConfig) -> bool:
     return isinstance(env, OpenSpielConfig) and env.game.partition("(")[0] == "backgammon"
 
 
-def _fit_network(command: Command, derived: Derived) -> Command:
+def _fit_network(command: Command, task: TaskDescription) -> Command:
     """Adds a network that predicts what a move changes."""
     config = command.composed
+    if (named := command.named_layout) and named.num_players == 2:
+        return named.fit(command, task)
     source = source_config(config)
-    if command.given.get("network") == "board" and transition_of(config.network) == "changes":
-        pooling = {f"network.{x}": getattr(source and source.network, x, True) for x in _POOLING}
-        return command.choose(pooling, "the network reads a board")
     if source is not None and transition_of(source.network) != "changes":
         raise Unsuitable(f"init_from={config.init_from} has a latent model")
 
-    # With the rules, a plain MLP is faster, and is enough unless numbers are one-hot.
-    needs_counts = config.search.dynamics == "learned" or source is not None
-    has_counts = derived.counts is not None and (needs_counts or derived.counts.is_one_hot)
-    if has_counts and derived.num_frames > 1 and _may_stack_frames(command):
-        raise Unsuitable(
-            "counts do not show the passes that end a game; add their number to the observation"
-        )
-    if derived.board is None:
-        command = command.reject("env.ownership")
-    if "network" in command.given and not (has_counts and command.given["network"] == "mlp"):
-        return command.reject("network")
-    if has_counts:
-        counts: Settings = {"network.transition": "changes"}
-        if config.network.size is None:
-            sizes = getattr(source and source.network, "hidden_sizes", COUNTS_HIDDEN_SIZES)
-            counts["network.hidden_sizes"] = list(sizes)
-        return command.insist(counts, "the observation is a list of counts")
-    if derived.board is None:
-        raise Unsuitable(_why_no_board(make_spec(config.env)))
-
-    reason = "the actions are played on a board"
-    if source is not None:
-        widths = {f"network.{name}": getattr(source.network, name) for name in _WIDTHS}
-        reason += ", and the weights of init_from have these widths"
-    else:
-        widths = block("board_network")
-        if (core_minutes(command.config) or SHORT_RUN) < SHORT_RUN:
-            widths["network.num_blocks"] = 2
-            reason += f", and the budget is worth less than {SHORT_RUN:.0f} core minutes"
-    if config.network.size is not None:
-        widths = {f"network.{name}": widths[f"network.{name}"] for name in _POOLING}
-    return command.choose({"network": "board"} | widths, reason)
-
-
-def _why_no_board(spec: EnvSpec) -> str:
-    if spec.layout is not None or len(spec.frame_shape) != 3:
-        return (
-            "no board was found in the observation; return one array [planes, rows, columns], with "
-            "other numbers as constant planes (see docs/games.md)"
-        )
-    return (
-        "the actions are not played on a board; if they are, declare the square of each in "
-        "action_layout (see docs/games.md)"
-    )
-
-
-def _fit_transition(command: Command, derived: Derived) -> Command:
-    """Selects the pooled transition, which takes twice as long, for the rules that need it."""
-    board = derived.board
-    if board is None or not games.has_board_network(command.config):
-        return command
-    has_counter = board.counter_steps is not None and board.counter_steps[~board.is_binary].any()
-    needs = {
-        "moves change whole groups of pieces": derived.changes_regions,
-        "the game has many kinds of pieces": board.num_planes >= MANY_PLANES,
-        "the observation has a counter": has_counter,
-    }
-    if (source := source_config(command.composed)) is not None:
-        needs = {"init_from has it": getattr(source.network, "pooled_transition", False)}
-    reason = next((reason for reason, applies in needs.items() if applies), None)
-    return command.choose({"network.pooled_transition": True}, reason) if reason else command
+    layout = task.found
+    reason = task.misfits[0] if task.misfits else task.evidence["layout"]
+    if layout and (reason := layout.why_not_chosen(config, task) or "") == "":
+        return layout.fit(command, task)
+    if "network" in command.given:
+        return command.reject("env.ownership", "network")
+    raise Unsuitable(reason)
 
 
 def _source_has(source: Config | None, flag: str) -> bool:
-    """Returns whether the board or the counts of `init_from` have this flag set."""
+    """Returns whether the layout of `init_from` has this flag set."""
     parts = saved_interface(source.env).get(DERIVED, {}) if source else {}
     return any(part.get(flag) for part in parts.values())
 
 
-def _may_stack_frames(command: Command) -> bool:
-    return command.composed.init_from is None and "env.num_stacked_frames" not in command.stated
-
-
-def _fit_history(command: Command, spec: EnvSpec, derived: Derived) -> Command:
+def _fit_history(command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
     """Shows the network the last moves, if the game has passes or turns of several parts."""
     config = command.config
-    has_board = games.has_board_network(config)
-    takes_history = has_board or transition_of(config.network) in ("latent", "codes")
-    if not (_may_stack_frames(command) and takes_history):
+    layout = network_layout(config.network)
+    reads_history = layout is not None and layout.reads_history
+    takes_history = reads_history or transition_of(config.network) in ("latent", "codes")
+    if not (command.may_stack_frames and takes_history):
         return command
-    if derived.num_frames > config.env.num_stacked_frames:
+    if task.num_frames > config.env.num_stacked_frames:
         reason = "a move can leave the position unchanged, so one frame does not show a pass"
-        return command.choose({"env.num_stacked_frames": derived.num_frames}, reason)
-    if has_board and spec.turn_order == "repeated":
+        return command.choose({"env.num_stacked_frames": task.num_frames}, reason)
+    if reads_history and spec.turn_order == "repeated":
         reason = "a player may move twice in a row, and the first move can restrict the second"
         return command.choose({"env.num_stacked_frames": 2}, reason)
     return command

@@ -1,0 +1,273 @@
+"""The interface of a layout.
+
+Shapes: `T` frames or moves, `V` numbers in a frame, `S` size of a state, `H, W` rows and columns.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, Protocol, Self
+
+from muzero.layouts.plain import from_plain, to_plain
+
+if TYPE_CHECKING:
+    import numpy as np
+    import numpy.typing as npt
+
+    from muzero.config.environments import EnvConfig
+    from muzero.config.networks import NetworkConfig
+    from muzero.config.schema import Config
+    from muzero.envs.base import EnvSpec
+    from muzero.envs.layout import FrameLayout
+    from muzero.envs.task.conversion import Fault
+    from muzero.envs.task.description import TaskDescription
+    from muzero.envs.task.detection import Sample
+    from muzero.network.base import MuZeroNetwork, NetworkSpec
+    from muzero.network.support import Support
+    from muzero.train.resolve.command import Command
+
+    Array = npt.NDArray[Any]
+    Image = npt.NDArray[np.uint8]
+    FaultFinder = Callable[[Array], Iterator[Fault]]
+
+
+class Effort(NamedTuple):
+    """A range of replay ratios, and the number of learner steps to aim for within it."""
+
+    min_ratio: float
+    max_ratio: float
+    learner_steps: int = 20_000
+    final_phase: float = 0.15
+    """Extra learner steps after the last data arrive, as a fraction of those before."""
+
+
+@dataclass(frozen=True, kw_only=True)
+class Defaults:
+    """The settings that new single-player runs with a layout get. Explicit settings win."""
+
+    blocks: tuple[str, ...] = ()
+    """Files in `conf/algorithm/blocks/`."""
+    settings: Mapping[str, Any] = field(default_factory=dict)
+    """Further settings by name, such as `learner.batch_size`."""
+    candidates: tuple[int, int] = (8, 8)
+    """The most actions that self-play and reanalyze try in each position."""
+    refreshing_effort: Effort | None = None
+    """Set if the layout learns mainly from refreshed returns, which reuse each position."""
+    holds_actions: bool = True
+    """Whether self-play holds random actions where random play hardly finds rewards."""
+    atari_revisit_cost: float | None = None
+    """Replaces the usual `search.revisit_cost` in Atari, where loops never pay."""
+
+
+class Model(NamedTuple):
+    """The row of a built-in layout in the table of models."""
+
+    name: str
+    backbone: str
+    encoder: str = "auto"
+    reads_parts: bool = False
+    """Whether it supports structured observations with an image."""
+
+
+class Match(NamedTuple):
+    """A layout that fits a task."""
+
+    layout: Layout
+    properties: Mapping[str, Any] = {}
+    """Fields of the `TaskDescription` that its detection has measured."""
+    is_doubtful: bool = False
+    """Whether a later layout that clearly fits is preferred."""
+    evidence: str | None = None
+    """Replaces the layout's summary in the log."""
+
+
+class Tracker(Protocol):
+    """Converts the observations of one episode to frames, and so has a state."""
+
+    def reset(self) -> None:
+        """Starts an episode."""
+
+    def track(self, observed: Array, previous_action: int | None) -> Array:
+        """Returns the frame for the adapter's next observation."""
+
+    def state(self) -> Any:
+        """Returns JSON types for `restore`."""
+
+    def restore(self, state: Any) -> None:
+        """Restores the result of `state`."""
+
+
+class Layout:
+    """How `algorithm=muzero` reads a task: detection, defaults, conversion, modules and drawing.
+
+    A subclass is a dataclass. Its fields, which may be JSON values and arrays, hold what `detect`
+    has found, and are saved with the run. It needs `name`, `size`, `detect` and `build`.
+    """
+
+    name: ClassVar[str]
+    num_players: ClassVar[int] = 1
+    defaults: ClassVar[Defaults] = Defaults()
+    model: ClassVar[Model | None] = None
+    """None for a user's layout, which `network.target` names instead."""
+    has_binary_states: bool = False
+    """Whether states are bits. They are then compared exactly, which allows a graph search."""
+    reads_history: ClassVar[bool] = False
+    """Whether the network can use stacked frames."""
+    fits_any_size: ClassVar[bool] = False
+    """Whether the weights fit other sizes of the task, for which `resized` adapts the layout."""
+    batched_roots: ClassVar[int] = 0
+    """If above 0, an agent evaluates the edges below its roots in calls of this size."""
+    env_setting: ClassVar[str | None] = None
+    """For a layout with a `tracker`, the switch in `env` that makes adapters use it."""
+    legend: ClassVar[str] = ""
+    """Explains the marks of `annotate` and `draw_prediction`."""
+    export_warning: ClassVar[str | None] = None
+
+    # Detection
+
+    @classmethod
+    def why_unfit(cls, config: Config, spec: EnvSpec) -> str | None:
+        """Returns why the spaces or the settings rule the layout out, without playing."""
+        if config.env.kind != "gym":
+            return "the task is not a Gymnasium environment"
+        if spec.actions.is_row:
+            return "its actions are continuous or multi-discrete"
+        return "env.num_stacked_frames is above 1" if spec.num_stacked_frames > 1 else None
+
+    @classmethod
+    def num_sample_steps(cls, spec: EnvSpec, values: Array) -> int:
+        """Returns how many `Sample.steps` to keep, given the numbers `[T, V]` of the latest."""
+        return 0
+
+    @classmethod
+    def detect(cls, sample: Sample) -> Match | str:
+        """Describes a task from random play, or returns a clause that says why it does not fit."""
+        raise NotImplementedError(f"{cls.__name__} must define detect")
+
+    @property
+    def summary(self) -> str:
+        """Describes the layout for the log."""
+        return self.name
+
+    def to_plain(self) -> dict[str, Any]:
+        """Returns the fields as JSON types."""
+        return to_plain(self)
+
+    @classmethod
+    def from_plain(cls, plain: dict[str, Any]) -> Layout:
+        """Reverses `to_plain`."""
+        return cls(**from_plain(plain))
+
+    @classmethod
+    def of(cls, spec: EnvSpec | NetworkSpec) -> Self:
+        """Returns the spec's layout, which has to be of this class."""
+        assert isinstance(spec.state_layout, cls)
+        return spec.state_layout
+
+    # Defaults that depend on the task
+
+    @classmethod
+    def fit_env(cls, command: Command) -> Command:
+        """Adds settings of a two-player game that have to precede the detection."""
+        return command
+
+    def why_not_chosen(self, config: Config, task: TaskDescription) -> str | None:
+        """Returns why a command that does not ask for this layout is better off without it."""
+        return None
+
+    @classmethod
+    def fit(cls, command: Command, task: TaskDescription) -> Command:
+        """Adds settings with `command.choose`; for two players, those of the network."""
+        return command
+
+    @classmethod
+    def fit_training(cls, command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
+        """Adds the training settings of a two-player game."""
+        return command
+
+    def inherited(self, source: Config, config: Config) -> Layout | None:
+        """Returns the layout that a run with `init_from` takes, or None to keep the detected one.
+
+        It is called on the source's layout for one player, and on the detected one for two.
+        """
+        return None
+
+    def resized(self, config: EnvConfig) -> Layout:
+        """Returns the layout for another size of its task. Raises ValueError if none fits."""
+        return self
+
+    # Modules
+
+    @classmethod
+    def has_network(cls, network: NetworkConfig) -> bool:
+        """Returns whether these settings select the network of this built-in layout."""
+        return cls.model is not None and network.kind == cls.model.backbone
+
+    @classmethod
+    def network_problems(cls, config: Any, spec: NetworkSpec) -> Iterator[str]:
+        """Yields a message for each requirement of the network that is not met."""
+        return iter(())
+
+    def build(self, config: Any, spec: NetworkSpec, **supports: Support) -> MuZeroNetwork:
+        """Builds the network from the `network` settings, `value_support` and `reward_support`."""
+        raise NotImplementedError(f"{type(self).__name__} must define build")
+
+    # Conversion
+
+    @property
+    def size(self) -> int:
+        """`S`, for one player."""
+        raise NotImplementedError(f"{type(self).__name__} must define size")
+
+    @property
+    def num_cells(self) -> int:
+        """The positions at which the network computes features, for estimates of its cost."""
+        return 1
+
+    @property
+    def is_symbolic(self) -> bool:
+        """Whether the network reads codes, so that the units of an observation do not matter."""
+        return False
+
+    def states(self, frames: Array, parts: FrameLayout | None) -> Array:
+        """Converts `T` frames to states `[T, S]` as the network does, for searches that compare."""
+        raise NotImplementedError(f"{type(self).__name__} must define states")
+
+    def split(self, states: Array) -> tuple[Array, Array]:
+        """Splits binary states into planes `[T, H, W, P]` and features `[T, G]`, to explore."""
+        return states[:, None, :, None], states[:, :0]
+
+    def fault_finder(self, spec: EnvSpec, *, has_learned_model: bool) -> FaultFinder | None:
+        """Returns a function that finds the numbers `[T, V]` which a state cannot represent."""
+        return None
+
+    @classmethod
+    def tracked_spec(cls, config: EnvConfig, spec: EnvSpec) -> EnvSpec:
+        """Returns an adapter's spec with the frames of `tracker`."""
+        raise NotImplementedError
+
+    def tracker(self) -> Tracker:
+        """Returns a new tracker, if the layout has an `env_setting`."""
+        raise NotImplementedError
+
+    # Drawing and export
+
+    def draw(self, state: Array) -> Image | None:
+        """Returns an RGB picture `[height, width, 3]` of a state `[S]`, or None."""
+        return None
+
+    def mark_errors(self, picture: Image, state: Array, truth: Array) -> Image:
+        """Marks in the picture of a predicted state where it differs from the real one."""
+        return picture
+
+    def annotate(self, observed: Array, frame: Array) -> Image:
+        """Returns a picture of what the tracker saw, with what it made of that."""
+        raise NotImplementedError
+
+    def draw_prediction(self, picture: Image, states: Array) -> Image:
+        """Adds the predicted states `[T, S]` to the result of `annotate`."""
+        raise NotImplementedError
+
+    def describe_export(self, description: dict[str, Any]) -> None:
+        """Adds entries to the `agent.json` of an ONNX export."""

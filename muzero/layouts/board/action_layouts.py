@@ -1,0 +1,171 @@
+"""Action layouts: the square that each action is played on, and its option there.
+
+A layout is verified by the squares that random moves change. Shapes: `T` moves, `A` actions,
+`N = H W` squares, `M` squares of one action.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from muzero.envs.base import BoolArray
+from muzero.envs.symmetry import IndexArray, dihedral
+
+ATTRIBUTE = "action_layout"
+"""The attribute by which a custom game declares its layout."""
+MIN_HITS = 0.6
+"""Fraction of the moves that must change their action's square. Some pass, or move it away."""
+MIN_ADVANTAGE = 0.3
+"""By how much that fraction must exceed the one of random squares."""
+MAX_MOVE_KINDS = 4
+"""Most variants of a move between two squares, such as with and without a capture."""
+MAX_OBSERVED_SQUARES = 3
+
+
+class ActionLayout(NamedTuple):
+    """The squares `[2, A, M]` and options `[A]` of actions, with the square `N` for none."""
+
+    squares: IndexArray
+    options: IndexArray
+    description: str
+
+
+class Moves(NamedTuple):
+    """Random moves, with the squares `[T, N]` that they changed and that they left empty."""
+
+    players: IndexArray
+    actions: IndexArray
+    changed: BoolArray
+    emptied: BoolArray
+
+    def hits(self, squares: IndexArray) -> BoolArray:
+        """Returns `[T]` whether each move changed one of its action's squares `[A, M]`."""
+        own, last = squares[self.actions], self.changed.shape[1] - 1
+        changed = np.take_along_axis(self.changed, np.minimum(own, last), 1)
+        hits: BoolArray = (changed & (own <= last)).any(1)
+        return hits
+
+
+def hit_rate(layout: ActionLayout, moves: Moves) -> float:
+    """Returns the fraction of the moves that changed their action's square."""
+    first, second = map(moves.hits, layout.squares)
+    return float(np.where(moves.players == 0, first, second).mean())
+
+
+def is_verified(layout: ActionLayout, moves: Moves) -> bool:
+    """Whether moves change their action's square, and do so far more often than other moves do."""
+    others = moves._replace(actions=np.random.default_rng(0).permutation(moves.actions))
+    rate = hit_rate(layout, moves)
+    return rate >= max(MIN_HITS, hit_rate(layout, others) + MIN_ADVANTAGE)
+
+
+def numbered_layout(height: int, width: int, num_actions: int, moves: Moves) -> ActionLayout | None:
+    """Returns the best verified layout among the usual ways to number actions.
+
+    The numbers may count squares in any orientation of the board, which may differ by player.
+    """
+    size = height * width
+    orders = dihedral(height, width, size).cells
+    if height != width:
+        orders = np.concatenate([orders, orders.reshape(-1, height, width).mT.reshape(-1, size)])
+    orders = np.pad(orders, ((0, 0), (0, 1)), constant_values=size)
+    best, most = None, 0.0
+    for squares, options, description in _numberings(height, width, num_actions):
+        hits = np.array([moves.hits(order[squares]) for order in orders])
+        by_player = [hits[:, moves.players == player].sum(1).argmax() for player in (0, 1)]
+        layout = ActionLayout(orders[by_player][:, squares], options, description)
+        rate = hit_rate(layout, moves)
+        if rate > most and is_verified(layout, moves):
+            best, most = layout, rate
+    return best
+
+
+def _numberings(
+    height: int, width: int, num_actions: int
+) -> Iterator[tuple[IndexArray, IndexArray, str]]:
+    """Yields squares `[A, M]`, options `[A]` and a description. The first of equals is used."""
+    size, actions = height * width, np.arange(num_actions)
+
+    def placed(squares: IndexArray, count: int) -> IndexArray:
+        return np.where(actions < count, squares, size)[:, None]
+
+    for kinds in range(1, min(num_actions // size**2, MAX_MOVE_KINDS) + 1):
+        origin, target = np.divmod(actions // kinds, size)
+        down, right = target // width - origin // width, target % width - origin % width
+        steps = (down * 2 * width + right) * kinds + actions % kinds
+        yield placed(origin, kinds * size**2), steps, "a square and a destination"
+    for count in range(num_actions // size, 0, -1):
+        text = "a square" if count == 1 else f"a square and one of {count} options"
+        yield placed(actions // count, count * size), actions % count, text
+        if count > 1:
+            yield placed(actions % size, count * size), actions // size, text
+    board = np.arange(size).reshape(height, width)
+    for lines in (board.T, board):
+        if len(lines) == num_actions:
+            yield lines, np.zeros_like(actions), "a column or row"
+
+
+def observed_layout(width: int, num_actions: int, moves: Moves) -> ActionLayout | None:
+    """Returns a layout for any numbering, from the squares that each action always changes.
+
+    An action's square is the one that it leaves empty most often, and its option is where the
+    others lie from there. Actions that were never played get no square.
+    """
+    size = moves.changed.shape[1]
+    squares, options = np.full((num_actions, 1), size), np.zeros(num_actions, np.int64)
+    known: dict[tuple[Any, ...], int] = {}
+    used: list[tuple[int, tuple[Any, ...]]] = []
+    for action in np.unique(moves.actions).tolist():
+        played = moves.actions == action
+        (always,) = np.nonzero(moves.changed[played].all(0))
+        if not 1 <= len(always) <= MAX_OBSERVED_SQUARES:
+            continue
+        square = int(always[moves.emptied[played][:, always].sum(0).argmax()])
+        steps = (*(always // width - square // width), *(always % width - square % width))
+        variant = used.count((square, steps))
+        used.append((square, steps))
+        squares[action] = square
+        options[action] = known.setdefault((steps, variant), len(known))
+    layout = ActionLayout(
+        np.stack([squares] * 2), options, "the squares that it was seen to change"
+    )
+    # Options that are not shared between squares would only copy the dense policy head.
+    return layout if 2 * len(known) <= len(used) and is_verified(layout, moves) else None
+
+
+def declared_layout(
+    declared: Sequence[Any], height: int, width: int, num_actions: int
+) -> ActionLayout:
+    """Converts a game's `action_layout`: `(row, column, option)` or None for each action.
+
+    Raises:
+        ValueError: The declaration is malformed.
+    """
+    if not hasattr(declared, "__len__") or len(declared) != num_actions:
+        raise ValueError(
+            f"{ATTRIBUTE} must be a list with one entry for each of the {num_actions} actions: "
+            "(row, column, option), or None for an action without a square"
+        )
+    squares, options = np.full((num_actions, 1), height * width), np.zeros(num_actions, np.int64)
+    seen: dict[tuple[int, ...], int] = {}
+    for action, entry in enumerate(declared):
+        if entry is None:
+            continue
+        is_triple = hasattr(entry, "__len__") and len(entry) == 3
+        is_valid = is_triple and all(isinstance(each, int | np.integer) for each in entry)
+        if not (is_valid and 0 <= entry[0] < height and 0 <= entry[1] < width):
+            raise ValueError(
+                f"{ATTRIBUTE}[{action}] is {entry!r}; it must be None or three integers (row, "
+                f"column, option) on the board of {height} rows and {width} columns"
+            )
+        row, column, option = map(int, entry)
+        if (other := seen.setdefault((row, column, option), action)) != action:
+            raise ValueError(
+                f"{ATTRIBUTE}[{other}] and {ATTRIBUTE}[{action}] are both {entry!r}; give the "
+                "actions of a square different options"
+            )
+        squares[action], options[action] = row * width + column, option
+    if not seen:
+        raise ValueError(f"{ATTRIBUTE} gives no action a square; remove it")
+    return ActionLayout(np.stack([squares] * 2), options, f"as its {ATTRIBUTE} declares")

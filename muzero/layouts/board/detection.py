@@ -1,0 +1,310 @@
+"""Derives the description of a board game from random games.
+
+Shapes: `T` moves, `P` planes, `N` squares, `A` actions.
+"""
+
+import logging
+from collections.abc import Iterator
+from contextlib import closing
+from dataclasses import replace
+from math import prod
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
+from muzero.envs.base import EnvSpec, FloatArray
+from muzero.envs.interface import saved_interface
+from muzero.envs.registry import make_env
+from muzero.envs.symmetry import IndexArray
+from muzero.envs.task.detection import Sample
+from muzero.envs.task.games import Games, play_games
+from muzero.envs.task.passes import hides_state, passes_to_end
+from muzero.layouts.base import Match
+from muzero.layouts.board import action_layouts
+from muzero.layouts.board.action_layouts import ActionLayout, Moves
+from muzero.layouts.board.known_games import known_board
+from muzero.layouts.board.layout import Board
+from muzero.layouts.board.planes import (
+    MAX_FLAT_SIDE,
+    MIN_SIDE,
+    Mirror,
+    Planes,
+    arrangements,
+    find_counter_steps,
+    find_handover,
+    find_opposite,
+    split_levels,
+    with_constants,
+)
+from muzero.layouts.board.symmetries import find_symmetries, why_untested
+
+logger = logging.getLogger(__name__)
+
+CLEARLY_MORE_HITS = 0.05
+"""Gain in the fraction of moves that change their square, for which the axes are swapped."""
+_ASYMMETRIC = (
+    "rotated and mirrored random games were not valid games; a symmetry must preserve the initial "
+    "position and the meaning of each plane"
+)
+
+
+class _Reading(NamedTuple):
+    """One way to read frames as a board, with its layout."""
+
+    planes: Planes
+    handover: Mirror
+    layout: ActionLayout
+    hit_rate: float
+    is_observed: bool
+    """Whether the layout follows no usual numbering. Even a misread frame may have such a one."""
+
+
+def detect(sample: Sample) -> Match | str:
+    """Describes a game with two players and discrete actions. The result is deterministic.
+
+    Raises:
+        ValueError: The environment fails, or declares a malformed layout.
+    """
+    config = sample.config.env
+    env = sample.env
+    games = sample.games
+    readings = list(_readings(sample))
+    if not readings:
+        return _why_no_board(env.spec)
+    planes, handover, layout, rate, _ = max(readings, key=lambda reading: reading.hit_rate)
+
+    known_symmetries = env.spec.symmetries
+    symmetries = None if known_symmetries else find_symmetries(env, games, planes, layout)
+    fallbacks = []
+    if not (symmetries or known_symmetries):
+        reason = why_untested(games, planes, layout) or _ASYMMETRIC
+        fallbacks.append(f"no symmetries, because {reason}")
+
+    boards = planes.read(games.frames)
+    moves = _moves(boards, handover, games)
+    is_pass = moves.changed.sum(1) == 0
+    num_frames = 1
+    if hides_state(games, is_pass):
+        num_frames = max(passes_to_end(env, games, is_pass), 2)
+
+    view = Mirror(*(np.arange(len(each)) for each in handover))
+    if handover.is_identity:
+        view = handover = find_opposite(planes, boards, games)
+    board = _board(planes, view, handover, layout)
+    board = replace(board, counter_steps=_counter_steps(planes, view, handover, games))
+    if num_frames > 1:
+        board = replace(board, counts_passes=True, pays_only_at_end=_pays_only_at_end(config))
+    board = replace(board, soft_ends=not board.pays_only_at_end)
+
+    evidence = [
+        f"the board has {planes.height}x{planes.width} squares",
+        f"an action is {layout.description} ({rate:.0%} of random moves changed that square)",
+        f"{len(symmetries or known_symmetries or [None])} symmetries, including the identity",
+    ]
+    if not view.is_identity:
+        evidence.append("player 1 sees it with the sides swapped")
+    properties = {
+        "symmetries": symmetries,
+        "fallbacks": tuple(fallbacks),
+        "branching_factor": float(games.legal.sum(1).mean()),
+        "num_frames": num_frames,
+        "changes_regions": _changes_regions(planes, boards[games.continued], moves, layout),
+    }
+    return Match(board, properties, evidence="; ".join(evidence))
+
+
+def _readings(sample: Sample) -> Iterator[_Reading]:
+    """Yields each arrangement of a frame in which the actions have squares."""
+    config = sample.config.env
+    spec = sample.env.spec
+    games = sample.games
+    declared = _declaration(config)
+    shapes, known = _known_board(config)
+    if shapes is None:
+        shapes = [] if spec.layout else list(arrangements(spec.frame_shape, spec.num_actions))
+    else:
+        size = games.frames.shape[1] - prod(spec.frame_shape[1:])  # without the player
+        shapes = [with_constants(each, size) for each in shapes]
+    if declared is not None and (len(spec.frame_shape) != 3 or not shapes):
+        raise ValueError(
+            f"{config.name}: {action_layouts.ATTRIBUTE} needs observations that are one "
+            f"array of planes of at least 3x3 squares, but frames have the shape "
+            f"{list(spec.frame_shape)}; reshape them, or remove it"
+        )
+    for channels in shapes if len(games.continued) else ():
+        if reading := _read(config.name, channels, games, declared, known, spec.frame_shape):
+            yield reading
+
+
+def _why_no_board(spec: EnvSpec) -> str:
+    if spec.layout is not None or len(spec.frame_shape) != 3:
+        return (
+            "no board was found in the observation; return one array [planes, rows, columns], with "
+            "other numbers as constant planes (see docs/games.md)"
+        )
+    return (
+        "the actions are not played on a board; if they are, declare the square of each in "
+        "action_layout (see docs/games.md)"
+    )
+
+
+def find_channels(config: EnvConfig) -> str | None:
+    """Returns the `env.channels` under which a game's moves fit its board better than as detected.
+
+    The shape alone cannot tell 3x9 squares with 4 planes from 3 planes of 9x4 squares.
+    """
+    if not isinstance(config, GymConfig) or config.channels != "detect":
+        return None
+    is_last = saved_interface(config).get("channels_last")
+    with closing(make_env(replace(config, staggered=False), 1)) as env:
+        shape, num_actions = env.spec.frame_shape, env.spec.num_actions
+        detected = next(arrangements(shape, num_actions), None) if len(shape) == 3 else None
+        if detected is None:
+            return None
+        other = detected.transpose((1, 2, 0) if is_last else (2, 0, 1))
+        if not all(MIN_SIDE <= side <= MAX_FLAT_SIDE for side in other.shape[1:]):
+            return None
+        games = play_games(env)
+    if not len(games.continued) or _declaration(config) is not None:
+        return None
+    readings = (_read(config.name, each, games, None, None, shape) for each in (detected, other))
+    fit, other_fit = (each.hit_rate + (not each.is_observed) if each else 0.0 for each in readings)
+    if other_fit <= fit + CLEARLY_MORE_HITS:
+        return None
+    return "first" if is_last else "last"
+
+
+def _read(
+    name: str,
+    channels: IndexArray,
+    games: Games,
+    declared: Any,
+    layout: ActionLayout | None,
+    frame_shape: tuple[int, ...],
+) -> _Reading | None:
+    """Returns the reading of frames as `channels` `[C, H, W]`, if it has a layout."""
+    planes, num_actions = split_levels(channels, games.frames), games.legal.shape[1]
+    boards = planes.read(games.frames)
+    handover = find_handover(planes, boards, games)
+    moves = _moves(boards, handover, games)
+    if declared is not None:
+        try:
+            layout = action_layouts.declared_layout(
+                declared, planes.height, planes.width, num_actions
+            )
+        except ValueError as error:
+            raise ValueError(f"{name}: {error}") from error
+        if not action_layouts.is_verified(layout, moves):
+            logger.warning(
+                "%s: only %.0f%% of random moves changed the square that %s gives their action. "
+                "It is used anyway; check that its rows and columns are those of the observation",
+                name,
+                100 * action_layouts.hit_rate(layout, moves),
+                action_layouts.ATTRIBUTE,
+            )
+    layout = layout or action_layouts.numbered_layout(
+        planes.height, planes.width, num_actions, moves
+    )
+    if is_observed := layout is None and len(frame_shape) == 3:
+        layout = action_layouts.observed_layout(planes.width, num_actions, moves)
+    return layout and _Reading(
+        planes, handover, layout, action_layouts.hit_rate(layout, moves), is_observed
+    )
+
+
+def _results(boards: FloatArray, handover: Mirror, games: Games) -> FloatArray:
+    """Returns the boards after the moves `games.continued`, in the mover's view."""
+    moves = games.continued
+    passes = games.players[moves] != games.players[moves + 1]
+    return np.where(passes[:, None, None], handover.apply(boards[moves + 1]), boards[moves + 1])
+
+
+def _moves(boards: FloatArray, handover: Mirror, games: Games) -> Moves:
+    """Finds the squares of `boards` `[T, P, N]` that each move changed, in the mover's view."""
+    moves = games.continued
+    is_local = (boards != boards[..., :1]).any((0, 2))
+    after = _results(boards, handover, games)
+    before, after = boards[moves][:, is_local], after[:, is_local]
+    is_empty = (after == np.median(after, (0, 2))[:, None]).all(1)
+    return Moves(games.players[moves], games.actions[moves], (before != after).any(1), is_empty)
+
+
+def _changes_regions(
+    planes: Planes, before: FloatArray, moves: Moves, layout: ActionLayout
+) -> bool:
+    """Returns whether equal neighbors change only together, apart from the move's own square."""
+    squares = np.arange(before.shape[2]).reshape(planes.height, planes.width)
+    first = np.concatenate([squares[:-1].ravel(), squares[:, :-1].ravel()])
+    second = np.concatenate([squares[1:].ravel(), squares[:, 1:].ravel()])
+    played = layout.squares[moves.players, moves.actions, :1]
+    is_pair = (before[..., first] == before[..., second]).all(1)
+    is_pair &= (first != played) & (second != played)
+    changed = moves.changed[:, first][is_pair]
+    return bool(changed.any() and (changed == moves.changed[:, second][is_pair]).all())
+
+
+def _counter_steps(planes: Planes, view: Mirror, handover: Mirror, games: Games) -> np.ndarray:
+    """Finds the counters in the mover's view, in which the transition predicts them."""
+    boards = planes.read(games.frames)
+    boards = np.where(games.players[:, None, None] == 1, view.apply(boards), boards)
+    return find_counter_steps(boards[games.continued], _results(boards, handover, games))
+
+
+def _board(planes: Planes, view: Mirror, handover: Mirror, layout: ActionLayout) -> Board:
+    """Returns the description in which player 1 sees the planes through `view`."""
+    size = len(view.squares)
+    squares = np.stack([layout.squares[0], np.append(view.squares, size)[layout.squares[1]]])
+    is_placed = squares[0, :, 0] < size
+    options = np.zeros((2, len(is_placed)), np.int64)
+    options[:, is_placed] = np.unique(layout.options[is_placed], return_inverse=True)[1]
+    is_shared = (layout.squares[0] == layout.squares[1]).all()
+    if options.any() and is_shared and (squares[0] != squares[1]).any():
+        options[1] += options.max() + 1  # a direction means another one on the mirrored board
+    options[:, ~is_placed] = options[:, is_placed].max() + 1 + np.arange((~is_placed).sum())
+    return Board(
+        height=planes.height,
+        width=planes.width,
+        entries=np.stack([planes.entries, view.apply(planes.entries)]),
+        levels=np.stack([planes.levels, planes.levels[view.planes]]),
+        is_binary=planes.is_binary,
+        handover=(handover.planes[:, None] * size + handover.squares).ravel(),
+        squares=squares,
+        options=options,
+    )
+
+
+def _declaration(config: EnvConfig) -> Any:
+    """Returns the game's `action_layout`, or None if it has none."""
+    if isinstance(config, GymConfig):
+        from muzero.envs.gym.creation import make_gym
+
+        with closing(make_gym(config)) as env:
+            if env.has_wrapper_attr(action_layouts.ATTRIBUTE):
+                return env.get_wrapper_attr(action_layouts.ATTRIBUTE)
+            game = getattr(env.unwrapped, "game", None)  # of a PettingZoo adapter
+            return getattr(getattr(game, "unwrapped", None), action_layouts.ATTRIBUTE, None)
+    from muzero.envs.open_spiel.loading import load_game
+
+    assert isinstance(config, OpenSpielConfig)
+    return getattr(load_game(config), action_layouts.ATTRIBUTE, None)
+
+
+def _pays_only_at_end(config: EnvConfig) -> bool:
+    """Returns whether the game declares that. Random games could miss an earlier reward."""
+    if not isinstance(config, OpenSpielConfig):
+        return False
+    from muzero.envs.open_spiel.loading import load_game
+
+    return bool(load_game(config).get_type().reward_model.name == "TERMINAL")
+
+
+def _known_board(config: EnvConfig) -> tuple[list[IndexArray] | None, ActionLayout | None]:
+    """Returns the arrangements and the layout of a game whose tensor hides its geometry."""
+    if not isinstance(config, OpenSpielConfig):
+        return None, None
+    if config.encoding == "mover_view":  # its frames do not end with the player to move
+        return [], None
+    from muzero.envs.open_spiel.loading import load_game
+
+    return known_board(load_game(config))

@@ -1,0 +1,93 @@
+"""The settings of a board that depend on the game and the budget."""
+
+from muzero.envs.base import EnvSpec
+from muzero.envs.registry import describe_env
+from muzero.envs.task.description import TaskDescription
+from muzero.layouts.board.detection import find_channels
+from muzero.layouts.board.layout import Board
+from muzero.train.resolve.command import Command, block, source_config
+from muzero.train.resolve.games import fit_returns
+from muzero.train.resolve.sizes import core_minutes
+
+SHORT_RUN = 3.0
+"""In core minutes. Less gets two residual blocks."""
+MANY_PLANES = 12
+"""The plain transition passes too few features to tell this many kinds of pieces apart."""
+_POOLING = ("global_pooling", "pooled_legality")
+_WIDTHS = ("num_channels", "num_blocks", "head_channels", "head_hidden_size", *_POOLING)
+LEGAL_WEIGHT_PER_ACTION = 1 / 8
+AUXILIARY_LEGAL_WEIGHT = 1 / 32
+"""Per action, for runs that search with the rules."""
+
+
+def fit_channels(command: Command) -> Command:
+    """Chooses `env.channels`, if the moves fit another axis of planes than the usual one."""
+    is_free = not command.changes("env.channels") and command.composed.init_from is None
+    if not is_free or command.custom_file:
+        return command
+    if channels := find_channels(describe_env(command.config.env)):
+        reason = "the moves of random games fit that reading of the board"
+        return command.choose({"env.channels": channels}, reason)
+    return command
+
+
+def fit_network(command: Command) -> Command:
+    """Adds the board network, with the widths that suit the budget or `init_from`."""
+    config = command.composed
+    source = source_config(config)
+    if command.named_layout is Board:
+        pooling = {f"network.{x}": getattr(source and source.network, x, True) for x in _POOLING}
+        return command.choose(pooling, "the network reads a board")
+    if "network" in command.given:
+        return command.reject("network")
+
+    reason = "the actions are played on a board"
+    if source is not None:
+        widths = {f"network.{name}": getattr(source.network, name) for name in _WIDTHS}
+        reason += ", and the weights of init_from have these widths"
+    else:
+        widths = block("board_network")
+        if (core_minutes(command.config) or SHORT_RUN) < SHORT_RUN:
+            widths["network.num_blocks"] = 2
+            reason += f", and the budget is worth less than {SHORT_RUN:.0f} core minutes"
+    if config.network.size is not None:
+        widths = {f"network.{name}": widths[f"network.{name}"] for name in _POOLING}
+    return command.choose({"network": "board"} | widths, reason)
+
+
+def fit_transition(command: Command, task: TaskDescription) -> Command:
+    """Selects the pooled transition, which takes twice as long, for the rules that need it."""
+    board = task.found
+    if not isinstance(board, Board) or not Board.has_network(command.config.network):
+        return command
+    has_counter = board.counter_steps is not None and board.counter_steps[~board.is_binary].any()
+    needs = {
+        "moves change whole groups of pieces": task.changes_regions,
+        "the game has many kinds of pieces": board.num_planes >= MANY_PLANES,
+        "the observation has a counter": has_counter,
+    }
+    if (source := source_config(command.composed)) is not None:
+        needs = {"init_from has it": getattr(source.network, "pooled_transition", False)}
+    reason = next((reason for reason, applies in needs.items() if applies), None)
+    return command.choose({"network.pooled_transition": True}, reason) if reason else command
+
+
+def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
+    """Adds the optimizer, the loss weights and the returns."""
+    config = command.config
+    command = fit_returns(
+        command.choose(block("board_training"), "they suit the board network"), task
+    )
+    if "learner.optimizer" not in command.stated or config.learner.optimizer == "muon":
+        command = command.choose(block("muon", "board_muon"), "Muon learns more in each step")
+    if task.has_chance:
+        # Chance decides the legal moves, and the model's search stops before it needs them.
+        return command.choose({"learner.legal_loss_weight": 0.5}, "the game has chance")
+    weight = LEGAL_WEIGHT_PER_ACTION * spec.num_actions
+    reason = f"the search must know which of {spec.num_actions:,} actions are legal"
+    if config.search.dynamics == "rules":
+        weight = AUXILIARY_LEGAL_WEIGHT * spec.num_actions
+        reason = "the legal moves are a dense signal of what the pieces can do"
+    if weight > config.learner.legal_loss_weight:
+        command = command.choose({"learner.legal_loss_weight": weight}, reason)
+    return command

@@ -1,0 +1,186 @@
+"""The layout of a board game.
+
+Shapes: `P` planes, `N` squares in row-major order, `A` actions, `M` squares of one action.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+import numpy.typing as npt
+
+from muzero.envs.base import EnvSpec
+from muzero.envs.interface import saved_layout
+from muzero.envs.symmetry import IndexArray
+from muzero.envs.task.conversion import third_values
+from muzero.layouts.base import Layout, Match, Model
+from muzero.layouts.registry import register_layout
+
+if TYPE_CHECKING:
+    from muzero.config.networks import NetworkConfig
+    from muzero.config.schema import Config
+    from muzero.envs.task.description import TaskDescription
+    from muzero.envs.task.detection import Sample
+    from muzero.layouts.base import FaultFinder
+    from muzero.network.base import MuZeroNetwork, NetworkSpec
+    from muzero.network.support import Support
+    from muzero.train.resolve.command import Command
+
+
+@register_layout
+@dataclass(frozen=True, eq=False, kw_only=True)
+class Board(Layout):
+    """How to read a frame as planes in the mover's view, and where each action is played.
+
+    The planes lose nothing of a frame, whose last entry is the player to move. An unsuitable
+    description therefore only slows learning down.
+    """
+
+    name = "board"
+    num_players = 2
+    model = Model("BoardNetwork", "resnet", "conv")
+    reads_history = True
+
+    height: int
+    width: int
+    entries: IndexArray
+    """`[2, P, N]` for each player to move, the flat index in a frame that each square shows."""
+    levels: npt.NDArray[np.float64]
+    """`[2, P, L]` values of those entries, padded with NaN. A binary plane with levels marks the
+    entries that have one of them. Any other plane shows the entries that have none of them.
+    """
+    is_binary: npt.NDArray[np.bool_]
+    """`[P]` whether a plane holds only 0 and 1."""
+    handover: IndexArray
+    """`[P N]` the permutation that turns one player's view into the other's. It is its own inverse.
+    """
+    squares: IndexArray
+    """`[2, A, M]` where each player's actions are played, in that player's view; `N` for none."""
+    options: IndexArray
+    """`[2, A]` what distinguishes the actions of a square, such as a direction. Actions without a
+    square have the highest numbers, one each.
+    """
+    has_chance: bool = False
+    """Whether chance follows a move, so that a predicted position is an afterstate."""
+    soft_ends: bool = False
+    """Whether the search uses the probability of the game's end. Otherwise it is rounded."""
+    counts_passes: bool = False
+    """Whether a position with stacked frames has a plane for the number of consecutive passes."""
+    pays_only_at_end: bool = False
+    """Whether the search ignores the predicted reward of a move after which the game continues."""
+    counter_steps: npt.NDArray[np.float64] | None = None
+    """`[P]` the step of each plane that shows one counter or flag on all squares; 0 for others."""
+
+    @property
+    def num_planes(self) -> int:
+        """`P`."""
+        return len(self.is_binary)
+
+    @property
+    def num_square_options(self) -> int:
+        """The number of options that are played on a square."""
+        return int(self.options[self.squares[..., 0] < self.height * self.width].max()) + 1
+
+    @property
+    def num_cells(self) -> int:
+        """`N`."""
+        return self.height * self.width
+
+    @property
+    def is_symbolic(self) -> bool:
+        """Whether all planes are binary."""
+        return bool(self.is_binary.all())
+
+    @property
+    def summary(self) -> str:
+        """Describes the board for the log."""
+        return f"a board of {self.height}x{self.width} squares"
+
+    @classmethod
+    def why_unfit(cls, config: Config, spec: EnvSpec) -> str | None:
+        """Returns None, since only random games show whether the actions have squares."""
+        return None
+
+    @classmethod
+    def detect(cls, sample: Sample) -> Match | str:
+        """Finds the planes, the action layout and the symmetries."""
+        from muzero.layouts.board.detection import detect
+
+        return detect(sample)
+
+    @classmethod
+    def fit_env(cls, command: Command) -> Command:
+        """Chooses the axis of the planes."""
+        from muzero.layouts.board.fit import fit_channels
+
+        return fit_channels(command)
+
+    @classmethod
+    def fit(cls, command: Command, task: TaskDescription) -> Command:
+        """Adds the network and its transition."""
+        from muzero.layouts.board.fit import fit_network, fit_transition
+
+        return fit_transition(fit_network(command), task)
+
+    @classmethod
+    def fit_training(cls, command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
+        """Adds the optimizer, the loss weights and the returns."""
+        from muzero.layouts.board.fit import fit_training
+
+        return fit_training(command, spec, task)
+
+    def inherited(self, source: Config, config: Config) -> Board:
+        """Keeps the planes, the view and the counters that the source was trained with."""
+        theirs = saved_layout(source.env)
+        if not isinstance(theirs, Board):
+            return replace(self, counts_passes=False)
+        of_frames = "name", "encoding", "kwargs"
+        is_same = all(
+            getattr(source.env, x, None) == getattr(config.env, x, None) for x in of_frames
+        )
+        shapes = [(each.entries.shape, each.squares.shape) for each in (self, theirs)]
+        if not is_same or shapes[0] != shapes[1]:
+            return replace(self, counts_passes=theirs.counts_passes)
+        return replace(
+            theirs,
+            has_chance=self.has_chance,
+            soft_ends=self.soft_ends,
+            pays_only_at_end=self.pays_only_at_end,
+        )
+
+    @classmethod
+    def has_network(cls, network: NetworkConfig) -> bool:
+        """Returns whether a residual network without another layout predicts changes."""
+        is_changes = (network.kind, network.transition) == ("resnet", "changes")
+        return is_changes and network.encoder != "grid"
+
+    @classmethod
+    def network_problems(cls, config: Any, spec: NetworkSpec) -> Iterator[str]:
+        """Yields a message if a requirement of predicted changes is not met."""
+        from muzero.network.changes.base import unmet
+
+        game = "a two-player game whose actions are played on a board (see docs/games.md)"
+        counts_passes = isinstance(spec.state_layout, cls) and spec.state_layout.counts_passes
+        own = {
+            game: isinstance(spec.state_layout, cls),
+            "network.downsample=1": config.downsample == 1,
+            "env.num_stacked_frames=1 or 2": spec.num_stacked_frames <= 2 or counts_passes,
+        }
+        return unmet(config, spec, own)
+
+    def build(self, config: Any, spec: NetworkSpec, **supports: Support) -> MuZeroNetwork:
+        """Builds the network from its settings."""
+        from muzero.layouts.board.network import build
+
+        return build(config, spec, **supports)
+
+    def fault_finder(self, spec: EnvSpec, *, has_learned_model: bool) -> FaultFinder | None:
+        """Checks the planes that are binary only as far as random games have shown."""
+        if not has_learned_model:
+            return None
+        entries = self.entries[0, self.is_binary & np.isnan(self.levels[0]).all(1)].ravel()
+        scale = np.float32(spec.observation_scale)
+        return lambda values: third_values(values[:, entries] * scale, entries)

@@ -1,0 +1,198 @@
+"""Predicted changes in a game whose actions are played on the squares of a board.
+
+Shapes: `B` batch size, `A` actions, `P` planes, `C` channels, `N = H W` squares.
+A position is `[B, N, P]` in the mover's view, and `player` is `[B]` (int64).
+"""
+
+from dataclasses import replace
+
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from muzero.config.networks import ResNetConfig
+from muzero.layouts.board.layout import Board
+from muzero.layouts.board.pooled_transition import PooledTransition
+from muzero.layouts.board.transition import ChangeTransition
+from muzero.layouts.board.view import ActionSlots, BoardView
+from muzero.network.base import NetworkSpec
+from muzero.network.changes.categorical import RULE_GAIN, CategoricalNetwork, Reading
+from muzero.network.layers import LatentScaling, ResidualBlock, zero_init
+from muzero.network.mlp import Trunk
+from muzero.network.resnet import resnet_options
+from muzero.network.squares import to_image, to_squares
+from muzero.network.support import Support
+from muzero.network.towers import Towers
+
+SQUARE_GAIN = 16.0
+"""Factor of the outputs that all squares share, whose few weights read small features."""
+DENSE_GAIN = 0.1
+"""Factor of the dense head, with global pooling. At full strength it fits the noise of the targets
+before the tower has found patterns that hold on every square.
+"""
+POOLED_GAIN = 0.3
+MEAN_GAIN = 4.0
+"""Means vary less between positions than maxima do."""
+BRANCH_SCALE, THRESHOLD = 0.2, 0.5
+
+
+class Tower(nn.Module):
+    """A residual tower and the dense head on it: the part that compiled inference can replace."""
+
+    def __init__(self, towers: Towers, num_blocks: int, num_outputs: int) -> None:
+        super().__init__()
+        self.towers, self.num_blocks = towers, num_blocks
+        self.representation = towers.representation(towers.spec.observation_shape[0], num_blocks)
+        self.scale_latent = LatentScaling()
+        self.head = towers.head(num_outputs)
+
+    def forward(self, planes: Tensor) -> tuple[Tensor, Tensor]:
+        """Maps `[B, P + 2, H, W]` to features `[B, N, C]` and the head's outputs."""
+        features = self.scale_latent(self.representation(planes))
+        return to_squares(features), self.head(features)
+
+    def init_sparse(self) -> None:
+        """Starts with weak residual branches and sparse activations, which find patterns sooner."""
+        for module in self.representation.modules():
+            if isinstance(module, nn.BatchNorm2d):
+                nn.init.constant_(module.bias, -THRESHOLD)
+            if isinstance(module, ResidualBlock) and isinstance(module.second.norm, nn.BatchNorm2d):
+                nn.init.constant_(module.second.norm.weight, BRANCH_SCALE)
+
+
+class BoardNetwork(CategoricalNetwork):
+    """A residual tower on the planes of a board.
+
+    Policy and legal moves add a term from each action's square, whose weights all squares share, to
+    a dense head.
+
+    With stacked frames, a position has two more planes: the squares that the last move changed, and
+    whether the same player made it. In a game with passes, a third counts the consecutive ones.
+    With chance, one more marks an afterstate.
+    """
+
+    def __init__(
+        self,
+        spec: NetworkSpec,
+        *,
+        value_support: Support,
+        reward_support: Support,
+        num_blocks: int,
+        towers: Towers,
+        global_pooling: bool = False,
+        pooled_legality: bool = False,
+        pooled_transition: bool = False,
+    ) -> None:
+        board = Board.of(spec)
+        channels = towers.num_channels
+        self._remembers = spec.num_stacked_frames > 1
+        self._counts_passes = self._remembers and board.counts_passes
+        num_planes = board.num_planes + 2 * self._remembers + self._counts_passes + board.has_chance
+        shape = board.height * board.width, num_planes
+        super().__init__(
+            spec,
+            shape,
+            value_support,
+            reward_support,
+            has_chance=board.has_chance,
+            soft_ends=board.soft_ends,
+            # Without the passes, it cannot predict the end.
+            pays_only_at_end=board.pays_only_at_end and self._remembers,
+        )
+        self._board = board.height, board.width
+        self._scalars = value_support.size, reward_support.size, 1
+        self._parts = spec.num_actions, spec.num_actions, sum(self._scalars)
+        planes = replace(
+            spec, observation_shape=(num_planes + 2, *self._board), num_stacked_frames=1
+        )
+        self.view, self.slots = BoardView(board), ActionSlots(board)
+        if pooled_transition:
+            self.transition = PooledTransition(board, num_planes)
+        else:
+            self.transition = ChangeTransition(board, num_planes, pools=self._remembers)
+        self.tower = Tower(replace(towers, spec=planes), num_blocks, sum(self._parts))
+        self.policy_square = zero_init(nn.Linear(channels, board.num_square_options))
+        self.legal_square = zero_init(nn.Linear(channels, board.num_square_options))
+        self.pooled, width = None, channels
+        if global_pooling:
+            width, norm = towers.head_hidden_size, "batch" if towers.norm == "batch" else "none"
+            self.pooled = Trunk(2 * channels, [width], norm)
+            self.tower.init_sparse()
+        self.anywhere = zero_init(nn.Linear(width, sum(self._scalars)))
+        self.legal_anywhere = None
+        if pooled_legality:
+            self.legal_anywhere = zero_init(nn.Linear(channels, board.num_square_options))
+
+    @property
+    def feature_shape(self) -> tuple[int, ...]:
+        """That of the tower, since a latent holds only the position."""
+        return self.tower.towers.latent_shape
+
+    def observe(self, observation: Tensor) -> tuple[Tensor, Tensor]:
+        """Returns the positions and players of observations `[B, *O]`."""
+        frames = self.scaled(observation, torch.float32).chunk(self.spec.num_stacked_frames, 1)
+        position, player = self.view(frames[0])
+        if self._counts_passes:
+            position = F.pad(position, (0, 3))  # nothing is known of earlier moves
+        for frame in frames[1:]:
+            mover = player
+            state, player = self.view(frame)
+            position = self._with_history(state, position, (mover != player).long())
+        if self.has_chance:
+            position = F.pad(position, (0, 1))
+        return position.to(self.anywhere.weight.dtype), player
+
+    def read(self, position: Tensor, player: Tensor) -> Reading:
+        """Evaluates positions."""
+        side = player.to(position.dtype)[:, None, None].expand(-1, position.shape[1], 1)
+        # The plane of ones tells empty squares from the padding.
+        planes = torch.cat((position, side, torch.ones_like(side)), 2)
+        features, dense = self.tower(to_image(planes, self._board))
+        largest, by_square = features.amax(1), self.legal_square(features)
+        if self.legal_anywhere is not None:
+            by_square = by_square + self.legal_anywhere(largest)[:, None]
+        if self.pooled is None:
+            overall = SQUARE_GAIN / 4 * self.anywhere(largest)
+        else:
+            pooled = torch.cat((largest, MEAN_GAIN * features.mean(1)), 1)
+            overall, dense = POOLED_GAIN * self.anywhere(self.pooled(pooled)), DENSE_GAIN * dense
+        policy, legal, scalars = dense.split(self._parts, 1)
+        policy = policy.add(self.slots(self.policy_square(features), player), alpha=SQUARE_GAIN)
+        legal = legal.add(self.slots(by_square, player), alpha=SQUARE_GAIN)
+        value, reward, end = (scalars + overall).split(self._scalars, 1)
+        return Reading(policy, RULE_GAIN * legal, value, reward, RULE_GAIN * end[:, 0], features)
+
+    def hand_over(self, position: Tensor, passes: Tensor) -> Tensor:
+        """Returns the game's own planes, in the other player's view where `passes` is 1."""
+        return self.view.hand_over(position, passes)
+
+    def follow(self, position: Tensor, state: Tensor, passes: Tensor) -> Tensor:
+        """Hands `state` over, and adds the planes that the network keeps itself."""
+        state = self.view.hand_over(state, passes)
+        if self._remembers:
+            state = self._with_history(state, position, passes)
+        return F.pad(state, (0, 1), value=1.0) if self.has_chance else state
+
+    def _with_history(self, state: Tensor, before: Tensor, turns: Tensor) -> Tensor:
+        """Adds the planes of the move from `before`. `turns` `[B]` is 1 if the player changed."""
+        state = self.view.with_last_move(state, before, turns)
+        if not self._counts_passes:
+            return state
+        is_pass = state[..., -2:].amax((1, 2), keepdim=True) == 0.0
+        earlier = before[..., state.shape[2], None]
+        count = (earlier + 1.0).clamp(max=self.spec.num_stacked_frames) * is_pass
+        return torch.cat((state, count.to(state.dtype)), 2)
+
+
+def build(config: ResNetConfig, spec: NetworkSpec, **supports: Support) -> BoardNetwork:
+    """Builds the network from its settings."""
+    towers = replace(resnet_options(config, spec)["towers"], spatial_policy=False)
+    return BoardNetwork(
+        spec,
+        towers=towers,
+        num_blocks=config.num_blocks,
+        global_pooling=config.global_pooling,
+        pooled_legality=config.pooled_legality,
+        pooled_transition=config.pooled_transition,
+        **supports,
+    )

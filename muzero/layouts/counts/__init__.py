@@ -1,0 +1,1 @@
+"""The layout of two players whose position is a list of counts."""

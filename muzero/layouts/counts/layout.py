@@ -1,0 +1,207 @@
+"""The layout of a game whose position is a list of counts, such as the seeds in each pit.
+
+Shapes: `T` positions, `F` counts, `E` entries of a frame without the player to move.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+import numpy.typing as npt
+
+from muzero.envs.base import EnvSpec
+from muzero.envs.symmetry import IndexArray
+from muzero.envs.task.conversion import TOLERANCE, Fault, Values
+from muzero.layouts.base import Layout, Match, Model
+from muzero.layouts.registry import register_layout
+
+if TYPE_CHECKING:
+    from muzero.config.networks import NetworkConfig
+    from muzero.config.schema import Config
+    from muzero.envs.task.description import TaskDescription
+    from muzero.envs.task.detection import Sample
+    from muzero.layouts.base import FaultFinder
+    from muzero.network.base import MuZeroNetwork, NetworkSpec
+    from muzero.network.support import Support
+    from muzero.train.resolve.command import Command
+
+MAX_ENTRIES = 256
+"""A move is predicted by dense layers, which have to learn the rules for each entry separately."""
+MAX_COUNT = 1_000
+MAX_CATEGORIES = 16
+"""A longer one-hot group is read as a number, such as a score."""
+HIDDEN_SIZES = (128, 128)
+
+
+@register_layout
+@dataclass(frozen=True, eq=False, kw_only=True)
+class Counts(Layout):
+    """How to read a frame as integers."""
+
+    name = "counts"
+    num_players = 2
+    model = Model("CountNetwork", "mlp", "flat")
+
+    factors: npt.NDArray[np.float64]
+    """`[E]` the factor that turns each entry into an integer. Consecutive groups of `E / F` of
+    those add up to one count.
+    """
+    lowest: IndexArray
+    """`[F]`. This and `highest` are what random games showed, and are not limits."""
+    highest: IndexArray
+    has_chance: bool = False
+    """Whether chance follows a move, so that a predicted position is an afterstate."""
+    soft_ends: bool = False
+    """Whether the search uses the probability of the game's end. Otherwise it is rounded."""
+
+    @property
+    def is_one_hot(self) -> bool:
+        """Whether a frame shows each count as a one-hot group."""
+        return len(self.factors) > len(self.lowest)
+
+    @property
+    def is_symbolic(self) -> bool:
+        """True, since the numbers are read as integers."""
+        return True
+
+    @property
+    def summary(self) -> str:
+        """Describes the counts for the log."""
+        return f"a position is {len(self.lowest)} counts, without a board"
+
+    @classmethod
+    def why_unfit(cls, config: Config, spec: EnvSpec) -> str | None:
+        """Returns a reason unless a frame is one vector."""
+        is_vector = len(spec.frame_shape) == 1 and not spec.layout
+        return None if is_vector else "its observation is not one vector"
+
+    @classmethod
+    def detect(cls, sample: Sample) -> Match | str:
+        """Finds the unit and the range of each count."""
+        games = sample.games
+        if (games.frames[:, -1] == games.players).all() and (counts := find_counts(games.frames)):
+            return Match(replace(counts, soft_ends=True))
+        return f"its observation is not at most {MAX_ENTRIES} counts"
+
+    def why_not_chosen(self, config: Config, task: TaskDescription) -> str | None:
+        """With the rules, a plain MLP is faster, and is enough unless numbers are one-hot."""
+        if config.search.dynamics == "learned" or config.init_from or self.is_one_hot:
+            return None
+        return "a plain MLP is faster with the rules, and reads counts as well"
+
+    @classmethod
+    def fit(cls, command: Command, task: TaskDescription) -> Command:
+        """Adds the MLP. Raises `Unsuitable` if the game has passes."""
+        from muzero.train.resolve.command import Unsuitable, source_config
+
+        if task.num_frames > 1 and command.may_stack_frames:
+            raise Unsuitable(
+                "counts do not show the passes that end a game; add their number to the observation"
+            )
+        command = command.reject("env.ownership")
+        if command.given.get("network", "mlp") != "mlp":
+            return command.reject("network")
+        settings: dict[str, Any] = {"network.transition": "changes"}
+        if command.composed.network.size is None:
+            source = source_config(command.composed)
+            sizes = getattr(source and source.network, "hidden_sizes", HIDDEN_SIZES)
+            settings["network.hidden_sizes"] = list(sizes)
+        return command.insist(settings, "the observation is a list of counts")
+
+    @classmethod
+    def fit_training(cls, command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
+        """Adds the settings for chance."""
+        from muzero.train.resolve.command import block
+        from muzero.train.resolve.games import fit_returns
+
+        if not task.has_chance:
+            return command
+        command = command.choose(block("counts_chance"), "they suit counts and chance")
+        return fit_returns(command, task)
+
+    @classmethod
+    def has_network(cls, network: NetworkConfig) -> bool:
+        """Returns whether an MLP predicts changes."""
+        return (network.kind, network.transition) == ("mlp", "changes")
+
+    @classmethod
+    def network_problems(cls, config: Any, spec: NetworkSpec) -> Iterator[str]:
+        """Yields a message if a requirement of predicted changes is not met."""
+        from muzero.network.changes.base import unmet
+
+        game = (
+            "a two-player game whose observation is a vector of counts, or network=board for one "
+            "with a board (see docs/games.md)"
+        )
+        own = {
+            game: isinstance(spec.state_layout, cls),
+            "env.num_stacked_frames=1": spec.num_stacked_frames == 1,
+        }
+        return unmet(config, spec, own)
+
+    def build(self, config: Any, spec: NetworkSpec, **supports: Support) -> MuZeroNetwork:
+        """Builds the network from its settings."""
+        from muzero.layouts.counts.network import build
+
+        return build(config, spec, **supports)
+
+    def fault_finder(self, spec: EnvSpec, *, has_learned_model: bool) -> FaultFinder | None:
+        """Checks for fractions, and for groups that are not one-hot."""
+        if has_learned_model or self.is_one_hot:
+            return partial(_invalid_counts, self, spec.observation_scale)
+        return None
+
+
+def find_counts(frames: npt.NDArray[np.float32]) -> Counts | None:
+    """Describes frames `[T, E + 1]`, if each entry has one unit, or if they are one-hot numbers."""
+    entries = frames[:, :-1].astype(np.float64)
+    if one_hot := _one_hot_counts(entries):
+        return one_hot
+    if entries.shape[1] > MAX_ENTRIES:
+        return None
+    factors = np.array([_factor(values) for values in entries.T])
+    counts = np.rint(entries * factors)
+    if np.abs(counts).max() > MAX_COUNT or np.abs(counts - entries * factors).max() > TOLERANCE:
+        return None
+    integers = counts.astype(np.int64)
+    return Counts(factors=factors, lowest=integers.min(0), highest=integers.max(0))
+
+
+def _one_hot_counts(entries: npt.NDArray[np.float64]) -> Counts | None:
+    """Describes entries `[T, E]` that are equally long groups, each a one-hot number."""
+    num_counts, total = int(entries[0].sum()), entries.shape[1]
+    if not 0 < num_counts <= MAX_ENTRIES or total % num_counts:
+        return None
+    groups, size = entries.reshape(len(entries), num_counts, -1), total // num_counts
+    is_one_hot = np.isin(groups, (0.0, 1.0)).all() and (groups.sum(2) == 1.0).all()
+    if not (is_one_hot and MAX_CATEGORIES < size <= MAX_COUNT + 1):
+        return None
+    counts, factors = groups.argmax(2), np.tile(np.arange(size, dtype=np.float64), num_counts)
+    return Counts(factors=factors, lowest=counts.min(0), highest=counts.max(0))
+
+
+def _factor(values: npt.NDArray[np.float64]) -> float:
+    """Returns 1 for integers, and otherwise the inverse of the smallest step between values."""
+    if (values == np.rint(values)).all():
+        return 1.0
+    step, largest = np.diff(np.union1d(values, 0.0)).min(), np.abs(values).max()
+    return float(np.rint(largest / step) / largest)  # more precise than the inverse itself
+
+
+def _invalid_counts(counts: Counts, scale: float, values: Values) -> Iterator[Fault]:
+    numbers = values[:, :-1] * scale
+    if counts.is_one_hot:
+        groups = numbers.reshape(len(numbers), len(counts.lowest), -1)
+        error = np.abs(groups.max(2) - 1.0) + np.abs(np.abs(groups).sum(2) - 1.0)
+        entries = np.flatnonzero((error > TOLERANCE).any(0)) * groups.shape[2]
+        problem = "begins a group that is read as one number, but is no longer one-hot"
+    else:
+        scaled = numbers * counts.factors
+        entries = np.flatnonzero((np.abs(scaled - np.rint(scaled)) > TOLERANCE).any(0))
+        problem = "was a count in random play, but takes a fraction that the model cannot predict"
+    for entry in entries.tolist():
+        yield Fault(entry, problem)

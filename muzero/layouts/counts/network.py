@@ -1,0 +1,156 @@
+"""Predicted changes in a game whose position is a list of counts.
+
+Shapes: `B` batch size, `F` counts, `E` entries of a frame without the player, `A` actions. A
+position is `[B, F, 1]`, and `player` is `[B]`.
+"""
+
+from collections.abc import Sequence
+from dataclasses import replace
+
+import numpy as np
+import torch
+from torch import Tensor, nn
+from torch.nn import functional as F
+
+from muzero.config.networks import MLPConfig
+from muzero.layouts.board.transition import COPY_LOGIT, GAIN, HIDDEN_SIZE
+from muzero.layouts.counts.layout import Counts
+from muzero.network.base import NetworkSpec
+from muzero.network.changes.categorical import RULE_GAIN, CategoricalNetwork, Change, Reading
+from muzero.network.layers import zero_init
+from muzero.network.mlp import Trunk
+from muzero.network.support import Support
+from muzero.network.transition import Outcome
+
+MAX_LEVELS = 16
+"""The lowest values of a count get a feature each, since rules depend on exact numbers."""
+FACTOR_STEPS = 2.0**24
+"""Scale of the fixed-point numbers that hold `Counts.factors`."""
+
+
+class CountFeatures(nn.Module):
+    """Encodes each count divided by the square root of its range, and one-hot if it is small."""
+
+    entries: Tensor
+    levels: Tensor
+    ranges: Tensor
+
+    def __init__(self, counts: Counts) -> None:
+        super().__init__()
+        ranges = np.maximum(counts.highest - counts.lowest, 1)
+        sizes = np.where(ranges > 1, np.minimum(ranges + 1, MAX_LEVELS), 0)
+        entries = np.repeat(np.arange(len(sizes)), sizes)
+        levels = counts.lowest[entries] + np.concatenate([np.arange(size) for size in sizes])
+        for name, table in {"entries": entries, "levels": levels, "ranges": ranges}.items():
+            self.register_buffer(name, torch.tensor(table), persistent=False)
+        self.size = len(entries) + len(sizes) + 1
+
+    def forward(self, position: Tensor, player: Tensor) -> Tensor:
+        """Returns `[B, size]`."""
+        counts = position[..., 0]
+        distance = counts.index_select(1, self.entries) - self.levels.to(counts.dtype)
+        one_hot = (1.0 - distance.abs()).relu()
+        numbers = counts * self.ranges.to(counts.dtype).rsqrt()
+        return torch.cat((one_hot, numbers, 2.0 * player[:, None].to(counts.dtype) - 1.0), 1)
+
+
+class CountTransition(nn.Module):
+    """Predicts whether each count is 0 after a move, and otherwise by how much it has changed."""
+
+    def __init__(self, counts: Counts, num_actions: int) -> None:
+        super().__init__()
+        self.features = CountFeatures(counts)
+        self.read = nn.Linear(self.features.size, HIDDEN_SIZE)
+        self.action = nn.Embedding(2 * num_actions, 2 * HIDDEN_SIZE)
+        nn.init.normal_(self.action.weight, std=0.5)
+        self.hidden = nn.Linear(HIDDEN_SIZE, HIDDEN_SIZE)
+        self.change = zero_init(nn.Linear(HIDDEN_SIZE, 2 * len(counts.lowest) + 1))
+
+    def forward(self, position: Tensor, player: Tensor | None, action: Tensor) -> Change:
+        """Predicts `[B, F, 2]`: the logit that a count is 0, and its value otherwise."""
+        assert player is not None
+        scale, shift = self.action(2 * action + player).chunk(2, 1)
+        x = torch.addcmul(shift, self.read(self.features(position, player)), 1.0 + scale).relu()
+        counts, size = position[..., 0], position.shape[1]
+        empties, change, turn = self.change(x + self.hidden(x).relu()).split((size, size, 1), 1)
+        empties = GAIN * empties + COPY_LOGIT * (0.5 - counts.abs()).sign()
+        return Change(torch.stack((empties, counts + change), 2), turn[:, 0])
+
+    def outcome(self, prediction: Change, chance: Tensor | None = None) -> Outcome:
+        """Returns the most likely positions and turns."""
+        logits, counts = prediction.position.detach().chunk(2, 2)
+        return Outcome(counts.round() * (logits <= 0.0), stays=prediction.turn > 0.0)
+
+    def losses(self, prediction: Change, real: Outcome) -> dict[str, Tensor]:
+        """Returns the loss of the next position, summed over the counts."""
+        (logits, counts), is_zero = prediction.position.chunk(2, 2), (real.state == 0.0).float()
+        error = F.smooth_l1_loss(counts, real.state, reduction="none", beta=0.5) * (1.0 - is_zero)
+        each = error + F.binary_cross_entropy_with_logits(logits, is_zero, reduction="none")
+        return {"next_frame": each.flatten(1).sum(1)}
+
+
+class CountNetwork(CategoricalNetwork):
+    """An MLP with an output layer for each player, who may see the counts from either side."""
+
+    factors: Tensor
+
+    def __init__(
+        self,
+        spec: NetworkSpec,
+        *,
+        value_support: Support,
+        reward_support: Support,
+        hidden_sizes: Sequence[int],
+        norm: str,
+    ) -> None:
+        counts = Counts.of(spec)
+        self._num_counts = len(counts.lowest)
+        if counts.has_chance:  # one more count marks an afterstate
+            lowest, highest = np.append(counts.lowest, 0), np.append(counts.highest, 1)
+            counts = replace(counts, lowest=lowest, highest=highest)
+        shape = len(counts.lowest), 1
+        super().__init__(
+            spec,
+            shape,
+            value_support,
+            reward_support,
+            has_chance=counts.has_chance,
+            soft_ends=counts.soft_ends,
+        )
+        self._parts = spec.num_actions, spec.num_actions, value_support.size, reward_support.size, 1
+        # As integers, so that a cast of the network to bfloat16 does not round them.
+        factors = torch.tensor(np.rint(counts.factors * FACTOR_STEPS)).long()
+        self.register_buffer("factors", factors, persistent=False)
+        self.features = CountFeatures(counts)
+        self.transition = CountTransition(counts, spec.num_actions)
+        self.trunk = Trunk(self.features.size, hidden_sizes, norm)
+        self.head = zero_init(nn.Linear(hidden_sizes[-1], 2 * sum(self._parts)))
+
+    def observe(self, observation: Tensor) -> tuple[Tensor, Tensor]:
+        """Returns the positions and players of observations `[B, E + 1]`."""
+        frame = self.scaled(observation, torch.float32)
+        counts = frame[:, :-1] * (self.factors.float() / FACTOR_STEPS)
+        counts = F.pad(
+            counts.unflatten(1, (self._num_counts, -1)).sum(2), (0, int(self.has_chance))
+        )
+        return counts[..., None].to(self.head.weight.dtype), (frame[:, -1] > 0.0).long()
+
+    def read(self, position: Tensor, player: Tensor) -> Reading:
+        """Evaluates positions."""
+        first, second = self.head(self.trunk(self.features(position, player))).chunk(2, 1)
+        outputs = torch.where(player[:, None] == 0, first, second)
+        policy, legal, value, reward, end = outputs.split(self._parts, 1)
+        return Reading(policy, RULE_GAIN * legal, value, reward, RULE_GAIN * end[:, 0])
+
+    def follow(self, position: Tensor, state: Tensor, passes: Tensor) -> Tensor:
+        """Returns `state`, marked as an afterstate if the game has chance."""
+        return F.pad(state[:, :-1], (0, 0, 0, 1), value=1.0) if self.has_chance else state
+
+    def prepare_inference(self) -> None:
+        """Folds BatchNorm into the linear layers, in place."""
+        self.trunk.fold()
+
+
+def build(config: MLPConfig, spec: NetworkSpec, **supports: Support) -> CountNetwork:
+    """Builds the network from its settings."""
+    return CountNetwork(spec, hidden_sizes=config.hidden_sizes, norm=config.norm, **supports)

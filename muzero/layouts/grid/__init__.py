@@ -1,0 +1,1 @@
+"""The layout of one player on a grid of cells or tiles."""

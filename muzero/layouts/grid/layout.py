@@ -1,0 +1,254 @@
+"""The layout of a single-player task on a grid, as binary planes and binary features.
+
+Each channel of the grid, and each number next to it, is divided into intervals with one bit each.
+The most common interval has no bit, so that an object that appears is one bit that turns on.
+
+Shapes: `T` frames, `V` numbers in a frame, `N = H W` cells, `P` planes, `G` features, `A` actions.
+A state is `[N P + G]`: the planes of each cell in turn, and then the features.
+"""
+
+from __future__ import annotations
+
+import colorsys
+from collections.abc import Iterator
+from dataclasses import dataclass
+from math import prod
+from typing import TYPE_CHECKING, Any
+
+import numpy as np
+import numpy.typing as npt
+
+from muzero.envs.base import EnvSpec
+from muzero.envs.interface import saved_interface
+from muzero.envs.layout import FrameLayout, frame_values
+from muzero.envs.symmetry import IndexArray
+from muzero.envs.task.random_play import NUM_MOVES
+from muzero.layouts.base import Layout, Match, Model
+from muzero.layouts.grid.faults import MergedValues
+from muzero.layouts.plain import from_plain
+from muzero.layouts.registry import register_layout
+
+if TYPE_CHECKING:
+    from muzero.config.networks import NetworkConfig
+    from muzero.config.schema import Config
+    from muzero.envs.task.description import TaskDescription
+    from muzero.envs.task.detection import Sample
+    from muzero.layouts.base import Array, FaultFinder, Image
+    from muzero.network.base import MuZeroNetwork, NetworkSpec
+    from muzero.network.support import Support
+    from muzero.train.resolve.command import Command
+
+FloatArray = npt.NDArray[np.floating]
+
+MAX_SIDE = 32
+MAX_OPTIONS = 16
+"""Most actions per cell."""
+LOCAL_EFFECT = 0.2
+"""Actions are played on cells if they change theirs more often than others, by this fraction."""
+SMALL_GRID = 16
+FEW_PLANES = 8
+WIDE_CHANNELS = 32
+"""Moving many kinds of objects takes more channels, which are affordable with few cells."""
+EMPTY_COLOR = (30, 30, 36)
+ERROR_COLOR = (255, 40, 40)
+PICTURE_PIXELS = 96
+"""The longer side of a picture."""
+
+
+@register_layout
+@dataclass(frozen=True, eq=False, kw_only=True)
+class Grid(Layout):
+    """How to read a frame as bits, and which cell each action is played on."""
+
+    name = "grid"
+    model = Model("GridNetwork", "resnet", "grid", reads_parts=True)
+    has_binary_states = True
+
+    height: int
+    width: int
+    num_planes: int
+    entries: IndexArray
+    """`[N P + G]` the number in the frame that each bit reads."""
+    intervals: FloatArray
+    """`[2, N P + G]` a bit is 1 if its number is above the first bound, but not the second."""
+    cells: IndexArray
+    """`[A]` the cell of each action, or `N` if it has none."""
+    options: IndexArray
+    """`[A]` what an action does. Actions that differ only in their cell share an option."""
+
+    @property
+    def size(self) -> int:
+        """The number of bits in a state."""
+        return len(self.entries)
+
+    @property
+    def num_features(self) -> int:
+        """The number of bits that belong to no cell."""
+        return self.size - self.height * self.width * self.num_planes
+
+    @property
+    def acts_on_cells(self) -> bool:
+        """Whether any action is played on a cell."""
+        return bool((self.cells < self.height * self.width).any())
+
+    @property
+    def summary(self) -> str:
+        """Describes the grid for the log."""
+        features = f" and {self.num_features} features" if self.num_features else ""
+        actions = ", whose actions are played on cells" if self.acts_on_cells else ""
+        return f"a {self.height}x{self.width} grid of {self.num_planes} planes{features}{actions}"
+
+    def states(
+        self, frames: npt.NDArray[np.number], parts: FrameLayout | None
+    ) -> npt.NDArray[np.bool_]:
+        """Converts `T` frames to states."""
+        return self.bits(frame_values(parts, frames).reshape(len(frames), -1))
+
+    def bits(self, values: npt.NDArray[np.number]) -> npt.NDArray[np.bool_]:
+        """Converts the numbers `[T, V]` of frames to states."""
+        numbers = values[:, self.entries].astype(np.float32)
+        return (numbers > self.intervals[0]) & (numbers <= self.intervals[1])
+
+    def split(self, states: Array) -> tuple[Array, Array]:
+        """Splits states into planes `[T, H, W, P]` and features `[T, G]`."""
+        planes, features = np.split(states, [self.size - self.num_features], 1)
+        return planes.reshape(len(states), self.height, self.width, self.num_planes), features
+
+    @classmethod
+    def why_unfit(cls, config: Config, spec: EnvSpec) -> str | None:
+        """Returns a reason unless a frame has the shape of cells or of tiles."""
+        if reason := super().why_unfit(config, spec):
+            return reason
+        if cls.num_sample_steps(spec, np.zeros((0, 0))) == 0:
+            return f"its observation has no grid with 2 to {MAX_SIDE} cells along each side"
+        return None
+
+    @classmethod
+    def num_sample_steps(cls, spec: EnvSpec, values: Array) -> int:
+        """Keeps fewer steps of images, and none once they have too many tiles."""
+        from muzero.layouts.grid.tiles import num_image_steps, tile_sides
+
+        if tile_sides(spec.frame_shape, spec.layout):
+            return num_image_steps(spec, values)
+        return NUM_MOVES * (grid_channels(spec.frame_shape, spec.layout) is not None)
+
+    @classmethod
+    def detect(cls, sample: Sample) -> Match | str:
+        """Finds the planes or the tiles, and measures how often they surprise."""
+        from muzero.layouts.grid.detection import detect
+
+        return detect(sample)
+
+    @classmethod
+    def from_plain(cls, plain: dict[str, Any]) -> Grid:
+        """Reverses `to_plain`, also for tiles."""
+        from muzero.layouts.grid.tiles import TiledGrid
+
+        return (TiledGrid if "tiles" in plain else Grid)(**from_plain(plain))
+
+    @classmethod
+    def fit(cls, command: Command, task: TaskDescription) -> Command:
+        """Widens the network of a small grid with many kinds of objects."""
+        grid = task.found
+        if not isinstance(grid, Grid) or command.config.network.size or command.config.init_from:
+            return command
+        if grid.height * grid.width > SMALL_GRID or grid.num_planes <= FEW_PLANES:
+            return command
+        reason = "the grid is small, and has many kinds of objects"
+        return command.choose({"network.num_channels": WIDE_CHANNELS}, reason)
+
+    def inherited(self, source: Config, config: Config) -> Grid | None:
+        """Keeps the source's planes if the spaces are the same."""
+        is_same = saved_interface(source.env)["spec"] == saved_interface(config.env)["spec"]
+        return self if is_same else None
+
+    @classmethod
+    def has_network(cls, network: NetworkConfig) -> bool:
+        """Returns whether the settings are those of `network=grid`."""
+        return (network.kind, network.encoder) == ("resnet", "grid")
+
+    @classmethod
+    def network_problems(cls, config: Any, spec: NetworkSpec) -> Iterator[str]:
+        """Yields a message if a requirement of predicted changes is not met."""
+        from muzero.network.changes.base import unmet
+
+        task = "one player, discrete actions and a grid (see docs/one_player.md)"
+        own = {
+            task: isinstance(spec.state_layout, cls),
+            "network.downsample=1": config.downsample == 1,
+        }
+        return unmet(config, spec, own)
+
+    def build(self, config: Any, spec: NetworkSpec, **supports: Support) -> MuZeroNetwork:
+        """Builds the network from its settings."""
+        from muzero.layouts.grid.network import build
+
+        return build(config, spec, **supports)
+
+    def fault_finder(self, spec: EnvSpec, *, has_learned_model: bool) -> FaultFinder:
+        """Checks for different values that get the same bits."""
+        return MergedValues(self)
+
+    def draw(self, state: Array) -> Image:
+        """Draws each cell in the mean color of its planes."""
+        (planes,), _ = self.split(state[None] > 0.5)
+        # Steps of the golden ratio keep the hues apart. None is near the red of an error.
+        hues = 0.1 + 0.75 * (0.618 * np.arange(self.num_planes) % 1.0)
+        colors = 255.0 * np.array([colorsys.hsv_to_rgb(hue, 0.65, 0.95) for hue in hues])
+        counts = planes.sum(2, keepdims=True)
+        cells = np.where(counts > 0, planes @ colors / np.maximum(counts, 1), EMPTY_COLOR)
+        side = max(PICTURE_PIXELS // max(self.height, self.width), 4)
+        return cells.astype(np.uint8).repeat(side, 0).repeat(side, 1)
+
+    def mark_errors(self, picture: Image, state: Array, truth: Array) -> Image:
+        """Gives each wrong cell a red border."""
+        (differs,), _ = self.split(((state > 0.5) != (truth > 0.5))[None])
+        inside = np.zeros((len(picture) // self.height - 2,) * 2, np.bool_)
+        is_marked = np.kron(differs.any(2), np.pad(inside, 1, constant_values=True))
+        return np.where(is_marked[..., None], np.array(ERROR_COLOR, np.uint8), picture)
+
+
+def grid_channels(frame_shape: tuple[int, ...], layout: FrameLayout | None) -> IndexArray | None:
+    """Returns the indices `[C, H, W]` of a frame's grid among its numbers; None if it has none.
+
+    Parts with the height and width of the largest one are further channels.
+    """
+    shapes = [frame_shape] if layout is None else [part.shape for part in layout.parts]
+    sides = [shape[-2:] for shape in shapes if len(shape) > 1 and min(shape[-2:]) > 1]
+    if not sides or max(size := max(sides, key=prod)) > MAX_SIDE:
+        return None
+    ends = np.cumsum([prod(shape) for shape in shapes])
+    parts = zip(shapes, ends, strict=True)
+    indices = [np.arange(end - prod(shape), end) for shape, end in parts if shape[-2:] == size]
+    return np.concatenate(indices).reshape(-1, *size)
+
+
+def code_intervals(numbers: FloatArray, levels: FloatArray) -> list[tuple[float, float]]:
+    """Returns the numbers that are nearest to each level, except to the most common one."""
+    middles = (levels[1:] + levels[:-1]) / 2.0
+    common = np.bincount(np.searchsorted(middles, numbers.ravel())).argmax()
+    bounds = [-np.inf, *middles.tolist(), np.inf]
+    return [(bounds[i], bounds[i + 1]) for i in range(len(levels)) if i != common]
+
+
+def action_layout(
+    changed: npt.NDArray[np.bool_], action: IndexArray, num_actions: int
+) -> tuple[IndexArray, IndexArray]:
+    """Returns the cells and options `[A]` that best explain the `changed` cells `[T, H, W]`."""
+    size, index = changed[0].size, np.arange(num_actions)
+    best, most, count = (np.full(num_actions, size), index), LOCAL_EFFECT, num_actions // size
+    if not 1 <= count <= MAX_OPTIONS:
+        return best
+    flat, order = changed.reshape(len(changed), size), np.arange(size).reshape(changed.shape[1:])
+    is_placed, is_effective = index < count * size, flat.any(1)
+    for cell_of in (order.ravel(), order.T.ravel()):
+        for option, place in (np.divmod(index, size), np.divmod(index, count)[::-1]):
+            cells = np.where(is_placed, cell_of[place % size], size)
+            used = is_placed[action] & is_effective
+            effect = flat[used, cells[action[used]]].mean() - flat[used].mean() if used.any() else 0
+            if effect > most:
+                best, most = (
+                    (cells, np.where(is_placed, option, index - count * (size - 1))),
+                    effect,
+                )
+    return best

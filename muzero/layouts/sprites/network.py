@@ -1,0 +1,72 @@
+"""MuZero on a table of sprites.
+
+Shapes: `B` batch size, `A` actions, `S` numbers of a state.
+"""
+
+import torch
+from torch import Tensor, nn
+
+from muzero.config.networks import SpritesConfig
+from muzero.layouts.sprites.layers import SpriteEncoder
+from muzero.layouts.sprites.layout import Sprites
+from muzero.layouts.sprites.table import split_frames
+from muzero.layouts.sprites.transition import SpriteTransition
+from muzero.network.base import NetworkSpec
+from muzero.network.changes.scalar import Prediction, ScalarNetwork
+from muzero.network.layers import zero_init
+from muzero.network.support import Support
+
+ADVANTAGE_RANK = 6
+"""Actions combine a few directions and buttons, so their advantages share this many factors."""
+
+
+class SpritePrediction(Prediction):
+    """A dueling head on the summary of the sprites."""
+
+    is_dueling = True
+
+    def __init__(self, sprites: Sprites, num_actions: int, num_channels: int, size: int) -> None:
+        super().__init__()
+        self.encoder = SpriteEncoder(sprites, num_actions, num_channels, size)
+        self.value_output = zero_init(nn.Linear(size, 1 + ADVANTAGE_RANK))
+        self.advantage = nn.Linear(ADVANTAGE_RANK, num_actions, bias=False)
+        self.logits = zero_init(nn.Linear(size, 2 * num_actions))
+
+    def forward(self, state: Tensor) -> tuple[Tensor, Tensor]:
+        """Maps states `[B, S]` to values `[B, 1]` and three outputs for each action `[B, A, 3]`."""
+        summary = self.encoder(split_frames(state)).summary
+        mean, factors = self.value_output(summary).split([1, ADVANTAGE_RANK], 1)
+        policy, legal = self.logits(summary).chunk(2, 1)
+        advantage = 0.5 * self.advantage(factors)
+        q_values = mean + advantage - advantage.mean(1, keepdim=True)
+        value = (policy.detach().softmax(1) * q_values).sum(1, keepdim=True)
+        return value, torch.stack([policy, legal, q_values - value], 2)
+
+    def outputs(self) -> tuple[list[nn.Module | None], list[nn.Module | None]]:
+        """Returns the layer that is in units of value. The Q-values are linear in it."""
+        return [self.value_output], []
+
+    def adam_layers(self) -> list[nn.Module]:
+        """Returns the other output layers, which Muon leaves to Adam."""
+        return [self.advantage, self.logits]
+
+
+class SpriteNetwork(ScalarNetwork):
+    """Reads the frames of an environment with `env.sprites`."""
+
+    def to_state(self, observation: Tensor) -> Tensor:
+        """Returns the frames `[B, S]`, which are the states."""
+        return observation.float()
+
+
+def build(config: SpritesConfig, spec: NetworkSpec, **supports: Support) -> SpriteNetwork:
+    """Builds the network from its settings."""
+    sprites = Sprites.of(spec)
+    arguments = sprites, spec.num_actions, config.num_channels, config.head_hidden_size
+    return SpriteNetwork(
+        spec,
+        reward_support=supports["reward_support"],
+        state_size=sprites.size,
+        prediction=SpritePrediction(*arguments),
+        transition=SpriteTransition(*arguments),
+    )

@@ -1,0 +1,1 @@
+"""The layout of one player who picks the rows of a table."""

@@ -1,1 +1,0 @@
-"""The network of `algorithm=muzero` for one player: a grid of bits and a model of its changes."""

@@ -1,1 +1,0 @@
-"""The network of `algorithm=muzero` for one player and a table with a row for each entity."""
