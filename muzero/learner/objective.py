@@ -17,7 +17,6 @@ from muzero.learner.context import Context
 from muzero.learner.inputs import Inputs
 from muzero.learner.losses.cross_entropy import Part, masked_mean, step_weights
 from muzero.learner.losses.optional import OptionalLoss
-from muzero.network.base import MuZeroNetwork
 from muzero.replay.batch import Batch
 
 Outputs = TypeVar("Outputs", bound=tuple[Any, ...])
@@ -72,11 +71,6 @@ class Objective(ABC, Generic[Outputs]):
         """Tensors that last from step to step, updated in place. Only checkpoints save them."""
         self.batch_statistics: list[Tensor] = []
         """What `finish_step` needs from a batch, written in place so that replicas can share it."""
-
-    @classmethod
-    def requirements(cls, network: MuZeroNetwork) -> frozenset[str]:
-        """Returns `requires`, unless that depends on the network."""
-        return cls.requires
 
     @abstractmethod
     def weights(self) -> dict[str, float]:

@@ -7,7 +7,7 @@ import numpy as np
 import pytest
 import torch
 
-from muzero.learner.losses.changes.scalar import ScalarTerms
+from muzero.learner.losses.changes.scalar import ScalarObjective
 from muzero.planning.model import PackedModel
 from muzero.planning.novelty import Situations
 from muzero.selfplay import planned
@@ -141,7 +141,7 @@ def test_ends_get_more_priority_the_rarer_they_are():
         terms = SimpleNamespace(config=built()[0].config.learner)
         loss = SimpleNamespace(parts={"frame_end": SimpleNamespace(each=torch.zeros(1, 3))})
         inputs = SimpleNamespace(weight=torch.ones(3), observation_mask=torch.tensor([continues]))
-        return ScalarTerms.priorities(terms, loss, inputs).tolist()
+        return ScalarObjective.priorities(terms, loss, inputs).tolist()
 
     assert priorities([1.0, 0.0, 1.0]) == [0, 4, 0]
     assert priorities([1.0, 0.0, 0.0]) == [0, 1, 1]

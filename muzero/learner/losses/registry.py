@@ -13,7 +13,8 @@ from muzero.learner.context import NEXT_OBSERVATION, Context
 from muzero.learner.losses.action_gradient import ActionGradient
 from muzero.learner.losses.action_values import ActionValueObjective
 from muzero.learner.losses.afterstates import AfterstateObjective
-from muzero.learner.losses.changes.objective import ChangesObjective
+from muzero.learner.losses.changes.categorical import CategoricalObjective
+from muzero.learner.losses.changes.scalar import ScalarObjective
 from muzero.learner.losses.contrast import Contrast
 from muzero.learner.losses.latent import Consistency, LatentPrediction
 from muzero.learner.losses.optional import OptionalLoss
@@ -23,7 +24,8 @@ from muzero.learner.objective import Objective
 from muzero.network.action_values.network import ActionValueNetwork
 from muzero.network.base import MuZeroNetwork
 from muzero.network.chance import StochasticNetwork
-from muzero.network.changes.base import ChangesNetwork
+from muzero.network.changes.categorical import CategoricalNetwork
+from muzero.network.changes.scalar import ScalarNetwork
 from muzero.network.seats import SeatNetwork
 
 OBJECTIVES: dict[tuple[type, bool], type[Objective[Any]]] = {
@@ -32,7 +34,8 @@ OBJECTIVES: dict[tuple[type, bool], type[Objective[Any]]] = {
     (StochasticNetwork, False): ChanceObjective,
     (FrameModel, True): FrameObjective,
     (BoardModel, False): BoardObjective,
-    (ChangesNetwork, False): ChangesObjective,
+    (CategoricalNetwork, False): CategoricalObjective,
+    (ScalarNetwork, False): ScalarObjective,
     (ActionValueNetwork, False): ActionValueObjective,
     (SeatNetwork, False): SeatObjective,
 }
@@ -54,7 +57,7 @@ def requirements(network: MuZeroNetwork, config: LearnerConfig) -> frozenset[str
     """Returns what the result of `make_objective` requires of the learner and the replay buffer."""
     used = (loss.requires for loss, _ in _optional_losses(config).values())
     asked = [NEXT_OBSERVATION] if config.next_observations else []
-    return _objective_type(network).requirements(network).union(asked, *used)
+    return _objective_type(network).requires.union(asked, *used)
 
 
 def make_objective(context: Context) -> Objective[Any]:

@@ -1,4 +1,4 @@
-"""The prediction terms of a `CategoricalNetwork`: MuZero's, the legal moves and the game's end.
+"""The objective of a `CategoricalNetwork`: MuZero's, the legal moves and the game's end.
 
 Shapes: `B` batch size, `K` unroll steps, `A` actions.
 """
@@ -11,11 +11,11 @@ from torch.nn import functional as F
 
 from muzero.learner.context import NEXT_OBSERVATION
 from muzero.learner.inputs import Inputs
+from muzero.learner.losses.changes.objective import ChangesObjective
 from muzero.learner.losses.cross_entropy import Part, scaled_sum
 from muzero.learner.losses.standard import MuZeroObjective
 from muzero.network.base import ILLEGAL_PENALTY, LEAST_LEGAL_LOGIT, Unrolled
 from muzero.network.changes.categorical import CategoricalNetwork, Change
-from muzero.network.transition import Outcome
 
 
 class BoardUnrolled(NamedTuple):
@@ -37,7 +37,7 @@ class BoardUnrolled(NamedTuple):
     """`[K+1, B, N, C]` of the squares of a board."""
 
 
-class CategoricalTerms(MuZeroObjective):
+class CategoricalObjective(ChangesObjective, MuZeroObjective):
     """Adds supervised losses for the rules of the game to MuZero's."""
 
     requires = frozenset({NEXT_OBSERVATION})
@@ -48,7 +48,7 @@ class CategoricalTerms(MuZeroObjective):
         legal = self.config.legal_loss_weight / self.network.spec.num_actions
         return super().weights() | {"next_frame": 0.1, "frame_legal": legal, "frame_end": 0.5}
 
-    def targets(self, inputs: Inputs, real: Outcome) -> Inputs:
+    def targets(self, inputs: Inputs) -> Inputs:
         """Masks the moves after the end of a game, whose results the network knows to be 0."""
         is_real = F.pad(inputs.observation_mask[:-1], (0, 0, 1, 0), value=1.0)
         return inputs._replace(

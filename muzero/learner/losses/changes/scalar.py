@@ -1,4 +1,4 @@
-"""The prediction terms of a `ScalarNetwork`.
+"""The objective of a `ScalarNetwork`.
 
 The policy and the value learn from the positions that reanalyze has given targets, or without any,
 from the stored targets of the real samples. Q-values learn from real steps only: from refreshed
@@ -24,11 +24,12 @@ from muzero.learner.context import (
     Context,
 )
 from muzero.learner.inputs import Inputs
+from muzero.learner.losses.changes.objective import ChangesObjective
 from muzero.learner.losses.cross_entropy import Part, masked_mean
-from muzero.learner.objective import Loss, Objective
+from muzero.learner.objective import Loss
 from muzero.network.base import ILLEGAL_PENALTY
 from muzero.network.changes.scalar import Reading, ScalarNetwork
-from muzero.network.transition import TRANSITION_LOSSES, Outcome
+from muzero.network.transition import TRANSITION_LOSSES
 
 logger = logging.getLogger(__name__)
 
@@ -88,7 +89,7 @@ class Returns(NamedTuple):
     predicted: Tensor
 
 
-class ScalarTerms(Objective[Predictions]):
+class ScalarObjective(ChangesObjective):
     """Trains all parts of the network, and measures how far the model can be trusted."""
 
     requires = frozenset({NEXT_OBSERVATION, ORIGINAL_IMAGES, TARGET_NETWORK, AVERAGED_TARGET})
@@ -104,7 +105,6 @@ class ScalarTerms(Objective[Predictions]):
         assert isinstance(context.target, ScalarNetwork)
         self._target = context.target
         self._searched: Searched
-        self._real: Outcome
         self._states: Tensor
         self._verdict = ""
         self._num_reports = 0
@@ -125,11 +125,10 @@ class ScalarTerms(Objective[Predictions]):
             "reward": MODEL_WEIGHT * config.reward_loss_weight,
         }
 
-    def targets(self, inputs: Inputs, real: Outcome) -> Inputs:
+    def targets(self, inputs: Inputs) -> Inputs:
         """Converts the observations to states, and collects the targets."""
         assert inputs.legal is not None
         state = self.network.to_state(inputs.observation)
-        self._real = real
         if inputs.imagined:
             fields = {name: x.flatten(0, 1).float() for name, x in inputs.imagined.items()}
             searched = Searched(**fields)
