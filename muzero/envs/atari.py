@@ -16,7 +16,8 @@ from gymnasium.vector import AutoresetMode
 from numpy.random import SeedSequence
 
 from muzero.config.environments import AtariConfig
-from muzero.envs.adapter_checks import check_actions, check_batch_size, digests, steps_at_start
+from muzero.envs.adapter_checks import check_actions, check_batch_size, digests
+from muzero.envs.atari_episodes import AtariEpisodes, max_game_steps
 from muzero.envs.base import BoolArray, EnvSpec, TimeStep
 
 __all__ = ["AtariEnv", "make_spec"]
@@ -70,31 +71,24 @@ class AtariEnv:
         self._running = self._groups
         self.batch_size = batch_size
         self._config = config
-        self._max_steps = config.max_episode_steps or _NO_LIMIT
-        self._max_game_steps = _max_game_steps(config)
-        self._steps_at_start = steps_at_start(config, self.spec.max_episode_steps, batch_size)
-        self._legal = np.ones((batch_size, self.spec.num_actions), np.bool_)
+        self._episodes = AtariEpisodes(config, self.spec, batch_size)
         self._seed = 0
         self._seedings = np.zeros(batch_size, np.int64)
         # Per emulator since its last seeding: the actions, and the action count at each game start.
         self._actions: list[list[int]] = [[] for _ in range(batch_size)]
         self._starts: list[list[int]] = [[] for _ in range(batch_size)]
-        self._num_steps = np.zeros(batch_size, np.int64)
-        self._num_game_steps = np.zeros(batch_size, np.int64)
         self._lives = np.zeros(batch_size, np.int64)
         self._frame = np.zeros((batch_size, *self.spec.frame_shape), np.uint8)
-        self._to_play = np.zeros(batch_size, np.int32)
 
     def reset(self, seed: int) -> TimeStep:
         """Starts a new game in every emulator."""
         self._seed, self._running = seed, self._groups
         self._seedings[:] = 0
-        self._num_steps[:] = self._steps_at_start
-        self._num_game_steps[:] = self._steps_at_start
+        self._episodes.reset()
         self._actions = [[] for _ in range(self.batch_size)]
         self._starts = [[] for _ in range(self.batch_size)]
         self._begin(seeded=np.ones(self.batch_size, np.bool_))
-        return TimeStep.standing(self._frame, self._legal, self._to_play)
+        return self._episodes.standing(self._frame)
 
     def step(self, actions: npt.NDArray[np.integer]) -> TimeStep:
         """Plays `actions[B]` for `frame_skip` frames each and restarts the games that ended.
@@ -102,29 +96,12 @@ class AtariEnv:
         Raises ValueError for an action that is out of range.
         """
         actions = np.asarray(actions)
-        check_actions(self.spec, self._legal, actions)
+        check_actions(self.spec, self._episodes.legal, actions)
         score, over, life_lost = self._play(actions)
         for played, action in zip(self._actions, actions.tolist(), strict=True):
             played.append(action)
-        self._num_steps += 1
-        self._num_game_steps += 1
-        cut = (self._num_game_steps >= self._max_game_steps) | (self._num_steps >= self._max_steps)
-        terminated = over | life_lost if self._config.episodic_life else over
-        truncated = cut & ~terminated
-        final_frame = self._frame.copy() if truncated.any() else None
-        self._num_steps[terminated | truncated] = 0
-        if (over | cut).any():
-            self._start_games(over | cut)
-        return TimeStep(
-            frame=self._frame.copy(),
-            legal=self._legal.copy(),
-            to_play=self._to_play.copy(),
-            reward=np.clip(score, -1, 1) if self._config.clip_reward else score.copy(),
-            score=score,
-            terminated=terminated,
-            truncated=truncated,
-            final_frame=final_frame,
-            final_to_play=None if final_frame is None else self._to_play.copy(),
+        return self._episodes.finish_step(
+            score, over, life_lost, self._frame.copy, self._start_games
         )
 
     def pause_games(self, rows: BoolArray) -> None:
@@ -138,8 +115,8 @@ class AtariEnv:
             "seedings": self._seedings.tolist(),
             "actions": [list(actions) for actions in self._actions],
             "starts": [list(starts) for starts in self._starts],
-            "num_steps": self._num_steps.tolist(),
-            "num_game_steps": self._num_game_steps.tolist(),
+            "num_steps": self._episodes.num_steps.tolist(),
+            "num_game_steps": self._episodes.num_game_steps.tolist(),
             "digests": digests(self._frame),
         }
 
@@ -159,8 +136,8 @@ class AtariEnv:
             )
         self._seed, self._running = state["seed"], self._groups
         self._seedings[:] = state["seedings"]
-        self._num_steps[:] = state["num_steps"]
-        self._num_game_steps[:] = state["num_game_steps"]
+        self._episodes.num_steps[:] = state["num_steps"]
+        self._episodes.num_game_steps[:] = state["num_game_steps"]
         self._actions = [list(actions) for actions in state["actions"]]
         self._starts = [list(starts) for starts in state["starts"]]
         self._replay()
@@ -169,7 +146,7 @@ class AtariEnv:
                 f"{self.spec.name}: the saved games turned out differently when replayed; restore "
                 "them with the version of ale-py and the env settings that they were saved with"
             )
-        return TimeStep.standing(self._frame, self._legal, self._to_play)
+        return self._episodes.standing(self._frame)
 
     def close(self) -> None:
         """Frees the emulators and stops their threads."""
@@ -200,8 +177,6 @@ class AtariEnv:
     def _start_games(self, rows: BoolArray) -> None:
         """Starts new games where `rows[B]` is set, reseeding the emulators that are due."""
         seeded = rows & (np.array([len(actions) for actions in self._actions]) >= _RESEED_STEPS)
-        self._num_steps[rows] = 0
-        self._num_game_steps[rows] = 0
         self._seedings[seeded] += 1
         for row in np.flatnonzero(rows):
             if seeded[row]:
@@ -300,12 +275,8 @@ def _release(envs: list[AtariVectorEnv]) -> None:
         del env.ale
 
 
-def _max_game_steps(config: AtariConfig) -> int:
-    return -(-config.max_frames // config.frame_skip)
-
-
 def _spec(config: AtariConfig, env: AtariVectorEnv) -> EnvSpec:
-    game_steps = _max_game_steps(config)
+    game_steps = max_game_steps(config)
     sides = (env.single_observation_space.shape or ())[1:3]
     return EnvSpec(
         name=config.name,

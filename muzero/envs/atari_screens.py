@@ -17,10 +17,11 @@ from ale_py import Action, ALEInterface, ALEState, LoggerMode, roms
 
 from muzero.config.environments import AtariConfig
 from muzero.envs import atari
-from muzero.envs.adapter_checks import check_actions, check_batch_size, steps_at_start
+from muzero.envs.adapter_checks import check_actions, check_batch_size
+from muzero.envs.atari_episodes import AtariEpisodes
 from muzero.envs.base import BoolArray, EnvSpec, TimeStep
 
-_COUNTERS = ("num_steps", "num_game_steps", "held_action")
+_COUNTERS = ("num_steps", "num_game_steps")
 
 
 class Emulator:
@@ -45,8 +46,6 @@ class Emulator:
         for _ in range(self._rng.integers(self._config.noop_max + 1)):
             self.ale.act(Action.NOOP)
         self.screens[:] = self.ale.getScreenRGB()
-        self.num_steps = 0
-        self.num_game_steps = 0
         self.held_action = 0
 
     def play(self, action: int) -> float:
@@ -61,8 +60,6 @@ class Emulator:
             score += self.ale.act(self.actions[self.held_action])
             if frames_left <= 2:
                 self.ale.getScreenRGB(self.screens[-frames_left])
-        self.num_steps += 1
-        self.num_game_steps += 1
         return score
 
     def state(self) -> dict[str, Any]:
@@ -72,7 +69,7 @@ class Emulator:
             "console": _to_text(console),
             "screens": _to_text(self.screens.tobytes()),
             "rng": self._rng.bit_generator.state,
-            **{name: getattr(self, name) for name in _COUNTERS},
+            "held_action": self.held_action,
         }
 
     def restore(self, state: dict[str, Any]) -> None:
@@ -81,8 +78,7 @@ class Emulator:
         self.ale.restoreState(ALEState(console))
         self.screens.flat[:] = np.frombuffer(_from_text(state["screens"]), np.uint8)
         self._rng.bit_generator.state = state["rng"]
-        for name in _COUNTERS:
-            setattr(self, name, state[name])
+        self.held_action = state["held_action"]
 
 
 def make_spec(config: AtariConfig) -> EnvSpec:
@@ -100,55 +96,30 @@ class AtariScreens:
         self.emulators: list[Emulator] = []
         self._config = config
         self._release = weakref.finalize(self, self.emulators.clear)  # see `atari._release`
-        self._legal = np.ones((batch_size, self.spec.num_actions), np.bool_)
-        self._to_play = np.zeros(batch_size, np.int32)
+        self._episodes = AtariEpisodes(config, self.spec, batch_size)
         self._is_running = np.ones(batch_size, np.bool_)
 
     def reset(self, seed: int) -> TimeStep:
         """Starts a new game in every emulator."""
         self.emulators[:] = [Emulator(self._config, seed, row) for row in range(self.batch_size)]
-        starts = steps_at_start(self._config, self.spec.max_episode_steps, self.batch_size)
-        for emulator, start in zip(self.emulators, starts.tolist(), strict=True):
-            emulator.num_steps = start
-            emulator.num_game_steps = start
+        self._episodes.reset()
         self._is_running[:] = True
-        return TimeStep.standing(self._frames(), self._legal, self._to_play)
+        return self._episodes.standing(self._frames())
 
     def step(self, actions: npt.NDArray[np.integer]) -> TimeStep:
         """Plays `actions[B]`, and restarts the games that ended."""
-        config = self._config
-        check_actions(self.spec, self._legal, np.asarray(actions))
+        check_actions(self.spec, self._episodes.legal, np.asarray(actions))
         score = np.zeros(self.batch_size, np.float32)
-        terminated = np.zeros(self.batch_size, np.bool_)
         is_over = np.zeros(self.batch_size, np.bool_)
+        has_lost_life = np.zeros(self.batch_size, np.bool_)
         for row in np.flatnonzero(self._is_running):
             emulator = self.emulators[row]
             lives = emulator.ale.lives()
             score[row] = emulator.play(int(actions[row]))
-            has_lost_life = config.episodic_life and 0 < emulator.ale.lives() < lives
-            terminated[row] = emulator.ale.game_over() or has_lost_life
-            is_over[row] = (
-                emulator.ale.game_over()
-                or emulator.num_steps == config.max_episode_steps
-                or emulator.num_game_steps * config.frame_skip >= config.max_frames
-            )
-            if has_lost_life:
-                emulator.num_steps = 0
-
-        truncated = is_over & ~terminated
-        final_frame = self._frames() if truncated.any() else None
-        for row in np.flatnonzero(is_over):
-            self.emulators[row].start_game()
-        return TimeStep(
-            frame=self._frames(),
-            legal=self._legal.copy(),
-            to_play=self._to_play.copy(),
-            reward=np.clip(score, -1, 1) if config.clip_reward else score.copy(),
-            score=score,
-            terminated=terminated,
-            truncated=truncated,
-            final_frame=final_frame,
-            final_to_play=None if final_frame is None else self._to_play.copy(),
+            is_over[row] = emulator.ale.game_over()
+            has_lost_life[row] = 0 < emulator.ale.lives() < lives
+        return self._episodes.finish_step(
+            score, is_over, has_lost_life, self._frames, self._start_games
         )
 
     def pause_games(self, rows: BoolArray) -> None:
@@ -157,12 +128,18 @@ class AtariScreens:
 
     def state(self) -> dict[str, Any]:
         """Returns a snapshot of each emulator, whose size does not depend on the game's length."""
-        return {"emulators": [emulator.state() for emulator in self.emulators]}
+        states = [emulator.state() for emulator in self.emulators]
+        for name in _COUNTERS:
+            for state, count in zip(states, getattr(self._episodes, name).tolist(), strict=True):
+                state[name] = count
+        return {"emulators": states}
 
     def restore(self, state: dict[str, Any]) -> TimeStep:
         """Restores `state`. Raises ValueError for another batch size or an unreadable snapshot."""
         check_batch_size(self.spec, len(state["emulators"]), self.batch_size)
         self.reset(0)
+        for name in _COUNTERS:
+            getattr(self._episodes, name)[:] = [saved[name] for saved in state["emulators"]]
         try:
             for emulator, saved in zip(self.emulators, state["emulators"], strict=True):
                 emulator.restore(saved)
@@ -171,11 +148,15 @@ class AtariScreens:
                 f"{self.spec.name}: the saved games cannot be read ({error}); restore them with "
                 "the version of ale-py that they were saved with"
             ) from error
-        return TimeStep.standing(self._frames(), self._legal, self._to_play)
+        return self._episodes.standing(self._frames())
 
     def close(self) -> None:
         """Frees the emulators."""
         self._release()
+
+    def _start_games(self, rows: BoolArray) -> None:
+        for row in np.flatnonzero(rows & self._is_running):
+            self.emulators[row].start_game()
 
     def _frames(self) -> npt.NDArray[np.uint8]:
         return np.stack([emulator.screens for emulator in self.emulators])
