@@ -118,6 +118,8 @@ class Layout:
     """Whether the weights fit other sizes of the task, for which `resized` adapts the layout."""
     batched_roots: ClassVar[int] = 0
     """If above 0, an agent evaluates the edges below its roots in calls of this size."""
+    declarable: ClassVar[str | None] = None
+    """Its entry in an environment's `metadata["muzero"]`. A task that has it gets this layout."""
     env_setting: ClassVar[str | None] = None
     """For a layout with a `tracker`, the switch in `env` that makes adapters use it."""
     legend: ClassVar[str] = ""

@@ -1,4 +1,4 @@
-"""Keeps the spec fields and the import paths of earlier releases working."""
+"""Keeps the spec fields, the declarations and the import paths of earlier releases working."""
 
 import inspect
 import sys
@@ -59,6 +59,12 @@ def _getter(field: str) -> Callable[[Any], Any]:
 
 def _if_named(layout: Any, field: str) -> Any:
     return layout if layout is not None and layout.name == _FIELDS[field] else None
+
+
+def former_declarations(env: Any, metadata: Any) -> dict[str, Any]:
+    """Returns what an environment declares as `metadata["table"]` or as an attribute."""
+    found = {"table": metadata.get("table"), "action_layout": getattr(env, "action_layout", None)}
+    return {name: value for name, value in found.items() if value is not None}
 
 
 class _MovedModules:

@@ -14,10 +14,8 @@ from muzero.layouts.base import Layout
 from muzero.layouts.plain import to_plain
 from muzero.layouts.registry import all_layouts, as_entry
 
-METADATA_KEY = "muzero"
-"""The entry of an environment's `metadata` that declares any of the `Properties`."""
 DECLARED = "declared by the environment"
-"""The evidence for such a property."""
+"""The evidence for a property that `metadata["muzero"]` gives."""
 MOST_SURPRISES = 0.03
 """With a higher `surprise_rate`, the model cannot be exact."""
 
@@ -96,17 +94,19 @@ class TaskDescription(Properties):
         return lines
 
 
-def declared_properties(name: str, metadata: Mapping[str, Any]) -> dict[str, Any]:
-    """Returns the properties in the metadata of the environment `name`.
+def declared_properties(name: str, entries: Mapping[str, Any]) -> dict[str, Any]:
+    """Returns the `Properties` in the declaration of the environment `name`.
 
     Raises:
-        ValueError: A property does not exist, or has an invalid value.
+        ValueError: An entry does not exist, or a property has an invalid value.
     """
-    where = f'{name}: metadata["{METADATA_KEY}"]'
-    declared = metadata.get(METADATA_KEY, {})
+    where = f'{name}: metadata["muzero"]'
     types: dict[str, Any] = {each.name: each.type for each in fields(Properties)}
-    if not isinstance(declared, Mapping) or declared.keys() - types.keys():
-        raise ValueError(f"{where} is {declared!r}; make it a dict with any of {', '.join(types)}")
+    of_layouts = [each.declarable for each in all_layouts().values() if each.declarable]
+    declared = {key: value for key, value in entries.items() if key not in of_layouts}
+    if declared.keys() - types.keys():
+        known = ", ".join([*types, *of_layouts])
+        raise ValueError(f"{where} is {declared!r}; make it a dict with any of {known}")
 
     values = {}
     for key, given in declared.items():

@@ -103,7 +103,7 @@ def select_layout(sample: Sample, wanted: str) -> Match | list[str]:
 
     doubtful = []
     reasons = []
-    for layout in [each for each in possible if each.name in sample.declared] or possible:
+    for layout in [each for each in possible if each.declarable in sample.declared] or possible:
         found = layout.detect(sample)
         if isinstance(found, str):
             reasons.append(found)

@@ -2,7 +2,7 @@
 
 import logging
 from collections.abc import Callable, Mapping
-from contextlib import ExitStack, closing
+from contextlib import ExitStack
 from dataclasses import replace
 from typing import Any, TypeVar
 
@@ -15,6 +15,7 @@ from muzero.envs.interface import FOUND_HISTORY, saved_interface
 from muzero.envs.normalization import Moments
 from muzero.envs.registry import describe_env, make_rules, make_spec
 from muzero.envs.task.allowance import Allowance, repeat_of
+from muzero.envs.task.declaration import declaration
 from muzero.envs.task.description import DECLARED, TaskDescription, declared_properties
 from muzero.envs.task.detection import Sample, select_layout
 from muzero.envs.task.draws import NUM_REPLAYED_MOVES, replay_differs
@@ -64,8 +65,8 @@ class Probe:
         env = config.env
         if env.kind == "atari":  # its rewards are clipped, and its loops gain nothing
             return self._with_layout(TaskDescription(terminates=True), config, "any", {})
-        metadata = self._once("metadata", env, lambda: _metadata(env))
-        declared = declared_properties(env.name, metadata)
+        entries = self._once("declaration", env, lambda: declaration(env))
+        declared = declared_properties(env.name, entries)
         task = self._once("play", env, lambda: self._measure(config))
 
         wanted = declared.pop("layout", "any")
@@ -73,7 +74,7 @@ class Probe:
             task = _with(task, "layout", "none", "the environment declares no layout")
         elif layout is not None:
             kind = wanted if layout == "any" else layout
-            task = self._with_layout(task, config, kind, metadata)
+            task = self._with_layout(task, config, kind, entries)
             if layout == "any" and kind not in ("any", task.layout):
                 raise ValueError(
                     f"{env.name} declares the layout {kind!r}, but {task.evidence['layout']}; "
@@ -272,15 +273,6 @@ def _with_match(task: TaskDescription, match: Match | list[str]) -> TaskDescript
 
 def _with(task: TaskDescription, name: str, value: Any, evidence: str) -> TaskDescription:
     return replace(task, **{name: value}, evidence={**task.evidence, name: evidence})
-
-
-def _metadata(env: EnvConfig) -> Mapping[str, Any]:
-    if not isinstance(env, GymConfig):
-        return {}
-    from muzero.envs.gym.creation import make_gym  # other environments need no Gymnasium
-
-    with closing(make_gym(env)) as made:
-        return dict(getattr(made, "metadata", None) or {})
 
 
 def _with_history(task: TaskDescription, played: RandomPlay) -> TaskDescription:

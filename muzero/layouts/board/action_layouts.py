@@ -13,7 +13,7 @@ from muzero.envs.base import BoolArray
 from muzero.envs.symmetry import IndexArray, dihedral
 
 ATTRIBUTE = "action_layout"
-"""The attribute by which a custom game declares its layout."""
+"""The entry by which a custom game declares its action layout."""
 MIN_HITS = 0.6
 """Fraction of the moves that must change their action's square. Some pass, or move it away."""
 MIN_ADVANTAGE = 0.3

@@ -17,6 +17,7 @@ from muzero.envs.base import EnvSpec, FloatArray
 from muzero.envs.interface import saved_interface
 from muzero.envs.registry import make_env
 from muzero.envs.symmetry import IndexArray
+from muzero.envs.task.declaration import declaration
 from muzero.envs.task.detection import Sample
 from muzero.envs.task.games import Games, play_games
 from muzero.envs.task.passes import hides_state, passes_to_end
@@ -119,7 +120,7 @@ def _readings(sample: Sample) -> Iterator[_Reading]:
     config = sample.config.env
     spec = sample.env.spec
     games = sample.games
-    declared = _declaration(config)
+    declared = sample.declared.get(action_layouts.ATTRIBUTE)
     shapes, known = _known_board(config)
     if shapes is None:
         shapes = [] if spec.layout else list(arrangements(spec.frame_shape, spec.num_actions))
@@ -166,7 +167,7 @@ def find_channels(config: EnvConfig) -> str | None:
         if not all(MIN_SIDE <= side <= MAX_FLAT_SIDE for side in other.shape[1:]):
             return None
         games = play_games(env)
-    if not len(games.continued) or _declaration(config) is not None:
+    if not len(games.continued) or action_layouts.ATTRIBUTE in declaration(config):
         return None
     readings = (_read(config.name, each, games, None, None, shape) for each in (detected, other))
     fit, other_fit = (each.hit_rate + (not each.is_observed) if each else 0.0 for each in readings)
@@ -272,22 +273,6 @@ def _board(planes: Planes, view: Mirror, handover: Mirror, layout: ActionLayout)
         squares=squares,
         options=options,
     )
-
-
-def _declaration(config: EnvConfig) -> Any:
-    """Returns the game's `action_layout`, or None if it has none."""
-    if isinstance(config, GymConfig):
-        from muzero.envs.gym.creation import make_gym
-
-        with closing(make_gym(config)) as env:
-            if env.has_wrapper_attr(action_layouts.ATTRIBUTE):
-                return env.get_wrapper_attr(action_layouts.ATTRIBUTE)
-            game = getattr(env.unwrapped, "game", None)  # of a PettingZoo adapter
-            return getattr(getattr(game, "unwrapped", None), action_layouts.ATTRIBUTE, None)
-    from muzero.envs.open_spiel.loading import load_game
-
-    assert isinstance(config, OpenSpielConfig)
-    return getattr(load_game(config), action_layouts.ATTRIBUTE, None)
 
 
 def _pays_only_at_end(config: EnvConfig) -> bool:

@@ -43,6 +43,7 @@ class Board(Layout):
     num_players = 2
     model = Model("BoardNetwork", "resnet", "conv")
     reads_history = True
+    declarable = "action_layout"
 
     height: int
     width: int

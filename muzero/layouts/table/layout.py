@@ -70,6 +70,7 @@ class Table(Layout):
     model = Model("TableNetwork", "table", reads_parts=True)
     defaults = Defaults(blocks=("table",), candidates=(2, 4), holds_actions=False)
     fits_any_size = True
+    declarable = "table"
 
     num_rows: int
     shapes: Sequence[Sequence[int]]
@@ -292,7 +293,7 @@ def _check_declaration(name: str, declared: Any) -> None:
     if declared is not None and not is_valid:
         known = ", ".join(f"{key} ({kind.__name__})" for key, kind in DECLARABLE.items())
         raise ValueError(
-            f'{name}: metadata["table"] is {declared!r}; make it a dict with any of {known}'
+            f"{name}: the declared table is {declared!r}; make it a dict with any of {known}"
         )
 
 

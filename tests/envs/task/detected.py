@@ -4,6 +4,7 @@ from contextlib import ExitStack
 
 from muzero.config.schema import Config
 from muzero.envs.registry import make_spec
+from muzero.envs.task.declaration import declaration
 from muzero.envs.task.description import TaskDescription
 from muzero.envs.task.detection import Sample, select_layout
 from muzero.layouts import Match
@@ -15,7 +16,7 @@ def detected(env, wanted="board"):
         sample = Sample(
             config=Config(env=env),
             spec=make_spec(env),
-            declared={},
+            declared=declaration(env),
             is_named=False,
             resources=resources,
             **unused,
