@@ -1,6 +1,7 @@
 """Reanalyze for one player: refreshed returns, imagined episodes or graph searches."""
 
 from mcts import Search
+from muzero.config.graph import GraphConfig
 from muzero.config.replay import ReanalyzeConfig, TargetsConfig
 from muzero.inference.entity_models import EntityModel, LearnedModel
 from muzero.planning.model import PackedModel
@@ -21,6 +22,7 @@ class PoolRefresher:
         config: ReanalyzeConfig,
         targets: TargetsConfig,
         idle_reward: float | None = None,
+        graph: GraphConfig | None = None,
     ) -> None:
         self.model = model
         self.imagination = Imagination(model, search, config)
@@ -28,7 +30,7 @@ class PoolRefresher:
         self._targets = targets
         self._packed = None
         if config.graph_simulations and isinstance(model, LearnedModel):
-            self._packed = PackedModel(model, idle_reward)
+            self._packed = PackedModel(model, idle_reward, graph)
 
     def refresh(self, positions: RootPositions | Roots) -> Refreshed:
         """Returns positions with new targets."""

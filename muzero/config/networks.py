@@ -270,6 +270,18 @@ class SpritesConfig(NetworkConfig):
     """Width of each sprite's features."""
     head_hidden_size: int = limited(128, AT_LEAST_1)
     """Width of the layers after the sum."""
+    advantage_rank: int = limited(6, AT_LEAST_1)
+    """Factors that the advantages of all actions share, since actions combine a few buttons."""
+    reward_unit: float = limited(0.25, POSITIVE)
+    """The reward that an output of 1 of the transition stands for."""
+    brightness_unit: float = limited(0.05, POSITIVE)
+    """Likewise, the change of brightness around the avatar."""
+    other_sprites_weight: float = limited(0.15, AT_LEAST_0)
+    """Weight of each other sprite's loss against the avatar's, which distinguishes the actions."""
+    reward_weight: float = limited(10.0, AT_LEAST_0)
+    """Factor of the reward loss. Rewards are rare, so the motion would take all of the features."""
+    end_weight: float = limited(5.0, AT_LEAST_0)
+    """Likewise, for the end of an episode."""
 
 
 @dataclass(kw_only=True, slots=True)

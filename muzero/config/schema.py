@@ -11,6 +11,7 @@ from typing import Any
 
 from muzero.config.data import DataConfig
 from muzero.config.environments import AtariConfig, EnvConfig, GymConfig, OpenSpielConfig
+from muzero.config.graph import GraphConfig
 from muzero.config.league import LeagueConfig
 from muzero.config.learner import LearnerConfig
 from muzero.config.limits import (
@@ -214,7 +215,7 @@ class SelfPlayConfig:
     """
     graph_simulations: int = limited(0, AT_LEAST_0)
     """On a grid: the edges that a [graph search](methods.md#graph-search) may evaluate at the start
-    of an episode, and again in every 256 moves. Self-play follows its plans. 0 disables it.
+    of an episode, and again in `graph.moves_per_budget` moves. Self-play follows its plans. 0 disables it.
     """
     familiar_count: int | None = limited(None, Range(1, 255))
     """With `graph_simulations`: once every nearby action has been played this often in its local
@@ -340,6 +341,7 @@ class Config:
     env: EnvConfig = field(default_factory=EnvConfig)
     network: NetworkConfig = field(default_factory=NetworkConfig)
     search: SearchConfig = field(default_factory=SearchConfig)
+    graph: GraphConfig = field(default_factory=GraphConfig)
     selfplay: SelfPlayConfig = field(default_factory=SelfPlayConfig)
     replay: ReplayConfig = field(default_factory=ReplayConfig)
     targets: TargetsConfig = field(default_factory=TargetsConfig)

@@ -11,19 +11,12 @@ import numpy.typing as npt
 from mcts.base import BoolArray, FloatArray, IntArray, Selection
 from mcts.graph import GraphSettings, Successors
 from mcts.graph.storage import States
+from muzero.config.graph import GraphConfig
 from muzero.inference.entity_models import LearnedModel
 from muzero.network.base import ILLEGAL_PENALTY
 from muzero.network.changes.scalar import unread_latents
 
 WORD_BITS = 64
-DEPTH_WEIGHT = 0.6
-"""See `GraphSettings`."""
-
-LEAF_COST = 0.02
-"""The fraction of an estimated value that is deducted. A search selects the highest errors among
-many leaves, which would inflate the targets and outrank the ends that it has found."""
-MIN_TRUST = 0.7
-"""Below it, the tree search decides, which mixes the model with model-free Q-values."""
 
 
 def idle_value(idle_reward: float | None, discount: float) -> float:
@@ -41,25 +34,28 @@ class PackedModel:
             are shaped to match, so that waiting is worth 0.
     """
 
-    def __init__(self, model: LearnedModel, idle_reward: float | None) -> None:
+    def __init__(
+        self, model: LearnedModel, idle_reward: float | None, config: GraphConfig | None = None
+    ) -> None:
         layout = model.spec.entities
         if layout is None or not layout.has_binary_states:
             raise ValueError(
                 "a graph search needs a layout with binary states; set graph_simulations to 0"
             )
         self.network = model
+        self.config = config or GraphConfig()
         self.layout = layout
         self.num_words = -(-self.layout.size // WORD_BITS)
         self.idle_value = idle_value(idle_reward, model.discount)
         can_wait = idle_reward is not None and model.discount < 1.0
         self.settings = GraphSettings(
-            discount=model.discount, depth_weight=DEPTH_WEIGHT, can_wait=can_wait
+            discount=model.discount, depth_weight=self.config.depth_weight, can_wait=can_wait
         )
 
     @property
     def is_trusted(self) -> bool:
         """Whether the model's plans are worth following."""
-        return (self.network.trust or 0.0) >= MIN_TRUST
+        return (self.network.trust or 0.0) >= self.config.min_trust
 
     def beats_waiting(self, reward: FloatArray, terminated: BoolArray) -> BoolArray:
         """Returns `[n]` which real moves were better than idling, or may have been."""
@@ -104,10 +100,15 @@ class PackedModel:
         output = model.recurrent(Selection(rows, parents, action, children))
 
         # These come first, because a server's next reply overwrites this one.
-        discount = output.discount * (output.discount > 0.5 * model.discount)
+        continues = output.discount > 0.5 * model.discount
+        discount = output.discount * continues
+
+        # Potential-based shaping makes waiting forever worth zero.
         reward = output.reward - (1.0 - discount) * self.idle_value
         value = output.value - self.idle_value
-        value -= LEAF_COST * np.abs(value)
+
+        # Best-first search favors overestimated leaves.
+        value -= self.config.leaf_cost * np.abs(value)
         logits = output.prior_logits
         legal = logits > logits.max(1, keepdims=True) - ILLEGAL_PENALTY / 2
 

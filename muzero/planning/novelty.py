@@ -20,8 +20,6 @@ from muzero.planning.planner import Planner
 NUM_COUNTS = 2**20
 """Situations are hashed, so that their counts take this many bytes."""
 MAX_COUNT = 255
-DISTANCE_DISCOUNT = 0.9
-"""Per move, so that the new situations nearby are tried first."""
 
 
 class Situations:
@@ -112,7 +110,7 @@ class Explorer(Planner):
         depth = graph.nodes["depth"][:, None]
         is_allowed: BoolArray = graph.arrays.edges["child"][: len(graph)] != ILLEGAL
         counts = self.situations.rarest(graph.states)
-        scores = DISTANCE_DISCOUNT**depth / (0.1 + counts)
+        scores = self.model.config.distance_discount**depth / (0.1 + counts)
         best = (scores * (is_allowed & (depth != NONE))).argmax()
         if self._familiar_count is not None and counts.flat[best] >= self._familiar_count:
             return None

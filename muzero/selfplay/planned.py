@@ -17,14 +17,6 @@ from muzero.planning.model import PackedModel
 from muzero.planning.novelty import Explorer
 from muzero.planning.planner import Move, Plan, Planner, state_key
 
-MOVES_PER_BUDGET = 256
-EXPLORING_MOVES_PER_BUDGET = 64
-"""An episode earns its budget of simulations again in this many moves."""
-SEARCHES_PER_BUDGET = 8
-"""Smaller searches for rewards would batch poorly, and add little to the tree search."""
-ENOUGH_REWARDS = 16
-"""The fraction of the games that explore falls to 0 with this many rewards."""
-
 
 class PlannedMoves:
     """Plans toward new situations until rewards appear, and then toward those.
@@ -42,15 +34,15 @@ class PlannedMoves:
         max_moves: int | None,
         familiar_count: int | None = None,
     ) -> None:
-        per_move = -(-num_simulations // EXPLORING_MOVES_PER_BUDGET)
+        per_move = -(-num_simulations // model.config.exploring_moves_per_budget)
         self._model = model
         self._explorer = Explorer(model, num_simulations, per_move, familiar_count)
         self._frontier = None if familiar_count is None else Frontier()
         self._planner = Planner(
             model,
             num_simulations=num_simulations,
-            simulations_per_move=-(-num_simulations // MOVES_PER_BUDGET),
-            least_simulations=num_simulations // SEARCHES_PER_BUDGET,
+            simulations_per_move=-(-num_simulations // model.config.moves_per_budget),
+            least_simulations=num_simulations // model.config.searches_per_budget,
             max_moves=max_moves,
             keeps_graphs=False,
         )
@@ -90,7 +82,7 @@ class PlannedMoves:
         return sum(plan.num_simulations for plan in self._plans) - before
 
     def _exploring_fraction(self) -> float:
-        progress = self._num_rewards / ENOUGH_REWARDS
+        progress = self._num_rewards / self._model.config.enough_rewards
         if self._frontier is not None and self._model.is_trusted:  # saved runs keep their schedule
             progress = math.sqrt(progress)  # plans find a known reward sooner than novelty does
         return 1.0 - progress
@@ -126,7 +118,7 @@ class PlannedMoves:
 
     def advance(self, observation: npt.NDArray[Any], action: ActionArray, after: TimeStep) -> None:
         """Records the moves `[B]` that were played at `observation`, and their results."""
-        if self._num_rewards < ENOUGH_REWARDS:
+        if self._num_rewards < self._model.config.enough_rewards:
             states = self._model.observe(observation)
             self._explorer.situations.add(states, action)
             self._extend_frontier(states, action, after)
@@ -151,7 +143,7 @@ class PlannedMoves:
             "plan_moves": np.array(moves, np.int64),
             "plan_rewards": np.array([self._num_rewards]),
         }
-        if self._num_rewards < ENOUGH_REWARDS:
+        if self._num_rewards < self._model.config.enough_rewards:
             arrays["plan_situations"] = self._explorer.situations.counts.copy()
             arrays["plan_context"] = self._explorer.situations.context_planes.copy()
             if self._frontier is not None:

@@ -13,6 +13,7 @@ import numpy.typing as npt
 
 from mcts import Model, Search, SearchSettings
 from mcts.pipeline import SearchPair
+from muzero.config.graph import GraphConfig
 from muzero.config.schema import SelfPlayConfig
 from muzero.envs.actions import ActionArray
 from muzero.envs.base import OWNERSHIP, BatchedEnv, TimeStep
@@ -64,6 +65,7 @@ class SelfPlay:
         check_observation: Receives each batch of observations; see `ConversionCheck`.
         keeps_best_episode: See `BestEpisode`. It needs one player and discrete actions.
         assumes_no_chance: See `NO_CHANCE`. Unless it is None, self-play tests that guess.
+        graph: The hyperparameters of `config.graph_simulations`.
     """
 
     def __init__(
@@ -87,6 +89,7 @@ class SelfPlay:
         min_trust: float | None = None,
         max_policy_actions: int | None = None,
         assumes_no_chance: Sequence[str] | None = None,
+        graph: GraphConfig | None = None,
     ) -> None:
         self.env, self.search = env, search
         self._check_observation = check_observation
@@ -110,7 +113,7 @@ class SelfPlay:
         self._planned = None
         if config.graph_simulations and isinstance(model, LearnedModel):
             self._planned = PlannedMoves(
-                PackedModel(model, idle_reward),
+                PackedModel(model, idle_reward, graph),
                 env.batch_size,
                 config.graph_simulations,
                 env.spec.max_episode_steps,

@@ -10,7 +10,6 @@ import torch
 from muzero.learner.losses.changes.scalar import ScalarObjective
 from muzero.planning.model import PackedModel
 from muzero.planning.novelty import Situations
-from muzero.selfplay import planned
 from reanalyze.leases import Roots
 from tests.planning.maze import SHORTEST, START, STEP_COST, TASK, built, moved, use_rules
 from tests.train.layouts import resolved
@@ -19,8 +18,8 @@ ROLES = ("selfplay", "reanalyze", "evaluation")
 GREEDY = "selfplay.num_games=2 selfplay.epsilon=0 selfplay.held_action_rate=0"
 
 
-def selfplay(trust):
-    builder, weights = built(GREEDY, trust)
+def selfplay(trust, settings=""):
+    builder, weights = built(f"{GREEDY} {settings}", trust)
     games = builder.selfplay()
     games.model.load(weights, 1)
     return games
@@ -74,8 +73,7 @@ def test_a_dead_end_gets_the_value_of_waiting(monkeypatch):
 
 def test_self_play_follows_plans_once_rewards_are_known(monkeypatch):
     use_rules(monkeypatch)
-    monkeypatch.setattr(planned, "ENOUGH_REWARDS", 1)
-    games = selfplay(trust=1.0)
+    games = selfplay(trust=1.0, settings="graph.enough_rewards=1")
     arrays, meta = games.state()
     games.restore(arrays | {"plan_rewards": np.array([1])}, meta)
     play(games, 2 * SHORTEST)

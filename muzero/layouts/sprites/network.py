@@ -16,26 +16,25 @@ from muzero.network.changes.scalar import Prediction, ScalarNetwork
 from muzero.network.layers import zero_init
 from muzero.network.support import Support
 
-ADVANTAGE_RANK = 6
-"""Actions combine a few directions and buttons, so their advantages share this many factors."""
-
 
 class SpritePrediction(Prediction):
     """A dueling head on the summary of the sprites."""
 
     is_dueling = True
 
-    def __init__(self, sprites: Sprites, num_actions: int, num_channels: int, size: int) -> None:
+    def __init__(self, sprites: Sprites, num_actions: int, config: SpritesConfig) -> None:
         super().__init__()
-        self.encoder = SpriteEncoder(sprites, num_actions, num_channels, size)
-        self.value_output = zero_init(nn.Linear(size, 1 + ADVANTAGE_RANK))
-        self.advantage = nn.Linear(ADVANTAGE_RANK, num_actions, bias=False)
+        size = config.head_hidden_size
+        self._rank = config.advantage_rank
+        self.encoder = SpriteEncoder(sprites, num_actions, config.num_channels, size)
+        self.value_output = zero_init(nn.Linear(size, 1 + self._rank))
+        self.advantage = nn.Linear(self._rank, num_actions, bias=False)
         self.logits = zero_init(nn.Linear(size, 2 * num_actions))
 
     def forward(self, state: Tensor) -> tuple[Tensor, Tensor]:
         """Maps states `[B, S]` to values `[B, 1]` and three outputs for each action `[B, A, 3]`."""
         summary = self.encoder(split_frames(state)).summary
-        mean, factors = self.value_output(summary).split([1, ADVANTAGE_RANK], 1)
+        mean, factors = self.value_output(summary).split([1, self._rank], 1)
         policy, legal = self.logits(summary).chunk(2, 1)
         advantage = 0.5 * self.advantage(factors)
         q_values = mean + advantage - advantage.mean(1, keepdim=True)
@@ -62,7 +61,7 @@ class SpriteNetwork(ScalarNetwork):
 def build(config: SpritesConfig, spec: NetworkSpec, **supports: Support) -> SpriteNetwork:
     """Builds the network from its settings."""
     sprites = Sprites.of(spec)
-    arguments = sprites, spec.num_actions, config.num_channels, config.head_hidden_size
+    arguments = sprites, spec.num_actions, config
     return SpriteNetwork(
         spec,
         reward_support=supports["reward_support"],

@@ -9,6 +9,7 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
+from muzero.config.networks import SpritesConfig
 from muzero.layouts.sprites import table
 from muzero.layouts.sprites.layers import SpriteEncoder
 from muzero.layouts.sprites.layout import Sprites
@@ -20,14 +21,6 @@ from muzero.network.transition import Outcome
 PREDICTED = slice(table.VX, table.LEAN + 1)
 """The velocity, the size and the lean. The position follows from the velocity."""
 NUM_PREDICTED = PREDICTED.stop - PREDICTED.start
-REWARD_UNIT = 0.25
-NEAR_UNIT = 0.05
-"""The reward, and the change of brightness, that an output of 1 stands for."""
-OTHERS_WEIGHT = 0.15
-"""Weight of each other row's loss against the avatar's, which distinguishes the actions."""
-REWARD_WEIGHT = 10.0
-END_WEIGHT = 5.0
-"""Rewards and ends are rare, so the motion would otherwise take all of the features."""
 
 
 class Motion(NamedTuple):
@@ -52,8 +45,11 @@ class Motion(NamedTuple):
 class SpriteTransition(nn.Module):
     """Learns how sprites deviate from constant velocity. It does not predict new ones."""
 
-    def __init__(self, sprites: Sprites, num_actions: int, num_channels: int, size: int) -> None:
+    def __init__(self, sprites: Sprites, num_actions: int, config: SpritesConfig) -> None:
         super().__init__()
+        self._config = config
+        num_channels = config.num_channels
+        size = config.head_hidden_size
         self.encoder = SpriteEncoder(sprites, num_actions, num_channels, size)
         self.action = nn.Embedding(num_actions, num_channels + size)
         # For each row: changes of the columns, factors on the velocity, and whether it stays.
@@ -82,8 +78,8 @@ class SpriteTransition(nn.Module):
             action=action,
             columns=parts.rows[..., PREDICTED] + change + bounce,
             stays=stays[..., 0] + COPY_LOGIT,
-            near=parts.near + NEAR_UNIT * near,
-            reward=REWARD_UNIT * reward[:, 0],
+            near=parts.near + self._config.brightness_unit * near,
+            reward=self._config.reward_unit * reward[:, 0],
             continues=continues[:, 0] + COPY_LOGIT,
         )
 
@@ -120,17 +116,17 @@ class SpriteTransition(nn.Module):
         rows = F.binary_cross_entropy_with_logits(prediction.stays, stays, reduction="none")
         rows = rows + stays * errors.mean(2)
         rows = rows * split_frames(prediction.state).rows[..., table.PRESENT]
-        near = (prediction.near - after.near).abs().mean(1) / NEAR_UNIT
-        frame = rows[:, 0] + OTHERS_WEIGHT * rows[:, 1:].sum(1) + near
+        near = (prediction.near - after.near).abs().mean(1) / self._config.brightness_unit
+        frame = rows[:, 0] + self._config.other_sprites_weight * rows[:, 1:].sum(1) + near
 
         end = F.binary_cross_entropy_with_logits(
             prediction.continues, real.continues, reduction="none"
         )
         return {
             "next_frame": frame * real.continues,
-            "reward": REWARD_WEIGHT
+            "reward": self._config.reward_weight
             * F.smooth_l1_loss(prediction.reward, real.reward, reduction="none"),
-            "frame_end": END_WEIGHT * end,
+            "frame_end": self._config.end_weight * end,
         }
 
 

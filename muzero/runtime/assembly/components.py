@@ -228,6 +228,7 @@ class Builder:
             min_trust=config.reanalyze.min_trust if config.reanalyze.imagines else None,
             max_policy_actions=config.replay.max_policy_actions,
             assumes_no_chance=saved_interface(config.env).get(NO_CHANCE),
+            graph=config.graph,
         )
 
     def _conversion_check(self) -> ConversionCheck | None:
@@ -314,7 +315,9 @@ class Builder:
         assert isinstance(model, EntityModel)
         search = self.search(size, settings)
         idle_reward = self.config.search.idle_reward
-        return PoolRefresher(model, search, config, self.config.targets, idle_reward)
+        return PoolRefresher(
+            model, search, config, self.config.targets, idle_reward, self.config.graph
+        )
 
     def _imagined_rows(self, num_episodes: int, num_nodes: int) -> int:
         """Returns the model's batch size. A `RootBatch` saves calls if it exceeds the episodes."""

@@ -21,7 +21,7 @@ def episode_plans(config: Config, spec: EnvSpec, model: LearnedModel) -> Episode
     evaluation = config.evaluation
     limits = filter(None, [spec.max_episode_steps, evaluation.max_episode_steps])
     planner = Planner(
-        PackedModel(model, config.search.idle_reward),
+        PackedModel(model, config.search.idle_reward, config.graph),
         num_simulations=evaluation.graph_simulations,
         simulations_per_move=evaluation.num_simulations or config.search.num_simulations,
         max_moves=min(limits, default=None),
