@@ -122,7 +122,7 @@ def solve(
 
     plan = None
     if isinstance(agent, PlanningAgent) and agent.plans.is_trusted:
-        plan = partial(play_planned, agent, env, instance, max_moves, lambda: clock() >= deadline)
+        plan = partial(play_planned, agent, env, instance, max_moves)
     try:
         rules = make_rules(config)
         legal = None if seen.legal is None else seen.legal[0]
@@ -131,7 +131,7 @@ def solve(
         if plan is None:
             raise
         logger.info("solve searches only the learned model: %s", error)
-        planned = plan(must_finish=True)
+        planned = plan(lambda: clock() >= deadline, must_finish=True)
         actions = translator.named(np.array(planned.actions)).tolist()
         return Solution(actions, *_replay(env, instance, actions, planned.score), False, 0)
 
@@ -150,7 +150,9 @@ def solve(
 
     if plan is not None:
         search.run(1, by_value=False, is_due=is_due, waits=True)
-        search.follow(plan(must_finish=False).actions)
+        # A plan in a wrong model must not take the time of the beams.
+        halfway = deadline - seconds / 2
+        search.follow(plan(lambda: clock() >= halfway, must_finish=False).actions)
 
     exhaustive = ExhaustiveSearch(
         cast("GymRules", rules), max_moves, MAX_WIDTH, lambda: clock() >= deadline

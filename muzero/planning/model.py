@@ -100,7 +100,11 @@ class PackedModel:
         output = model.recurrent(Selection(rows, parents, action, children))
 
         # These come first, because a server's next reply overwrites this one.
-        continues = output.discount > 0.5 * model.discount
+        logits = output.prior_logits
+        highest = logits.max(1, keepdims=True)
+        legal = logits > highest - ILLEGAL_PENALTY / 2
+        has_moves = highest[:, 0] > -ILLEGAL_PENALTY / 2
+        continues = has_moves & (output.discount > 0.5 * model.discount)
         discount = output.discount * continues
 
         # Potential-based shaping makes waiting forever worth zero.
@@ -109,8 +113,6 @@ class PackedModel:
 
         # Best-first search favors overestimated leaves.
         value -= self.config.leaf_cost * np.abs(value)
-        logits = output.prior_logits
-        legal = logits > logits.max(1, keepdims=True) - ILLEGAL_PENALTY / 2
 
         bits = model.read_nodes(rows, children)[:, : self.layout.size] > 0.5
         return Successors(self.pack(bits), reward, discount, value, legal)

@@ -1,5 +1,6 @@
 """The graph search in self-play and reanalyze, and when a new run chooses it."""
 
+from dataclasses import replace
 from itertools import product
 from types import SimpleNamespace
 
@@ -7,9 +8,12 @@ import numpy as np
 import pytest
 import torch
 
+from muzero.envs import make_env
+from muzero.envs.task.description import TaskDescription
 from muzero.learner.losses.changes.scalar import ScalarObjective
 from muzero.planning.model import PackedModel
 from muzero.planning.novelty import Situations
+from muzero.train.resolve.puzzles import why_no_puzzle
 from reanalyze.leases import Roots
 from tests.planning.maze import SHORTEST, START, STEP_COST, TASK, built, moved, use_rules
 from tests.train.layouts import resolved
@@ -168,3 +172,23 @@ def test_only_kinds_that_all_levels_share_make_a_grid_new(every_level_has_a_key)
     situations = Situations(model)
     situations.add(states[[0, 0 if every_level_has_a_key else 1]], np.array([0, 1]))
     assert situations.rarest(states)[:, 0].tolist() == [1, 0 if every_level_has_a_key else 1]
+
+
+def test_a_task_that_pays_each_legal_move_keeps_the_tree_search():
+    config = built()[0].config
+    task = TaskDescription(idle_reward=0.0, has_illegal_actions=True, largest_reward=1.0)
+    assert why_no_puzzle(config, replace(task, mean_reward=0.05)) is None
+    assert why_no_puzzle(config, replace(task, mean_reward=1.0, idle_reward=-1.0)) is None
+    assert "most moves earn a reward" in why_no_puzzle(config, replace(task, mean_reward=1.0))
+
+
+def test_a_state_without_predicted_moves_ends_a_plan():
+    builder, weights = built()
+    model = PackedModel(builder.network_model(1, 2), 0.0)
+    state = model.observe(make_env(builder.config.env, 1).reset(0).frame)
+    model.network.load(weights, 1)
+    assert model.step(state, np.zeros(1, np.int32)).discount[0] > 0.0
+    bias = weights["prediction.option_output.bias"].clone()
+    bias[1::3] = -10.0
+    model.network.load(weights | {"prediction.option_output.bias": bias}, 2)
+    assert model.step(state, np.zeros(1, np.int32)).discount[0] == 0.0

@@ -52,11 +52,20 @@ def why_no_puzzle(config: Config, task: TaskDescription) -> str | None:
             f"waiting may pay ({task.evidence.get('idle_reward', 'loops were not tested')}); if it "
             'never does, declare the reward of an idle move in metadata["muzero"]["idle_reward"]'
         )
+    if task.has_illegal_actions and task.idle_reward >= 0.0 and _pays_most_moves(task):
+        return (
+            "most moves earn a reward, so plans would seek the illegal moves that the model "
+            "mistakes for legal ones; the tree search suits such a task"
+        )
     if config.search.dynamics != "learned" or not config.network.has_entities:
         return "it needs the learned model of a grid; set search.dynamics=learned and network=grid"
     if config.search.revisit_cost == 0.0:
         return "search.revisit_cost=0 states that loops may pay; remove that setting to get it"
     return None
+
+
+def _pays_most_moves(task: TaskDescription) -> bool:
+    return task.mean_reward > 0.5 * task.largest_reward
 
 
 def fit_graph_search(command: Command, task: TaskDescription, num_actions: int) -> Command:
