@@ -17,6 +17,8 @@ from muzero.planning.model import PackedModel
 from muzero.planning.novelty import Explorer
 from muzero.planning.planner import Move, Plan, Planner, state_key
 
+NO_PLAN = -1
+
 
 class PlannedMoves:
     """Plans toward new situations until rewards appear, and then toward those.
@@ -51,20 +53,16 @@ class PlannedMoves:
         self._seeks_states = np.zeros(num_games, np.bool_)
         """`[B]` the episodes that ignore local patterns, and only head for the frontier."""
 
-    def replace(
-        self,
-        rows: npt.NDArray[np.intp],
-        actions: ActionArray,
-        observation: npt.NDArray[Any],
-        legal: BoolArray,
-    ) -> int:
-        """Overwrites the `actions` `[n]` of the games `rows` that have a plan.
+    def actions(
+        self, rows: npt.NDArray[np.intp], observation: npt.NDArray[Any], legal: BoolArray
+    ) -> tuple[npt.NDArray[np.int32], int]:
+        """Updates the plans of the games `rows` `[n]`.
 
         Args:
             observation, legal: `[B, *O]` and `[B, A]`, of all games.
 
         Returns:
-            The number of simulations that this took.
+            Their next actions `[n]` or `NO_PLAN`, and the simulations that this took.
         """
         before = sum(plan.num_simulations for plan in self._plans)
         states = self._model.observe(observation)
@@ -76,10 +74,11 @@ class PlannedMoves:
             planner.update([self._plans[game] for game in games], states[games], legal[games])
         self._plan_to_frontier(rows[explores], states, legal)
 
+        actions = np.full(len(rows), NO_PLAN, np.int32)
         for index in np.flatnonzero(explores | exploits):
             if moves := self._plans[rows[index]].moves:
                 actions[index] = moves[0].action
-        return sum(plan.num_simulations for plan in self._plans) - before
+        return actions, sum(plan.num_simulations for plan in self._plans) - before
 
     def _exploring_fraction(self) -> float:
         progress = self._num_rewards / self._model.config.enough_rewards

@@ -35,7 +35,7 @@ from muzero.selfplay.exploration import Exploration
 from muzero.selfplay.held_actions import HeldActions
 from muzero.selfplay.openings import Openings
 from muzero.selfplay.opponents import NoOpponents
-from muzero.selfplay.planned import PlannedMoves
+from muzero.selfplay.planned import NO_PLAN, PlannedMoves
 from muzero.selfplay.searching import Decision, MoveSearcher
 from muzero.selfplay.tally import Tally, Totals
 
@@ -66,6 +66,7 @@ class SelfPlay:
         keeps_best_episode: See `BestEpisode`. It needs one player and discrete actions.
         assumes_no_chance: See `NO_CHANCE`. Unless it is None, self-play tests that guess.
         graph: The hyperparameters of `config.graph_simulations`.
+        needs_targets: Whether the learner reads the policies and values of the searches.
     """
 
     def __init__(
@@ -90,6 +91,7 @@ class SelfPlay:
         max_policy_actions: int | None = None,
         assumes_no_chance: Sequence[str] | None = None,
         graph: GraphConfig | None = None,
+        needs_targets: bool = True,
     ) -> None:
         self.env, self.search = env, search
         self._check_observation = check_observation
@@ -110,6 +112,7 @@ class SelfPlay:
         self._idle_reward = idle_reward if revisit_cost else None
         self._outcomes = None if assumes_no_chance is None else OutcomeCheck()
         self._plans_by_guess = "selfplay" in (assumes_no_chance or ())
+        self._needs_targets = needs_targets
         self._planned = None
         if config.graph_simulations and isinstance(model, LearnedModel):
             self._planned = PlannedMoves(
@@ -200,10 +203,7 @@ class SelfPlay:
         if len(rows) > 0:
             if self._check_observation is not None:
                 self._check_observation(observation[rows])
-            decision = self._decide(rows, observation, learner_step)
-            if self._planned is not None and learner_step > 0:
-                spent = self._planned.replace(rows, decision.action, observation, step.legal)
-                self.totals.simulations += spent
+            decision = self._plan_or_search(rows, observation, learner_step)
             action[rows], behaviour[rows] = self._explore(rows, decision)
             policy[rows] = decision.policy
             has_policy[rows], root_value[rows] = decision.has_policy, decision.root_value
@@ -263,6 +263,24 @@ class SelfPlay:
             self._planned = None  # a plan never waits
             self._searcher.allow_loops()
             self.totals.useful_loops += 1
+
+    def _plan_or_search(
+        self, rows: npt.NDArray[np.intp], observation: npt.NDArray[Any], learner_step: int
+    ) -> Decision:
+        """Follows the games' plans. Searches a tree where there is none, or targets are needed."""
+        if self._planned is None or learner_step == 0:
+            return self._decide(rows, observation, learner_step)
+        planned, spent = self._planned.actions(rows, observation, self.legal)
+        self.totals.simulations += spent
+
+        has_plan = planned != NO_PLAN
+        decision = Decision.without_search(planned, self.env.spec.num_actions)
+        if (is_searched := ~has_plan | self._needs_targets).any():
+            searched = self._decide(rows[is_searched], observation, learner_step)
+            for whole, part in zip(decision, searched, strict=True):
+                whole[is_searched] = part
+        decision.action[has_plan] = planned[has_plan]
+        return decision
 
     def _decide(
         self, rows: npt.NDArray[np.intp], observation: npt.NDArray[Any], learner_step: int

@@ -3,6 +3,7 @@
 from dataclasses import replace
 from itertools import product
 from types import SimpleNamespace
+from unittest.mock import Mock
 
 import numpy as np
 import pytest
@@ -192,3 +193,13 @@ def test_a_state_without_predicted_moves_ends_a_plan():
     bias[1::3] = -10.0
     model.network.load(weights | {"prediction.option_output.bias": bias}, 2)
     assert model.step(state, np.zeros(1, np.int32)).discount[0] == 0.0
+
+
+@pytest.mark.parametrize(("settings", "searches"), [("", False), ("reanalyze=off", True)])
+def test_a_planned_move_gets_a_tree_search_only_for_its_targets(settings, searches, monkeypatch):
+    use_rules(monkeypatch)
+    games = selfplay(trust=1.0, settings=settings)
+    decide = Mock(wraps=games._decide)
+    monkeypatch.setattr(games, "_decide", decide)
+    games.play(1)
+    assert decide.called == searches

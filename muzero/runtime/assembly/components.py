@@ -229,6 +229,7 @@ class Builder:
             max_policy_actions=config.replay.max_policy_actions,
             assumes_no_chance=saved_interface(config.env).get(NO_CHANCE),
             graph=config.graph,
+            needs_targets=not config.reanalyze.imagines,
         )
 
     def _conversion_check(self) -> ConversionCheck | None:
