@@ -6,17 +6,8 @@ from muzero.runtime.hardware import searching_gpus
 from muzero.train.resolve.command import SEARCH_SIZE, Command, block
 from muzero.train.resolve.sizes import size_level
 
-REANALYZED_NODES = 4
-"""Per graph. The states of one graph are so alike that many small graphs teach more."""
-MOST_REANALYZED_ACTIONS = 16
-"""A graph tries all actions of a node. With more, imagined episodes are far cheaper."""
-_OF_IMAGINATION = (
-    *("horizon", "max_depth", "num_simulations"),
-    *("imagined_lambda", "imagined_epsilon", "imagined_revisit_cost"),
-)
 _OF_TREES = {
     "selfplay": (*SEARCH_SIZE, "search.kind", "selfplay.reuse_subtree", "search.pipelined"),
-    "reanalyze": ("search", "search.kind", *(f"reanalyze.{name}" for name in _OF_IMAGINATION)),
     "evaluation": (
         *("search", "search.kind", "search.max_depth", "search.max_num_considered_actions"),
         *("evaluation.num_simulations", "evaluation.noise", "evaluation.stop_early"),
@@ -68,8 +59,8 @@ def _pays_most_moves(task: TaskDescription) -> bool:
     return task.mean_reward > 0.5 * task.largest_reward
 
 
-def fit_graph_search(command: Command, task: TaskDescription, num_actions: int) -> Command:
-    """Lets each role search a graph, or notes why it does not."""
+def fit_graph_search(command: Command, task: TaskDescription) -> Command:
+    """Lets self-play and evaluation search a graph, or notes why they do not."""
     config = command.config
     automatic = [role for role in _OF_TREES if f"{role}.graph_simulations" not in command.stated]
     if reason := why_no_puzzle(config, task):
@@ -79,8 +70,6 @@ def fit_graph_search(command: Command, task: TaskDescription, num_actions: int) 
         )
 
     settings = block("puzzles")
-    if config.reanalyze.imagines and num_actions <= MOST_REANALYZED_ACTIONS:
-        settings["reanalyze.graph_simulations"] = REANALYZED_NODES * num_actions
     for role, names in _OF_TREES.items():
         name = f"{role}.graph_simulations"
         changed = command.changes(*names)
