@@ -10,6 +10,7 @@ from typing import Any
 
 from muzero.config.checks import action_values, layouts, seats
 from muzero.config.checks.model import Unused
+from muzero.config.checks.problem import Problem
 from muzero.config.legacy import transition_of
 from muzero.config.schema import Config
 
@@ -91,7 +92,7 @@ class Algorithm:
     """The setting that trains the same task with the latent model, which errors advise."""
     requires: Mapping[str, Mapping[str, object]] = field(default_factory=dict)
     """The only supported value of further settings, by reason."""
-    problems: Callable[[Config], Iterable[str]] = lambda config: ()
+    problems: Callable[[Config], Iterable[Problem]] = lambda config: ()
     """Yields a message for each other requirement that is not met."""
     unused: Callable[[Config], Unused] = lambda config: iter(())
     """Yields the settings that it ignores, with the reason."""
@@ -212,20 +213,22 @@ def algorithm_of(config: Config) -> Algorithm:
     return next(each for each in _ROWS if each.is_used(config))
 
 
-def algorithm_problems(config: Config) -> Iterator[str]:
-    """Yields a message for each setting that the config's algorithm does not support."""
+def algorithm_problems(config: Config) -> Iterator[Problem]:
+    """Yields each setting that the config's algorithm does not support."""
     algorithm = algorithm_of(config)
     lacking = {algorithm.why_not(key): feature.off for key, feature in FEATURES.items()}
     alternative = None if config.network.has_entities else algorithm.alternative
-    messages: dict[str, str] = {}
+    found: dict[str, Problem] = {}
     for reason, settings in (*lacking.items(), *algorithm.requires.items()):
         for name, needed in settings.items() if reason else ():
             section, _, leaf = name.partition(".")
             if (value := getattr(getattr(config, section), leaf, None)) not in (None, needed):
                 fix = "null" if needed is None else str(needed).lower()
                 fix += f", or use {alternative}" if alternative else ""
-                messages.setdefault(name, f"{name} is {value!r}, but {reason}; set it to {fix}")
-    yield from messages.values()
+                found.setdefault(
+                    name, Problem(name, f"is {value!r}, but {reason}", f"set it to {fix}")
+                )
+    yield from found.values()
     yield from algorithm.problems(config)
 
 

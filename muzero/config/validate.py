@@ -13,6 +13,7 @@ from muzero.config.checks.data import data_problems
 from muzero.config.checks.evaluation import evaluation_problems, gatekeeping_problems
 from muzero.config.checks.facts import Facts
 from muzero.config.checks.learning import learning_problems
+from muzero.config.checks.problem import Problem
 from muzero.config.checks.runtime import runtime_problems
 from muzero.config.checks.selfplay import league_problems, selfplay_problems
 from muzero.config.checks.single import single_problems
@@ -48,7 +49,7 @@ def check(
     )
     found = problems(config, facts)
     if len(found) == 1:
-        raise ValueError(found[0])
+        raise ValueError(str(found[0]))
     if found:
         raise ValueError(
             "\n".join([f"{len(found)} settings cannot work:", *(f"- {line}" for line in found)])
@@ -65,8 +66,8 @@ def check_for_playing(config: Config) -> None:
     check(config)
 
 
-def problems(config: Config, facts: Facts | None = None) -> list[str]:
-    """Returns one message per problem, with the setting, its value and how to fix it."""
+def problems(config: Config, facts: Facts | None = None) -> list[Problem]:
+    """Returns all problems of a config."""
     facts = facts or Facts()
     found = list(single_problems(config))
     for check_one in (_consistency, _chance_codes, _afterstates, _support, _search, _sampling):
@@ -82,26 +83,28 @@ def problems(config: Config, facts: Facts | None = None) -> list[str]:
     return found
 
 
-def _consistency(config: Config, facts: Facts) -> Iterator[str]:
+def _consistency(config: Config, facts: Facts) -> Iterator[Problem]:
     if config.learner.consistency_loss_weight > 0 and config.network.projection_size == 0:
-        yield (
-            f"learner.consistency_loss_weight is {config.learner.consistency_loss_weight:g}, but "
-            "network.projection_size is 0, so there is no projection head; set it to about 512, "
-            "or the weight to 0"
+        yield Problem(
+            "learner.consistency_loss_weight",
+            f"is {config.learner.consistency_loss_weight:g}, but network.projection_size is 0, so "
+            "there is no projection head",
+            "set it to about 512, or the weight to 0",
         )
 
 
-def _chance_model(config: Config) -> str | None:
-    """Describes the setting that gives the learned model chance nodes; None if it has none."""
-    network, transition = config.network, transition_of(config.network)
+def _chance_model(config: Config) -> tuple[str, str] | None:
+    """Returns the setting that gives the learned model chance nodes and its value, or None."""
+    network = config.network
+    transition = transition_of(network)
     if transition == "codes" and network.transition is None:
-        return f"network.num_chance_codes is {network.num_chance_codes}"
+        return "network.num_chance_codes", str(network.num_chance_codes)
     if transition == "codes" or (network.kind, transition) == ("mlp", "frames"):
-        return f"network.transition is {transition!r}"
+        return "network.transition", repr(transition)
     return None
 
 
-def _chance_codes(config: Config, facts: Facts) -> Iterator[str]:
+def _chance_codes(config: Config, facts: Facts) -> Iterator[Problem]:
     if (model := _chance_model(config)) is None:
         return
     conflicts = [
@@ -125,10 +128,12 @@ def _chance_codes(config: Config, facts: Facts) -> Iterator[str]:
     ]
     for is_set, reason, fix in conflicts:
         if is_set:
-            yield f"{model}, and {reason}; set {fix}, or network.transition=latent"
+            yield Problem(
+                model[0], f"is {model[1]}, and {reason}", f"set {fix}, or network.transition=latent"
+            )
 
 
-def _afterstates(config: Config, facts: Facts) -> Iterator[str]:
+def _afterstates(config: Config, facts: Facts) -> Iterator[Problem]:
     if not getattr(config.env, "afterstates", False):
         return
     learner = config.learner
@@ -144,13 +149,14 @@ def _afterstates(config: Config, facts: Facts) -> Iterator[str]:
         required["network.transition"] = transition, "latent"
     for name, (value, needed) in required.items():
         if value != needed:
-            yield (
-                f"env.afterstates is true, which is not supported when {name} is {value}; set it "
-                f"to {needed}, or use env.afterstates=false with network=mlp"
+            yield Problem(
+                "env.afterstates",
+                f"is true, which is not supported when {name} is {value}",
+                f"set it to {needed}, or use env.afterstates=false with network=mlp",
             )
 
 
-def _support(config: Config, facts: Facts) -> Iterator[str]:
+def _support(config: Config, facts: Facts) -> Iterator[Problem]:
     if facts.return_bounds is None:
         return
     value, _ = fit_supports(config.network, facts.return_bounds)
@@ -161,92 +167,111 @@ def _support(config: Config, facts: Facts) -> Iterator[str]:
     needed, unit = furthest, ""
     if value.transform:
         needed, unit = transform(furthest), ", in transformed units"
-    yield (
-        f"network.value_support_max is {value.max:g} and covers returns of up to {value.reach:g}, "
-        f"but the environment's returns lie between {low:g} and {high:g}; set it to at least "
-        f"{math.ceil(needed * 10) / 10:g}{unit}, or to null to fit it automatically"
+    yield Problem(
+        "network.value_support_max",
+        f"is {value.max:g} and covers returns of up to {value.reach:g}, but the environment's "
+        f"returns lie between {low:g} and {high:g}",
+        f"set it to at least {math.ceil(needed * 10) / 10:g}{unit}, or to null to fit it "
+        "automatically",
     )
 
 
-def _search(config: Config, facts: Facts) -> Iterator[str]:
+def _search(config: Config, facts: Facts) -> Iterator[Problem]:
     search = config.search
     if search.forced_playouts > 0 and search.kind == "gumbel":
-        yield (
-            f"search.forced_playouts is {search.forced_playouts:g}, but search.kind is 'gumbel', "
-            "where sequential halving determines the visits of root actions; set forced_playouts "
-            "to 0, or use search=puct"
+        yield Problem(
+            "search.forced_playouts",
+            f"is {search.forced_playouts:g}, but search.kind is 'gumbel', where sequential "
+            "halving determines the visits of root actions",
+            "set forced_playouts to 0, or use search=puct",
         )
     if search.pipelined:
         if config.selfplay.num_games < 2:
-            yield (
-                "search.pipelined is true, which needs two halves, but selfplay.num_games is "
-                f"{config.selfplay.num_games}; play at least 2 games, or set pipelined to false"
+            yield Problem(
+                "search.pipelined",
+                "is true, which needs two halves, but selfplay.num_games is "
+                f"{config.selfplay.num_games}",
+                "play at least 2 games, or set pipelined to false",
+                others=("selfplay.num_games",),
             )
         if search.dynamics == "rules":
-            yield (
-                "search.pipelined is true with search.dynamics='rules', whose moves are made by "
-                "one thread at a time; set pipelined to false"
+            yield Problem(
+                "search.pipelined",
+                "is true with search.dynamics='rules', whose moves are made by one thread at a "
+                "time",
+                "set pipelined to false",
             )
     yield from layouts.tracking_problems(config)
     if search.dynamics == "rules":
         if config.env.kind == "atari":
-            yield (
-                "search.dynamics is 'rules', but env.kind is 'atari', whose emulators the search "
-                "cannot copy; set search.dynamics to learned"
+            yield Problem(
+                "search.dynamics",
+                "is 'rules', but env.kind is 'atari', whose emulators the search cannot copy",
+                "set search.dynamics to learned",
             )
         if getattr(config.env, "vectorization", None) == "async":
-            yield (
-                "search.dynamics is 'rules', but env.vectorization is 'async', which keeps the "
-                "environments in other processes; set env.vectorization to sync"
+            yield Problem(
+                "search.dynamics",
+                "is 'rules', but env.vectorization is 'async', which keeps the environments in "
+                "other processes",
+                "set env.vectorization to sync",
             )
         if config.network.has_entities and getattr(config.env, "stochastic", None):
-            yield (
-                "env.stochastic is true, but the search of a grid or table has no chance nodes: it "
-                "samples one outcome for each move; set it to false"
+            yield Problem(
+                "env.stochastic",
+                "is true, but the search of a grid or table has no chance nodes: it samples one "
+                "outcome for each move",
+                "set it to false",
             )
         if config.reanalyze.fresh_fraction > 0 and not config.reanalyze.imagines:
-            yield (
-                f"reanalyze.fresh_fraction is {config.reanalyze.fresh_fraction:g} with "
-                "search.dynamics='rules', which is not supported: the replay buffer stores "
-                "observations, not simulator states; set fresh_fraction to 0, or dynamics to "
-                "learned"
+            yield Problem(
+                "reanalyze.fresh_fraction",
+                f"is {config.reanalyze.fresh_fraction:g} with search.dynamics='rules', which is "
+                "not supported: the replay buffer stores observations, not simulator states",
+                "set fresh_fraction to 0, or dynamics to learned",
             )
     if search.value_min >= search.value_max:
-        yield (
-            f"search.value_min is {search.value_min:g}; it must be below search.value_max, "
-            f"{search.value_max:g}"
+        yield Problem(
+            "search.value_min",
+            f"is {search.value_min:g}",
+            f"it must be below search.value_max, {search.value_max:g}",
         )
     elif search.normalization == "bounds" and facts.return_bounds is not None:
         low, high = facts.return_bounds
         if low < search.value_min or high > search.value_max:
-            yield (
-                f"search.normalization is 'bounds' with search.value_min {search.value_min:g} and "
-                f"search.value_max {search.value_max:g}, but the environment's returns lie between "
-                f"{low:g} and {high:g}; widen the bounds, or use search.normalization=tree"
+            yield Problem(
+                "search.normalization",
+                f"is 'bounds' with search.value_min {search.value_min:g} and search.value_max "
+                f"{search.value_max:g}, but the environment's returns lie between {low:g} and "
+                f"{high:g}",
+                "widen the bounds, or use search.normalization=tree",
             )
 
 
-def _sampling(config: Config, facts: Facts) -> Iterator[str]:
+def _sampling(config: Config, facts: Facts) -> Iterator[Problem]:
     """Yields the settings that are not supported with sampled actions."""
     number, selfplay = config.search.num_sampled_actions, config.selfplay
     if facts.has_action_rows:
         reason, fix = "continuous or multi-discrete actions are sampled by the search", ""
         opens = selfplay.opening_fraction > 0 and selfplay.max_opening_moves > 0
         if opens or (selfplay.fork_fraction > 0 and selfplay.max_fork_moves > 0):
-            yield (
-                f"selfplay.opening_fraction or fork_fraction is above 0, but {reason}; set both to "
-                "0"
+            yield Problem(
+                "selfplay.opening_fraction",
+                f"or fork_fraction is above 0, but {reason}",
+                "set both to 0",
             )
         if config.targets.correction == "vtrace":
-            yield (
-                f"targets.correction is 'vtrace', but {reason}, and reanalyze samples different "
-                "ones; set it to none"
+            yield Problem(
+                "targets.correction",
+                f"is 'vtrace', but {reason}, and reanalyze samples different ones",
+                "set it to none",
             )
         runtime = config.runtime
         if isinstance(runtime, RayRuntimeConfig) and runtime.inference == "central":
-            yield (
-                "runtime.inference is 'central', which supports only discrete actions, but "
-                f"{reason}; set it to local"
+            yield Problem(
+                "runtime.inference",
+                f"is 'central', which supports only discrete actions, but {reason}",
+                "set it to local",
             )
     elif number is not None:
         reason = f"search.num_sampled_actions is {number}"
@@ -254,8 +279,12 @@ def _sampling(config: Config, facts: Facts) -> Iterator[str]:
     else:
         return
     if config.search.pipelined:
-        yield f"search.pipelined is true, but {reason}; set pipelined to false{fix}"
+        yield Problem("search.pipelined", f"is true, but {reason}", f"set pipelined to false{fix}")
     if selfplay.reuse_subtree:
-        yield f"selfplay.reuse_subtree is true, but {reason}; set reuse_subtree to false{fix}"
+        yield Problem(
+            "selfplay.reuse_subtree", f"is true, but {reason}", f"set reuse_subtree to false{fix}"
+        )
     if model := _chance_model(config):
-        yield f"{model}, but {reason}; set network.transition=latent{fix}"
+        yield Problem(
+            model[0], f"is {model[1]}, but {reason}", f"set network.transition=latent{fix}"
+        )

@@ -172,7 +172,7 @@ def make_rules(config: EnvConfig, *, num_samples: int = 8) -> ChanceRules:
 def _adapter(config: EnvConfig) -> tuple[Any, str]:
     if config.kind not in _ADAPTERS:
         raise ValueError(f"env.kind={config.kind!r} must be one of {', '.join(_ADAPTERS)}")
-    if problems := list(field_problems(config, "env.")):  # for configs built in Python
+    if problems := list(map(str, field_problems(config, "env."))):  # for configs built in Python
         raise ValueError("\n".join(problems))
     module, class_name, package, install = _ADAPTERS[config.kind]
     if config.seats:

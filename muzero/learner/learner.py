@@ -83,7 +83,7 @@ class Learner(TrainingStep):
         importance: ImportanceSchedule | None = None,
         discount: float = 1.0,
     ) -> None:
-        if problems := list(field_problems(config, "learner.")):
+        if problems := list(map(str, field_problems(config, "learner."))):
             raise ValueError("\n".join(problems))
         keep_freed_memory()
         network = network.to(device).train()

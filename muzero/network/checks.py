@@ -16,10 +16,11 @@ from muzero.network.towers import LEAN_STRIDE
 
 def network_problems(config: NetworkConfig, spec: NetworkSpec) -> list[str]:
     """Returns one message for each setting that does not fit `spec`."""
-    problems = list(field_problems(config, "network."))
+    invalid = list(field_problems(config, "network."))
+    problems = list(map(str, invalid))
     if type(config) is NetworkConfig or config.kind not in NETWORKS:
         return [*problems, f"network.kind is {config.kind!r}; choose mlp, resnet, table or custom"]
-    if any(line.startswith(("network.encoder", "network.transition ")) for line in problems):
+    if any(each.setting in ("network.encoder", "network.transition") for each in invalid):
         return problems
     choice = Choice.of(config, spec)
     problems += _shared(config, spec, choice)

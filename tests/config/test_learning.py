@@ -6,7 +6,7 @@ import pytest
 
 from muzero.config.checks.effect import warnings
 from muzero.config.runtime import RayRuntimeConfig
-from muzero.config.validate import problems
+from tests.config.messages import problems
 from tests.config.test_validate import make_config
 
 

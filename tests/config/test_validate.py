@@ -10,13 +10,16 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from muzero.config import validate
 from muzero.config.checks.facts import Facts
+from muzero.config.checks.single import settings as all_settings
 from muzero.config.environments import AtariConfig, GymConfig, OpenSpielConfig
 from muzero.config.limits import Range, choices_of, range_of
 from muzero.config.networks import MLPConfig
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import VARIANTS, Config
-from muzero.config.validate import check, problems
+from muzero.config.validate import check
+from tests.config.messages import problems
 
 
 def make_config(**sections: dict[str, Any]) -> Config:
@@ -491,3 +494,10 @@ def test_continuous_actions_reject_openings_and_central_inference() -> None:
     assert problems(config) == []
     opening, central = problems(config, Facts(has_action_rows=True))
     assert opening.endswith("set both to 0") and central.endswith("set it to local")
+
+
+def test_a_problem_names_its_settings_and_its_fix() -> None:
+    config = make_config(replay={"min_size": 9_000, "capacity": 8_000})
+    (problem,) = validate.problems(config)
+    assert (problem.setting, problem.others) == ("replay.min_size", ("replay.capacity",))
+    assert problem.fix == "it must be at most replay.capacity, 8000"

@@ -9,10 +9,10 @@ import pytest
 from muzero.config.algorithms import algorithm_of
 from muzero.config.checks.effect import warnings
 from muzero.config.compose import compose_unchecked
-from muzero.config.validate import problems
 from muzero.diagnosis.verdict import ADVICE, verdict
 from muzero.report.diagnosis import ActionValues, Diagnosis, PolicyStatistics, Score
 from muzero.train.resolve.order import adapt
+from tests.config.messages import problems
 
 SETTING = re.compile(
     r"\b(?:(?:env|network|search|selfplay|targets|replay|learner|reanalyze)\.[a-z_]+"

@@ -8,9 +8,9 @@ import pytest
 from muzero.config.algorithms import ALGORITHMS, FEATURES
 from muzero.config.compose import compose, compose_unchecked
 from muzero.config.store import config_groups
-from muzero.config.validate import problems
 from muzero.inference.rules import RulesModel
 from tests.cells import EXAMPLES, row_of, train, use
+from tests.config.messages import problems
 from tests.runtime.fleet.chaos import FLEET
 
 SLOW, RAY = [pytest.mark.slow], [pytest.mark.slow, *FLEET]

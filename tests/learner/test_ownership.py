@@ -9,12 +9,12 @@ import muzero
 from muzero.config.checks.facts import Facts
 from muzero.config.compose import compose
 from muzero.config.store import load_config
-from muzero.config.validate import problems
 from muzero.envs.open_spiel.games.go_scoring import area_difference, stones_of
 from muzero.envs.open_spiel.games.ownership import final_ownership
 from muzero.learner.inputs import to_inputs
 from muzero.learner.losses.ownership import ownership_targets
 from muzero.runtime.assembly.components import Builder
+from tests.config.messages import problems
 from tests.train.test_boards import builder as derived
 from tests.train.test_long_games import SHORT
 

@@ -15,8 +15,8 @@ from muzero.config.checks.facts import Facts
 from muzero.config.compose import compose
 from muzero.config.environments import GymConfig
 from muzero.config.schema import VARIANTS, Config
-from muzero.config.validate import problems
 from muzero.host.version import __version__
+from tests.config.messages import problems
 from tests.config.typed_commands import PAGES, ROOT, commands
 from tests.promises.offered import MODULES
 

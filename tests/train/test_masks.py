@@ -9,9 +9,9 @@ import torch
 from gymnasium import spaces
 
 import muzero
-from muzero.config.validate import problems
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.players import make_agent
+from tests.config.messages import problems
 from tests.deploy import test_onnx, test_policy
 from tests.runtime.runs import SMOKE
 from tests.train.test_units import resolved

@@ -10,7 +10,6 @@ from gymnasium import spaces
 from muzero.config.compose import compose
 from muzero.config.discount import fit_discount
 from muzero.config.environments import GymConfig
-from muzero.config.validate import problems
 from muzero.envs.registry import make_env
 from muzero.envs.task import allowance
 from muzero.envs.task.probe import Probe
@@ -20,6 +19,7 @@ from muzero.runtime.assembly.components import Builder
 from muzero.train.resolve import scales
 from muzero.train.resolve.command import with_values
 from muzero.train.resolve.order import complete
+from tests.config.messages import problems
 from tests.envs.scripted_envs import config, register
 
 register()

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from dataclasses import fields
 
 from muzero.config.checks.model import Unused
+from muzero.config.checks.problem import Problem
 from muzero.config.dependent import SUPPORTS
 from muzero.config.legacy import encoder_of
 from muzero.config.networks import MLPConfig
@@ -22,16 +23,17 @@ LATENT_ONLY = (
 """Settings that action values ignore."""
 
 
-def problems(config: Config) -> Iterator[str]:
+def problems(config: Config) -> Iterator[Problem]:
     """Yields the settings that need the latent model, each with the value that does not."""
     for name, value, needed in (
         ("learner.num_unroll_steps", config.learner.num_unroll_steps, config.targets.td_steps),
         ("targets.bootstrap", config.targets.bootstrap, "search"),
     ):
         if value != needed:
-            yield (
-                f"{name} is {value!r}, which network.action_values=true does not support; set it "
-                f"to {needed}, or use algorithm=latent"
+            yield Problem(
+                name,
+                f"is {value!r}, which network.action_values=true does not support",
+                f"set it to {needed}, or use algorithm=latent",
             )
 
 

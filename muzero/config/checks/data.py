@@ -2,27 +2,30 @@
 
 from collections.abc import Iterator
 
+from muzero.config.checks.problem import Problem
 from muzero.config.schema import Config
 
 
-def data_problems(config: Config) -> Iterator[str]:
-    """Yields one message for each setting that conflicts with the use of recorded data."""
+def data_problems(config: Config) -> Iterator[Problem]:
+    """Yields each setting that conflicts with the use of recorded data."""
     data = config.data
     if not data.paths:
         if data.offline or data.pretrain_steps:
-            setting = (
-                "offline is true" if data.offline else f"pretrain_steps is {data.pretrain_steps}"
-            )
-            yield f"data.{setting}, but there is no recorded data; name it with data.paths=[...]"
+            setting = "data.offline" if data.offline else "data.pretrain_steps"
+            value = "true" if data.offline else data.pretrain_steps
+            reason = f"is {value}, but there is no recorded data"
+            yield Problem(setting, reason, "name it with data.paths=[...]")
         return
     if "" in data.paths:
-        yield f"data.paths is {data.paths}; remove the empty entry"
+        yield Problem("data.paths", f"is {data.paths}", "remove the empty entry")
     if not data.offline:
         age = config.replay.max_behaviour_age
         if age is not None and age < data.pretrain_steps:
-            yield (
-                f"replay.max_behaviour_age is {age}, so the recorded data would expire before "
-                f"data.pretrain_steps={data.pretrain_steps}; raise it, or set it to null"
+            yield Problem(
+                "replay.max_behaviour_age",
+                f"is {age}, so the recorded data would expire before "
+                f"data.pretrain_steps={data.pretrain_steps}",
+                "raise it, or set it to null",
             )
         return
     for name, value, unset in (
@@ -32,7 +35,8 @@ def data_problems(config: Config) -> Iterator[str]:
         ("replay.max_behaviour_age", config.replay.max_behaviour_age, None),
     ):
         if value != unset:
-            yield (
-                f"{name} is {value}, which needs self-play, but data.offline is true; set it to "
-                f"{'null' if unset is None else unset}, or data.offline to false"
+            yield Problem(
+                name,
+                f"is {value}, which needs self-play, but data.offline is true",
+                f"set it to {'null' if unset is None else unset}, or data.offline to false",
             )

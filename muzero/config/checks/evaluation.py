@@ -4,6 +4,7 @@ import difflib
 from collections.abc import Iterator
 from pathlib import Path
 
+from muzero.config.checks.problem import Problem
 from muzero.config.schema import Config
 from muzero.host import engine_command
 from muzero.host.builtin_agents import PREFIX, builtin_agents
@@ -12,82 +13,96 @@ _COUNTED = {"rollout": "simulations", "alphabeta": "moves"}
 _FIXED = ("random", "perfect")
 
 
-def evaluation_problems(config: Config) -> Iterator[str]:
-    """Yields a message for each problem in the `evaluation` section."""
+def evaluation_problems(config: Config) -> Iterator[Problem]:
+    """Yields each problem in the `evaluation` section."""
     minimum, games = config.evaluation.min_distinct_games, config.evaluation.games
     if minimum is not None and 0 < games < minimum:
-        yield (
-            f"evaluation.min_distinct_games is {minimum}; it must be at most evaluation.games, "
-            f"{games}"
+        yield Problem(
+            "evaluation.min_distinct_games",
+            f"is {minimum}",
+            f"it must be at most evaluation.games, {games}",
+            others=("evaluation.games",),
         )
     if config.evaluation.env_kwargs and config.env.kind != "gym":
-        yield (
-            f"evaluation.env_kwargs is set, but env.kind={config.env.kind} has no env.kwargs; "
-            "remove it, and give muzero-evaluate the other settings of the game"
+        yield Problem(
+            "evaluation.env_kwargs",
+            f"is set, but env.kind={config.env.kind} has no env.kwargs",
+            "remove it, and give muzero-evaluate the other settings of the game",
         )
     builtin = [PREFIX + name for name in builtin_agents()]
     for opponent in config.evaluation.opponents:
         kind, colon, number = opponent.partition(":")
         if kind in _COUNTED and colon:
             if not (number.isdecimal() and int(number) >= 1):
-                yield (
-                    f"evaluation.opponents has {opponent!r}; after {kind}: comes a number of "
-                    f"{_COUNTED[kind]}, at least 1"
+                yield Problem(
+                    "evaluation.opponents",
+                    f"has {opponent!r}",
+                    f"after {kind}: comes a number of {_COUNTED[kind]}, at least 1",
                 )
         elif opponent.startswith(engine_command.PREFIXES):
             # Whether it is installed is checked later: playing against a run needs no engine.
             try:
                 engine_command.split_command(opponent)
             except ValueError as error:
-                yield f"evaluation.opponents: {error}"
+                yield Problem("evaluation.opponents", "has an invalid engine", str(error))
         elif engine_command.is_gnubg(opponent):
             try:
                 engine_command.gnubg_plies(opponent)
             except ValueError as error:
-                yield f"evaluation.opponents: {error}"
+                yield Problem("evaluation.opponents", "has an invalid engine", str(error))
         elif opponent not in (*_FIXED, *builtin) and not (Path(opponent) / "config.yaml").is_file():
             known = [*_FIXED, "rollout:100", "alphabeta:4", engine_command.GNUBG, *builtin]
             near = difflib.get_close_matches(opponent, known, n=1)
-            hint = f"; did you mean {near[0]}?" if near else ""
-            yield (
-                f"evaluation.opponents has {opponent!r}, which is neither random, "
-                "rollout:<simulations>, alphabeta:<depth>, perfect, gnubg, gtp:<command>, "
-                f"uci:<command> nor a run (a directory, or {', '.join(builtin)}){hint}"
+            yield Problem(
+                "evaluation.opponents",
+                f"has {opponent!r}, which is neither random, rollout:<simulations>, "
+                "alphabeta:<depth>, perfect, gnubg, gtp:<command>, uci:<command> nor a run (a "
+                f"directory, or {', '.join(builtin)})",
+                f"did you mean {near[0]}?" if near else "name one of those",
             )
 
 
-def gatekeeping_problems(config: Config, num_players: int | None) -> Iterator[str]:
-    """Yields a message for each problem with the matches between a run's own weights.
+def gatekeeping_problems(config: Config, num_players: int | None) -> Iterator[Problem]:
+    """Yields each problem with the matches between a run's own weights.
 
     Args:
         num_players: The environment's number of players; None if unknown.
     """
     is_board = config.env.kind == "open_spiel" and num_players != 1 and not config.env.seats
     if config.evaluation.elo and not is_board:
-        yield "evaluation.elo is true, which needs a two-player OpenSpiel game; set it to false"
+        yield Problem(
+            "evaluation.elo", "is true, which needs a two-player OpenSpiel game", "set it to false"
+        )
     gate = config.gatekeeping
     if gate.interval == 0:
         return
     name = f"gatekeeping.interval is {gate.interval}"
     if config.env.kind != "open_spiel":
-        yield (
-            f"{name}, but env.kind is {config.env.kind!r}: gatekeeping matches need a two-player "
-            "OpenSpiel game; set the interval to 0"
+        yield Problem(
+            "gatekeeping.interval",
+            f"is {gate.interval}, but env.kind is {config.env.kind!r}: gatekeeping matches need a "
+            "two-player OpenSpiel game",
+            "set the interval to 0",
         )
     elif num_players == 1:
-        yield (
-            f"{name}, but this environment has one player, and gatekeeping matches need two; set "
-            "the interval to 0"
+        yield Problem(
+            "gatekeeping.interval",
+            f"is {gate.interval}, but this environment has one player, and gatekeeping matches "
+            "need two",
+            "set the interval to 0",
         )
     if gate.games % 2 == 1:
-        yield (
-            f"gatekeeping.games is {gate.games}; it must be even, since every opening is played "
-            f"once from each side: use {gate.games + 1}"
+        yield Problem(
+            "gatekeeping.games",
+            f"is {gate.games}",
+            "it must be even, since every opening is played once from each side: use "
+            f"{gate.games + 1}",
         )
     age = config.replay.max_behaviour_age
     if age is not None:
-        yield (
-            f"replay.max_behaviour_age is {age} and {name}: while candidates are rejected, data "
-            "from the accepted weights would become too old to sample and training would block; "
-            "set max_behaviour_age to null"
+        yield Problem(
+            "replay.max_behaviour_age",
+            f"is {age} and {name}: while candidates are rejected, data from the accepted weights "
+            "would become too old to sample and training would block",
+            "set max_behaviour_age to null",
         )

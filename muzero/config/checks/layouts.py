@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from muzero.config.checks.model import Unused
+from muzero.config.checks.problem import Problem
 from muzero.config.schema import Config
 from muzero.layouts.registry import tracked_layout
 
@@ -23,8 +24,8 @@ _OF_UNROLLS = (
 )
 
 
-def problems(config: Config) -> Iterator[str]:
-    """Yields a message for each setting that a single-player layout does not support."""
+def problems(config: Config) -> Iterator[Problem]:
+    """Yields each setting that a single-player layout does not support."""
     if not config.network.has_entities:
         return
     for name, value, needed in (
@@ -36,18 +37,21 @@ def problems(config: Config) -> Iterator[str]:
     ):
         if value not in (None, needed):
             fix = "null" if needed is None else str(needed).lower()
-            yield (
-                f"{name} is {value!r}, which algorithm=muzero does not support on a grid or table; "
-                f"set it to {fix}"
+            yield Problem(
+                name,
+                f"is {value!r}, which algorithm=muzero does not support on a grid or table",
+                f"set it to {fix}",
             )
     if config.network.kind == "custom" and config.search.dynamics == "rules":
-        yield (
-            "search.dynamics is 'rules', which a custom layout does not support; set it to learned"
+        yield Problem(
+            "search.dynamics",
+            "is 'rules', which a custom layout does not support",
+            "set it to learned",
         )
 
 
-def tracking_problems(config: Config) -> Iterator[str]:
-    """Yields a message for each setting that conflicts with the tracker of a layout."""
+def tracking_problems(config: Config) -> Iterator[Problem]:
+    """Yields each setting that conflicts with the tracker of a layout."""
     if (layout := tracked_layout(config.env)) is None:
         return
     switch = f"env.{layout.env_setting}"
@@ -58,7 +62,9 @@ def tracking_problems(config: Config) -> Iterator[str]:
         ("data.paths", config.data.paths, []),
     ):
         if value != needed:
-            yield f"{switch} is true, which needs {name}={needed}; set it, or {switch}=false"
+            yield Problem(
+                switch, f"is true, which needs {name}={needed}", f"set it, or {switch}=false"
+            )
 
 
 def unused(config: Config) -> Unused:

@@ -4,6 +4,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from muzero.config.checks.model import Unused
+from muzero.config.checks.problem import Problem
 from muzero.config.schema import Config
 
 REQUIRED: dict[str, dict[str, object]] = {
@@ -51,17 +52,22 @@ def unused(config: Config) -> Unused:
     yield _IGNORED, "env.seats is true, which uses neither a search nor a latent model"
 
 
-def problems(config: Config) -> Iterator[str]:
-    """Yields a message for each opponent that would cheat, and for too small a buffer."""
+def problems(config: Config) -> Iterator[Problem]:
+    """Yields each opponent that would cheat, and for too small a buffer."""
     for opponent in config.evaluation.opponents:
         if opponent != "random" and not Path(opponent).is_dir():
-            yield (
-                f"evaluation.opponents has {opponent!r}, which reads the true state of a game and "
-                "would cheat in one with seats; use random or a run directory"
+            yield Problem(
+                "evaluation.opponents",
+                f"has {opponent!r}, which reads the true state of a game and would cheat in one "
+                "with seats",
+                "use random or a run directory",
             )
     needed = config.selfplay.num_games * getattr(config.runtime, "num_replay_shards", 1)
     if config.replay.capacity < needed:
-        yield (
-            f"replay.capacity is {config.replay.capacity}, but a game with seats inserts one move "
-            f"of all its games at once; set it to at least {needed}, or lower selfplay.num_games"
+        yield Problem(
+            "replay.capacity",
+            f"is {config.replay.capacity}, but a game with seats inserts one move of all its "
+            "games at once",
+            f"set it to at least {needed}, or lower selfplay.num_games",
+            others=("selfplay.num_games",),
         )

@@ -4,77 +4,87 @@ import re
 from collections.abc import Iterator
 from itertools import pairwise
 
+from muzero.config.checks.problem import Problem
 from muzero.config.runtime import RayRuntimeConfig
 from muzero.config.schema import Config, SearchConfig, SelfPlayConfig
 
 
-def selfplay_problems(config: Config) -> Iterator[str]:
-    """Yields a message for each problem in the `selfplay` section."""
+def selfplay_problems(config: Config) -> Iterator[Problem]:
+    """Yields each problem in the `selfplay` section."""
     selfplay = config.selfplay
     yield from _temperatures(selfplay)
     yield from _progressive_simulations(selfplay, config.search)
     if selfplay.opening_fraction + selfplay.fork_fraction > 1:
-        yield (
-            f"selfplay.opening_fraction is {selfplay.opening_fraction:g} and "
-            f"selfplay.fork_fraction {selfplay.fork_fraction:g}: their sum must be at most 1; "
-            "lower one of them"
+        yield Problem(
+            "selfplay.opening_fraction",
+            f"is {selfplay.opening_fraction:g} and selfplay.fork_fraction "
+            f"{selfplay.fork_fraction:g}: their sum must be at most 1",
+            "lower one of them",
         )
     if 0 < selfplay.full_search_fraction < 1:
         own = selfplay.num_simulations
         name = "search.num_simulations" if own is None else "selfplay.num_simulations"
         full = config.search.num_simulations if own is None else own
         if selfplay.fast_simulations is None:
-            yield (
-                f"selfplay.full_search_fraction is {selfplay.full_search_fraction:g}, so the other "
-                "moves get a fast search, but selfplay.fast_simulations is null; give it a "
-                f"number, such as a fifth of {name}, {full}"
+            yield Problem(
+                "selfplay.full_search_fraction",
+                f"is {selfplay.full_search_fraction:g}, so the other moves get a fast search, but "
+                "selfplay.fast_simulations is null",
+                f"give it a number, such as a fifth of {name}, {full}",
             )
         elif selfplay.fast_simulations >= full:
-            yield (
-                f"selfplay.fast_simulations is {selfplay.fast_simulations}; it must be below "
-                f"{name}, {full}, unless selfplay.full_search_fraction is 1"
+            yield Problem(
+                "selfplay.fast_simulations",
+                f"is {selfplay.fast_simulations}",
+                f"it must be below {name}, {full}, unless selfplay.full_search_fraction is 1",
+                others=(name,),
             )
 
 
-def _temperatures(config: SelfPlayConfig) -> Iterator[str]:
+def _temperatures(config: SelfPlayConfig) -> Iterator[Problem]:
     """Yields the problems of the temperature schedule."""
     stages, steps = len(config.temperatures), config.temperature_steps
     if stages == 0:
-        yield "selfplay.temperatures is empty; give at least one temperature, such as [1.0]"
+        yield Problem(
+            "selfplay.temperatures", "is empty", "give at least one temperature, such as [1.0]"
+        )
     elif len(steps) != stages - 1:
-        yield (
-            f"selfplay.temperature_steps has {len(steps)} entries for {stages} "
-            f"selfplay.temperatures; it must have {stages - 1}, the learner step at which each "
-            "next temperature begins"
+        yield Problem(
+            "selfplay.temperature_steps",
+            f"has {len(steps)} entries for {stages} selfplay.temperatures",
+            f"it must have {stages - 1}, the learner step at which each next temperature begins",
         )
     if _does_not_increase(steps):
-        yield f"selfplay.temperature_steps is {steps}; its steps must increase"
+        yield Problem("selfplay.temperature_steps", f"is {steps}", "its steps must increase")
 
 
-def _progressive_simulations(config: SelfPlayConfig, search: SearchConfig) -> Iterator[str]:
+def _progressive_simulations(config: SelfPlayConfig, search: SearchConfig) -> Iterator[Problem]:
     """Yields the problems of the progressive simulation schedule."""
     stages, steps = config.progressive_simulations, config.progressive_steps
     if len(steps) != len(stages):
-        yield (
-            f"selfplay.progressive_steps has {len(steps)} entries for {len(stages)} "
-            "selfplay.progressive_simulations; it must have as many, the learner step at which "
-            "each of these stages ends"
+        yield Problem(
+            "selfplay.progressive_steps",
+            f"has {len(steps)} entries for {len(stages)} selfplay.progressive_simulations",
+            "it must have as many, the learner step at which each of these stages ends",
         )
     if _does_not_increase(steps):
-        yield f"selfplay.progressive_steps is {steps}; its steps must increase"
+        yield Problem("selfplay.progressive_steps", f"is {steps}", "its steps must increase")
     if _does_not_increase(stages):
-        yield (
-            f"selfplay.progressive_simulations is {stages}; its numbers must increase from stage "
-            "to stage"
+        yield Problem(
+            "selfplay.progressive_simulations",
+            f"is {stages}",
+            "its numbers must increase from stage to stage",
         )
     own = config.num_simulations
     name = "search.num_simulations" if own is None else "selfplay.num_simulations"
     final = search.num_simulations if own is None else own
     if stages and max(stages) >= final:
-        yield (
-            f"selfplay.progressive_simulations is {stages}; all must be below {name}, {final}, "
-            "which applies after the last stage and sets the size of the tree; raise it, or "
-            "remove the larger entries"
+        yield Problem(
+            "selfplay.progressive_simulations",
+            f"is {stages}",
+            f"all must be below {name}, {final}, which applies after the last stage and sets the "
+            "size of the tree; raise it, or remove the larger entries",
+            others=(name,),
         )
 
 
@@ -82,8 +92,8 @@ def _does_not_increase(numbers: list[int]) -> bool:
     return any(later <= earlier for earlier, later in pairwise(numbers))
 
 
-def league_problems(config: Config, num_players: int | None) -> Iterator[str]:
-    """Yields a message for each problem in the `league` section.
+def league_problems(config: Config, num_players: int | None) -> Iterator[Problem]:
+    """Yields each problem in the `league` section.
 
     Args:
         num_players: The environment's number of players; None if unknown.
@@ -91,42 +101,52 @@ def league_problems(config: Config, num_players: int | None) -> Iterator[str]:
     league = config.league
     if league.folder is None:
         return
-    name = f"league.folder is {league.folder!r}"
+    value = f"is {league.folder!r}"
     if num_players == 1:
-        yield (
-            f"{name}, but this environment has one player, and a league needs two; set "
-            "league.folder to null"
+        yield Problem(
+            "league.folder",
+            f"{value}, but this environment has one player, and a league needs two",
+            "set league.folder to null",
         )
     if config.selfplay.reuse_subtree:
-        yield (
-            f"{name} and selfplay.reuse_subtree is true, but a search cannot reuse a tree built "
-            "with another player's network; set reuse_subtree to false"
+        yield Problem(
+            "league.folder",
+            f"{value} and selfplay.reuse_subtree is true, but a search cannot reuse a tree built "
+            "with another player's network",
+            "set reuse_subtree to false",
         )
     if isinstance(config.runtime, RayRuntimeConfig) and config.runtime.inference == "central":
-        yield (
-            f"{name} and runtime.inference is 'central', whose servers have the newest weights "
-            "only; set runtime.inference to local"
+        yield Problem(
+            "league.folder",
+            f"{value} and runtime.inference is 'central', whose servers have the newest weights "
+            "only",
+            "set runtime.inference to local",
+            others=("runtime.inference",),
         )
     if league.player is not None and not re.fullmatch(r"\w[\w-]*", league.player):
-        yield (
-            f"league.player is {league.player!r}; it is used as a directory name, so use only "
-            "letters, digits, _ and -"
+        yield Problem(
+            "league.player",
+            f"is {league.player!r}",
+            "it is used as a directory name, so use only letters, digits, _ and -",
         )
     if league.max_copy_steps < league.min_copy_steps:
-        yield (
-            f"league.max_copy_steps is {league.max_copy_steps}; it must be at least "
-            f"league.min_copy_steps, {league.min_copy_steps}"
+        yield Problem(
+            "league.max_copy_steps",
+            f"is {league.max_copy_steps}",
+            f"it must be at least league.min_copy_steps, {league.min_copy_steps}",
         )
     total = league.self_play_fraction + league.verification_fraction
     if total > 1 + 1e-9:
-        yield (
-            f"league.self_play_fraction is {league.self_play_fraction:g} and "
-            f"league.verification_fraction {league.verification_fraction:g}: their sum must be at "
-            "most 1; lower one of them"
+        yield Problem(
+            "league.self_play_fraction",
+            f"is {league.self_play_fraction:g} and league.verification_fraction "
+            f"{league.verification_fraction:g}: their sum must be at most 1",
+            "lower one of them",
         )
     if league.decay < 1 and league.min_games >= 1 / (1 - league.decay):
-        yield (
-            f"league.min_games is {league.min_games}, which is never reached: with league.decay "
-            f"{league.decay:g} the decayed count of games stays below {1 / (1 - league.decay):g}; "
-            "lower min_games or raise decay"
+        yield Problem(
+            "league.min_games",
+            f"is {league.min_games}, which is never reached: with league.decay {league.decay:g} "
+            f"the decayed count of games stays below {1 / (1 - league.decay):g}",
+            "lower min_games or raise decay",
         )

@@ -5,6 +5,7 @@ import difflib
 from collections.abc import Iterator
 from typing import Any
 
+from muzero.config.checks.problem import Problem
 from muzero.config.limits import choices_of, range_of
 from muzero.config.schema import VARIANTS, Config
 
@@ -19,22 +20,23 @@ def settings(config: Any, prefix: str = "") -> Iterator[tuple[str, Any, "datacla
             yield prefix + field.name, value, field
 
 
-def single_problems(config: Config) -> Iterator[str]:
-    """Yields a message for each setting that has an invalid value."""
+def single_problems(config: Config) -> Iterator[Problem]:
+    """Yields each setting that has an invalid value."""
     for section, kinds in VARIANTS.items():
         part = getattr(config, section)
         if part.kind not in kinds:
             yield _no_choice(f"{section}.kind", part.kind, tuple(kinds))
         elif type(part) is not kinds[part.kind]:
-            yield (
-                f"{section}.kind is {part.kind!r}, but the section is a {type(part).__name__}; "
-                f"choose {section}=..."
+            yield Problem(
+                f"{section}.kind",
+                f"is {part.kind!r}, but the section is a {type(part).__name__}",
+                f"choose {section}=...",
             )
     yield from field_problems(config)
 
 
-def field_problems(config: Any, prefix: str = "") -> Iterator[str]:
-    """Yields a message for each value that its field does not allow.
+def field_problems(config: Any, prefix: str = "") -> Iterator[Problem]:
+    """Yields each value that its field does not allow.
 
     `config` is a whole config, or a section whose name is given in `prefix`.
     """
@@ -45,13 +47,13 @@ def field_problems(config: Any, prefix: str = "") -> Iterator[str]:
         if limits is not None:
             numbers = value if isinstance(value, list) else [value]
             if any(number is not None and not limits.holds(number) for number in numbers):
-                yield f"{name} is {value}; it must be {limits}"
+                yield Problem(name, f"is {value}", f"it must be {limits}")
 
 
-def _no_choice(name: str, value: Any, choices: tuple[str, ...]) -> str:
+def _no_choice(name: str, value: Any, choices: tuple[str, ...]) -> Problem:
     near = difflib.get_close_matches(str(value), choices, n=1)
     hint = f"; did you mean {near[0]}?" if near else ""
-    return f"{name} is {value!r}; it must be {_either(choices)}{hint}"
+    return Problem(name, f"is {value!r}", f"it must be {_either(choices)}{hint}")
 
 
 def _either(words: tuple[str, ...]) -> str:

@@ -54,8 +54,15 @@ class Attempt(NamedTuple):
     """A command that has been fitted to a candidate, and what speaks against the result."""
 
     command: Command
-    invalid: list[str]
-    ignored: list[str]
+    invalid: dict[str, str]
+    ignored: dict[str, str]
+    """Both have a clause for each setting."""
+
+    def is_worse_than(self, other: "Attempt") -> bool:
+        """Returns whether it objects to all that `other` does, and to more."""
+        if self.invalid.keys() != other.invalid.keys():
+            return self.invalid.keys() > other.invalid.keys()
+        return self.ignored.keys() > other.ignored.keys()
 
 
 def without_task_recipe(config: Config, overrides: Sequence[str]) -> Sequence[str]:
@@ -102,7 +109,8 @@ def candidates(command: Command) -> list[Candidate]:
 def fit_algorithm(command: Command, options: Sequence[Candidate], own: Sequence[str]) -> Command:
     """Fits the command to each of the `options` in turn, until one supports all of it.
 
-    If none does, the first with the fewest objections is used, and validation reports those.
+    If none does, the first that is not worse than another is used. Validation then rejects its
+    invalid settings, and warns of those that it ignores.
 
     Args:
         own: The user's settings, without those of `init_from`.
@@ -128,11 +136,15 @@ def fit_algorithm(command: Command, options: Sequence[Candidate], own: Sequence[
             return fitted
         attempt = _judged(fitted, "latent" if candidate.borrows else candidate.name, own)
         attempts.append((attempt, dict(passed_over)))
-        if not (objections := attempt.invalid + attempt.ignored):
+        if not (objections := [*attempt.invalid.values(), *attempt.ignored.values()]):
             break
-        passed_over.setdefault(candidate.name, objections[0].partition(";")[0])
+        passed_over.setdefault(candidate.name, objections[0])
 
-    best, passed_over = min(attempts, key=lambda x: (len(x[0].invalid), len(x[0].ignored)))
+    best, passed_over = next(
+        (attempt, earlier)
+        for attempt, earlier in attempts
+        if not any(attempt.is_worse_than(other) for other, _ in attempts)
+    )
     chosen = best.command
     for name, reason in passed_over.items():
         used = algorithm_of(best.command.config).name
@@ -234,19 +246,19 @@ def _judged(command: Command, name: str, own: Sequence[str]) -> Attempt:
     foreign = missing_settings(config, own)
     if algorithm_of(config).name != name:
         foreign += command.changes(*of_network)
-    invalid = list(map(command.quoted, foreign))
-    invalid += command.conflicts
+    invalid = {each: command.quoted(each) for each in (*foreign, *command.conflicts)}
     for problem in problems(config):
-        setting = problem.split()[0]
-        invalid.append(f"{command.quoted(setting)}: {problem}" if setting in own else problem)
+        cause = f"{command.quoted(problem.setting)}: " if problem.setting in own else ""
+        invalid.setdefault(problem.setting, cause + problem.statement)
     if not invalid and (of_network or "env.num_stacked_frames" in own):
         layout = saved_interface(config.env).get(DERIVED, {})
         spec = with_derived(make_spec(describe_env(config.env)), layout)
-        invalid += network_problems(config.network, network_spec(config, spec))
+        if unmet := network_problems(config.network, network_spec(config, spec)):
+            invalid["network"] = unmet[0]
 
     unused = {
         x for names, _ in (*unused_by_algorithm(config), *unused_by_model(config)) for x in names
     }
     unused -= set(algorithm_of(config).also_reads(config))
     ignored = command.changes(*(each for each in own if each in unused))
-    return Attempt(command, invalid, list(map(command.quoted, ignored)))
+    return Attempt(command, invalid, {each: command.quoted(each) for each in ignored})

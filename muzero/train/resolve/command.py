@@ -117,7 +117,7 @@ class Command:
     def reject(self, *names: str) -> "Command":
         """Adds those of the settings that the command `changes` to its `conflicts`."""
         changed = [name for name in self.changes(*names) if name in self.given]
-        return replace(self, conflicts=(*self.conflicts, *map(self.quoted, changed)))
+        return replace(self, conflicts=(*self.conflicts, *changed))
 
     def describe(self, layout: str) -> TaskDescription:
         """Returns the description of the task, as the settings so far present it."""

@@ -66,7 +66,7 @@ class Resolver:
             return self._adapt(config, overrides, recompose)
 
     def _adapt(self, config: Config, overrides: Sequence[str], recompose: Recompose) -> Config:
-        if any(not each.startswith(_BY_BACKBONE) for each in single_problems(config)):
+        if any(each.setting not in _BY_BACKBONE for each in single_problems(config)):
             check(config)  # the choices would compute with invalid values
         from muzero.train.resolve import (  # they import torch
             algorithm,

@@ -126,7 +126,7 @@ def _obstacles(config: Config) -> list[str]:
     if (transition := transition_of(config.network)) != "codes":
         return [f"network.transition is {transition}"]
     spec = network_spec(config, make_spec(config.env))
-    return [*problems(config), *network_problems(config.network, spec)]
+    return [*map(str, problems(config)), *network_problems(config.network, spec)]
 
 
 def _scale_and_supports(config: Config, env: GymConfig, task: TaskDescription) -> Settings:

@@ -3,6 +3,7 @@
 from dataclasses import replace
 from typing import Any, cast
 
+from muzero.config.checks.problem import Problem
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
 from muzero.config.legacy import transition_of
 from muzero.config.networks import NUM_CHANCE_CODES, MLPConfig
@@ -19,6 +20,7 @@ from muzero.train.resolve.command import (
     Unsuitable,
     group_settings,
     source_config,
+    with_values,
 )
 
 
@@ -168,17 +170,20 @@ def _latent_network(command: Command, has_chance: bool) -> Command:
 
 
 def _give_way(command: Command) -> Command:
-    """Resets each automatic setting that conflicts with the command to the schema's default."""
+    """Resets each automatic setting that a problem names to the schema's default, if that helps."""
     conflicts = problems(command.config)
     for name in group_settings("algorithm", "muzero") | command.chosen:
         section, _, leaf = name.partition(".")
-        if not conflicts or not leaf or section in ("env", "network") or name in command.stated:
+        naming = [each for each in conflicts if name in (each.setting, *each.others)]
+        if not naming or section in ("env", "network") or name in command.stated:
             continue
-        part = getattr(command.config, section)
-        default = getattr(type(part)(), leaf)
-        remaining = problems(replace(command.config, **{section: replace(part, **{leaf: default})}))
-        if len(remaining) < len(conflicts):
-            solved = next(each for each in conflicts if each not in remaining)
-            command = command.choose({name: default}, f"otherwise {solved.partition(';')[0]}")
+        reset = {name: getattr(type(getattr(command.config, section))(), leaf)}
+        remaining = problems(with_values(command.config, reset))
+        if _subjects(remaining) < _subjects(conflicts):
+            command = command.choose(reset, f"otherwise {naming[0].statement}")
             conflicts = remaining
     return command
+
+
+def _subjects(found: list[Problem]) -> set[tuple[str, ...]]:
+    return {(each.setting, *each.others) for each in found}
