@@ -14,6 +14,7 @@ from omegaconf import MISSING
 
 from muzero.cli.arguments import default_of, show, type_name
 from muzero.config.algorithms import ALGORITHMS, FEATURES, Algorithm
+from muzero.config.couplings import COUPLINGS
 from muzero.config.describe import field_sentences
 from muzero.config.legacy import listed
 from muzero.config.limits import choices_of, range_of
@@ -104,6 +105,14 @@ def _model_tables() -> list[str]:
         "Features of each algorithm": features,
         "Supported models": models,
         "Network sizes": sizes,
+        "Settings that change others": [
+            "| A new run's command sets any of | Effect |",
+            "| --- | --- |",
+            *(
+                f"| {', '.join(f'`{name}`' for name in triggers)} | {effect} |"
+                for triggers, effect, _ in COUPLINGS.values()
+            ),
+        ],
     }
     return ["\n".join([f"## {title}", "", *rows, ""]) for title, rows in tables.items()]
 

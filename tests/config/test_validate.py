@@ -12,7 +12,6 @@ from hypothesis import strategies as st
 
 from muzero.config import validate
 from muzero.config.checks.facts import Facts
-from muzero.config.checks.single import settings as all_settings
 from muzero.config.environments import AtariConfig, GymConfig, OpenSpielConfig
 from muzero.config.limits import Range, choices_of, range_of
 from muzero.config.networks import MLPConfig

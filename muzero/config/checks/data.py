@@ -12,8 +12,8 @@ def data_problems(config: Config) -> Iterator[Problem]:
     if not data.paths:
         if data.offline or data.pretrain_steps:
             setting = "data.offline" if data.offline else "data.pretrain_steps"
-            value = "true" if data.offline else data.pretrain_steps
-            reason = f"is {value}, but there is no recorded data"
+            given = "true" if data.offline else data.pretrain_steps
+            reason = f"is {given}, but there is no recorded data"
             yield Problem(setting, reason, "name it with data.paths=[...]")
         return
     if "" in data.paths:

@@ -78,7 +78,9 @@ def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Comm
     command = fit_returns(
         command.choose(block("board_training"), "they suit the board network"), task
     )
-    if "learner.optimizer" not in command.stated or config.learner.optimizer == "muon":
+    if config.learner.optimizer != "muon" and (coupled := command.coupled("optimizer")):
+        command = coupled
+    else:
         command = command.choose(block("muon", "board_muon"), "Muon learns more in each step")
     if task.has_chance:
         # Chance decides the legal moves, and the model's search stops before it needs them.

@@ -11,6 +11,7 @@ import yaml
 
 from muzero.config.checks import single
 from muzero.config.compose import compose_unchecked
+from muzero.config.couplings import COUPLINGS
 from muzero.config.schema import Config
 from muzero.config.store import CONFIG_FILE, config_dir, config_groups, load_config
 from muzero.envs.interface import DERIVED, with_interface
@@ -24,11 +25,6 @@ from muzero.storage.runs import run_folder
 Settings = dict[str, Any]
 Recompose = Callable[[list[str]], Config]
 """Composes the config from additional overrides, followed by those of the command."""
-SEARCH_SIZE = (
-    *("search", "search.num_simulations", "search.max_depth", "search.max_num_considered_actions"),
-    *("selfplay.num_simulations", "selfplay.max_depth", "selfplay.progressive_simulations"),
-)
-"""A command that changes one of these has its own search, which no automatic limit may narrow."""
 _REQUIRED = ("env.id", "env.game", "network.target")
 """The settings without a default."""
 
@@ -109,6 +105,18 @@ class Command:
         required = {key: self.given[key] for key in _REQUIRED if key in self.given}
         usual = compose_unchecked(as_overrides(automatic | options | required))
         return bool(value_of(usual, name) == value_of(self.config, name))
+
+    def trigger(self, coupling: str) -> str | None:
+        """Returns the setting with which the command triggers one of the `COUPLINGS`, or None."""
+        triggers, _, needs_change = COUPLINGS[coupling]
+        stated = self.changes(*triggers) if needs_change else self.stated.intersection(triggers)
+        return min(stated, key=triggers.index, default=None)
+
+    def coupled(self, coupling: str) -> "Command | None":
+        """Returns the command with a note of the coupling's effect; None if it is not triggered."""
+        if (name := self.trigger(coupling)) is None:
+            return None
+        return self.note(f"The command sets {name}: {COUPLINGS[coupling].effect}")
 
     def quoted(self, name: str) -> str:
         """Returns a clause that names one of its overrides."""

@@ -41,11 +41,12 @@ def fit_data_flow(
     level = size_level(config)
     workers = num_workers(config)
     per_game = workers * unsent_per_game(config, game_length)
-    keeps_all = config.replay.max_env_steps is not None or "replay.capacity" in command.stated
+    keeps_all = config.replay.max_env_steps is not None or bool(command.trigger("window"))
     keeps_all |= bool(config.data.paths)  # a window would evict them
     capacity = config.replay.capacity
     window = capacity if keeps_all else round(capacity / CAPACITY.factor**level)
     if level:
+        command = command.coupled("window") or command
         capacity = min(capacity, _affordable(config, spec))
         window = min(window, capacity)
 

@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+from muzero.config.couplings import COUPLINGS
 from muzero.config.replay import PROBE_FRACTION
 from muzero.config.schema import Config
 from muzero.envs.interface import DERIVED, saved_interface, saved_layout
@@ -40,7 +41,6 @@ SMALL_BUDGET = 50_000
 """Up to it, even such a model is worth imagining in. Above it, real returns teach faster."""
 INEXACT_EFFORT = Effort(0.2, 2.0, MUZERO_EFFORT.learner_steps)
 """Its batches have fewer real samples."""
-_OF_PIXELS = ("env.screen_size", "env.grayscale")
 _WIDTHS = ("num_channels", "num_blocks", "head_hidden_size")
 
 
@@ -166,7 +166,7 @@ def _check_no_pixels(command: Command, layout: type[Layout]) -> None:
     differing = [
         x for x, value in _tracking(layout).items() if value_of(command.config, x) != value
     ]
-    for name in filter(command.given.__contains__, [*_OF_PIXELS, *differing]):
+    for name in filter(command.given.__contains__, [*COUPLINGS["pixels"].triggers, *differing]):
         raise Unsuitable(f"{command.quoted(name)}, which asks for pixels instead of {layout.name}")
 
 

@@ -7,7 +7,7 @@ from muzero.envs.base import EnvSpec
 from muzero.envs.task.description import TaskDescription
 from muzero.layouts.registry import network_layout
 from muzero.train.resolve.budget import fit_muzero_budget, reanalyze_share
-from muzero.train.resolve.command import SEARCH_SIZE, Command, Settings, block
+from muzero.train.resolve.command import Command, Settings, block
 from muzero.train.resolve.data_flow import fit_data_flow
 from muzero.train.resolve.roles import fit_roles
 from muzero.train.resolve.sizes import fit_simulations, fit_sizes, size_level
@@ -160,9 +160,9 @@ def _fit_search(command: Command, spec: EnvSpec, task: TaskDescription) -> Comma
             # Only chance codes let a search or an unroll continue after an afterstate.
             deeper = "selfplay.max_depth", "selfplay.reuse_subtree", "learner.num_unroll_steps"
             command = command.reject("search.max_depth", "env.stochastic", *deeper)
-    if command.changes("search.num_simulations"):
+    if coupled := command.coupled("evaluation_simulations"):
         reason = "the command's simulations also apply to evaluation"
-        return command.choose({"evaluation.num_simulations": None}, reason)
+        return coupled.choose({"evaluation.num_simulations": None}, reason)
 
     broad = command
     if has_afterstates or (task.has_chance and has_rules):
@@ -174,4 +174,6 @@ def _fit_search(command: Command, spec: EnvSpec, task: TaskDescription) -> Comma
     elif task.branching_factor > MOST_CANDIDATES:
         reason = f"a few of {task.branching_factor:.0f} legal moves would miss most wins"
         broad = command.choose({"search.max_num_considered_actions": MOST_CANDIDATES}, reason)
-    return command if broad.changes(*SEARCH_SIZE, "search.kind") else broad
+    if broad is not command and broad.trigger("breadth"):
+        return command.coupled("breadth") or command
+    return broad

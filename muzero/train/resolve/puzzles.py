@@ -3,17 +3,10 @@
 from muzero.config.schema import Config
 from muzero.envs.task.description import DECLARED, MOST_SURPRISES, TaskDescription
 from muzero.runtime.hardware import searching_gpus
-from muzero.train.resolve.command import SEARCH_SIZE, Command, block
+from muzero.train.resolve.command import Command, block
 from muzero.train.resolve.sizes import size_level
 
-_OF_TREES = {
-    "selfplay": (*SEARCH_SIZE, "search.kind", "selfplay.reuse_subtree", "search.pipelined"),
-    "evaluation": (
-        *("search", "search.kind", "search.max_depth", "search.max_num_considered_actions"),
-        *("evaluation.num_simulations", "evaluation.noise", "evaluation.stop_early"),
-    ),
-}
-"""A role keeps the tree search if the command changes one of its settings."""
+_ROLES = ("selfplay", "evaluation")
 
 
 def why_no_puzzle(config: Config, task: TaskDescription) -> str | None:
@@ -50,7 +43,7 @@ def why_no_puzzle(config: Config, task: TaskDescription) -> str | None:
         )
     if config.search.dynamics != "learned" or not config.network.has_entities:
         return "it needs the learned model of a grid; set search.dynamics=learned and network=grid"
-    if config.search.revisit_cost == 0.0:
+    if config.search.revisit_cost == 0.0:  # the coupling "loops"
         return "search.revisit_cost=0 states that loops may pay; remove that setting to get it"
     return None
 
@@ -62,21 +55,21 @@ def _pays_most_moves(task: TaskDescription) -> bool:
 def fit_graph_search(command: Command, task: TaskDescription) -> Command:
     """Lets self-play and evaluation search a graph, or notes why they do not."""
     config = command.config
-    automatic = [role for role in _OF_TREES if f"{role}.graph_simulations" not in command.stated]
+    automatic = [role for role in _ROLES if f"{role}.graph_simulations" not in command.stated]
     if reason := why_no_puzzle(config, task):
-        where = "" if len(automatic) == len(_OF_TREES) else f" in {' or '.join(automatic)}"
+        where = "" if len(automatic) == len(_ROLES) else f" in {' or '.join(automatic)}"
         return (
             command.fall_back(f"no graph search{where}, because {reason}") if automatic else command
         )
 
     settings = block("puzzles")
-    for role, names in _OF_TREES.items():
+    for role in _ROLES:
         name = f"{role}.graph_simulations"
-        changed = command.changes(*names)
+        changed = command.trigger(f"{role}_tree")
         if changed and (count := settings.pop(name, None)) and role in automatic:
             command = command.fall_back(
                 f"no graph search in {role}, because the command changes the tree search "
-                f"({changed[0]}); add {name}={count} to keep it"
+                f"({changed}); add {name}={count} to keep it"
             )
     command = command.choose(settings, "random play shows no chance, so plans can be followed")
     is_small = config.runtime.kind == "local" and size_level(config) == 0

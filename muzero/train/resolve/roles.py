@@ -21,7 +21,6 @@ WORKERS_PER_SHARD = 16
 MAX_SHARDS = 4
 BYTES_PER_CORE = 1_000_000_000
 """A worker's process, and its part of the buffer and of the checkpoints."""
-_OF_LOCAL_RUNS = {"runtime", "runtime.kind", "runtime.overlap", "selfplay.weights_interval"}
 
 
 def fit_roles(command: Command) -> Command:
@@ -32,9 +31,10 @@ def fit_roles(command: Command) -> Command:
     cores, gpus = hardware_of(command.config)
     reason = f"the run has {cores} cores and {gpus} GPUs"
     has_spare = cores >= FLEET_CORES or gpus > command.config.learner.replicas
-    names_runtime = command.stated & _OF_LOCAL_RUNS
-    if has_spare and not names_runtime and not command.config.data.offline:
-        if is_long and command.will_start and (obstacle := why_no_fleet(command.config)):
+    if has_spare and not command.config.data.offline:
+        if coupled := command.coupled("local"):
+            command = coupled if is_long and command.config.runtime.kind == "local" else command
+        elif is_long and command.will_start and (obstacle := why_no_fleet(command.config)):
             command = command.fall_back(f"no fleet for the {cores} cores, because {obstacle}")
         elif is_long:  # a run with a time limit is not reproducible in any case
             command = command.choose({"runtime": "ray"}, reason)
@@ -53,6 +53,7 @@ def fit_roles(command: Command) -> Command:
 
     is_placed = runtime.gpus_per_worker > 0.0 or command.config.search.device == "cpu"
     if not is_placed:
+        command = command.coupled("worker_gpus") or command
         command = command.choose(_gpu_searches(command, gpus), reason)
     shards = min(math.ceil(num_workers(command.config) / WORKERS_PER_SHARD), MAX_SHARDS)
     return command.choose({"runtime.num_replay_shards": shards}, reason)
@@ -76,7 +77,7 @@ def _gpu_searches(command: Command, gpus: int) -> Settings:
     central = {"runtime.inference": "central", "runtime.num_inference_servers": max(spare, 1)}
     if runtime.inference == "central":
         return central
-    if "runtime.gpus_per_worker" in command.stated:
+    if command.trigger("worker_gpus"):
         return {}
 
     per_gpu = math.ceil(num_workers(config) / max(spare, 1))

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 from muzero.config.schema import Config
 from muzero.runtime.hardware import hardware_of, num_workers, searching_gpus
-from muzero.train.resolve.command import SEARCH_SIZE, Command, Settings, value_of
+from muzero.train.resolve.command import Command, Settings, value_of
 
 BASE_MINUTES = 16.0
 """Level `n` begins at `4 ** n` times this many core minutes."""
@@ -152,6 +152,8 @@ def fit_sizes(command: Command, *, reuses: bool = True) -> Command:
         rest = (1.0 - config.targets.discount) / HORIZON_FACTOR**level
         settings["targets.discount"] = round(1.0 - rest, 4)
     command = command.choose(settings, f"the budget and the hardware are of size level {level}")
+    for coupling in ("checkpoints", "evaluations"):
+        command = command.coupled(coupling) or command
     return command.choose(_intervals(command), "the run is long")
 
 
@@ -170,9 +172,9 @@ def _intervals(command: Command) -> Settings:
     settings = dict(SLOW_MOVES) if runtime.kind == "ray" else {}
     if size_level(command.config) >= SLOW_LEVEL and not searching_gpus(command.config):
         settings["evaluation.games"] = min(command.config.evaluation.games, FEW_GAMES)
-    if "runtime.checkpoint_interval" not in command.stated:
+    if not command.trigger("checkpoints"):
         settings |= LONG_RUN
-    if "evaluation.interval" not in command.stated:
+    if not command.trigger("evaluations"):
         is_concurrent = runtime.kind == "ray" or runtime.overlap
         fraction = CONCURRENT_EVALUATIONS if is_concurrent else BLOCKING_EVALUATIONS
         settings["evaluation.time_fraction"] = fraction
@@ -182,7 +184,7 @@ def _intervals(command: Command) -> Settings:
 def fit_simulations(command: Command) -> Command:
     """Spends the compute that the learner could not keep up with on deeper searches."""
     config = command.config
-    if command.changes(*SEARCH_SIZE) or "debug" in command.given:
+    if "debug" in command.given:
         return command
     surplus = Power.of(config).surplus
     if config.network.has_entities:
@@ -198,6 +200,8 @@ def fit_simulations(command: Command) -> Command:
         most = MAX_SIMULATIONS
     if factor == 1.0 or name in command.stated:
         return command
+    if coupled := command.coupled("depth"):
+        return coupled
 
     count = min(round(value_of(config, name) * factor), most)
     reason = f"the searches have time for {factor:.1f} times the work"

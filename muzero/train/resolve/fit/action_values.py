@@ -15,7 +15,6 @@ from muzero.runtime.hardware import hardware_of
 from muzero.train.resolve import observations, recorded
 from muzero.train.resolve.budget import Effort, schedule
 from muzero.train.resolve.command import (
-    SEARCH_SIZE,
     Choice,
     Command,
     Settings,
@@ -74,7 +73,7 @@ def fit(command: Command) -> Command:
         )
     has_memory = getattr(config.network, "memory", "none") != "none"
     is_open = getattr(config.env, "previous_action", False) is None and not has_memory
-    if is_open and ("env.num_stacked_frames" in command.stated or command.custom_file):
+    if is_open and (command.trigger("history") or command.custom_file):
         reason = "the command decides how many frames the agent sees"
         command = command.insist({"env.previous_action": "false"}, reason)
     if getattr(config.network, "embedding_size", 0) > 0:
@@ -83,9 +82,9 @@ def fit(command: Command) -> Command:
     elif budget is None and _saves_time_without_model(command):
         reason = "on a CPU, that saves time while the model has little weight"
         command = command.choose({"learner.imagination_interval": IMAGINATION_INTERVAL}, reason)
-    if command.changes(*SEARCH_SIZE):
+    if coupled := command.coupled("selfplay_search"):
         settings = {"selfplay.num_simulations": None, "selfplay.max_depth": None}
-        command = command.insist(settings, "the command's search also applies to self-play")
+        command = coupled.insist(settings, "the command's search also applies to self-play")
     if (size := config.network.size) is not None:
         reason = f"action values have two hidden layers of network.size={size}"
         command = command.insist(observations.hidden_layers(size), reason)
@@ -110,9 +109,14 @@ def _fit_observations(command: Command) -> tuple[Command, Effort]:
         command = command.choose(inherited, "the weights of init_from have this architecture")
     else:
         reason = f"a {size} network reads observations of shape {shape}"
+        if config.learner.novelty_bonus > 0.0 and "network.embedding_size" in observations.widths(
+            config, spec, size
+        ):
+            command = command.coupled("novelty") or command
         command = command.choose(_network(command, spec, size), reason)
     settings = observations.training_settings(config, spec)
-    if "targets.td_steps" in settings and "learner.num_unroll_steps" in command.stated:
+    if "targets.td_steps" in settings and (coupled := command.coupled("returns")):
+        command = coupled
         settings["targets.td_steps"] = config.learner.num_unroll_steps  # they have to be equal
     command = command.choose(settings, f"they suit learning from observations of shape {shape}")
     if "learner.huber_threshold" in settings and not _samples_by_error(command.config.replay):
@@ -131,9 +135,10 @@ def _samples_by_error(replay: ReplayConfig) -> bool:
 
 def _network(command: Command, spec: EnvSpec, size: str) -> Settings:
     """Returns the architecture that suits the observations and the stated settings."""
-    config, stated = command.config, command.stated
+    config = command.config
+    stated = command.stated
     settings = observations.widths(config, spec, size)
-    if "learner.novelty_bonus" in stated and config.learner.novelty_bonus > 0.0:
+    if command.trigger("novelty") and config.learner.novelty_bonus > 0.0:
         settings.pop("network.embedding_size", None)  # the bonus needs standardized features
     if "network" not in command.given and isinstance(config.network, MLPConfig):
         # In presets, this width also selects an encoder.

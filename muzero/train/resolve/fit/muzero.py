@@ -41,9 +41,9 @@ def fit(command: Command, *, borrows: bool = False) -> Command:
             "vectors as actions; use algorithm=latent"
         )
     command = command.restate("muzero", "search", "targets", "evaluation")
-    if _is_backgammon(command.composed.env) and not command.changes("env.frame_shape"):
+    if _is_backgammon(command.composed.env):
         reason = "backgammon has no board to derive the mover's view from"
-        command = command.choose({"env.encoding": "mover_view"}, reason)
+        command = command.coupled("view") or command.choose({"env.encoding": "mover_view"}, reason)
     for each in all_layouts(2).values():
         command = each.fit_env(command)
 
