@@ -248,10 +248,9 @@ def _tree(run_dir: Path, arguments: InspectArguments) -> None:
     """Searches the position after `moves` and prints the tree."""
     import numpy as np
 
-    from mcts import export, run
+    from mcts import export
     from muzero.envs.open_spiel.loading import sample_chance
     from muzero.evaluation.saved_tree import SavedTree
-    from muzero.inference.rules import plant_roots
     from muzero.runtime.assembly.components import Builder
     from muzero.runtime.players import (
         acting_weights,
@@ -279,13 +278,13 @@ def _tree(run_dir: Path, arguments: InspectArguments) -> None:
         raise ValueError("simulations=0 makes no tree; give at least 1")
     agent.model.load(*acting_weights(open_checkpoint(run_dir, arguments.step), builder))
     player = agent_player(builder, agent)
-    search = builder.search(1, agent.settings)
-    legal = player.legal([state])
-    root = plant_roots(agent.model, player.observations([state]), [state], legal)
-    output = run(search, agent.model, root, legal)
+    actor = builder.analysing_actor(agent.model, agent.settings.num_simulations)
+    decision = actor.decide(player.observations([state]), player.legal([state]), [state])
+    assert actor.search is not None
     # Deeper moves come from the model and may be illegal, so only root actions are named.
     names = {action: state.action_to_string(action) for action in state.legal_actions()}
-    tree, depth = search.tree, arguments.depth
+    tree = actor.search.tree
+    depth = arguments.depth
 
     def name(action: int) -> str:
         action = int(player.numbering.actions(action, state.current_player()))
@@ -301,7 +300,9 @@ def _tree(run_dir: Path, arguments: InspectArguments) -> None:
     elif arguments.format == "dot":
         print(export.to_dot(tree, max_depth=depth, action_names=name))
     elif arguments.format == "text":
-        print(f"{state}\n\nplayer {state.current_player()} to move, value {output.value[0]:+.4f}")
+        print(
+            f"{state}\n\nplayer {state.current_player()} to move, value {decision.values[0]:+.4f}"
+        )
         print(export.to_text(tree, max_depth=depth, action_names=name))
         variation = [
             f"outcome {action}" if tree.has_chance and number % 2 else name(action)

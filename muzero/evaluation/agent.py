@@ -3,36 +3,30 @@
 Shapes: `B` positions, `A` actions, `*O` shape of an observation.
 """
 
+import logging
 from collections.abc import Callable, Hashable, Mapping, Sequence
 from copy import deepcopy
-from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 import numpy as np
 import numpy.typing as npt
 
 from mcts import Model, Search, SearchSettings, run
-from mcts.base import BoolArray, FloatArray, RootOutput, SearchOutput
+from mcts.base import BoolArray, FloatArray
 from muzero.config.environments import EnvConfig
 from muzero.envs.actions import PLAIN, ActionArray, ActionSpec
 from muzero.envs.seats import masked_softmax
 from muzero.envs.states import STATE, State
-from muzero.envs.task.loops import Keys
+from muzero.evaluation.acting import Actor, Effort, Memory
 from muzero.evaluation.choice import Choice, Frames
+from muzero.evaluation.explaining import planned_choice, searched_choice
 from muzero.evaluation.histories import MOST_EPISODES, Histories
 from muzero.evaluation.noise import ChoiceNoise
-from muzero.evaluation.repeats import move_keys, with_moves, with_repeat_cost
-from muzero.evaluation.saved_tree import SavedTree
 from muzero.evaluation.translator import (
     PREVIOUS_ACTION,
     Positions,
     Translator,
-    action_key,
-    only_action,
 )
-from muzero.inference.local import LocalModel
-from muzero.inference.revisits import make_revisit_cost, no_memories
-from muzero.inference.root_batch import RootBatch
 from muzero.inference.rules import RulesModel, SearchModel, plant_roots
 from muzero.inference.slots import EveryAction, Slots
 
@@ -48,6 +42,8 @@ __all__ = [
     "Positions",
     "Translator",
 ]
+
+logger = logging.getLogger(__name__)
 
 
 class BatchedAgent(Protocol):
@@ -74,16 +70,6 @@ class KnownEpisode(NamedTuple):
     actions: list[int]
     """The trainer's actions."""
     score: float
-
-
-@dataclass(slots=True)
-class Effort:
-    """Search work that an agent has done since it was created."""
-
-    searches: int = 0
-    """Positions searched; a forced move needs no search."""
-    simulations: int = 0
-    """Simulations run in those searches."""
 
 
 class Agent:
@@ -120,15 +106,30 @@ class Agent:
         idle_reward: float | None = None,
         check_observation: Callable[[npt.NDArray[Any]], None] | None = None,
     ) -> None:
-        self._noise = ChoiceNoise(noise)
+        choice_noise = ChoiceNoise(noise)
+        search = None
         if settings is not None:
-            settings = self._noise.scaled(settings)
+            settings = choice_noise.scaled(settings)
+            num_slots = actions.num_samples if actions.is_row else num_actions
+            search = Search(
+                settings, batch_size=batch_size, num_actions=num_slots, num_threads=num_threads
+            )
+        self.actor = Actor(
+            model,
+            search,
+            actions=actions,
+            make_slots=make_slots,
+            noise=choice_noise,
+            revisit_cost=revisit_cost,
+            idle_reward=idle_reward,
+            check_observation=check_observation,
+        )
         self.model = model
         self.check_observation = check_observation
         self.settings = settings
         self.batch_size = batch_size
         self.num_actions = num_actions
-        self.effort = Effort()
+        self.effort = self.actor.effort
         self.translator: Translator | None = None
         """Adapter for the environment's observations and actions; None uses the trainer's."""
         self.env_config: EnvConfig | None = None
@@ -144,21 +145,9 @@ class Agent:
         self._previous_action: Any = None
         self.histories: Histories | None = None
         """Those of the adapter, whose `positions` then also takes the names of the episodes."""
-        self._search = (
-            None
-            if settings is None
-            else Search(
-                settings,
-                batch_size=batch_size,
-                num_actions=actions.num_samples if actions.is_row else num_actions,
-                num_threads=num_threads,
-            )
-        )
-        self._revisits = make_revisit_cost(model, revisit_cost, settings, idle_reward)
-        self._limits_cost = idle_reward is not None
-        self._repeat_cost = revisit_cost if self._revisits is None else 0.0
-        self._memories: dict[Hashable, Keys] = {}
-        self._actions, self._slots = actions, make_slots(self._revisits or model)
+        self._memories: dict[Hashable, Memory] = {}
+        self._actions = actions
+        self._has_warned = False
 
     def make_env(self, *, render_mode: str | None = None) -> "gymnasium.Env[Any, Any]":
         """Creates the environment with the arguments, action repeat and time limit of training.
@@ -184,7 +173,7 @@ class Agent:
 
     def reseed(self, seed: int) -> None:
         """Reseeds the noise, so that games can be reproduced."""
-        self._noise.reseed(seed)
+        self.actor.noise.reseed(seed)
 
     def choose(
         self,
@@ -230,53 +219,22 @@ class Agent:
             legal = np.ones((1, self.num_actions), np.bool_)
         if not legal.any():
             raise ValueError("there is no legal action here: the episode is over")
-        _, choice = self._choose(seen, self.frames.see(seen.observation[0]), legal)
+        observation = self.frames.see(seen.observation[0])
+        (memory,) = self._recall([None])
+        decision = self.actor.decide(observation, legal, seen.states, [memory])
+        if decision.searched is None:
+            choice = planned_choice(self.actor, self.translator, memory.plan.moves, legal[0])
+        else:
+            choice = searched_choice(self.actor, self.translator, decision, seen, self._actions)
+        decision.record([memory])
         self._previous_action = deepcopy(choice.action)  # the caller may modify an array
         return choice
 
-    def _choose(
-        self, seen: Positions, observation: npt.NDArray[Any], legal: BoolArray
-    ) -> tuple[int | ActionArray, Choice]:
-        """Returns the trainer's action for one stacked observation, and the result of `choose`."""
-        assert self.translator is not None
-        root = plant_roots(self.model, observation, seen.states, legal)
-        first, tree = self.translator.first_action, None
-        best, output = self._decide(observation, root, legal, [None])
-        if self._search is None or output is None:
-            value = root.value[0]
-            visits = np.zeros((1, 0), np.int32)
-            policy: FloatArray = np.zeros((1, 0))
-            slots = np.zeros(0, np.int64)
-            if not self._actions.is_row:
-                policy, slots = masked_softmax(root.prior_logits, legal), np.flatnonzero(legal[0])
-        else:
-            value, visits, policy = output.value[0], output.visits, output.policy
-            slots = np.flatnonzero(output.policy[0] if self._actions.is_row else legal[0])
-            tree = SavedTree.of(
-                self._search.tree,
-                first_action=first,
-                unit=self.translator.unit,
-                rows=self._slots.rows_of(self._search.tree),
-                named=self.translator.named,
-            )
-        # Without a search, candidate indices are the actions themselves.
-        actions = slots if tree is None else self._slots.first_row(slots)
-        (player,) = np.broadcast_to(seen.to_play, 1).tolist()
-        actions, best = (seen.numbering.actions(each, player) for each in (actions, best))
-        names = (
-            [action_key(action) for action in self.translator.named(actions)] if len(slots) else []
-        )
-        return best[0], Choice(
-            action=only_action(self.translator.named(best)),
-            value=float(value) * self.translator.unit,
-            visits={} if tree is None else dict(zip(names, visits[0, slots].tolist(), strict=True)),
-            policy=dict(zip(names, policy[0, slots].tolist(), strict=True)),
-            tree=None if tree is None else tree.renumbered(seen.numbering, player),
-        )
-
     def reset(self) -> None:
-        """Clears the frames and states that it has seen. Call it at the start of an episode."""
+        """Clears its frames, visited states and plans. Call it at the start of an episode."""
         self._memories.clear()
+        if self.actor.planner is not None:
+            self.actor.planner.forget()
         self.frames.forget()
         if self.histories is not None:
             self.histories.clear()
@@ -310,6 +268,7 @@ class Agent:
         observation, states = seen.observation, seen.states
         actions = self._actions.first_legal(legal)
         searches_all = self._actions.is_row or not self.skips_forced_moves
+        searches_all |= self.actor.planner is not None  # a plan has to see every move
         (open_rows,) = np.nonzero(searches_all | (legal.sum(axis=1) != 1))
         for start in range(0, len(open_rows), self.batch_size):
             rows = open_rows[start : start + self.batch_size]
@@ -361,12 +320,12 @@ class Agent:
         Raises:
             ValueError: The agent does not search.
         """
-        if self._search is None:
+        if self.actor.search is None:
             raise ValueError("an agent that plays without a search has no search policy")
         seen, legal = self._read(observation, legal, states, None)
         root = plant_roots(self.model, seen.observation, seen.states, legal)
         network = seen.numbering.columns(masked_softmax(root.prior_logits, legal), seen.to_play)
-        searched = run(self._search, self.model, root, legal).policy
+        searched = run(self.actor.search, self.model, root, legal).policy
         return network, seen.numbering.columns(searched, seen.to_play)
 
     def _read(
@@ -407,84 +366,29 @@ class Agent:
         states: Sequence[State] | None,
         episodes: Sequence[Hashable] | None = None,
     ) -> tuple[ActionArray, FloatArray]:
-        if not legal.any(axis=1).all():
-            raise ValueError(
-                "a position without a legal action cannot be played; the environment's `legal` is "
-                "all False"
+        if (
+            episodes is None
+            and self.translator
+            and self.actor.follows_plans
+            and not self._has_warned
+        ):
+            self._has_warned = True
+            logger.warning(
+                "this agent plans whole episodes, so it must know which positions belong together. "
+                "It now uses the weaker tree search; call agent.choose, or name the episodes in "
+                "agent.act(..., episodes=...)"
             )
-        root = plant_roots(self.model, observation, states, legal)
-        best, output = self._decide(observation, root, legal, episodes)
-        return best, root.value if output is None else output.value
+        memories = None if episodes is None else self._recall(episodes)
+        decision = self.actor.decide(observation, legal, states, memories)
+        decision.record(memories)
+        return decision.actions, decision.values
 
-    def _decide(
-        self,
-        observation: npt.NDArray[Any],
-        root: RootOutput,
-        legal: BoolArray,
-        episodes: Sequence[Hashable] | None,
-    ) -> tuple[ActionArray, SearchOutput | None]:
-        """Returns the best actions from `root`, and the output of the search if there is one."""
-        if self.check_observation is not None:
-            self.check_observation(observation)
-        keys = memories = None
-        if self._repeat_cost and episodes is not None:
-            keys, memories = (
-                move_keys(observation, self.num_actions),
-                self._recall(episodes, len(legal)),
-            )
-            logits = with_repeat_cost(
-                root.prior_logits,
-                legal,
-                keys,
-                memories,
-                self._repeat_cost,
-                is_limited=self._limits_cost,
-            )
-            root = RootOutput(logits, root.value)
-        if self._search is None:
-            best, output = self._without_search(root.prior_logits, legal), None
-        else:
-            output = self._run(self._search, root, legal, episodes)
-            best = self._slots.actions(output.best_action)
-        if keys is not None and memories is not None:
-            self._remember(episodes, with_moves(memories, keys, best))
-        return best, output
-
-    def _without_search(self, logits: FloatArray, legal: BoolArray) -> ActionArray:
-        return self._actions.most_likely(logits, legal)
-
-    def _recall(self, episodes: Sequence[Hashable] | None, count: int) -> Keys:
-        memories = no_memories(count)
-        for row, name in enumerate(episodes or ()):
-            memories[row] = self._memories.pop(name, memories[row])
-        return memories
-
-    def _remember(self, episodes: Sequence[Hashable] | None, memories: Keys) -> None:
-        self._memories.update(zip(episodes or (), memories, strict=False))
-        while len(self._memories) > MOST_EPISODES:
+    def _recall(self, episodes: Sequence[Hashable]) -> list[Memory]:
+        """Returns the episodes' memories, and forgets the longest idle beyond `MOST_EPISODES`."""
+        memories = [
+            self._memories.pop(name) if name in self._memories else Memory() for name in episodes
+        ]
+        self._memories.update(zip(episodes, memories, strict=True))
+        while len(self._memories) > max(MOST_EPISODES, len(memories)):
             del self._memories[next(iter(self._memories))]
-
-    def _run(
-        self,
-        search: Search,
-        root: RootOutput,
-        legal: BoolArray,
-        episodes: Sequence[Hashable] | None,
-    ) -> SearchOutput:
-        if self._revisits is not None:
-            self._remember(
-                episodes, self._revisits.begin(self._recall(episodes, len(legal)), root.value)
-            )
-        root, legal = self._slots.roots(root, legal, None)
-        noise = self._noise.draw(search.settings, legal)
-        model = self._slots.model
-        # Long episodes, searched in small batches, spend most of their time on the calls.
-        layout = model.spec.state_layout if isinstance(model, LocalModel) else None
-        if layout and layout.batched_roots and search.settings.kind == "gumbel":
-            assert isinstance(model, LocalModel)
-            model = RootBatch(model, search.settings, root, legal, noise)
-        output = run(search, model, root, legal, noise)
-        output = self._noise.choose(search.settings, output, legal)
-        self.effort.searches += len(legal)
-        self.effort.simulations += int(output.num_simulations.sum())
-        return output
+        return memories

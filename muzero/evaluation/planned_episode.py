@@ -5,8 +5,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
+from muzero.evaluation.agent import Agent
 from muzero.evaluation.instance import Instance
-from muzero.evaluation.planning_agent import PlanningAgent
 from muzero.planning.planner import Plan
 
 if TYPE_CHECKING:
@@ -22,7 +22,7 @@ class PlannedEpisode(NamedTuple):
 
 
 def play_planned(
-    agent: PlanningAgent,
+    agent: Agent,
     env: "gymnasium.Env[Any, Any]",
     instance: Instance,
     max_moves: int,
@@ -36,8 +36,8 @@ def play_planned(
         must_finish: Whether to play on after `is_due` has ended the searches.
     """
     translator = agent.translator
-    assert translator is not None
-    planner = agent.plans.planner.limited(max_moves, is_due)
+    assert translator is not None and agent.actor.planner is not None
+    planner = agent.actor.planner.limited(max_moves, is_due)
     plan = Plan()
     actions: list[int] = []
     score = 0.0

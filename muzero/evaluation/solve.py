@@ -21,7 +21,6 @@ from muzero.evaluation.beam import LONGEST_EPISODE, BeamSearch
 from muzero.evaluation.exhaustive import ExhaustiveSearch
 from muzero.evaluation.instance import Instance
 from muzero.evaluation.planned_episode import play_planned
-from muzero.evaluation.planning_agent import PlanningAgent
 from muzero.inference.local import LocalModel
 from muzero.inference.rules import NetworkRulesModel, model_input
 from muzero.layouts.registry import tracked_layout
@@ -121,7 +120,7 @@ def solve(
     max_moves = time_limit or LONGEST_EPISODE
 
     plan = None
-    if isinstance(agent, PlanningAgent) and agent.plans.is_trusted:
+    if agent.actor.follows_plans:
         plan = partial(play_planned, agent, env, instance, max_moves)
     try:
         rules = make_rules(config)

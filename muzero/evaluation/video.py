@@ -14,7 +14,6 @@ from muzero.envs.registry import make_spec
 from muzero.envs.rendering import Scene, make_stage
 from muzero.envs.stacking import FrameStack
 from muzero.evaluation.agent import Agent
-from muzero.evaluation.planning_agent import PlanningAgent
 from muzero.host.extras import install_extra
 from muzero.metrics.formatting import format_score
 
@@ -62,7 +61,7 @@ def write_video(path: Path, config: EnvConfig, agent: Agent, *, seed: int) -> Ep
         stack = FrameStack(spec, 1)
         scene = stage.reset(seed)
         judge = agent.judge
-        if isinstance(agent, PlanningAgent):
+        if agent.actor.planner is not None:
             agent.reset()
             judge = partial(agent.judge, episodes=[0])
         stack.reset_rows(np.ones(1, np.bool_), scene.frame[None])

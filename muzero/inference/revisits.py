@@ -3,11 +3,7 @@
 Shapes: `B` trees, `n` nodes, `H` remembered states, `L` latent size.
 """
 
-from collections.abc import Sequence
-from typing import Any
-
 import numpy as np
-import numpy.typing as npt
 
 from mcts import SearchSettings
 from mcts.base import ROOT_INDEX, FloatArray, ModelOutput, Selection
@@ -84,15 +80,6 @@ class RevisitCost:
     def turn_off(self) -> None:
         """Charges nothing from the next search on."""
         self._cost = 0.0
-
-    def remember(self, frames: Sequence[npt.NDArray[Any]]) -> Keys:
-        """Returns the memory `[1, H]` of an episode whose earlier frames are `frames`."""
-        spec, memory = self._model.spec, no_memories(1)
-        assert spec.entities is not None
-        if frames := frames[-MEMORY:]:
-            states = spec.entities.states(np.stack(frames), getattr(spec, "layout", None))
-            memory[0, -len(frames) :] = self._keys.of(states.astype(np.float32))
-        return memory
 
     def recurrent(self, selection: Selection) -> ModelOutput:
         """Evaluates the edges, and lowers the rewards of those that return to a state."""

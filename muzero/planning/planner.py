@@ -85,7 +85,7 @@ class Planner:
         self._least = least_simulations
         self._is_due = is_due
         self._per_move = simulations_per_move
-        self._max_moves = max_moves
+        self.max_moves = max_moves
         self._keeps_graphs = keeps_graphs
         self._settings = replace(model.settings, min_width=MIN_WIDTH)
         self._kept: dict[Plan, int] = {}
@@ -168,7 +168,7 @@ class Planner:
 
     def _moves_left(self, plan: Plan) -> int | None:
         # The caller's environment may allow more moves than that of training.
-        left = (self._max_moves or 0) - plan.num_moves
+        left = (self.max_moves or 0) - plan.num_moves
         return left if left > 0 else None
 
     def _keep(self, plan: Plan, graph: Graph) -> None:

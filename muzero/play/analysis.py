@@ -11,6 +11,7 @@ import numpy as np
 from mcts.base import BoolArray, FloatArray, IntArray
 from muzero.envs.actions import ActionArray
 from muzero.envs.numbering import Numbering
+from muzero.evaluation.acting import Decision
 from muzero.evaluation.saved_tree import SavedTree
 
 
@@ -43,6 +44,8 @@ class Analysis:
     tree: SavedTree
     actions: ActionArray
     """`[A]` or `[A, D]` environment action for each root entry."""
+    decision: Decision
+    """In the network's action numbers."""
 
     @property
     def move(self) -> Any:

@@ -16,30 +16,24 @@ import numpy as np
 import numpy.typing as npt
 from torch import Tensor
 
-from mcts import RootOutput, Search
 from mcts.base import ROOT_INDEX, BoolArray, Selection
 from muzero.checkpoint import CheckpointError, CheckpointManager
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.numbering import UNCHANGED
 from muzero.envs.rendering import Image
 from muzero.envs.states import State
-from muzero.envs.task.loops import Keys
+from muzero.evaluation.acting import Actor, Memory
 from muzero.evaluation.imagined_line import draw_line, imagining_model, with_prediction
 from muzero.evaluation.noise import ChoiceNoise
 from muzero.evaluation.players import AgentPlayer
-from muzero.evaluation.repeats import move_keys, with_repeat_cost
 from muzero.evaluation.saved_tree import SavedTree
-from muzero.inference.revisits import RevisitCost, make_revisit_cost
 from muzero.inference.rules import SearchModel, plant_roots
-from muzero.inference.slots import Slots
-from muzero.planning.episodes import EpisodePlans
-from muzero.planning.planner import Plan
+from muzero.planning.planner import Planner
 from muzero.play.analysis import Analysis
 from muzero.play.errors import RequestError
 from muzero.play.position import MadeMove
 from muzero.runtime.assembly.components import Builder
-from muzero.runtime.assembly.plans import PLANNING_ROWS, agent_plans, episode_plans
-from muzero.runtime.assembly.searches import search_settings
+from muzero.runtime.assembly.plans import PLANNING_ROWS, agent_planner, agent_plans
 from muzero.runtime.players import acting_weights, agent_player, open_checkpoint
 
 MAX_SIMULATIONS = 10_000
@@ -56,10 +50,8 @@ class AgentInput(NamedTuple):
     """`[1, A]` mask of legal actions."""
     states: Sequence[State] | None = None
     """`[1]` simulator state, for a search with the rules."""
-    earlier: Sequence[npt.NDArray[Any]] = ()
-    """The latest frames before this one, for `search.revisit_cost` on a grid."""
-    moves: Keys | None = None
-    """`[1, H]` the episode's latest moves, for `search.revisit_cost` with other networks."""
+    memory: Memory | None = None
+    """That of its episode, which `Analysis.decision` can advance."""
 
 
 class Checkpoints(Protocol):
@@ -126,22 +118,20 @@ class Analyst:
         self._clock = clock
         self._lock = threading.Lock()
         self._player: AgentPlayer | None = None
-        self._noise = ChoiceNoise(0.0)
+        self._noise_scale = 0.0
         if isinstance(builder.config.env, OpenSpielConfig):
             self._player = agent_player(builder, builder.agent(1, 0))
         else:  # watched episodes use the same noise as evaluation
-            noise = builder.config.evaluation.noise_for(builder.spec.num_players)
-            self._noise = ChoiceNoise(noise)
+            self._noise_scale = builder.config.evaluation.noise_for(builder.spec.num_players)
+        self._noise = ChoiceNoise(self._noise_scale)
         # With chance codes, each move takes two nodes.
         self._unroller: SearchModel = builder.model(1, 2 * MAX_UNROLL)
-        self._search: Search | None = None
+        self._actor: Actor | None = None
         self._model: SearchModel | None = None
-        self._slots: Slots
-        self._revisits: RevisitCost | None = None
-        self._plans: EpisodePlans | None = None
+        self._planner: Planner | None = None
         if agent_plans(builder.config):
             planned = builder.network_model(PLANNING_ROWS, 2)
-            self._plans = episode_plans(builder.config, builder.spec, planned)
+            self._planner = agent_planner(builder.config, builder.spec, planned)
         self._weights: Mapping[str, Tensor] = {}
         self._step: int | None = None
         self._num_simulations = 0
@@ -174,24 +164,6 @@ class Analyst:
         """Reseed the noise for a new episode, so that the same seed gives the same play."""
         self._noise.reseed(seed)
 
-    def plan(
-        self, seen: AgentInput, step: int, plan: Plan, is_cancelled: Callable[[], bool]
-    ) -> None:
-        """Update the plan of an episode, if the agent searches a graph; otherwise empty it."""
-        if self._plans is None:
-            return
-        deadline = self._clock() + self.time_limit
-        with self._exclusive():
-            self._load(step)
-            if not self._plans.is_trusted:
-                plan.moves = []
-                return
-            planner = self._plans.planner.limited(
-                self.builder.spec.max_episode_steps,
-                lambda: is_cancelled() or self._clock() >= deadline,
-            )
-            planner.update([plan], planner.model.observe(seen.observation), seen.legal)
-
     def analyse(
         self,
         seen: State | AgentInput,
@@ -219,35 +191,31 @@ class Analyst:
         """
         deadline = self._clock() + min(self.time_limit, seconds)
         with self._exclusive():
-            search, model, slots = self._prepare(step, num_simulations)
+            actor = self._prepare(step, num_simulations)
             numbering, mover = UNCHANGED, 0
             if not isinstance(seen, AgentInput):
                 player, states = self._board_player(), [seen]
                 numbering, mover = player.numbering, int(player.to_play(states)[0])
                 seen = AgentInput(player.observations(states), player.legal(states), states)
-            root = plant_roots(model, seen.observation, seen.states, seen.legal)
             if allowed is not None:
                 mask = np.isin(np.arange(seen.legal.shape[1]), allowed)
                 seen = seen._replace(legal=seen.legal & numbering.columns(mask, mover))
-            cost = self.builder.config.search.revisit_cost
-            if cost and seen.moves is not None:
-                keys = move_keys(seen.observation, seen.legal.shape[1])
-                is_limited = self.builder.config.search.idle_reward is not None
-                logits = with_repeat_cost(
-                    root.prior_logits, seen.legal, keys, seen.moves, cost, is_limited=is_limited
-                )
-                root = RootOutput(logits, root.value)
-            root, legal = slots.roots(root, seen.legal, None)
-            if self._revisits is not None:
-                self._revisits.begin(self._revisits.remember(seen.earlier), root.value)
-            search.begin(root, legal, self._noise.draw(search.settings, legal))
-            while (selection := search.select()) is not None:
-                search.update(slots.model.recurrent(selection))
-                if is_cancelled():
-                    raise RequestError("stale", "the position changed during the search")
-                if self._clock() >= deadline:
-                    break
-            output = self._noise.choose(search.settings, search.result(), legal)
+            decision = actor.decide(
+                seen.observation,
+                seen.legal,
+                seen.states,
+                None if seen.memory is None else [seen.memory],
+                is_due=lambda: is_cancelled() or self._clock() >= deadline,
+                explains=True,
+            )
+            if is_cancelled():
+                raise RequestError("stale", "the position changed during the search")
+
+            assert decision.searched is not None
+            _, legal, output = decision.searched
+            search = actor.search
+            slots = actor.slots
+            assert search is not None and output is not None
             # Undo the reward scaling, so that values have the same unit as the displayed scores.
             unit = 1.0 / (getattr(self.builder.config.env, "reward_scale", None) or 1.0)
             tree = SavedTree.of(search.tree, unit=unit, rows=slots.rows_of(search.tree))
@@ -268,6 +236,7 @@ class Analyst:
                 depth=float(output.depth[0]),
                 tree=tree,
                 actions=slots.first_row(np.arange(legal.shape[1])).copy(),
+                decision=decision,
             ).renumbered(numbering, mover)
 
     def values(self, states: Sequence[State], step: int) -> list[float]:
@@ -351,33 +320,29 @@ class Analyst:
             # A run that is still training deletes old checkpoints.
             raise RequestError("unknown", f"checkpoint {step} cannot be loaded: {error}") from error
         self._step = None  # stays None until every model has the new weights
-        planned = None if self._plans is None else self._plans.planner.model.network
+        planned = None if self._planner is None else self._planner.model.network
         for model in (self._unroller, self._model, planned):
             if model is not None:
                 model.load(self._weights, step)
         self._step = step
 
-    def _prepare(self, step: int, num_simulations: int) -> tuple[Search, SearchModel, Slots]:
-        """Return a search, model and slot mapping for this simulation count and checkpoint."""
+    def _prepare(self, step: int, num_simulations: int) -> Actor:
+        """Return the actor for this simulation count and checkpoint."""
         self.check_simulations(num_simulations)
         self._load(step)
-        if self._search is None or self._model is None or num_simulations != self._num_simulations:
-            config = self.builder.config
-            settings = search_settings(
-                config.search, num_simulations, num_chance_codes=self.builder.num_chance_outcomes
+        # Under a clock, every search has another size, and building a network takes too long.
+        if self._model is None or num_simulations > self._model_simulations:
+            self._model = self.builder.model(1, num_simulations)
+            self._model.load(self._weights, step)
+            self._model_simulations = num_simulations
+        if self._actor is None or num_simulations != self._num_simulations:
+            self._actor = self.builder.analysing_actor(
+                self._model, num_simulations, self._noise_scale
             )
-            self._search = self.builder.search(1, self._noise.scaled(settings))
-            # Under a clock, every search has another size, and building a network takes too long.
-            if self._model is None or num_simulations > self._model_simulations:
-                self._model = self.builder.model(1, num_simulations)
-                self._model.load(self._weights, step)
-                self._model_simulations = num_simulations
-            self._revisits = make_revisit_cost(
-                self._model, config.search.revisit_cost, settings, config.search.idle_reward
-            )
-            self._slots = self.builder.slots(1, settings)(self._revisits or self._model)
+            self._actor.noise = self._noise
+            self._actor.planner = self._planner
             self._num_simulations = num_simulations
-        return self._search, self._model, self._slots
+        return self._actor
 
 
 def _edge(parent: int, action: int) -> Selection:

@@ -9,11 +9,8 @@ import numpy as np
 from mcts.base import ROOT_INDEX
 from muzero.envs.rendering import Scene, Stage, make_stage
 from muzero.envs.stacking import FrameStack
-from muzero.envs.task.loops import MEMORY, Keys
-from muzero.evaluation.repeats import move_keys, with_moves
-from muzero.inference.revisits import no_memories
+from muzero.evaluation.acting import Memory
 from muzero.metrics.png import png_url
-from muzero.planning.planner import Plan
 from muzero.play.analysis import Analysis
 from muzero.play.analyst import MAX_SIMULATIONS, AgentInput, Analyst
 from muzero.play.errors import RequestError, Versioned
@@ -38,8 +35,7 @@ class Episode(Versioned):
         RequestError: If the checkpoint does not exist, or `num_simulations` is out of range.
     """
 
-    _plan: Plan
-    _planned_step: int
+    _memory: Memory
 
     def __init__(self, analyst: Analyst, *, step: int, num_simulations: int, seed: int = 0) -> None:
         super().__init__()
@@ -60,9 +56,8 @@ class Episode(Versioned):
         self.values: list[float] = []
         """Search value of each position, from the perspective of the player who moved."""
         self._frames: list[Any] = []
-        """On a grid: the latest frames, ending with the current one."""
+        """With a single-player layout: the latest frames, ending with the current one."""
         self._imagined: str | None = None
-        self._moves: Keys | None = None
         self._begin()
 
     def warm_up(self) -> None:
@@ -93,9 +88,7 @@ class Episode(Versioned):
         analysis = self._search(version)
         with self.changing(version):
             self.scene = self._thread.submit(self._stage.step, analysis.move).result()
-            if self._moves is not None:
-                keys = move_keys(self._stack.observation, len(self.scene.legal))
-                self._moves = with_moves(self._moves, keys, np.array([analysis.move]))
+            analysis.decision.record([self._memory])
             self._stack.push(self.scene.frame[None])
             self.analysis = analysis
             self.actions.append(analysis.move)
@@ -108,7 +101,7 @@ class Episode(Versioned):
                 )
                 self.scene = replace(self.scene, picture=marked)
             if self._frames:
-                self._frames = [*self._frames[-MEMORY:], self.scene.frame.copy()]
+                self._frames = [*self._frames[-PAST_MOVES:], self.scene.frame.copy()]
                 self._imagined = self._imagine(analysis)
 
     def change(
@@ -177,32 +170,15 @@ class Episode(Versioned):
     def _search(self, version: int) -> Analysis:
         with self.lock:
             self.check_version(version)
-            seen = AgentInput(
-                self._stack.observation,
-                self.scene.legal[None],
-                self.scene.states,
-                self._frames[:-1],
-                self._moves,
-            )
-            step, num_simulations = self.step, self.num_simulations
-            if self._planned_step != step:  # the graph holds the predictions of other weights
-                self._plan = Plan(num_moves=len(self.actions))
-                self._planned_step = step
-            plan = self._plan
-            if plan.num_moves < len(self.actions):
-                plan.advance(self.actions[-1])
-
-        def is_cancelled() -> bool:
-            return self.version != version
-
-        self.analyst.plan(seen, step, plan, is_cancelled)
-        allowed = [plan.moves[0].action] if plan.moves else None
-        return self.analyst.analyse(seen, step, num_simulations, is_cancelled, allowed=allowed)
+            legal = self.scene.legal[None]
+            seen = AgentInput(self._stack.observation, legal, self.scene.states, self._memory)
+            step = self.step
+            num_simulations = self.num_simulations
+        return self.analyst.analyse(seen, step, num_simulations, lambda: self.version != version)
 
     def _begin(self) -> None:
         self.analyst.reseed(self.seed)
-        self._plan = Plan()
-        self._planned_step = self.step
+        self._memory = Memory()
         self.scene = self._thread.submit(self._stage.reset, self.seed).result()
         self._stack.reset_rows(np.ones(1, np.bool_), self.scene.frame[None])
         self.analysis, self.actions, self.values = None, [], []
@@ -210,10 +186,6 @@ class Episode(Versioned):
         layout = self.analyst.builder.spec.entities
         self._frames = [self.scene.frame.copy()] if layout else []
         self._imagined = None
-        counts_moves = self.analyst.builder.config.search.revisit_cost and not (
-            layout and layout.has_binary_states
-        )
-        self._moves = no_memories(1) if counts_moves else None
 
     def _imagine(self, analysis: Analysis) -> str | None:
         """Draw the last moves and the plan as the model imagines them, and as they happened."""
@@ -222,7 +194,7 @@ class Episode(Versioned):
         tree, past = analysis.tree, self.actions[-PAST_MOVES:]
         (played,) = (node for node in tree.children(ROOT_INDEX) if tree.move(node) == past[-1])
         plan = [tree.move(node) for node in tree.line(played, 1 + PLANNED_MOVES)[1:]]
-        plan = [move.action for move in self._plan.moves[1 : 1 + PLANNED_MOVES]] or plan
+        plan = [move.action for move in self._memory.plan.moves[:PLANNED_MOVES]] or plan
         image = self.analyst.imagine(self._frames[-len(past) - 1 :], [*past, *plan], self.step)
         return None if image is None else png_url(image)
 

@@ -10,6 +10,7 @@ import pytest
 
 import muzero
 from muzero.envs.registry import make_env
+from muzero.evaluation.acting import Memory
 from muzero.evaluation.episodes import evaluate_episodes
 from muzero.planning import planner
 from muzero.play.analyst import Analyst
@@ -93,8 +94,9 @@ def test_plans_outlast_the_graphs_that_memory_cannot_hold(monkeypatch):
         report = evaluate_episodes(env, agent, episodes=5, seed=0)
         start = env.reset(0)
     assert (report["length_mean"], report["success_rate"]) == (SHORTEST, 1.0)
-    plans = agent.plans.at("abc", start.frame, start.legal)
-    assert [plan.graph is not None for plan in plans] == [False, False, True]
+    memories = [Memory() for _ in range(3)]
+    agent.actor.decide(start.frame, start.legal, None, memories)
+    assert [each.plan.graph is not None for each in memories] == [False, False, True]
 
 
 def test_solve_needs_no_copy_of_the_environment():

@@ -86,8 +86,10 @@ def run(tmp_path_factory):
 @pytest.mark.medium
 def test_batch_of_named_episodes_has_the_inputs_of_single_ones(run, monkeypatch):
     def inputs(agent):
-        seen, decide = [], agent._decide
-        monkeypatch.setattr(agent, "_decide", lambda x, *more: seen.append(x) or decide(x, *more))
+        seen, decide = [], agent.actor.decide
+        monkeypatch.setattr(
+            agent.actor, "decide", lambda x, *more: seen.append(x) or decide(x, *more)
+        )
         return seen
 
     single, batched = run.agent(num_simulations=0), run.agent(num_simulations=0)

@@ -25,6 +25,7 @@ class SeatAgent(Agent):
     def __init__(self, model: LocalModel, batch_size: int) -> None:
         super().__init__(model, None, num_actions=model.spec.num_actions, batch_size=batch_size)
         self._network, self._rng = model, np.random.default_rng()
+        self.actor.choose_directly = self._sample
 
     def reseed(self, seed: int) -> None:
         """Reseeds the sampling, so that games can be reproduced."""
@@ -40,5 +41,5 @@ class SeatAgent(Agent):
         """Returns the probabilities `[B, A]` with which it plays, for any number of frames."""
         return masked_softmax(self._network.predict(frame).prior_logits, legal)
 
-    def _without_search(self, logits: FloatArray, legal: BoolArray) -> ActionArray:
+    def _sample(self, logits: FloatArray, legal: BoolArray) -> ActionArray:
         return sample_actions(masked_softmax(logits, legal), self._rng)

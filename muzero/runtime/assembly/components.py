@@ -18,8 +18,8 @@ from muzero.envs.base import OWNERSHIP, EnvSpec
 from muzero.envs.interface import NO_CHANCE, saved_interface
 from muzero.envs.registry import make_env, make_rules, make_spec
 from muzero.envs.task.conversion import ConversionCheck
+from muzero.evaluation.acting import Actor
 from muzero.evaluation.agent import Agent
-from muzero.evaluation.planning_agent import PlanningAgent
 from muzero.inference.chance_rules import ChanceRulesModel
 from muzero.inference.entity_models import EntityModel
 from muzero.inference.entity_rules import EntityRulesModel
@@ -48,7 +48,7 @@ from muzero.runtime.assembly.devices import choose_device
 from muzero.runtime.assembly.initial_weights import load_initial_weights
 from muzero.runtime.assembly.league import join_league
 from muzero.runtime.assembly.networks import network_spec
-from muzero.runtime.assembly.plans import PLANNING_ROWS, agent_plans, episode_plans
+from muzero.runtime.assembly.plans import PLANNING_ROWS, agent_planner, agent_plans
 from muzero.runtime.assembly.replays import make_replay
 from muzero.runtime.assembly.samples import num_samples, slots_maker, with_known_depth, with_samples
 from muzero.runtime.assembly.searches import search_settings
@@ -354,13 +354,22 @@ class Builder:
         rows = max(batch_size, self.spec.entities.batched_roots if self.spec.entities else 0)
         rows = max(rows, PLANNING_ROWS) if plans else rows
         model = self.model(rows, 0 if settings is None else settings.num_simulations)
-        make: Callable[..., Agent] = Agent
+        noise = self.config.evaluation.noise_for(self.spec.num_players)
+        agent = self._agent(model, settings, batch_size, noise)
         if plans and settings is not None:
-            make = partial(
-                PlanningAgent,
-                plans=episode_plans(self.config, self.spec, cast("LocalModel", model)),
-            )
-        return make(
+            agent.actor.planner = agent_planner(self.config, self.spec, cast("LocalModel", model))
+        return agent
+
+    def analysing_actor(
+        self, model: SearchModel, num_simulations: int, noise: float = 0.0
+    ) -> Actor:
+        """Returns an actor for one position, whose search does not stop early."""
+        return self._agent(model, self._search_settings(num_simulations), 1, noise).actor
+
+    def _agent(
+        self, model: SearchModel, settings: SearchSettings | None, batch_size: int, noise: float
+    ) -> Agent:
+        return Agent(
             model,
             settings,
             num_actions=self.spec.num_actions,
@@ -368,7 +377,7 @@ class Builder:
             num_threads=self.config.search.num_threads,
             actions=self.spec.actions,
             make_slots=EveryAction if settings is None else self.slots(batch_size, settings),
-            noise=self.config.evaluation.noise_for(self.spec.num_players),
+            noise=noise,
             revisit_cost=self.config.search.revisit_cost or 0.0,
             idle_reward=self.config.search.idle_reward,
             check_observation=self._conversion_check(),

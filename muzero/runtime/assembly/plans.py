@@ -3,7 +3,6 @@
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.inference.entity_models import LearnedModel
-from muzero.planning.episodes import EpisodePlans
 from muzero.planning.model import PackedModel
 from muzero.planning.planner import Planner
 
@@ -16,15 +15,14 @@ def agent_plans(config: Config) -> bool:
     return config.evaluation.graph_simulations > 0 and config.search.dynamics == "learned"
 
 
-def episode_plans(config: Config, spec: EnvSpec, model: LearnedModel) -> EpisodePlans:
-    """Returns the plans of an agent, as `evaluation.graph_simulations` specifies."""
+def agent_planner(config: Config, spec: EnvSpec, model: LearnedModel) -> Planner:
+    """Returns the planner of an agent, as `evaluation.graph_simulations` specifies."""
     evaluation = config.evaluation
     limits = filter(None, [spec.max_episode_steps, evaluation.max_episode_steps])
-    planner = Planner(
+    return Planner(
         PackedModel(model, config.search.idle_reward, config.graph),
         num_simulations=evaluation.graph_simulations,
         simulations_per_move=evaluation.num_simulations or config.search.num_simulations,
         max_moves=min(limits, default=None),
         keeps_graphs=True,
     )
-    return EpisodePlans(planner)
