@@ -3,7 +3,6 @@
 from collections.abc import Sequence
 
 import numpy as np
-import numpy.typing as npt
 
 from mcts.base import BoolArray, FloatArray, IntArray
 from mcts.sampled_category_kernels import draw_categories
@@ -125,16 +124,3 @@ class CategoricalSampler(FactoredSampler):
             raise ValueError(f"num_actions={num_actions}: must be at least 1")
         super().__init__([num_actions], num_samples, temperature=temperature, flat_share=flat_share)
         self.action_shape = ()
-
-
-def bin_values(
-    actions: ActionArray, num_bins: Sequence[int], low: npt.ArrayLike, high: npt.ArrayLike
-) -> FloatArray:
-    """Map multi-discrete actions `[..., D]` to continuous values.
-
-    Bins are evenly spaced from `low` to `high`. A dimension with a single bin maps to the midpoint.
-    """
-    last = np.asarray(num_bins, np.float64) - 1
-    position = np.where(last > 0, actions / np.maximum(last, 1), 0.5)
-    low, high = np.asarray(low, np.float64), np.asarray(high, np.float64)
-    return (low + position * (high - low)).astype(np.float32)

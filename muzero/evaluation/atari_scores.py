@@ -47,11 +47,6 @@ def reference_scores(game: str) -> Mapping[str, float]:
     return reference
 
 
-def reference_games() -> list[str]:
-    """Return the `env.game` names of the 57 games with reference scores."""
-    return sorted(_data()["reference"]["games"])
-
-
 def benchmark_games() -> list[str]:
     """Return the `env.game` names of the 26 games of Atari 100k."""
     return sorted(next(agent.scores for agent in published_agents() if agent.scores is not None))

@@ -12,7 +12,7 @@ from muzero.evaluation.aggregate import (
     profile,
     stratified_interval,
 )
-from muzero.evaluation.atari_scores import human_normalised, published_agents, reference_games
+from muzero.evaluation.atari_scores import _data, human_normalised, published_agents
 
 RNG = np.random.default_rng(0)
 SCORES = [RNG.normal(centre, 1.0, 5) for centre in (0.2, 1.0, 3.0, 0.7, 1.4, 0.1, 8.0)]
@@ -88,7 +88,7 @@ def test_efficientzero_scores_reproduce_published_aggregates():
 
 
 def test_reference_scores():
-    assert len(reference_games()) == 57
+    assert len(_data()["reference"]["games"]) == 57
     assert human_normalised("pong", -20.7) == 0.0 and human_normalised("pong", 14.6) == 1.0
     assert all(agent.source for agent in published_agents())
     with pytest.raises(ValueError, match=r"env.game=hangman has no reference scores"):
@@ -99,4 +99,4 @@ def test_reference_scores():
 def test_reference_game_names_are_valid_rom_ids():
     from ale_py import roms
 
-    assert set(reference_games()) <= set(roms.get_all_rom_ids())
+    assert set(_data()["reference"]["games"]) <= set(roms.get_all_rom_ids())

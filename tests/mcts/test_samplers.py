@@ -8,7 +8,7 @@ from scipy import stats
 
 from mcts.counter_random import bits, draw_keys, uniform
 from mcts.sampled_box import SquashedGaussianSampler
-from mcts.sampled_categories import CategoricalSampler, FactoredSampler, bin_values
+from mcts.sampled_categories import CategoricalSampler, FactoredSampler
 from mcts.threads import RowThreads
 from tests.oracles.plain_sampling import sample_box, sample_categories, uniforms
 from tests.oracles.sampled_cases import draw, keys_of, spread
@@ -120,12 +120,6 @@ def test_category_density_by_hand():
     legal = np.array([[True, True, True, False, True]])
     masked = np.exp(sampler.log_density(parameters, np.array([[[1, 0], [0, 1]]]), legal))
     np.testing.assert_allclose(masked, [[0.75 * 2 / 7, 0]])
-
-
-def test_bins_lie_evenly_from_low_to_high():
-    actions = np.array([[0, 0, 0], [1, 2, 0], [2, 6, 0]])
-    values = bin_values(actions, [3, 7, 1], [-1.0, 0.0, 4.0], [1.0, 3.0, 6.0])
-    np.testing.assert_allclose(values, [[-1, 0, 5], [0, 1, 5], [1, 3, 5]])
 
 
 def test_illegal_actions_may_have_dominant_or_non_finite_logits():
