@@ -5,7 +5,7 @@ Shapes: `T` frames or moves, `V` numbers in a frame, `S` size of a state, `H, W`
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, Protocol, Self
 
@@ -19,10 +19,12 @@ if TYPE_CHECKING:
     from muzero.config.networks import NetworkConfig
     from muzero.config.schema import Config
     from muzero.envs.base import EnvSpec
+    from muzero.envs.display import Board
     from muzero.envs.layout import FrameLayout
     from muzero.envs.task.conversion import Fault
     from muzero.envs.task.description import TaskDescription
     from muzero.envs.task.detection import Sample
+    from muzero.envs.task.games import Games
     from muzero.network.base import MuZeroNetwork, NetworkSpec
     from muzero.network.support import Support
     from muzero.train.resolve.command import Command
@@ -96,6 +98,21 @@ class Tracker(Protocol):
 
     def restore(self, state: Any) -> None:
         """Restores the result of `state`."""
+
+
+class Diagram(Protocol):
+    """Shows the positions of a two-player game as cells, always from the side of player 0."""
+
+    has_several_moves_per_cell: bool
+
+    def read(self, values: Array, player: int) -> Array:
+        """Converts the numbers `[V]` of a frame in which `player` moves to a position."""
+
+    def board(self, position: Array) -> Board:
+        """Prepares a position for display."""
+
+    def cells_of(self, position: Array, player: int, action: int) -> list[int]:
+        """Returns the cells on which an action is played; none for a pass, for example."""
 
 
 class Layout:
@@ -257,6 +274,15 @@ class Layout:
 
     def draw(self, state: Array) -> Image | None:
         """Returns an RGB picture `[height, width, 3]` of a state `[S]`, or None."""
+        return None
+
+    def diagram(self, games: Games, names: Sequence[str]) -> Diagram | None:
+        """Returns the board on which a person plays, or None.
+
+        Args:
+            games: A few random ones.
+            names: `[V]` the part of the observation that each number of a frame belongs to.
+        """
         return None
 
     def mark_errors(self, picture: Image, state: Array, truth: Array) -> Image:

@@ -20,7 +20,6 @@ MIN_ADVANTAGE = 0.3
 """By how much that fraction must exceed the one of random squares."""
 MAX_MOVE_KINDS = 4
 """Most variants of a move between two squares, such as with and without a capture."""
-MAX_OBSERVED_SQUARES = 3
 
 
 class ActionLayout(NamedTuple):
@@ -29,15 +28,18 @@ class ActionLayout(NamedTuple):
     squares: IndexArray
     options: IndexArray
     description: str
+    pieces: IndexArray | None = None
+    """`[A]` for an action that is played wherever a piece stands, its plane in the mover's view;
+    -1 for the others. None if no action is.
+    """
 
 
 class Moves(NamedTuple):
-    """Random moves, with the squares `[T, N]` that they changed and that they left empty."""
+    """Random moves, with the squares `[T, N]` that they changed."""
 
     players: IndexArray
     actions: IndexArray
     changed: BoolArray
-    emptied: BoolArray
 
     def hits(self, squares: IndexArray) -> BoolArray:
         """Returns `[T]` whether each move changed one of its action's squares `[A, M]`."""
@@ -55,6 +57,9 @@ def hit_rate(layout: ActionLayout, moves: Moves) -> float:
 
 def is_verified(layout: ActionLayout, moves: Moves) -> bool:
     """Whether moves change their action's square, and do so far more often than other moves do."""
+    # A phase of a turn, such as choosing a piece, may change no square at all.
+    if (changes := moves.changed.any(1)).any():
+        moves = Moves(moves.players[changes], moves.actions[changes], moves.changed[changes])
     others = moves._replace(actions=np.random.default_rng(0).permutation(moves.actions))
     rate = hit_rate(layout, moves)
     return rate >= max(MIN_HITS, hit_rate(layout, others) + MIN_ADVANTAGE)
@@ -104,34 +109,6 @@ def _numberings(
     for lines in (board.T, board):
         if len(lines) == num_actions:
             yield lines, np.zeros_like(actions), "a column or row"
-
-
-def observed_layout(width: int, num_actions: int, moves: Moves) -> ActionLayout | None:
-    """Returns a layout for any numbering, from the squares that each action always changes.
-
-    An action's square is the one that it leaves empty most often, and its option is where the
-    others lie from there. Actions that were never played get no square.
-    """
-    size = moves.changed.shape[1]
-    squares, options = np.full((num_actions, 1), size), np.zeros(num_actions, np.int64)
-    known: dict[tuple[Any, ...], int] = {}
-    used: list[tuple[int, tuple[Any, ...]]] = []
-    for action in np.unique(moves.actions).tolist():
-        played = moves.actions == action
-        (always,) = np.nonzero(moves.changed[played].all(0))
-        if not 1 <= len(always) <= MAX_OBSERVED_SQUARES:
-            continue
-        square = int(always[moves.emptied[played][:, always].sum(0).argmax()])
-        steps = (*(always // width - square // width), *(always % width - square % width))
-        variant = used.count((square, steps))
-        used.append((square, steps))
-        squares[action] = square
-        options[action] = known.setdefault((steps, variant), len(known))
-    layout = ActionLayout(
-        np.stack([squares] * 2), options, "the squares that it was seen to change"
-    )
-    # Options that are not shared between squares would only copy the dense policy head.
-    return layout if 2 * len(known) <= len(used) and is_verified(layout, moves) else None
 
 
 def declared_layout(

@@ -19,19 +19,21 @@ from muzero.envs.registry import make_env
 from muzero.envs.symmetry import IndexArray
 from muzero.envs.task.declaration import declaration
 from muzero.envs.task.detection import Sample
-from muzero.envs.task.games import Games, play_games
+from muzero.envs.task.games import Games, play_games, with_rare_actions
 from muzero.envs.task.passes import hides_state, passes_to_end
+from muzero.layouts.arrays import MIN_SIDE, arrays_of
 from muzero.layouts.base import Match
 from muzero.layouts.board import action_layouts
 from muzero.layouts.board.action_layouts import ActionLayout, Moves
+from muzero.layouts.board.effects import Changes, Observed, observed_layout
 from muzero.layouts.board.known_games import known_board
 from muzero.layouts.board.layout import Board
 from muzero.layouts.board.planes import (
     MAX_FLAT_SIDE,
-    MIN_SIDE,
     Mirror,
     Planes,
     arrangements,
+    arrangements_of_arrays,
     find_counter_steps,
     find_handover,
     find_opposite,
@@ -44,21 +46,33 @@ logger = logging.getLogger(__name__)
 
 CLEARLY_MORE_HITS = 0.05
 """Gain in the fraction of moves that change their square, for which the axes are swapped."""
+CLEARLY_BETTER = 0.15
+"""By this much, the hit rate of effects has to exceed that of a usual numbering."""
+MIN_EXPLAINED = 0.8
+"""Fraction of all changes that effects have to explain before a vector counts as a board."""
+MAX_PLANES = 128
 _ASYMMETRIC = (
-    "rotated and mirrored random games were not valid games; a symmetry must preserve the initial "
-    "position and the meaning of each plane"
+    "rotated and mirrored random games were not valid games; a symmetry must keep the meaning of "
+    "each plane, and turn an initial position into one that also occurs"
 )
 
 
 class _Reading(NamedTuple):
-    """One way to read frames as a board, with its layout."""
+    """One way to read frames as a board, with its action layout."""
 
     planes: Planes
     handover: Mirror
     layout: ActionLayout
     hit_rate: float
-    is_observed: bool
-    """Whether the layout follows no usual numbering. Even a misread frame may have such a one."""
+    observed: Observed | None = None
+    """Set if the layout follows no usual numbering. Even a misread frame may have such a one."""
+
+    @property
+    def rank(self) -> tuple[float, ...]:
+        """Higher for a more plausible reading."""
+        if self.observed is None:
+            return self.hit_rate + CLEARLY_BETTER, 0.0
+        return round(self.hit_rate * self.observed.explained**0.5, 1), -self.observed.reach
 
 
 def detect(sample: Sample) -> Match | str:
@@ -70,16 +84,19 @@ def detect(sample: Sample) -> Match | str:
     config = sample.config.env
     env = sample.env
     games = sample.games
-    readings = list(_readings(sample))
+    readings = _readings(sample)
     if not readings:
         return _why_no_board(env.spec)
-    planes, handover, layout, rate, _ = max(readings, key=lambda reading: reading.hit_rate)
+    planes, handover, layout, rate, _ = max(readings, key=lambda reading: reading.rank)
 
     known_symmetries = env.spec.symmetries
-    symmetries = None if known_symmetries else find_symmetries(env, games, planes, layout)
+    symmetries = None
+    if not known_symmetries:
+        changes = next(_changes(planes, handover, games))[0]
+        symmetries = find_symmetries(env, games, planes, layout, changes)
     fallbacks = []
     if not (symmetries or known_symmetries):
-        reason = why_untested(games, planes, layout) or _ASYMMETRIC
+        reason = why_untested(games, layout) or _ASYMMETRIC
         fallbacks.append(f"no symmetries, because {reason}")
 
     boards = planes.read(games.frames)
@@ -115,34 +132,59 @@ def detect(sample: Sample) -> Match | str:
     return Match(board, properties, evidence="; ".join(evidence))
 
 
-def _readings(sample: Sample) -> Iterator[_Reading]:
-    """Yields each arrangement of a frame in which the actions have squares."""
+def _readings(sample: Sample) -> list[_Reading]:
+    """Returns each arrangement of a frame in which the actions have squares."""
     config = sample.config.env
     spec = sample.env.spec
     games = sample.games
     declared = sample.declared.get(action_layouts.ATTRIBUTE)
+    arrays = arrays_of(config) if isinstance(config, GymConfig) else []
     shapes, known = _known_board(config)
-    if shapes is None:
-        shapes = [] if spec.layout else list(arrangements(spec.frame_shape, spec.num_actions))
-    else:
+    has_axes = len(spec.frame_shape) == 3 or any(each.entries.ndim == 3 for each in arrays)
+    if shapes is not None:
         size = games.frames.shape[1] - prod(spec.frame_shape[1:])  # without the player
         shapes = [with_constants(each, size) for each in shapes]
-    if declared is not None and (len(spec.frame_shape) != 3 or not shapes):
+    elif len(spec.frame_shape) == 3 or not arrays:
+        shapes = list(arrangements(spec.frame_shape, spec.num_actions))
+    else:
+        shapes = list(arrangements_of_arrays(arrays, games.frames.shape[1] - 1))
+        if len(arrays) == 1 and not has_axes:  # these include boards whose actions are columns
+            usual = list(arrangements(spec.frame_shape, spec.num_actions))
+            shapes = usual + [x for x in shapes if not any(np.array_equal(x, y) for y in usual)]
+    if declared is not None and not (has_axes and shapes):
         raise ValueError(
-            f"{config.name}: {action_layouts.ATTRIBUTE} needs observations that are one "
-            f"array of planes of at least 3x3 squares, but frames have the shape "
-            f"{list(spec.frame_shape)}; reshape them, or remove it"
+            f"{config.name}: {action_layouts.ATTRIBUTE} needs an observation with an array of at "
+            f"least 3x3 squares, but frames have the shape {list(spec.frame_shape)}; reshape it, "
+            "or remove the declaration"
         )
-    for channels in shapes if len(games.continued) else ():
-        if reading := _read(config.name, channels, games, declared, known, spec.frame_shape):
-            yield reading
+    if not len(games.continued):
+        return []
+
+    all_planes = [split_levels(each, games.frames, arrays) for each in shapes]
+    handovers = [
+        (planes, find_handover(planes, planes.read(games.frames), games))
+        for planes in all_planes
+        if len(planes.is_binary) <= MAX_PLANES or len(spec.frame_shape) == 3
+    ]
+    numbered = [_numbered(config.name, *each, games, declared, known) for each in handovers]
+    readings = [each for each in numbered if each is not None]
+    is_settled = any(each.rank[0] >= 1.0 for each in readings) or known or declared is not None
+    if is_settled or not handovers or not (has_axes or arrays):
+        return readings
+    more = with_rare_actions(sample.env, games)
+    least_explained = 0.0 if has_axes else MIN_EXPLAINED
+    for each in handovers:
+        reading = _observed(*each, more)
+        if reading and reading.observed and reading.observed.explained >= least_explained:
+            readings.append(reading)
+    return readings
 
 
 def _why_no_board(spec: EnvSpec) -> str:
-    if spec.layout is not None or len(spec.frame_shape) != 3:
+    if len(spec.frame_shape) != 3:
         return (
-            "no board was found in the observation; return one array [planes, rows, columns], with "
-            "other numbers as constant planes (see docs/games.md)"
+            "no board was found in the observation whose squares the actions change; if the game "
+            "has one, give it as an array with two axes (see docs/games.md)"
         )
     return (
         "the actions are not played on a board; if they are, declare the square of each in "
@@ -169,26 +211,33 @@ def find_channels(config: EnvConfig) -> str | None:
         games = play_games(env)
     if not len(games.continued) or action_layouts.ATTRIBUTE in declaration(config):
         return None
-    readings = (_read(config.name, each, games, None, None, shape) for each in (detected, other))
-    fit, other_fit = (each.hit_rate + (not each.is_observed) if each else 0.0 for each in readings)
+    fit, other_fit = (_fit(config.name, each, games) for each in (detected, other))
     if other_fit <= fit + CLEARLY_MORE_HITS:
         return None
     return "first" if is_last else "last"
 
 
-def _read(
+def _fit(name: str, channels: IndexArray, games: Games) -> float:
+    """Returns how well the moves fit `channels` `[C, H, W]`. A usual numbering counts most."""
+    planes = split_levels(channels, games.frames)
+    handover = find_handover(planes, planes.read(games.frames), games)
+    if numbered := _numbered(name, planes, handover, games, None, None):
+        return 1.0 + numbered.hit_rate
+    observed = _observed(planes, handover, games)
+    return observed.hit_rate if observed else 0.0
+
+
+def _numbered(
     name: str,
-    channels: IndexArray,
+    planes: Planes,
+    handover: Mirror,
     games: Games,
     declared: Any,
     layout: ActionLayout | None,
-    frame_shape: tuple[int, ...],
 ) -> _Reading | None:
-    """Returns the reading of frames as `channels` `[C, H, W]`, if it has a layout."""
-    planes, num_actions = split_levels(channels, games.frames), games.legal.shape[1]
-    boards = planes.read(games.frames)
-    handover = find_handover(planes, boards, games)
-    moves = _moves(boards, handover, games)
+    """Returns the reading with a declared, a known or a usual numbering of the actions."""
+    num_actions = games.legal.shape[1]
+    moves = _moves(planes.read(games.frames), handover, games)
     if declared is not None:
         try:
             layout = action_layouts.declared_layout(
@@ -207,11 +256,35 @@ def _read(
     layout = layout or action_layouts.numbered_layout(
         planes.height, planes.width, num_actions, moves
     )
-    if is_observed := layout is None and len(frame_shape) == 3:
-        layout = action_layouts.observed_layout(planes.width, num_actions, moves)
-    return layout and _Reading(
-        planes, handover, layout, action_layouts.hit_rate(layout, moves), is_observed
+    return layout and _Reading(planes, handover, layout, action_layouts.hit_rate(layout, moves))
+
+
+def _observed(planes: Planes, handover: Mirror, games: Games) -> _Reading | None:
+    """Returns the reading whose action layout follows from the effects of the moves."""
+    num_actions = games.legal.shape[1]
+    found = (
+        observed_layout(x, num_actions, mirror) for x, mirror in _changes(planes, handover, games)
     )
+    best = max(filter(None, found), key=lambda each: each.explained, default=None)
+    return best and _Reading(planes, handover, best.layout, best.hit_rate, best)
+
+
+def _changes(
+    planes: Planes, handover: Mirror, games: Games
+) -> Iterator[tuple[Changes, IndexArray]]:
+    """Yields what the moves changed, with player 1's squares as they are and then mirrored."""
+    boards = planes.read(games.frames)
+    moves = games.continued
+    identity = Mirror(*(np.arange(len(each)) for each in handover))
+    mirror = find_opposite(planes, boards, games) if handover.is_identity else handover
+    view = identity._replace(planes=mirror.planes) if handover.is_identity else identity
+    is_second = games.players[moves, None, None] == 1
+    both = boards[moves], _results(boards, handover, games)
+    is_mirrored = (mirror.squares != identity.squares).any()
+    for squares in [identity.squares, mirror.squares][: 1 + is_mirrored]:
+        own = view._replace(squares=squares)
+        before, after = (np.where(is_second, own.apply(each), each) for each in both)
+        yield Changes.of(planes, mirror, before, after, games.actions[moves]), squares
 
 
 def _results(boards: FloatArray, handover: Mirror, games: Games) -> FloatArray:
@@ -227,8 +300,7 @@ def _moves(boards: FloatArray, handover: Mirror, games: Games) -> Moves:
     is_local = (boards != boards[..., :1]).any((0, 2))
     after = _results(boards, handover, games)
     before, after = boards[moves][:, is_local], after[:, is_local]
-    is_empty = (after == np.median(after, (0, 2))[:, None]).all(1)
-    return Moves(games.players[moves], games.actions[moves], (before != after).any(1), is_empty)
+    return Moves(games.players[moves], games.actions[moves], (before != after).any(1))
 
 
 def _changes_regions(
@@ -238,6 +310,8 @@ def _changes_regions(
     squares = np.arange(before.shape[2]).reshape(planes.height, planes.width)
     first = np.concatenate([squares[:-1].ravel(), squares[:, :-1].ravel()])
     second = np.concatenate([squares[1:].ravel(), squares[:, 1:].ravel()])
+    if layout.pieces is not None:  # such moves have no fixed square
+        return False
     played = layout.squares[moves.players, moves.actions, :1]
     is_pair = (before[..., first] == before[..., second]).all(1)
     is_pair &= (first != played) & (second != played)
@@ -272,6 +346,7 @@ def _board(planes: Planes, view: Mirror, handover: Mirror, layout: ActionLayout)
         handover=(handover.planes[:, None] * size + handover.squares).ravel(),
         squares=squares,
         options=options,
+        pieces=layout.pieces,
     )
 
 

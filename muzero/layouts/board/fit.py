@@ -1,5 +1,7 @@
 """The settings of a board that depend on the game and the budget."""
 
+import numpy as np
+
 from muzero.envs.base import EnvSpec
 from muzero.envs.registry import describe_env
 from muzero.envs.task.description import TaskDescription
@@ -63,13 +65,19 @@ def fit_transition(command: Command, task: TaskDescription) -> Command:
     has_counter = board.counter_steps is not None and board.counter_steps[~board.is_binary].any()
     needs = {
         "moves change whole groups of pieces": task.changes_regions,
-        "the game has many kinds of pieces": board.num_planes >= MANY_PLANES,
+        "the game has many kinds of pieces": _num_piece_planes(board) >= MANY_PLANES,
         "the observation has a counter": has_counter,
     }
     if (source := source_config(command.composed)) is not None:
         needs = {"init_from has it": getattr(source.network, "pooled_transition", False)}
     reason = next((reason for reason, applies in needs.items() if applies), None)
     return command.choose({"network.pooled_transition": True}, reason) if reason else command
+
+
+def _num_piece_planes(board: Board) -> int:
+    """Returns the number of planes, without the steps of scores and reserves."""
+    is_number = (board.entries[0] == board.entries[0, :, :1]).all(1)
+    return int(board.num_planes - (is_number & ~np.isnan(board.levels[0]).all(1)).sum())
 
 
 def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Command:

@@ -5,17 +5,19 @@ Shapes: `P` planes, `N` squares in row-major order, `A` actions, `M` squares of 
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
+from math import prod
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
 import numpy.typing as npt
 
 from muzero.envs.base import EnvSpec
-from muzero.envs.interface import saved_layout
+from muzero.envs.interface import saved_interface, saved_layout
 from muzero.envs.symmetry import IndexArray
 from muzero.envs.task.conversion import third_values
+from muzero.envs.task.games import value_scales
 from muzero.layouts.base import Layout, Match, Model
 from muzero.layouts.registry import register_layout
 
@@ -24,10 +26,13 @@ if TYPE_CHECKING:
     from muzero.config.schema import Config
     from muzero.envs.task.description import TaskDescription
     from muzero.envs.task.detection import Sample
-    from muzero.layouts.base import FaultFinder
+    from muzero.envs.task.games import Games
+    from muzero.layouts.base import Diagram, FaultFinder
     from muzero.network.base import MuZeroNetwork, NetworkSpec
     from muzero.network.support import Support
     from muzero.train.resolve.command import Command
+
+_SIZES = ("observation_shape", "num_actions")
 
 
 @register_layout
@@ -41,14 +46,16 @@ class Board(Layout):
 
     name = "board"
     num_players = 2
-    model = Model("BoardNetwork", "resnet", "conv")
+    model = Model("BoardNetwork", "resnet", "conv", reads_parts=True)
     reads_history = True
     declarable = "action_layout"
 
     height: int
     width: int
     entries: IndexArray
-    """`[2, P, N]` for each player to move, the flat index in a frame that each square shows."""
+    """`[2, P, N]` for each player to move, the flat index in a frame that each square shows.
+    The index after the last number stands for padding, which is 0.
+    """
     levels: npt.NDArray[np.float64]
     """`[2, P, L]` values of those entries, padded with NaN. A binary plane with levels marks the
     entries that have one of them. Any other plane shows the entries that have none of them.
@@ -74,6 +81,8 @@ class Board(Layout):
     """Whether the search ignores the predicted reward of a move after which the game continues."""
     counter_steps: npt.NDArray[np.float64] | None = None
     """`[P]` the step of each plane that shows one counter or flag on all squares; 0 for others."""
+    pieces: IndexArray | None = None
+    """`[A]` for an action that is played wherever a piece stands, its plane; -1 for the others."""
 
     @property
     def num_planes(self) -> int:
@@ -143,7 +152,9 @@ class Board(Layout):
             getattr(source.env, x, None) == getattr(config.env, x, None) for x in of_frames
         )
         shapes = [(each.entries.shape, each.squares.shape) for each in (self, theirs)]
-        if not is_same or shapes[0] != shapes[1]:
+        specs = [saved_interface(each.env).get("spec", {}) for each in (source, config)]
+        has_same_sizes = all(specs[0].get(x) == specs[1].get(x) for x in _SIZES)
+        if not is_same or not (shapes[0] == shapes[1] or has_same_sizes):
             return replace(self, counts_passes=theirs.counts_passes)
         return replace(
             theirs,
@@ -183,5 +194,13 @@ class Board(Layout):
         if not has_learned_model:
             return None
         entries = self.entries[0, self.is_binary & np.isnan(self.levels[0]).all(1)].ravel()
-        scale = np.float32(spec.observation_scale)
+        scales = value_scales(spec)
+        entries = entries[entries < (len(scales) if len(scales) > 1 else prod(spec.frame_shape))]
+        scale = scales[entries] if len(scales) > 1 else scales
         return lambda values: third_values(values[:, entries] * scale, entries)
+
+    def diagram(self, games: Games, names: Sequence[str]) -> Diagram:
+        """Returns the board on which a person plays."""
+        from muzero.layouts.board.diagram import BoardDiagram
+
+        return BoardDiagram(self, games, names)

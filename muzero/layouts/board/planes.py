@@ -3,7 +3,7 @@
 Shapes: `T` positions, `F` entries of a flattened frame, `P` planes, `N = H W` squares.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 import numpy as np
@@ -12,12 +12,15 @@ import numpy.typing as npt
 from muzero.envs.base import BoolArray, FloatArray
 from muzero.envs.symmetry import IndexArray, dihedral
 from muzero.envs.task.games import Games
+from muzero.layouts.arrays import MIN_SIDE, Array, aligned, folded
 
-MIN_SIDE, MAX_FLAT_SIDE = 3, 19
+MAX_FLAT_SIDE = 19
 MAX_FLAT_PLANES = 16
 """A flat frame that would have more planes than this is probably not a board of that size."""
 MAX_LEVELS = 16
 """A channel with at most this many values, such as -1, 0 and 1, gets one plane for each."""
+MAX_STEP_PLANES = 24
+"""Scores and reserves get a plane for each step of their values, up to this many in all."""
 LEVEL_STEPS = 2.0**16
 """The network compares values with levels in units of the inverse of this."""
 CLEARLY_LESS = 0.7
@@ -30,15 +33,21 @@ class Planes(NamedTuple):
     height: int
     width: int
     entries: IndexArray
-    """`[P, N]`."""
+    """`[P, N]`. The index `F` stands for padding, which is 0."""
     levels: npt.NDArray[np.float64]
     """`[P, L]`."""
     is_binary: BoolArray
 
+    @property
+    def channels(self) -> IndexArray:
+        """`[P]` a number that the planes with the same entries share: that of the first."""
+        return np.array([(self.entries == each).all(1).argmax() for each in self.entries])
+
     def read(self, frames: FloatArray) -> FloatArray:
         """Maps frames `[T, F]` to `[T, P, N]`."""
-        values = frames[:, self.entries]
-        matches = (values[..., None] == self.levels[:, None]).any(-1)
+        values = np.pad(frames, ((0, 0), (0, 1)))[:, self.entries]
+        levels = np.rint(self.levels * LEVEL_STEPS)
+        matches = (np.rint(values * LEVEL_STEPS)[..., None] == levels[:, None]).any(-1)
         marks = self.is_binary & ~np.isnan(self.levels).all(-1)
         return np.where(marks[:, None], matches, values * ~matches).astype(np.float32)
 
@@ -85,25 +94,59 @@ def arrangements(frame_shape: tuple[int, ...], num_actions: int) -> Iterator[Ind
             yield with_constants(board.reshape(height, width, count).transpose(2, 0, 1), size)
 
 
+def arrangements_of_arrays(arrays: Sequence[Array], size: int) -> Iterator[IndexArray]:
+    """Yields the ways to arrange the `size` numbers of `arrays` as `[channels, H, W]`.
+
+    Without an array of two axes, the longest vector is folded into each board that fits it.
+    """
+    if (boards := aligned(arrays, size + 1)) is not None:
+        yield with_constants(boards, size)
+        return
+    vector = max((each.entries.ravel() for each in arrays), key=len)
+    sides = range(MAX_FLAT_SIDE, MIN_SIDE - 1, -1)
+    shapes = [(side, side) for side in sides]
+    shapes += [
+        (h, w) for h in sides for w in sides if 0 < abs(h - w) <= 2 and len(vector) % (h * w) == 0
+    ]
+    for boards in folded(vector, shapes):
+        if len(boards) + len(vector) - boards.size <= MAX_FLAT_PLANES:
+            yield with_constants(boards, size)
+
+
 def with_constants(channels: IndexArray, size: int) -> IndexArray:
     """Adds a constant channel for each index below `size` that `channels` `[C, H, W]` lack."""
     rest = np.setdiff1d(np.arange(size), channels)[:, None, None]
     return np.concatenate([channels, np.broadcast_to(rest, (len(rest), *channels.shape[1:]))])
 
 
-def split_levels(channels: IndexArray, frames: FloatArray) -> Planes:
-    """Returns the planes of `channels` `[C, H, W]`, given their values in frames `[T, F]`."""
+def split_levels(channels: IndexArray, frames: FloatArray, arrays: Sequence[Array] = ()) -> Planes:
+    """Returns the planes of `channels` `[C, H, W]`, given their values in frames `[T, F]`.
+
+    Args:
+        arrays: The parts of a Gymnasium observation, whose spaces bound their values.
+    """
+    flat = channels.reshape(len(channels), -1)
+    codes = [next((x.codes for x in arrays if each[0] in x.entries), None) for each in flat]
+    is_number = (flat == flat[:, :1]).all(1)
+    num_steps = sum(
+        len(each) - 1 for each, own in zip(codes, is_number, strict=True) if each and own
+    )
+    padded = np.pad(frames, ((0, 0), (0, 1)))
     planes: list[tuple[IndexArray, list[float], bool]] = []
-    for entries in channels.reshape(len(channels), -1):
-        seen = frames[:, entries]
+    for entries, allowed, is_one in zip(flat, codes, is_number, strict=True):
+        seen = padded[:, entries]
         values = np.unique(seen).tolist()
         is_binary = set(values) <= {0.0, 1.0}
         would_merge = len({round(value * LEVEL_STEPS) for value in values}) < len(values)
-        if is_binary or would_merge or len(values) > MAX_LEVELS or (seen == seen[:, :1]).all():
+        if is_one and allowed and len(allowed) > 2 and num_steps <= MAX_STEP_PLANES:
+            # Steps can be predicted exactly, and swapped with those of the other player.
+            planes += [(entries, list(allowed[step:]), True) for step in range(1, len(allowed))]
+        elif is_binary or would_merge or len(values) > MAX_LEVELS or (seen == seen[:, :1]).all():
             planes.append((entries, [], is_binary))
         else:
-            planes += [(entries, [value], True) for value in values]
-            planes.append((entries, values, False))  # for values that no random game showed
+            planes += [(entries, [value], True) for value in values if value or not arrays]
+            if len(values) != len(allowed or ()):  # for values that no random game showed
+                planes.append((entries, values, False))
     all_entries, all_levels, are_binary = zip(*planes, strict=True)
     size = max(map(len, all_levels))
     levels = np.array([each + [np.nan] * (size - len(each)) for each in all_levels], np.float64)
@@ -167,13 +210,29 @@ def _closest(planes: Planes, first: FloatArray, second: FloatArray) -> Mirror:
             continue
         other = second[..., squares].transpose(1, 0, 2).reshape(flat.shape)
         distances = (flat**2).sum(1)[:, None] + (other**2).sum(1) - 2.0 * flat @ other.T
-        pairs = _paired(np.maximum(distances, 0.0), can_swap)
+        pairs = _with_unseen_steps(planes, _paired(np.maximum(distances, 0.0), can_swap))
         distance = distances[np.arange(len(pairs)), pairs][planes.is_binary].sum()
         mirrors.append((distance, Mirror(pairs, squares)))
     (plain_distance, plain), (least, best) = mirrors[0], min(mirrors, key=lambda each: each[0])
     # If the planes pair up anyway, a reflection that gains little only fits the noise.
     factor = CLEARLY_LESS**3 if (best.planes == plain.planes).all() else CLEARLY_LESS
     return best if least < factor * plain_distance else plain
+
+
+def _with_unseen_steps(planes: Planes, pairs: IndexArray) -> IndexArray:
+    """Swaps all equal levels of two numbers, such as the scores, if it swaps any of them."""
+    channels = planes.channels
+    is_number = (planes.entries == planes.entries[:, :1]).all(1)
+    levels = np.nan_to_num(planes.levels, nan=np.inf)
+    pairs = pairs.copy()
+    for plane in np.flatnonzero(is_number & (channels != channels[pairs])):
+        first = np.flatnonzero(channels == channels[plane])
+        second = np.flatnonzero(channels == channels[pairs[plane]])
+        is_closed = np.isin(pairs[np.append(first, second)], np.append(first, second)).all()
+        if is_closed and np.array_equal(levels[first], levels[second]):
+            pairs[first] = second
+            pairs[second] = first
+    return pairs
 
 
 def _paired(distances: FloatArray, can_swap: BoolArray) -> IndexArray:

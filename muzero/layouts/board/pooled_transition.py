@@ -39,8 +39,6 @@ class PooledTransition(WindowTransition):
     - A counter, which fills a whole plane, stays, steps up or down, or returns to 0.
     """
 
-    all_squares: Tensor
-    """`[2, A, M]`."""
     counter_steps: Tensor
     """`[P]`; see `Board`."""
 
@@ -51,7 +49,6 @@ class PooledTransition(WindowTransition):
         steps = np.zeros(board.num_planes) if board.counter_steps is None else board.counter_steps
         self._has_counters = bool(steps.any())
         self._parts = SQUARE_SIZE, 1, NUM_COUNTER_CHANGES * board.num_planes * self._has_counters
-        self.register_buffer("all_squares", torch.tensor(board.squares), persistent=False)
         self.register_buffer("counter_steps", torch.tensor(steps).float(), persistent=False)
 
         num_inputs = num_planes + 1 + MESSAGE_SIZE
@@ -69,13 +66,13 @@ class PooledTransition(WindowTransition):
         """Plays the actions `[B]` of the players `[B]`. Counters keep their present values."""
         assert player is not None
         planes = position[..., : len(self.is_binary)]
-        squares = self.all_squares[player, action]
+        squares = self.squares(position, player, action)
         padded = F.pad(position, (0, 0, 0, 1))
         moved = gather_squares(padded, squares[:, :1])
         marks = torch.zeros_like(padded[..., 0]).scatter(1, squares, 1.0)[:, :-1, None]
 
         # What each square, its region and the whole board know of the move
-        hidden, messages = self.read_window(self.project(position), player, action)
+        hidden, messages = self.read_window(self.project(position), squares[:, 0], player, action)
         inputs = torch.cat((position, marks, MESSAGE_GAIN * messages.to(position.dtype)), 2)
         local = (to_squares(self.local(to_image(inputs, self._board))) + self.location).relu()
         region = self.regions(planes, local).tanh()

@@ -10,6 +10,7 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.layouts.board.layout import Board
+from muzero.layouts.board.view import ActionSquares
 from muzero.network.changes.categorical import Change
 from muzero.network.layers import zero_init
 from muzero.network.transition import Outcome
@@ -37,7 +38,6 @@ class WindowTransition(nn.Module):
        learned weights. Moves that shift or rotate a part of the board need this.
     """
 
-    squares: Tensor
     options: Tensor
     window: Tensor
     """`[N + 1, V]` the squares around each square."""
@@ -52,7 +52,8 @@ class WindowTransition(nn.Module):
         num_options = int(board.options.max()) + 1
         window, places = _windows(board.height, board.width)
         tables = {"window": window, "places": places, "is_binary": board.is_binary}
-        tables |= {"squares": board.squares[..., 0], "options": board.options}
+        tables["options"] = board.options
+        self.squares = ActionSquares(board)
         for name, table in tables.items():
             self.register_buffer(name, torch.tensor(table), persistent=False)
         self.read = nn.Linear(window.shape[1] * num_features, HIDDEN_SIZE)
@@ -68,10 +69,14 @@ class WindowTransition(nn.Module):
             self.mixing = nn.Parameter(stays.repeat(num_options, 1, 1))
 
     def read_window(
-        self, features: Tensor, player: Tensor, action: Tensor, summary: Tensor | None = None
+        self,
+        features: Tensor,
+        square: Tensor,
+        player: Tensor,
+        action: Tensor,
+        summary: Tensor | None = None,
     ) -> tuple[Tensor, Tensor]:
         """Returns the MLP's hidden units and its messages `[B, N, MESSAGE_SIZE]`."""
-        square = self.squares[player, action]
         seen = gather_squares(F.pad(features, (0, 0, 0, 1)), self.window[square])
         scale, shift = self.option(2 * self.options[player, action] + player).chunk(2, 1)
         x = self.read(seen.flatten(1)) + self.square(square)
@@ -130,7 +135,8 @@ class ChangeTransition(WindowTransition):
         summary = None
         if self.summary is not None:
             summary = self.summary[1](GAIN * self.summary[0](position).amax(1))
-        hidden, messages = self.read_window(position, player, action, summary)
+        square = self.squares(position, player, action)[:, 0]
+        hidden, messages = self.read_window(position, square, player, action, summary)
         shared, turn = self.broadcast(hidden).split((SQUARE_SIZE, 1), 1)
         own = self.receive(torch.cat((position.to(messages.dtype), messages), 2)) + shared[:, None]
         change = self.change(own.relu_())

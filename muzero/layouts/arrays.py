@@ -1,0 +1,103 @@
+"""Finds the arrays in the frame of a Gymnasium environment, and arranges them as planes.
+
+Shapes: `V` numbers in a frame, `C` channels, `H, W` rows and columns.
+"""
+
+from collections.abc import Iterator, Sequence
+from math import prod
+from typing import Any, NamedTuple
+
+import numpy as np
+
+from muzero.config.environments import GymConfig
+from muzero.envs.symmetry import IndexArray
+
+MIN_SIDE = 3
+MAX_VALUES = 16
+"""An integer with more possible values is a quantity instead of a code."""
+
+
+class Array(NamedTuple):
+    """One part of an observation."""
+
+    entries: IndexArray
+    """Its indices among the numbers of a frame: `[C, H, W]`, or `[n]` if it has no two axes."""
+    codes: tuple[float, ...] | None
+    """The values that its space allows, as a frame shows them; None if they are many."""
+
+
+def arrays_of(config: GymConfig) -> list[Array]:
+    """Returns the parts of an observation, without the player to move."""
+    from muzero.envs.gym.adapter import make_row  # other environments need no Gymnasium
+
+    with make_row(config) as row:
+        converters = row.frames.converters
+    arrays = []
+    start = 0
+    for converter in converters:
+        low, high = (each.ravel() * converter.observation_scale for each in converter.bounds)
+        first = start
+        for _, space in converter.leaves:
+            entries = start + _indices(space, converter.shape if converter.box_shape else None)
+            own = entries.ravel() - first
+            count = _num_codes(space) if converter.normalizer is None else None
+            codes = count and tuple(np.linspace(low[own].min(), high[own].max(), count).tolist())
+            arrays.append(Array(entries, codes or None))
+            start += entries.size
+    return arrays
+
+
+def _indices(space: Any, frame_shape: tuple[int, ...] | None) -> IndexArray:
+    """Numbers the values of a space in their stored order, with any channels first."""
+    from gymnasium import spaces
+
+    indices = np.arange(spaces.flatdim(space))
+    shape = frame_shape or space.shape
+    if isinstance(space, spaces.MultiDiscrete):  # each entry is stored as a one-hot group
+        shape = (*shape, -1) if len(shape) == 2 and np.ptp(space.nvec) == 0 else ()
+        return indices.reshape(shape).transpose(2, 0, 1) if shape else indices
+    if len(shape) == 3 and frame_shape is None and shape[2] < min(shape[:2]):
+        return indices.reshape(shape).transpose(2, 0, 1)
+    return indices.reshape(-1, *shape[-2:]) if len(shape) > 1 and min(shape[-2:]) > 1 else indices
+
+
+def _num_codes(space: Any) -> int | None:
+    from gymnasium import spaces
+
+    if not isinstance(space, spaces.Box):
+        return 2
+    if space.dtype.kind == "f":
+        return None
+    is_uniform = (space.low == space.low.flat[0]).all() and (space.high == space.high.flat[0]).all()
+    count = int(space.high.flat[0]) - int(space.low.flat[0]) + 1
+    return count if is_uniform and count <= MAX_VALUES else None
+
+
+def aligned(arrays: Sequence[Array], padding: int) -> IndexArray | None:
+    """Returns the indices `[C, H, W]` of the largest board and those of nearly its size, or None.
+
+    Arrays of edges or walls have one row or column less. They are filled up with `padding`.
+    """
+    boards = [each.entries for each in arrays if each.entries.ndim == 3]
+    if not boards:
+        return None
+    largest = np.array(max((each.shape[1:] for each in boards), key=prod))
+    boards = [each for each in boards if np.abs(each.shape[1:] - largest).max() <= 1]
+    height, width = np.max([each.shape[1:] for each in boards], 0)
+    if min(height, width) < MIN_SIDE:
+        return None
+    margins = [((0, 0), (0, height - each.shape[1]), (0, width - each.shape[2])) for each in boards]
+    pairs = zip(boards, margins, strict=True)
+    return np.concatenate([np.pad(x, margin, constant_values=padding) for x, margin in pairs])
+
+
+def folded(vector: IndexArray, sides: Sequence[tuple[int, int]]) -> Iterator[IndexArray]:
+    """Yields indices `[C, H, W]` for each way in which a vector can begin or end with boards."""
+    for height, width in sides:
+        count, rest = divmod(len(vector), height * width)
+        if count == 0 or 2 * rest > height * width:
+            continue
+        for board in [vector[: len(vector) - rest], vector[rest:]][: 1 + bool(rest)]:
+            yield board.reshape(count, height, width)
+            if count > 1:
+                yield board.reshape(height, width, count).transpose(2, 0, 1)
