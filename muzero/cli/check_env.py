@@ -3,8 +3,12 @@
 import sys
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from muzero.cli.command import fail, reporting_errors
+
+if TYPE_CHECKING:
+    from muzero.config.environments import EnvConfig
 
 
 def main(arguments: Sequence[str] | None = None) -> None:
@@ -16,7 +20,7 @@ def main(arguments: Sequence[str] | None = None) -> None:
             "Play random games of an environment and report what is wrong with it. Settings are "
             "those of muzero-train:\n"
             "  muzero-check-env env=open_spiel env.game=hex env.parameters.board_size=5\n"
-            "  muzero-check-env env=gym env.id=my_games:MyGame-v0 env.num_players=2"
+            "  muzero-check-env env=gym env.id=my_games:MyGame-v0"
         )
         return
     with reporting_errors():
@@ -28,7 +32,8 @@ def _check(settings: Sequence[str]) -> None:
     from muzero.config.discount import fit_discount
     from muzero.envs.check import check_env, copy_problem, observation_warnings
     from muzero.envs.from_settings import compose_env
-    from muzero.envs.registry import describe_env, make_env, make_spec
+    from muzero.envs.interface import DERIVED, with_interface
+    from muzero.envs.registry import describe_env, make_env, make_spec, why_no_matches
     from muzero.envs.task.probe import Probe
 
     config, reason = compose_env(settings)
@@ -59,8 +64,23 @@ def _check(settings: Sequence[str]) -> None:
     lines = task.lines()[:1] if env.kind == "atari" else task.lines()  # only its layout is probed
     print(f"{spec.name} has {spec.num_players} player(s), and:", *lines, sep="\n  ")
     warnings = observation_warnings(env)
+    if env.kind == "gym" and why_no_matches(env, spec) is None:
+        warnings += _show_game(with_interface(env, **{DERIVED: task.entry()}))
     if reason:
         warnings.append(f"{reason}, which needs env.seats=true")
     for warning in warnings:
         print(f"- WARNING: {warning}")
     print(f"{len(warnings)} warning(s); training is possible" if warnings else "no problem found")
+
+
+def _show_game(env: "EnvConfig") -> list[str]:
+    """Prints a position of a two-player game as the trainer reads it, and returns its warnings."""
+    from muzero.envs.gym.check_game import game_warnings, random_games, reading
+    from muzero.envs.gym.game import GymGame
+    from muzero.envs.registry import make_game
+
+    game = make_game(env)
+    assert isinstance(game, GymGame)
+    ends = random_games(game)
+    print(reading(game, ends[0]))
+    return game_warnings(game, ends)

@@ -37,7 +37,9 @@ class InspectArguments:
     index: int = 0
     """`game`: index of the game in its file."""
     moves: list[int] = field(default_factory=list)
-    """`tree`: actions from the initial position, including chance; pending chance is sampled."""
+    """`tree`: actions from the initial position, including chance; pending chance is sampled. For
+    a Gymnasium game, the first is the seed of `reset`.
+    """
     step: int | None = None
     """`tree`, `model`: learner step of the checkpoint; null uses the newest."""
     simulations: int | None = None
@@ -231,17 +233,11 @@ def _print_records(run_dir: Path, notation: str, records: "list[GameRecord]") ->
 
 
 def _initial_state(run_dir: Path) -> Any:
-    from muzero.config.environments import OpenSpielConfig
     from muzero.config.store import load_config
+    from muzero.envs.registry import make_game
 
-    config = load_config(run_dir).env
-    if not isinstance(config, OpenSpielConfig):
-        raise ValueError(
-            f"{run_dir} has env.kind={config.kind}; only OpenSpiel games can be replayed"
-        )
-    from muzero.envs.open_spiel.batched import load_game
-
-    return load_game(config).new_initial_state()
+    config = load_config(run_dir)
+    return make_game(config.evaluation.environment(config.env)).new_initial_state()
 
 
 def _tree(run_dir: Path, arguments: InspectArguments) -> None:
@@ -265,7 +261,7 @@ def _tree(run_dir: Path, arguments: InspectArguments) -> None:
         if action not in legal:
             raise ValueError(
                 f"moves: action {action} (number {number}) is not legal; the legal actions are "
-                f"{legal}"
+                f"{legal[:100]}{' and more' * (len(legal) > 100)}"
             )
         state.apply_action(action)
     sample_chance(state, np.random.default_rng(0))

@@ -25,12 +25,12 @@ class PlayArguments:
     run: str = REQUIRED
     """Run directory, `latest`, or a bundled agent such as `builtin:connect_four`.
 
-    You play board games and watch other environments.
+    You play two-player games and watch other environments.
     """
     web: bool = False
     """Start the web UI instead of playing in the terminal.
 
-    Environments other than board games always use the web UI.
+    Watching a Gymnasium environment or Atari always uses the web UI.
     """
     gtp: bool = False
     """Act as a GTP engine on standard input and output, for Go, Othello and Hex programs."""
@@ -113,7 +113,7 @@ def play_with_search(
 ) -> None:
     """Plays against an agent that searches, or watches it."""
     from muzero.config.schema import OpenSpielConfig
-    from muzero.play.analyst import Analyst, RunCheckpoints
+    from muzero.play.analyst import Analyst, RunCheckpoints, is_playable
     from muzero.play.episode import Episode
     from muzero.play.errors import RequestError
     from muzero.play.session import Session
@@ -138,7 +138,9 @@ def play_with_search(
     seed = arguments.chance_seed
     session: Session | Episode
     try:
-        if isinstance(config.env, OpenSpielConfig):
+        # An episode shows the environment's own pictures.
+        is_watched = arguments.side == "watch" and not isinstance(config.env, OpenSpielConfig)
+        if is_playable(builder) and not is_watched:
             session = Session(
                 analyst,
                 config.env,

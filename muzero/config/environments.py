@@ -106,7 +106,7 @@ class GymConfig(EnvConfig):
     instead, which is automatic if it has no single environment.
     """
     num_players: int = limited(1, Range(1, 2))
-    """1, or 2 for a custom zero-sum game that reports `to_play` in its `info`."""
+    """1, or 2 for a zero-sum game. A new run sets 2 if `info["to_play"]` becomes 1."""
     turn_order: str = one_of("auto", "alternating", "repeated", default="auto")
     """`alternating` or `repeated` for two players; `auto` detects it from random games."""
     return_bounds: list[float] | None = limited(None, FINITE)

@@ -6,7 +6,7 @@ sections, and those that have several kinds, are in separate modules.
 """
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any
 
 from muzero.config.data import DataConfig
@@ -260,8 +260,8 @@ class EvaluationConfig:
     that a run with a time limit has at most 50. null postpones none.
     """
     elo: bool = False
-    """In a two-player OpenSpiel game: also [rate](evaluation.md#elo) the weights
-    against earlier ones, and choose the best checkpoint by that rating.
+    """In a two-player game: also [rate](evaluation.md#elo) the weights against
+    earlier ones, and choose the best checkpoint by that rating.
     """
     games: int = limited(100, AT_LEAST_0)
     """Games per opponent, or episodes of a single-agent environment. 0 disables evaluation,
@@ -278,7 +278,7 @@ class EvaluationConfig:
     """Opponents of two-player games: `random`, `rollout:<simulations>`, `alphabeta:<depth>`,
     `perfect` (small games; connect four with the extra `solver`), a GTP engine for Go, Othello or
     Hex (`gtp:<command>`), a chess engine (`uci:<command>`), GNU Backgammon (`gnubg` or
-    `gnubg:<plies>`), or a run directory.
+    `gnubg:<plies>`), a function (`python:<module>:<function>`), or a run directory.
     """
     engine_timeout_seconds: float = limited(60.0, POSITIVE)
     """Seconds to wait for each response of an external engine before the evaluation fails."""
@@ -305,6 +305,12 @@ class EvaluationConfig:
     """Arguments that replace those of `env.kwargs` in evaluation, such as
     [a set of test levels](evaluation.md#other-levels).
     """
+
+    def environment(self, trained: EnvConfig) -> EnvConfig:
+        """Returns the settings of the training environment with `env_kwargs`."""
+        if not (self.env_kwargs and isinstance(trained, GymConfig)):
+            return trained
+        return replace(trained, kwargs=trained.kwargs | self.env_kwargs)
 
     def noise_for(self, num_players: int) -> float:
         """Returns the effective `noise` for a game with this many players."""

@@ -1,13 +1,14 @@
 """Creates environments from their settings, importing only the adapter that is needed."""
 
 import importlib
-from contextlib import closing
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, overload
 
 from muzero.config.checks.single import field_problems
 from muzero.config.environments import AtariConfig, EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.base import BatchedEnv, EnvSpec
+from muzero.envs.display import Reader
+from muzero.envs.game import Game, GameFrames
 from muzero.envs.interface import (
     INHERITED,
     AnyConfig,
@@ -109,13 +110,11 @@ def has_two_players(env: EnvConfig) -> bool:
     """Decides without the checks of `describe_env`, which a single-player run would repeat."""
     if not isinstance(env, GymConfig):
         return isinstance(env, OpenSpielConfig) and make_spec(env).num_players == 2
-    if env.num_players == 2 or (env.factory is None and ":" not in env.id):
-        return env.num_players == 2
-    from muzero.envs.gym.creation import make_gym  # other environments need no Gymnasium
-    from muzero.envs.gym.pettingzoo import AECAdapter
+    if env.num_players == 2:
+        return True
+    from muzero.envs.gym.players import shows_two_players  # other environments need no Gymnasium
 
-    with closing(make_gym(env)) as made:
-        return isinstance(made.unwrapped, AECAdapter)
+    return shows_two_players(env)
 
 
 def describe_env(config: AnyConfig) -> AnyConfig:
@@ -134,6 +133,65 @@ def describe_env(config: AnyConfig) -> AnyConfig:
     if inherited:
         config = with_interface(config, **inherited, **{INHERITED: inherited})
     return with_interface(config, spec=describe_spec(config, _tracked_spec(config, module)))
+
+
+def why_no_matches(config: EnvConfig, spec: EnvSpec) -> str | None:
+    """Returns a clause that says why `make_game` cannot serve matches, or None if it can."""
+    if config.seats:
+        return "it is played with env.seats=true"
+    if spec.num_players != 2:
+        return "it has one player"
+    if spec.is_batched:
+        return "it is a batched simulator"
+    return "its actions are vectors" if spec.actions.is_row else None
+
+
+def make_game(config: EnvConfig) -> Game:
+    """Returns an OpenSpiel game, or a two-player game of Gymnasium or PettingZoo.
+
+    Raises:
+        ValueError: The environment cannot be created, or is no such game.
+    """
+    if isinstance(config, OpenSpielConfig):
+        from muzero.envs.open_spiel.loading import load_game
+
+        game: Game = load_game(config)
+        return game
+    from muzero.envs.gym.game import GymGame
+
+    return GymGame(*_gym_game(config))
+
+
+def make_game_frames(config: EnvConfig) -> GameFrames:
+    """Returns the converter from positions of `make_game` to the frames of this config."""
+    if isinstance(config, OpenSpielConfig):
+        from muzero.envs.open_spiel.frames import OpenSpielFrames
+
+        return OpenSpielFrames(make_game(config), config)
+    from muzero.envs.gym.game import GymFrames
+
+    return GymFrames(*_gym_game(config))
+
+
+def make_reader(game: Game) -> Reader:
+    """Returns what prepares the positions of a result of `make_game` for display."""
+    from muzero.envs.gym.game import GymGame
+
+    if isinstance(game, GymGame):
+        from muzero.envs.gym.display import GymReader
+
+        return GymReader(game)
+    from muzero.envs.open_spiel.games.display import BoardReader
+
+    return BoardReader(game)
+
+
+def _gym_game(config: EnvConfig) -> tuple[GymConfig, EnvSpec]:
+    spec = make_spec(config)
+    if reason := why_no_matches(config, spec):
+        raise ValueError(f"{spec.name} cannot be played against an opponent, because {reason}")
+    assert isinstance(config, GymConfig)
+    return config, spec
 
 
 @overload

@@ -14,6 +14,7 @@ import numpy.typing as npt
 
 from muzero.config.environments import AtariConfig, EnvConfig, GymConfig
 from muzero.envs.base import BoolArray, EnvSpec, TimeStep
+from muzero.envs.display import format_action
 from muzero.envs.states import State
 from muzero.envs.whole_games import whole_games
 from muzero.layouts.registry import tracked_layout
@@ -21,6 +22,7 @@ from muzero.layouts.registry import tracked_layout
 Image = npt.NDArray[np.uint8]
 ATARI_FRAMES_PER_SECOND = 60
 
+_LARGEST_GRID = 32
 _cannot_draw: dict[str, str] = {}
 """Environments whose first render failed in this process, with the error message.
 
@@ -81,6 +83,7 @@ class GymStage:
         """Raises ValueError if the environment cannot be created."""
         from muzero.envs.gym.adapter import make_row  # needs gymnasium
 
+        self._spec = spec
         self._env = make_row(config)
         metadata = self._env.unwrapped.metadata
         known = metadata.get("render_modes") or []
@@ -105,7 +108,7 @@ class GymStage:
         count = 0 if self._env.actions.form.is_row else self._env.num_actions
         own = map(self._env.actions.to_env, range(count))  # the trainer's actions start at 0
         self.actions = (
-            list(names()) if names and count else [f"action {_format_action(each)}" for each in own]
+            list(names()) if names and count else [f"action {format_action(each)}" for each in own]
         )
 
     def reset(self, seed: int) -> Scene:
@@ -119,7 +122,7 @@ class GymStage:
         return (
             self.actions[action]
             if self.actions
-            else _format_action(self._env.actions.to_env(action))
+            else format_action(self._env.actions.to_env(action))
         )
 
     def step(self, action: Any, *, draws: bool = True) -> Scene:
@@ -170,6 +173,12 @@ class GymStage:
                 self._has_drawn = True
                 return shown if isinstance(shown, str) else as_image(np.asarray(shown))
         layout = self._env.frames.layout
+        found = self._spec.state_layout
+        is_screen = frame.ndim == 3 and min(frame.shape[1:]) > _LARGEST_GRID
+        if found is not None and found.has_binary_states and not is_screen:
+            drawn = found.draw(found.states(frame[None], layout)[0].astype(np.float32))
+            if drawn is not None:
+                return drawn
         if layout is not None and layout.is_packed:  # show its first image
             frame = next(part for part in layout.unpack(frame).values() if part.ndim == 3)
         if frame.dtype == np.uint8 and frame.ndim == 3 and frame.shape[0] >= 3:
@@ -323,15 +332,6 @@ class TrackedStage:
         frame = self._tracker.track(scene.frame, action)
         picture = self._layout.annotate(scene.frame, frame) if draws else ""
         return replace(scene, frame=frame, picture=picture)
-
-
-def _format_action(action: Any) -> str:
-    """Formats an environment's action compactly for a caption."""
-    if isinstance(action, dict):
-        return ", ".join(f"{name} {_format_action(part)}" for name, part in action.items())
-    if isinstance(action, tuple):
-        return ", ".join(map(_format_action, action))
-    return " ".join(f"{number:.3g}" for number in np.ravel(action).tolist())
 
 
 def make_stage(config: EnvConfig, spec: EnvSpec) -> Stage:

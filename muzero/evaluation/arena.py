@@ -1,4 +1,4 @@
-"""Matches between two players of an OpenSpiel game, with all games played as one batch.
+"""Matches between two players, with all games played as one batch.
 
 Games come in pairs that share a random opening, with the seats swapped. Openings are not repeated
 while unused ones are available. Given the players, a game is fully determined by its `Setup`, so
@@ -15,8 +15,9 @@ from pathlib import Path
 from typing import Any
 
 import numpy as np
-import pyspiel
 
+from muzero.envs.game import Game, GameState
+from muzero.envs.gym.game import GymGame, GymPosition
 from muzero.envs.open_spiel.games.go_scoring import ends_by_repetition
 from muzero.envs.open_spiel.loading import sample_chance
 from muzero.envs.open_spiel.returns import returns_of
@@ -52,7 +53,7 @@ class GameRecord:
     actions: tuple[int, ...]
     """All actions from the initial position, including the opening and chance outcomes."""
     score: float
-    """Return of the match's first player minus that of the second; 0 if truncated."""
+    """Return of the match's first player minus that of the second; 0 at `max_moves`."""
     cut: bool = False
     """Whether the game was truncated at the move limit."""
     resigned: bool = False
@@ -61,10 +62,15 @@ class GameRecord:
     """Whether removing dead stones changed the result from that of the final position."""
     repeated: bool = False
     """Whether a repeated position ended this game of Go, which was then scored by area."""
+    fingerprint: str = ""
+    """Identifies a Gymnasium game, whose first action is a seed that may make no difference."""
 
     def to_json(self) -> dict[str, Any]:
         """Convert the record to JSON types, for `from_json`."""
-        return asdict(self)
+        fields = asdict(self)
+        if not self.fingerprint:
+            del fields["fingerprint"]
+        return fields
 
     @classmethod
     def from_json(cls, fields: dict[str, Any]) -> "GameRecord":
@@ -83,6 +89,7 @@ class GameRecord:
                 resigned=bool(fields.get("resigned", False)),
                 adjudicated=bool(fields.get("adjudicated", False)),
                 repeated=bool(fields.get("repeated", False)),
+                fingerprint=str(fields.get("fingerprint", "")),
             )
         except (KeyError, TypeError) as error:
             raise ValueError(f"invalid game record: {fields!r}") from error
@@ -140,9 +147,8 @@ class MatchResult:
 
     def distinct(self) -> list[GameRecord]:
         """Return the games without duplicates (same moves and same seats)."""
-        return first_of_each(
-            self.records, [(record.setup.first_seat, record.actions) for record in self.records]
-        )
+        keys = [(x.setup.first_seat, x.fingerprint or x.actions) for x in self.records]
+        return first_of_each(self.records, keys)
 
     def summary(self) -> dict[str, Any]:
         """Return counts, rates and confidence intervals, overall and per seat, as JSON types.
@@ -162,7 +168,7 @@ class MatchResult:
 
 
 def draw_setups(
-    game: pyspiel.Game,
+    game: Game,
     *,
     games: int,
     max_opening_moves: int,
@@ -179,6 +185,8 @@ def draw_setups(
     With an odd number of games, the last one has no counterpart. Increasing `games` never changes
     the earlier setups.
     """
+    if not can_replay(game):  # chance then makes the games differ
+        max_opening_moves = 0
     taken: set[str] = set()
     setups: list[Setup] = []
     for pair in range((games + 1) // 2):
@@ -193,17 +201,23 @@ def draw_setups(
     return setups[:games]
 
 
+def can_replay(game: Game) -> bool:
+    """Return whether the actions of a record lead to the same positions again."""
+    return not isinstance(game, GymGame) or game.is_reproducible
+
+
 def _draw_pair(
-    game: pyspiel.Game,
+    game: Game,
     max_moves: int,
     rng: np.random.Generator,
     taken: set[str],
     solution: ExactValues | None,
-) -> tuple[pyspiel.State, pyspiel.State]:
+) -> tuple[GameState, GameState]:
     """Return openings for the first player in seat 0 and in seat 1, the same one if possible."""
 
-    def draw(seats: tuple[int, ...], fresh: bool) -> pyspiel.State | None:
-        for _ in range(_MAX_TRIES):
+    def draw(seats: tuple[int, ...], fresh: bool) -> GameState | None:
+        # Each try resets an environment, and without moves there may be only one opening.
+        for _ in range(_MAX_TRIES if max_moves or not isinstance(game, GymGame) else 2):
             state = _random_opening(game, int(rng.integers(max_moves + 1)), rng)
             if state.is_terminal() or (fresh and position_key(state) in taken):
                 continue
@@ -222,13 +236,13 @@ def _draw_pair(
     return initial, initial
 
 
-def is_lost(solution: ExactValues, state: pyspiel.State, seat: int) -> bool:
+def is_lost(solution: ExactValues, state: GameState, seat: int) -> bool:
     """Return whether the future return of `seat` is negative under optimal play."""
     value = solution.value(state)
     return (value if seat == state.current_player() else -value) < -TOLERANCE
 
 
-def _random_opening(game: pyspiel.Game, num_moves: int, rng: np.random.Generator) -> pyspiel.State:
+def _random_opening(game: Game, num_moves: int, rng: np.random.Generator) -> GameState:
     state = game.new_initial_state()
     sample_chance(state, rng)
     for _ in range(num_moves):
@@ -239,7 +253,7 @@ def _random_opening(game: pyspiel.Game, num_moves: int, rng: np.random.Generator
     return state
 
 
-def opening_state(game: pyspiel.Game, setup: Setup) -> pyspiel.State:
+def opening_state(game: Game, setup: Setup) -> GameState:
     """Return the position at which the players take over."""
     state = game.new_initial_state()
     for action in setup.opening:
@@ -250,7 +264,7 @@ def opening_state(game: pyspiel.Game, setup: Setup) -> pyspiel.State:
 def play_games(
     first: Player,
     second: Player,
-    game: pyspiel.Game,
+    game: Game,
     setups: Sequence[Setup],
     *,
     max_moves: int | None = None,
@@ -274,7 +288,7 @@ def play_games(
 def _play_to_end(
     first: Player,
     second: Player,
-    states: Sequence[pyspiel.State],
+    states: Sequence[GameState],
     setups: Sequence[Setup],
     max_moves: int | None,
 ) -> set[int]:
@@ -305,7 +319,7 @@ def _play_to_end(
     return resigned
 
 
-def _apply(state: pyspiel.State, action: int, seed: int, player: Player) -> None:
+def _apply(state: GameState, action: int, seed: int, player: Player) -> None:
     if action not in state.legal_actions():
         raise ValueError(
             f"{type(player).__name__} chose action {action}, which is not legal at:\n{state}"
@@ -314,19 +328,25 @@ def _apply(state: pyspiel.State, action: int, seed: int, player: Player) -> None
     sample_chance(state, np.random.default_rng([seed, state.move_number(), _CHANCE_STREAM]))
 
 
-def _resignation(state: pyspiel.State, setup: Setup) -> GameRecord:
+def _resignation(state: GameState, setup: Setup) -> GameRecord:
     game = state.get_game()
     win = game.max_utility() - game.min_utility()
     score = -win if state.current_player() == setup.first_seat else win
     return GameRecord(setup=setup, actions=tuple(state.history()), score=score, resigned=True)
 
 
-def _record(state: pyspiel.State, setup: Setup, judges: Sequence[ExternalPlayer]) -> GameRecord:
+def _record(state: GameState, setup: Setup, judges: Sequence[ExternalPlayer]) -> GameRecord:
     actions = tuple(state.history())
     if not state.is_terminal():
         return GameRecord(setup=setup, actions=actions, score=0.0, cut=True)
     returns = returns_of(state)
     score = returns[setup.first_seat] - returns[1 - setup.first_seat]
+    if isinstance(state, GymPosition):
+        is_cut = state.node.is_truncated
+        identity = state.fingerprint()
+        return GameRecord(
+            setup=setup, actions=actions, score=score, cut=is_cut, fingerprint=identity
+        )
     record = GameRecord(
         setup=setup, actions=actions, score=score, repeated=ends_by_repetition(state)
     )

@@ -4,7 +4,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Sequence
 from typing import Protocol
 
-import pyspiel
+from muzero.envs.game import GameState
 
 RESIGN = -2
 """What an `ExternalPlayer` selects to give up a game. OpenSpiel uses -1 for an invalid action."""
@@ -16,7 +16,7 @@ class Player(Protocol):
     num_frames: int
     """Number of recent positions that a move depends on; 1 if only the current one matters."""
 
-    def select(self, states: Sequence[pyspiel.State], seeds: Sequence[int]) -> list[int]:
+    def select(self, states: Sequence[GameState], seeds: Sequence[int]) -> list[int]:
         """Return a legal action for each state. `seeds[i]` is the seed of the game of state `i`."""
         ...
 
@@ -27,11 +27,11 @@ class ExternalPlayer(ABC):
     num_frames: int
 
     @abstractmethod
-    def select(self, states: Sequence[pyspiel.State], seeds: Sequence[int]) -> list[int]:
+    def select(self, states: Sequence[GameState], seeds: Sequence[int]) -> list[int]:
         """Return a legal action or `RESIGN` for each state."""
 
     @abstractmethod
-    def adjudicate(self, state: pyspiel.State, seed: int) -> float | None:
+    def adjudicate(self, state: GameState, seed: int) -> float | None:
         """Return player 0's result in a finished game, or None to accept OpenSpiel's."""
 
     @abstractmethod

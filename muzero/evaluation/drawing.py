@@ -10,7 +10,7 @@ from collections.abc import Sequence
 import numpy as np
 import numpy.typing as npt
 
-from muzero.envs.open_spiel.games.display import Board
+from muzero.envs.display import Board
 
 Image = npt.NDArray[np.uint8]
 FloatArray = npt.NDArray[np.floating]

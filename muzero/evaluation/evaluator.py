@@ -1,15 +1,16 @@
-"""Evaluation on OpenSpiel games: named opponents, matches and comparison with exact values."""
+"""Evaluation of two-player games: named opponents, matches and comparison with exact values."""
 
 from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
-import pyspiel
-
 from muzero.config.schema import EvaluationConfig
+from muzero.envs.game import Game
+from muzero.envs.gym.game import GymGame
 from muzero.envs.open_spiel.games.chess_moves import is_chess
 from muzero.evaluation.arena import (
     MatchResult,
+    can_replay,
     draw_setups,
     is_lost,
     opening_state,
@@ -27,12 +28,13 @@ from muzero.evaluation.gtp.player import GtpPlayer
 from muzero.evaluation.pgn import write_pgn
 from muzero.evaluation.players import (
     AlphaBetaPlayer,
+    FunctionPlayer,
     PerfectPlayer,
     RandomPlayer,
     RolloutPlayer,
 )
 from muzero.evaluation.uci import UciPlayer
-from muzero.host.engine_command import GTP, UCI, is_gnubg
+from muzero.host.engine_command import GTP, PYTHON, UCI, is_gnubg
 from muzero.storage.runs import run_folder
 
 _SETTING = "evaluation.opponents"
@@ -43,7 +45,7 @@ _ENGINE_TIMEOUT = EvaluationConfig().engine_timeout_seconds
 
 def make_opponent(
     name: str,
-    game: pyspiel.Game,
+    game: Game,
     load_run: Callable[[Path], Player] | None = None,
     *,
     engine_timeout: float = _ENGINE_TIMEOUT,
@@ -52,7 +54,8 @@ def make_opponent(
 
     Args:
         name: `random`, `rollout:<simulations>`, `alphabeta:<depth>`, `perfect`, `gtp:<command>`,
-            `uci:<command>`, `gnubg[:<plies>]` or a run, as in `EvaluationConfig.opponents`.
+            `uci:<command>`, `gnubg[:<plies>]`, `python:<module>:<function>` or a run, as in
+            `EvaluationConfig.opponents`.
         game: The game to play.
         load_run: Creates a player from a run directory.
         engine_timeout: Seconds to wait for each response of an external engine.
@@ -64,6 +67,16 @@ def make_opponent(
     kind, _, argument = name.partition(":")
     if name == "random":
         return RandomPlayer()
+    if name.startswith(PYTHON):
+        return FunctionPlayer(name)
+    if isinstance(game, GymGame):
+        if name == "perfect" or name.startswith((UCI, GTP)) or is_gnubg(name):
+            raise ValueError(
+                f"{_SETTING}: {name!r} plays only OpenSpiel's games. For {game}, use random, "
+                "rollout:<simulations>, alphabeta:<depth>, python:<module>:<function> or a run"
+            )
+        if kind == "rollout":
+            game.require_copies(name)
     if name.startswith(UCI):
         return UciPlayer(name, game, engine_timeout)
     if name.startswith(GTP):
@@ -87,14 +100,15 @@ def make_opponent(
         return load_run(folder)
     raise ValueError(
         f"{_SETTING}: {name!r} is none of random, rollout:<simulations>, alphabeta:<depth>, "
-        "perfect, gnubg, gtp:<command>, uci:<command>, or an existing run directory"
+        "perfect, gnubg, gtp:<command>, uci:<command>, python:<module>:<function>, or an existing "
+        "run directory"
     )
 
 
 def evaluate_opponents(
     player: Player,
     rivals: Mapping[str, Player],
-    game: pyspiel.Game,
+    game: Game,
     *,
     games: int,
     max_opening_moves: int,
@@ -132,11 +146,15 @@ def evaluate_opponents(
             only_sound_openings=solution,
         )
         result = MatchResult(play_games(player, opponent, game, setups, max_moves=max_moves))
-        if folder is not None:
+        if folder is not None and can_replay(game):
             write_records(folder / file, result.records)
             if is_chess(game):
                 write_pgn(folder / file, result.records, game, names=("muzero", name))
         report = {"opponent": name, **result.summary()}
+        if isinstance(game, GymGame):
+            report["at_step_limit"] = sum(
+                record.cut and len(record.actions) > game.max_moves for record in result.distinct()
+            )
         if solution is not None:
             report["lost_openings"] = sum(
                 is_lost(solution, opening_state(game, record.setup), record.setup.first_seat)
@@ -151,7 +169,7 @@ def evaluate_opponents(
     return reports
 
 
-def evaluate_exhaustively(player: Player, game: pyspiel.Game) -> dict[str, Any]:
+def evaluate_exhaustively(player: Player, game: Game) -> dict[str, Any]:
     """Check the player's move in every position and against every sequence of replies.
 
     Returns the results as JSON types.

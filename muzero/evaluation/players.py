@@ -1,4 +1,4 @@
-"""Players for OpenSpiel games, which choose moves for many games at once.
+"""Players, which choose moves for many games at once.
 
 Players keep no state between moves, and their randomness depends only on the game's seed and the
 move number. A game is therefore the same whether it is played alone or in a batch, and regardless
@@ -6,19 +6,25 @@ of earlier games.
 """
 
 import functools
+import math
+import reprlib
 from collections import deque
 from collections.abc import Mapping, Sequence
+from copy import deepcopy
 from typing import Any
 
 import numpy as np
 import numpy.typing as npt
 import pyspiel
-from open_spiel.python.algorithms.minimax import alpha_beta_search
 
 from mcts.base import BoolArray, IntArray
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.actions import ActionArray
+from muzero.envs.game import Game, GameFrames, GameState
+from muzero.envs.gym.copies import seeded_globals
+from muzero.envs.gym.game import GymGame, GymPosition
 from muzero.envs.interface import saved_interface, takes_single_frames
+from muzero.envs.named_objects import load_named
 from muzero.envs.open_spiel.frames import OpenSpielFrames
 from muzero.envs.open_spiel.games.chess_moves import is_chess
 from muzero.envs.open_spiel.games.features import Checkers, numbering_of
@@ -27,7 +33,9 @@ from muzero.envs.open_spiel.returns import returns_of
 from muzero.envs.stacking import as_stacks
 from muzero.evaluation.agent import BatchedAgent
 from muzero.evaluation.exact import TOLERANCE, ExactValues, check_kind
-from muzero.evaluation.translator import Positions
+from muzero.evaluation.rollouts import uct_move
+from muzero.evaluation.translator import Positions, action_key
+from muzero.host.engine_command import PYTHON
 
 # The random streams of one game must differ. 0 is unused: SeedSequence ignores trailing zeros.
 _PLAYER_STREAM, _EVALUATOR_STREAM = 1, 2
@@ -40,7 +48,7 @@ class _SamplingPlayer:
 
     num_frames = 1
 
-    def select(self, states: Sequence[pyspiel.State], seeds: Sequence[int]) -> list[int]:
+    def select(self, states: Sequence[GameState], seeds: Sequence[int]) -> list[int]:
         """Returns one action for each state, using that game's seed."""
         chosen = []
         for state, seed in zip(states, seeds, strict=True):
@@ -49,14 +57,14 @@ class _SamplingPlayer:
             chosen.append(actions[int(rng.integers(len(actions)))])
         return chosen
 
-    def _good_moves(self, state: pyspiel.State, seed: int) -> list[int]:
+    def _good_moves(self, state: GameState, seed: int) -> list[int]:
         raise NotImplementedError
 
 
 class RandomPlayer(_SamplingPlayer):
     """Plays a uniformly random legal move."""
 
-    def _good_moves(self, state: pyspiel.State, seed: int) -> list[int]:
+    def _good_moves(self, state: GameState, seed: int) -> list[int]:
         actions: list[int] = state.legal_actions()
         return actions
 
@@ -67,19 +75,24 @@ class PerfectPlayer(_SamplingPlayer):
     def __init__(self, solution: ExactValues) -> None:
         self.solution = solution
 
-    def _good_moves(self, state: pyspiel.State, seed: int) -> list[int]:
+    def _good_moves(self, state: GameState, seed: int) -> list[int]:
         return self.solution.optimal_actions(state)
 
 
 class RolloutPlayer(_SamplingPlayer):
-    """OpenSpiel's UCT with random rollouts and MCTS-Solver, with a new tree for every move."""
+    """UCT with random rollouts and MCTS-Solver, with a new tree for every move."""
 
     def __init__(self, num_simulations: int) -> None:
         if num_simulations < 1:
             raise ValueError(f"rollout:{num_simulations} must have at least 1 simulation")
         self.num_simulations = num_simulations
 
-    def _good_moves(self, state: pyspiel.State, seed: int) -> list[int]:
+    def _good_moves(self, state: GameState, seed: int) -> list[int]:
+        if isinstance(state, GymPosition):
+            own_seed = _move_seed(seed, state, _PLAYER_STREAM)
+            game = state.get_game()
+            count = self.num_simulations
+            return [uct_move(game, state.node, num_simulations=count, c=_UCT_C, seed=own_seed)]
         evaluator = pyspiel.RandomRolloutEvaluator(1, _move_seed(seed, state, _EVALUATOR_STREAM))
         bot = pyspiel.MCTSBot(
             state.get_game(),
@@ -95,52 +108,108 @@ class RolloutPlayer(_SamplingPlayer):
 
 
 class AlphaBetaPlayer(_SamplingPlayer):
-    """OpenSpiel's alpha-beta search to `depth` moves, without an evaluation heuristic.
+    """Alpha-beta search to `depth` moves, without an evaluation heuristic.
 
     Among equally good moves it prefers faster wins and slower losses, then chooses uniformly.
     """
 
-    def __init__(self, game: pyspiel.Game, depth: int) -> None:
+    def __init__(self, game: Game, depth: int) -> None:
         """Raises ValueError unless the game suits alpha-beta search.
 
         It must be two-player, zero-sum and deterministic, with perfect information.
         """
         if depth < 1:
             raise ValueError(f"alphabeta:{depth} must see at least 1 move ahead")
-        check_kind(game, "alphabeta")
+        if isinstance(game, GymGame):
+            game.require_copies(f"alphabeta:{depth}")
+            if game.lookahead.has_chance:
+                raise ValueError(
+                    f"alphabeta needs a game with no chance, so {game} is not supported; use "
+                    "rollout:<simulations>"
+                )
+        else:
+            check_kind(game, "alphabeta")
         self.game, self.depth = game, depth
 
-    def _good_moves(self, state: pyspiel.State, seed: int) -> list[int]:
+    def _good_moves(self, state: GameState, seed: int) -> list[int]:
         """Returns the best actions at full depth, breaking ties at each shallower depth."""
         player, actions = state.current_player(), state.legal_actions()
         for ahead in range(self.depth, 0, -1):
             if len(actions) == 1:
                 break
-            values = [
-                alpha_beta_search(
-                    self.game,
-                    state.child(action),
-                    value_function=lambda reached: returns_of(reached)[player],
-                    maximum_depth=ahead - 1,
-                    maximizing_player_id=player,
-                )[0]
-                for action in actions
-            ]
+            values = [_alpha_beta(state.child(each), ahead - 1, player) for each in actions]
             best = max(values) - TOLERANCE
             actions = [action for action, v in zip(actions, values, strict=True) if v >= best]
         return actions
 
 
+def _alpha_beta(
+    state: GameState, depth: int, player: int, alpha: float = -math.inf, beta: float = math.inf
+) -> float:
+    """Returns the minimax return of `player` after `depth` more moves, clipped to the window."""
+    if depth == 0 or state.is_terminal():
+        return returns_of(state)[player]
+    maximizes = state.current_player() == player
+    for action in state.legal_actions():
+        value = _alpha_beta(state.child(action), depth - 1, player, alpha, beta)
+        if maximizes:
+            alpha = max(alpha, value)
+        else:
+            beta = min(beta, value)
+        if alpha >= beta:
+            break
+    return alpha if maximizes else beta
+
+
+class FunctionPlayer:
+    """Plays the action that the user's function returns.
+
+    The function takes `(observation, info)` of a Gymnasium game, or the state of an OpenSpiel game.
+    The global generators are seeded for each call.
+    """
+
+    num_frames = 1
+
+    def __init__(self, name: str) -> None:
+        """Raises ValueError unless `name` is `python:<module>:<function>`."""
+        self._name = name
+        self._function = load_named(name.removeprefix(PYTHON), "evaluation.opponents")
+        if not callable(self._function):
+            raise ValueError(f"evaluation.opponents: {name} must name a function")
+
+    def select(self, states: Sequence[GameState], seeds: Sequence[int]) -> list[int]:
+        """Returns one action for each state. Raises ValueError if one is illegal."""
+        return [self._select(state, seed) for state, seed in zip(states, seeds, strict=True)]
+
+    def _select(self, state: GameState, seed: int) -> int:
+        legal = state.legal_actions()
+        allowed: list[Any] = legal
+        arguments: tuple[Any, ...] = (state.clone(),)
+        if isinstance(state, GymPosition):
+            allowed = list(map(state.get_game().scratch.actions.to_env, legal))
+            arguments = deepcopy(state.node.observation), dict(state.node.info)
+        with seeded_globals(_move_seed(seed, state, _PLAYER_STREAM)):
+            action = self._function(*arguments)
+        keys = list(map(action_key, allowed))
+        key = action_key(np.array(action) if isinstance(allowed[0], np.ndarray) else action)
+        if key not in keys:
+            raise ValueError(
+                f"the opponent {self._name} returned {action!r}, but the legal actions are "
+                f"{reprlib.repr(keys)}, at:\n{state}"
+            )
+        return legal[keys.index(key)]
+
+
 class AgentPlayer:
     """Adapts an agent to `Player`: converts states to observations and acts on the batch."""
 
-    def __init__(self, agent: BatchedAgent, frames: OpenSpielFrames) -> None:
+    def __init__(self, agent: BatchedAgent, frames: GameFrames) -> None:
         self.agent = agent
         self.num_frames = frames.spec.num_stacked_frames
         self.numbering = frames.numbering
         self._frames = frames
 
-    def select(self, states: Sequence[pyspiel.State], seeds: Sequence[int]) -> list[int]:
+    def select(self, states: Sequence[GameState], seeds: Sequence[int]) -> list[int]:
         """Returns the agent's action for each state. The seeds are not used."""
         if not states:
             return []
@@ -148,15 +217,15 @@ class AgentPlayer:
         chosen: list[int] = self.numbering.actions(actions, self.to_play(states)).tolist()
         return chosen
 
-    def to_play(self, states: Sequence[pyspiel.State]) -> IntArray:
+    def to_play(self, states: Sequence[GameState]) -> IntArray:
         """Returns the `[B]` players to move."""
         return self._frames.to_play(states)
 
-    def legal(self, states: Sequence[pyspiel.State]) -> BoolArray:
+    def legal(self, states: Sequence[GameState]) -> BoolArray:
         """Returns the `[B, A]` legal action masks, in the network's numbering."""
         return self._frames.legal(states)
 
-    def observations(self, states: Sequence[pyspiel.State]) -> npt.NDArray[Any]:
+    def observations(self, states: Sequence[GameState]) -> npt.NDArray[Any]:
         """Returns stacked observations `[B, *O]`, oldest first, padded with the first frame."""
         if self.num_frames == 1:
             return self._frames.frames(states)
@@ -255,6 +324,9 @@ def recent_positions(state: pyspiel.State, count: int) -> list[pyspiel.State]:
 
     If there are fewer, the first one is repeated.
     """
+    if isinstance(state, GymPosition):
+        line = [GymPosition(state.get_game(), node) for node in state.node.line()[-count:]]
+        return line[:1] * (count - len(line)) + line
     game = state.get_game()
     past = game.new_initial_state(state.start_fen()) if is_chess(game) else game.new_initial_state()
     kept: deque[pyspiel.State] = deque(maxlen=count)
@@ -266,7 +338,7 @@ def recent_positions(state: pyspiel.State, count: int) -> list[pyspiel.State]:
     return [kept[0]] * (count - len(kept)) + list(kept)
 
 
-def _move_seed(seed: int, state: pyspiel.State, stream: int) -> int:
+def _move_seed(seed: int, state: GameState, stream: int) -> int:
     """Returns a 31-bit seed for OpenSpiel's random generators."""
     return int(
         np.random.SeedSequence([seed, state.move_number(), stream]).generate_state(1)[0] >> 1

@@ -11,6 +11,8 @@ GTP = "gtp:"
 UCI = "uci:"
 PREFIXES = (GTP, UCI)
 """These are followed by a command line, which starts without a shell."""
+PYTHON = "python:"
+"""Is followed by `<module>:<function>`."""
 GNUBG = "gnubg"
 _GNUBG_PLIES = ("0", "1", "2", "3", "4")
 _GAMES_DIRECTORY = "/usr/games"  # Debian installs engines here, and omits it from root's PATH

@@ -20,6 +20,7 @@ from mcts.base import ROOT_INDEX, BoolArray, Selection
 from muzero.checkpoint import CheckpointError, CheckpointManager
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.numbering import UNCHANGED
+from muzero.envs.registry import why_no_matches
 from muzero.envs.rendering import Image
 from muzero.envs.states import State
 from muzero.evaluation.acting import Actor, Memory
@@ -94,6 +95,12 @@ class Prediction:
     """Network value of the resulting state, from the perspective of the player to move."""
 
 
+def is_playable(builder: Builder) -> bool:
+    """Returns whether a person can play the run's environment, and not only watch it."""
+    env = builder.config.env
+    return isinstance(env, OpenSpielConfig) or why_no_matches(env, builder.spec) is None
+
+
 class Analyst:
     """Serves search requests one at a time, each with its own checkpoint and simulation count.
 
@@ -119,9 +126,12 @@ class Analyst:
         self._lock = threading.Lock()
         self._player: AgentPlayer | None = None
         self._noise_scale = 0.0
-        if isinstance(builder.config.env, OpenSpielConfig):
+        # Undoes the reward scaling, so that values have the same unit as the displayed scores.
+        self._unit = 1.0 / (getattr(builder.config.env, "reward_scale", None) or 1.0)
+        if is_playable(builder):
             self._player = agent_player(builder, builder.agent(1, 0))
-        else:  # watched episodes use the same noise as evaluation
+        if not isinstance(builder.config.env, OpenSpielConfig):
+            # Watched episodes use the same noise as evaluation.
             self._noise_scale = builder.config.evaluation.noise_for(builder.spec.num_players)
         self._noise = ChoiceNoise(self._noise_scale)
         # With chance codes, each move takes two nodes.
@@ -177,8 +187,7 @@ class Analyst:
         """Search a position in which a player is to move. Actions have the game's numbers.
 
         Args:
-            seen: An OpenSpiel state, which is searched without noise, or the input from another
-                environment, which is searched with the evaluation noise.
+            seen: The state of a game, or the input from a watched episode.
             step: Learner step of the checkpoint to use.
             num_simulations: Number of simulations to run.
             is_cancelled: Polled after each simulation.
@@ -216,8 +225,7 @@ class Analyst:
             search = actor.search
             slots = actor.slots
             assert search is not None and output is not None
-            # Undo the reward scaling, so that values have the same unit as the displayed scores.
-            unit = 1.0 / (getattr(self.builder.config.env, "reward_scale", None) or 1.0)
+            unit = self._unit
             tree = SavedTree.of(search.tree, unit=unit, rows=slots.rows_of(search.tree))
             # Copy the arrays, because the next search overwrites the originals.
             return Analysis(
@@ -245,10 +253,8 @@ class Analyst:
             return []
         with self._exclusive():
             self._load(step)
-            values: list[float] = self._unroller.values(
-                self._board_player().observations(states)
-            ).tolist()
-            return values
+            values = self._unroller.values(self._board_player().observations(states))
+            return [value * self._unit for value in values.tolist()]
 
     def unroll(self, state: State, moves: Sequence[MadeMove], step: int) -> list[Prediction]:
         """Unroll the model open-loop from `state` along the first `MAX_UNROLL` of `moves`.
@@ -269,11 +275,9 @@ class Analyst:
                 if self.builder.num_chance_outcomes > 0:
                     output = model.recurrent(_edge(node, int(output.prior_logits[0].argmax())))
                     node += 1
-                predictions.append(
-                    Prediction(
-                        float(output.reward[0]), float(output.discount[0]), float(output.value[0])
-                    )
-                )
+                reward = float(output.reward[0]) * self._unit
+                value = float(output.value[0]) * self._unit
+                predictions.append(Prediction(reward, float(output.discount[0]), value))
             return predictions
 
     def imagine(
@@ -297,7 +301,7 @@ class Analyst:
             return with_prediction(model, picture, frame, actions)
 
     def _board_player(self) -> AgentPlayer:
-        assert self._player is not None, "only OpenSpiel's games have states"
+        assert self._player is not None, "only games have states"
         return self._player
 
     @contextmanager

@@ -87,7 +87,7 @@ GAME = Api(
         "lines": Endpoint(compare_lines, ("version", "ply")),
     },
     writes={
-        "new": Endpoint(Session.new_game, ("version",), {"moves": _numbers}),
+        "new": Endpoint(Session.new_game, ("version",), {"moves": _numbers, "seed": _number}),
         "settings": Endpoint(
             _change,
             ("version",),

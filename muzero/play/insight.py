@@ -18,7 +18,7 @@ from muzero.evaluation.saved_tree import SavedTree
 from muzero.play.analysis import Analysis
 from muzero.play.analyst import MAX_UNROLL
 from muzero.play.errors import RequestError
-from muzero.play.position import Position, move_label
+from muzero.play.position import Position
 from muzero.play.session import Session
 
 BLUNDER, MISTAKE = 0.4, 0.2
@@ -265,9 +265,7 @@ def _follow(session: Session, state: State | None, tree: SavedTree, node: int) -
         after = None if state is None or state.is_chance_node() else state
         is_over = after is not None and after.is_terminal()
         return _Followed("over" if is_over else "unknown", after, f"#{action}")
-    start = session.positions[0].board
-    cells = session.reader.cells_of(start, action, "")
-    label = move_label(session.reader, start, f"#{action}", cells)
+    label = session.reader.label(session.positions[0].board, action)
     if state is None or state.is_chance_node():
         return _Followed("unknown", None, label)
     if state.is_terminal():

@@ -6,16 +6,17 @@ from typing import Any
 
 import numpy as np
 
-from muzero.config.environments import OpenSpielConfig
-from muzero.envs.open_spiel.batched import load_game
-from muzero.envs.open_spiel.games.display import Board, BoardReader
+from muzero.config.environments import EnvConfig
+from muzero.envs.display import Board
 from muzero.envs.open_spiel.loading import sample_chance
 from muzero.envs.open_spiel.returns import returns_of
+from muzero.envs.registry import make_game, make_reader
 from muzero.envs.states import State
+from muzero.evaluation.arena import can_replay
 from muzero.play.analysis import Analysis
 from muzero.play.analyst import Analyst
 from muzero.play.errors import RequestError, Versioned
-from muzero.play.position import MadeMove, Move, Position, move_label, moved_piece
+from muzero.play.position import MadeMove, Move, Position
 
 SIDES = ("first", "second", "both", "watch")
 STRENGTHS: dict[str, float | None] = {"easy": 5.0, "medium": 2.5, "strong": None}
@@ -30,7 +31,7 @@ class Session(Versioned):
 
     Args:
         analyst: Runs the agent's searches.
-        config: The OpenSpiel game to play.
+        config: The game to play.
         side: The user's side: `first` (also for single-player games), `second`, `both`, or `watch`
             for neither.
         step: Learner step of the checkpoint.
@@ -42,7 +43,7 @@ class Session(Versioned):
     def __init__(
         self,
         analyst: Analyst,
-        config: OpenSpielConfig,
+        config: EnvConfig,
         *,
         side: str = "first",
         step: int,
@@ -52,8 +53,8 @@ class Session(Versioned):
     ) -> None:
         super().__init__()
         self.analyst, self.config = analyst, config
-        self.game = load_game(config)
-        self.reader = BoardReader(self.game)
+        self.game = make_game(config)
+        self.reader = make_reader(self.game)
         self.num_players: int = self.game.num_players()
         self.has_chance: bool = self.game.max_chance_outcomes() > 0
         self.positions: list[Position] = []
@@ -83,9 +84,17 @@ class Session(Versioned):
         """Run one search, so that kernel compilation does not count against the time limit."""
         self.analyst.analyse(self.position.state, self.step, self.num_simulations)
 
-    def new_game(self, version: int, moves: Sequence[int] = ()) -> None:
-        """Start a new game and play `moves`. Raises RequestError if one of them is illegal."""
+    def new_game(self, version: int, moves: Sequence[int] = (), seed: int | None = None) -> None:
+        """Start a new game and play `moves`. Raises RequestError if one of them is illegal.
+
+        Args:
+            seed: Reseeds the chance events.
+        """
+        if seed is not None and seed < 0:
+            raise RequestError("bad_value", f"seed={seed}: must be at least 0")
         with self.changing(version):
+            if seed is not None:
+                self._rng = np.random.default_rng(seed)
             self._begin(moves)
         self._update_values()
 
@@ -174,6 +183,12 @@ class Session(Versioned):
 
     def undo(self, version: int) -> None:
         """Undo up to and including the user's last move, or one move for `both` and `watch`."""
+        if not can_replay(self.game):
+            raise RequestError(
+                "nothing_to_undo",
+                "moves cannot be taken back, because the same seed and moves give different games; "
+                "let the environment take all its randomness from self.np_random",
+            )
         with self.changing(version):
             kept = len(self.moves) - 1
             if self.side in ("first", "second"):
@@ -206,13 +221,7 @@ class Session(Versioned):
 
     def named(self, state: State, board: Board, action: int) -> Move:
         """Describe a legal action of `state`, whose displayed form is `board`."""
-        name = state.action_to_string(action)
-        if board.style == "chess":  # chess notation omits the origin square
-            after = self.reader.read(state.child(action))
-            cells = moved_piece(board, after, state.current_player())
-        else:
-            cells = self.reader.cells_of(board, action, name)
-        return Move(action, name, move_label(self.reader, board, name, cells), cells)
+        return Move(action, *self.reader.describe(state, board, action))
 
     def position_at(self, ply: int | None) -> Position:
         """Return the position after `ply` moves (None: the current one), or raise RequestError."""

@@ -1,4 +1,4 @@
-"""Terminal interface: prints the board and reads moves by OpenSpiel name or number."""
+"""Terminal interface: prints the board and reads moves by name or number."""
 
 import json
 from collections.abc import Callable

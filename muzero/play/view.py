@@ -3,7 +3,9 @@
 from dataclasses import asdict
 from typing import Any
 
+from muzero.config.environments import OpenSpielConfig
 from muzero.envs.open_spiel.returns import returns_of
+from muzero.metrics.png import png_url
 from muzero.play.analyst import MAX_SIMULATIONS
 from muzero.play.insight import losses, mark_of, root_moves, value_of
 from muzero.play.position import Position
@@ -25,10 +27,8 @@ def view(session: Session, ply: int | None = None) -> dict[str, Any]:
         return {
             "version": session.version,
             "game": {
-                "name": session.config.game,
-                "parameters": {
-                    name: str(value) for name, value in session.config.parameters.items()
-                },
+                "name": getattr(session.config, "game", session.config.name),
+                "parameters": {name: str(value) for name, value in _parameters(session).items()},
                 "num_players": session.num_players,
                 "utility": [session.game.min_utility(), session.game.max_utility()],
                 "players": player_names(session),
@@ -52,6 +52,7 @@ def view(session: Session, ply: int | None = None) -> dict[str, Any]:
             "shown": place,
             "is_newest": shown is newest,
             "board": shown.board.as_dict(),
+            "picture": None if shown.board.picture is None else png_url(shown.board.picture),
             "last_cells": session.moves[place - 1].cells if place else [],
             "winning_cells": _winning_cells(session, shown),
             "legal": [asdict(move) for move in session.legal_moves(shown)],
@@ -62,6 +63,14 @@ def view(session: Session, ply: int | None = None) -> dict[str, Any]:
             ),
             "analysis": _analysis(session, place),
         }
+
+
+def _parameters(session: Session) -> dict[str, Any]:
+    """Returns those that the run has set."""
+    config = session.config
+    return (
+        config.parameters if isinstance(config, OpenSpielConfig) else session.game.get_parameters()
+    )
 
 
 def _turn(session: Session) -> str:

@@ -3,7 +3,7 @@
 from collections import deque
 from typing import Any
 
-from muzero.envs.open_spiel.games.display import Board
+from muzero.envs.display import Board
 
 _DIRECTIONS = ((0, 1), (1, 0), (1, 1), (1, -1))
 _NEIGHBOURS = ((0, 1), (0, -1), (1, 0), (-1, 0), (1, -1), (-1, 1))  # of a hexagon

@@ -26,6 +26,8 @@ def headline(session: Session) -> str:
     if newest.is_over:
         return _outcome(session, names)
     name = names[newest.to_play]
+    if newest.board.style == "planes":  # a terminal has no colours
+        name += f", {'XO'[newest.to_play]}"
     colour = f" ({name})" if name else ""
     whose = "Your turn" if session.is_persons_turn else "The agent's turn"
     return whose + colour

@@ -1,12 +1,16 @@
 """Loads games from a run's latest evaluation for the report's game viewer."""
 
 import json
+import logging
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
-from muzero.config.environments import OpenSpielConfig
+from muzero.config.environments import GymConfig
+from muzero.config.schema import Config
 from muzero.config.store import load_config
+
+logger = logging.getLogger(__name__)
 
 MOST_GAMES = 4
 MOST_MOVES = 400
@@ -27,19 +31,27 @@ def games_of(run_dir: Path, learner_step: int) -> dict[str, Any] | None:
 
         strip = run_dir / "evaluation" / STRIP
         return {"games": [json.loads(strip.read_text("utf-8"))]} if strip.is_file() else None
-    config = load_config(run_dir).env
-    assert isinstance(config, OpenSpielConfig), "only OpenSpiel runs save game records"
-    from muzero.envs.open_spiel.games.display import BoardReader
-    from muzero.envs.open_spiel.loading import load_game
-
-    game = load_game(config)
-    reader = BoardReader(game)
     chosen = [record for file in files for record in _one_of_each_result(file)][:MOST_GAMES]
-    start = reader.read(game.new_initial_state())
+    try:
+        return _replay_all(load_config(run_dir), chosen)
+    except ValueError as error:  # the user's game may be missing here, or may have changed
+        logger.warning("The report shows no games: %s", error)
+        return None
+
+
+def _replay_all(config: Config, chosen: list[tuple[str, dict[str, Any]]]) -> dict[str, Any]:
+    from muzero.envs.registry import make_game, make_reader  # deferred: imports the environments
+
+    game = make_game(config.evaluation.environment(config.env))
+    reader = make_reader(game)
+    start = game.new_initial_state()
+    if isinstance(config.env, GymConfig):
+        start.apply_action(0)  # any seed
+    board = reader.read(start)
     return {
-        "style": start.style,
-        "rows": start.rows,
-        "columns": start.columns,
+        "style": board.style,
+        "rows": board.rows,
+        "columns": board.columns,
         "games": [{"title": title, **_replay(game, reader, record)} for title, record in chosen],
     }
 
@@ -69,7 +81,7 @@ def _replay(game: Any, reader: Any, record: dict[str, Any]) -> dict[str, Any]:
                 {
                     "board": _board(reader, state),
                     "who": "opening" if number < num_opening else who,
-                    "move": state.action_to_string(mover, action),
+                    "move": reader.describe(state, reader.read(state), action).name,
                 }
             )
         state.apply_action(action)

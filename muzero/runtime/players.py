@@ -11,6 +11,7 @@ from muzero.config.environments import GymConfig, OpenSpielConfig
 from muzero.config.schema import Config
 from muzero.config.store import load_config
 from muzero.config.validate import check_for_playing
+from muzero.envs.registry import make_game_frames
 from muzero.envs.resizing import with_current_size
 from muzero.evaluation.agent import Agent
 from muzero.evaluation.choice import Frames
@@ -24,6 +25,8 @@ from muzero.storage.exported import exported_step
 from muzero.storage.runs import check_checkpoint, run_folder
 
 logger = logging.getLogger(__name__)
+
+_PLAYER_BATCH_SIZE = 64
 
 
 def load_config_for_inference(run_dir: str | Path, overrides: Sequence[str] = ()) -> Config:
@@ -205,27 +208,20 @@ def add_translator(builder: Builder, agent: Agent) -> None:
 
 
 def agent_player(builder: Builder, agent: Agent) -> AgentPlayer:
-    """Wraps an agent as a player of its OpenSpiel game."""
-    from muzero.envs.open_spiel.batched import (  # other games need no OpenSpiel
-        OpenSpielFrames,
-        load_game,
-    )
-
-    config = builder.config.env
-    if not isinstance(config, OpenSpielConfig):
-        raise ValueError(
-            f"env.kind={config.kind}: matches against other players need an OpenSpiel game"
-        )
+    """Wraps an agent as a player of its game. Raises ValueError if it has no such game."""
     if reason := builder.algorithm.why_not("search"):
         raise ValueError(
             f"this kind of match needs a search, but {reason}; "
             "compare two runs with muzero-evaluate run=RUN opponent=OTHER_RUN"
         )
-    frames = OpenSpielFrames(load_game(config), config)
-    return AgentPlayer(agent, frames)
+    return AgentPlayer(agent, make_game_frames(builder.config.env))
 
 
 def load_player(run_dir: Path) -> AgentPlayer:
-    """Loads a run's newest agent as a player of its OpenSpiel game."""
+    """Loads a run's agent as a player of its game."""
     builder = Builder.of(load_config_for_inference(run_dir))
-    return agent_player(builder, load_agent(run_dir))
+    saved = open_checkpoint(run_dir, best=selects_best(run_dir, "auto", None))
+    agent = builder.agent(_PLAYER_BATCH_SIZE)
+    player = agent_player(builder, agent)
+    agent.model.load(*acting_weights(saved, builder))
+    return player

@@ -6,9 +6,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from muzero.config.algorithms import algorithm_of
-from muzero.config.schema import Config, OpenSpielConfig
+from muzero.config.environments import GymConfig
+from muzero.config.schema import Config
 from muzero.config.validate import check
-from muzero.host.engine_command import PREFIXES, is_gnubg
+from muzero.envs.registry import has_two_players, make_game
+from muzero.host.engine_command import PREFIXES, PYTHON, is_gnubg
 from muzero.host.literal import command_line
 from muzero.host.log_file import DETAIL
 from muzero.host.machine import usable_cores
@@ -63,7 +65,7 @@ def prepare(config: Config) -> "Runtime":
             raise ValueError(unfit)
         logger.warning(unfit)
     if config.evaluation.games > 0 and config.runtime.kind == "ray":
-        _check_engines(config)
+        _check_opponents(config)
     checkpoint = _newest(builder, run_dir) if config.resume else None
     check_for_task(config, spec)
     check_custom_network(builder)
@@ -134,16 +136,20 @@ def _unused_frame_differences(config: Config, network: "MuZeroNetwork") -> str |
     )
 
 
-def _check_engines(config: Config) -> None:
-    """Starts each external opponent once, since a fleet would not before its first evaluation."""
-    names, timeout = config.evaluation.opponents, config.evaluation.engine_timeout_seconds
-    engines = [name for name in names if name.startswith(PREFIXES) or is_gnubg(name)]
-    if engines and isinstance(config.env, OpenSpielConfig):
-        from muzero.envs.open_spiel.loading import load_game
+def _check_opponents(config: Config) -> None:
+    """Creates the opponents that may fail, since a fleet would not before its first evaluation."""
+    names = config.evaluation.opponents
+    timeout = config.evaluation.engine_timeout_seconds
+    kinds: tuple[str, ...] = (*PREFIXES, PYTHON)
+    if isinstance(config.env, GymConfig):
+        kinds = (*kinds, "rollout:", "alphabeta:", "perfect")
+    doubtful = [name for name in names if name.startswith(kinds) or is_gnubg(name)]
+    if doubtful and not config.env.seats and has_two_players(config.env):
         from muzero.evaluation.evaluator import make_opponent
 
-        for name in engines:
-            make_opponent(name, load_game(config.env), engine_timeout=timeout)
+        game = make_game(config.env)
+        for name in doubtful:
+            make_opponent(name, game, engine_timeout=timeout)
 
 
 def _further_targets(checkpoint: "Checkpoint", builder: "Builder") -> str | None:

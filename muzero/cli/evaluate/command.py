@@ -143,8 +143,9 @@ def evaluate(arguments: EvaluateArguments, overrides: list[str]) -> None:
 
 
 def _without_engines(saved: list[str]) -> list[str]:
-    """Drops engines: a saved config may be someone else's, such as a cloned repository's."""
-    engines = [name for name in saved if name.startswith(engine_command.PREFIXES)]
+    """Drops programs: a saved config may be someone else's, such as a cloned repository's."""
+    prefixes = (*engine_command.PREFIXES, engine_command.PYTHON)
+    engines = [name for name in saved if name.startswith(prefixes)]
     for name in engines:
         print(f"Skipping the saved opponent {name!r}; pass it as opponent= to start it.")
     return [name for name in saved if name not in engines] or (["random"] if engines else [])

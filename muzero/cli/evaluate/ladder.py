@@ -12,12 +12,18 @@ from torch import Tensor
 
 from muzero.checkpoint import CheckpointError, CheckpointManager
 from muzero.cli.evaluate.arguments import LadderArguments
-from muzero.config.environments import OpenSpielConfig
 from muzero.config.schema import Config
 from muzero.config.validate import check_for_playing
-from muzero.envs.open_spiel.batched import load_game
 from muzero.envs.open_spiel.games.chess_moves import is_chess
-from muzero.evaluation.arena import MatchResult, draw_setups, play_games, slug, write_records
+from muzero.envs.registry import make_game, why_no_matches
+from muzero.evaluation.arena import (
+    MatchResult,
+    can_replay,
+    draw_setups,
+    play_games,
+    slug,
+    write_records,
+)
 from muzero.evaluation.base import Player
 from muzero.evaluation.evaluator import make_opponent
 from muzero.evaluation.ladder import (
@@ -143,15 +149,15 @@ def play_ladder(
         on_progress: Called with the pairings done, the total, and the name of the next pairing.
 
     Raises:
-        ValueError: The game is not a two-player OpenSpiel game, there is no intact checkpoint, a
+        ValueError: The game is not a two-player game, there is no intact checkpoint, a
             player is unknown, or there are fewer than two entrants.
     """
     builder = Builder.of(config)
-    if not isinstance(config.env, OpenSpielConfig) or builder.spec.num_players != 2:
+    if reason := why_no_matches(config.env, builder.spec):
         raise ValueError(
-            f"a ladder needs a two-player OpenSpiel game, but the run plays {builder.spec.name}"
+            f"a ladder needs a two-player game, but the run plays {builder.spec.name}, and {reason}"
         )
-    game = load_game(config.env)
+    game = make_game(config.env)
     timeout = config.evaluation.engine_timeout_seconds
     fixed: dict[str, Player] = {
         name: make_opponent(name, game, load_player, engine_timeout=timeout) for name in players
@@ -187,7 +193,8 @@ def play_ladder(
         result = MatchResult(play_games(sides[0], sides[1], game, setups, max_moves=limit))
         slugs = [slug(engine_label(name) if name.startswith(PREFIXES) else name) for name in names]
         path = folder / f"games_{slugs[0]}_{slugs[1]}.jsonl"
-        write_records(path, result.records)
+        if can_replay(game):
+            write_records(path, result.records)
         if is_chess(game):
             write_pgn(path, result.records, game, names=names)
         ladder.add(first, second, result.distinct())

@@ -45,6 +45,13 @@ def evaluation_problems(config: Config) -> Iterator[Problem]:
                 engine_command.split_command(opponent)
             except ValueError as error:
                 yield Problem("evaluation.opponents", "has an invalid engine", str(error))
+        elif opponent.startswith(engine_command.PYTHON):
+            if opponent.count(":") != 2:
+                yield Problem(
+                    "evaluation.opponents",
+                    f"has {opponent!r}",
+                    "name a function as python:<module>:<function>",
+                )
         elif engine_command.is_gnubg(opponent):
             try:
                 engine_command.gnubg_plies(opponent)
@@ -56,8 +63,8 @@ def evaluation_problems(config: Config) -> Iterator[Problem]:
             yield Problem(
                 "evaluation.opponents",
                 f"has {opponent!r}, which is neither random, rollout:<simulations>, "
-                "alphabeta:<depth>, perfect, gnubg, gtp:<command>, uci:<command> nor a run (a "
-                f"directory, or {', '.join(builtin)})",
+                "alphabeta:<depth>, perfect, gnubg, gtp:<command>, uci:<command>, "
+                f"python:<module>:<function> nor a run (a directory, or {', '.join(builtin)})",
                 f"did you mean {near[0]}?" if near else "name one of those",
             )
 
@@ -68,20 +75,18 @@ def gatekeeping_problems(config: Config, num_players: int | None) -> Iterator[Pr
     Args:
         num_players: The environment's number of players; None if unknown.
     """
-    is_board = config.env.kind == "open_spiel" and num_players != 1 and not config.env.seats
-    if config.evaluation.elo and not is_board:
-        yield Problem(
-            "evaluation.elo", "is true, which needs a two-player OpenSpiel game", "set it to false"
-        )
+    is_game = config.env.kind != "atari" and not config.env.seats
+    if config.evaluation.elo and not (is_game and num_players != 1):
+        yield Problem("evaluation.elo", "is true, which needs a two-player game", "set it to false")
     gate = config.gatekeeping
     if gate.interval == 0:
         return
     name = f"gatekeeping.interval is {gate.interval}"
-    if config.env.kind != "open_spiel":
+    if config.env.kind == "atari":
         yield Problem(
             "gatekeeping.interval",
             f"is {gate.interval}, but env.kind is {config.env.kind!r}: gatekeeping matches need a "
-            "two-player OpenSpiel game",
+            "two-player game",
             "set the interval to 0",
         )
     elif num_players == 1:

@@ -16,6 +16,8 @@ from muzero.envs.gym.masks import MaskReader
 
 MOST_COUNTED = 2_000
 """Up to this many combinations of choices, each combination is one discrete action."""
+MOST_JOINT = 50_000
+"""Replaces that limit if the mask has an entry for each combination, as for from-to moves."""
 LEAST_SHARED = 64
 """From this many combinations on, actions are factored; below it the cost exceeds the gain."""
 DEFAULT_BINS = 11

@@ -5,6 +5,7 @@ Shapes: `A` actions, `*F` shape of one frame.
 
 import contextlib
 import logging
+import math
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
@@ -14,8 +15,8 @@ import numpy as np
 import numpy.typing as npt
 
 from muzero.config.environments import GymConfig
-from muzero.envs.base import IS_ALLOWED
-from muzero.envs.gym.actions import GymActions
+from muzero.envs.base import IS_ALLOWED, BoolArray
+from muzero.envs.gym.actions import MOST_JOINT, GymActions
 from muzero.envs.gym.creation import describe_error, make_gym
 from muzero.envs.gym.frames import MASK
 from muzero.envs.gym.info import INFO, InfoReader, success_of
@@ -29,6 +30,8 @@ from muzero.envs.states import RunningEnv
 
 Observation = npt.NDArray[Any]
 Info = dict[str, Any]
+JOINT_MASK = "joint_mask"
+"""Entry of `env.interface`; see `MOST_JOINT`."""
 _OLD_GYM = (
     "uses the old Gym API: reset(seed=None, options=None) must return (observation, info), and "
     "step(action) (observation, reward, terminated, truncated, info); change the class, or wrap it "
@@ -78,6 +81,10 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         """The value of `EnvSpec.warnings`."""
         observation_space, action_space = self._trained_spaces(config)
         self.actions = GymActions(config.id, action_space, config.action_bins)
+        self._counts_many = self._has_wide_joint_mask(config)
+        if self._counts_many:
+            bins = config.action_bins
+            self.actions = GymActions(config.id, action_space, bins, most_counted=MOST_JOINT)
         self.num_actions = self.actions.num_actions
         masks = self.actions.masks
         masks.layout, masks.prefers_joint = config.mask_layout, config.interface is None
@@ -104,11 +111,27 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         self._has_only_frames = False  # steps then skip the search for masks and players
         self._has_warned = index > 0  # warn once per batch
         self._now: tuple[Observation, Info]
+        self.unconverted: tuple[Any, Info]
+        """The latest observation and `info` of a two-player game, as it returned them."""
         self._find_masks()
         self.info_reader: InfoReader | None = None
         """Reads `env.info_keys`; None if there are none."""
         self._last_info: Info | None = None
         self.info_reader = self._make_info_reader(config)
+
+    def _has_wide_joint_mask(self, config: GymConfig) -> bool:
+        """Whether a mask lists combinations of choices that would otherwise not be counted."""
+        size = math.prod(self.actions.form.choices)
+        if not self.actions.form.choices or size > MOST_JOINT:
+            return False
+        if saved := saved_interface(config):
+            return bool(saved.get(JOINT_MASK))
+        self._find_masks()
+        try:
+            _, mask = self._mask(*self.env.reset(seed=0), ended=False, terminated=False)
+        except Exception:  # the first real reset explains it
+            return False
+        return isinstance(mask, np.ndarray | list) and np.asarray(mask, object).size == size
 
     def _make_info_reader(self, config: GymConfig) -> InfoReader | None:
         """Uses the saved shapes of the entries, or else plays one step to find them."""
@@ -139,6 +162,8 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
             "channels_last": self.frames.channels_last,
             "time_limit": self._time_limit,
         }
+        if self._counts_many:
+            entries[JOINT_MASK] = True
         if self.info_reader is not None:
             entries["info_shapes"] = self.info_reader.shapes
         return entries
@@ -258,6 +283,24 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
             kept = {**kept, INFO: self.info_reader.read(info, self._where())}
         return frame, self._reward(reward), terminated, truncated, kept
 
+    def step_unobserved(self, action: int) -> tuple[float, int, BoolArray | None]:
+        """Like `step`, but faster without frames and checks.
+
+        Returns:
+            The reward, the player to move or -1 at the end, and the mask, if there is one.
+        """
+        try:
+            observation, reward, terminated, truncated, info = self.env.step(
+                self.actions.to_env(action)
+            )
+        except Exception as error:
+            raise ValueError(self._failure(error, f"step({action}) of a copy")) from error
+        if terminated or truncated:
+            return self._reward(reward), -1, None
+        source, mask = self._mask(observation, info, ended=False, terminated=False)
+        legal = None if mask is None else self.actions.legal(mask, source)
+        return self._reward(reward), int(info["to_play"]), legal
+
     def _restart(self, error: Exception, call: str) -> None:
         """Recreates the environment after `error`. Raises ValueError beyond `env.max_restarts`."""
         if any(text in str(error) for text in _OLD_GYM_ERRORS):
@@ -304,6 +347,8 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
     ) -> tuple[Observation, Info]:
         """Returns the frame and the entries of `info` that are kept."""
         kept: Info = {}
+        if self._two_players:
+            self.unconverted = observation, info
         source, mask = self._mask(observation, info, ended=ended, terminated=terminated)
         if mask is not None:
             kept[MASK] = mask = self.actions.legal(mask, source)

@@ -28,6 +28,7 @@ from muzero.envs.base import BatchedEnv, BoolArray, EnvSpec, TimeStep
 from muzero.envs.gym.adapter import Row, make_row, not_deterministic
 from muzero.envs.gym.compare_copies import spot_checked_step
 from muzero.envs.gym.pettingzoo import AECAdapter
+from muzero.envs.gym.players import shows_two_players
 from muzero.envs.gym.rules import GymRules
 from muzero.envs.gym.running_statistics import running_statistics
 from muzero.envs.gym.simulated import SimulatedEnv, check_simulator
@@ -51,16 +52,16 @@ _REPEATS_TURNS: WeakKeyDictionary[type, dict[str, bool]] = WeakKeyDictionary()
 
 
 def describe_env(config: GymConfig) -> GymConfig:
-    """Returns `config` with the spaces saved in `env.interface`, and two players for PettingZoo.
+    """Returns `config` with the spaces saved in `env.interface`, and the number of its players.
 
     Raises:
         ValueError: The environment is not supported, or a wrapper keeps running statistics.
     """
+    if config.num_players == 1 and shows_two_players(config):
+        config = replace(config, num_players=2)
     with closing(make_row(config)) as env:
         if problems := running_statistics(env):
             raise ValueError("\n".join(f"{config.id}: {problem}" for problem in problems))
-        if isinstance(env.unwrapped, AECAdapter):
-            config = replace(config, num_players=2)
         if isinstance(env.unwrapped, FirstOfBatch) and config.action_repeat is None:
             config = replace(config, action_repeat=1)
         described = with_interface(config, **env.describe())

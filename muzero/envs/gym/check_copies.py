@@ -11,8 +11,13 @@ import numpy as np
 from muzero.config.environments import GymConfig
 from muzero.envs.gym.adapter import Row, make_row
 from muzero.envs.gym.batched import make_spec
-from muzero.envs.gym.compare_copies import difference, global_generators_restored, unlike_original
-from muzero.envs.gym.copies import StateMethods, reseed, seed_action_space
+from muzero.envs.gym.compare_copies import difference, unlike_original
+from muzero.envs.gym.copies import (
+    StateMethods,
+    global_generators_restored,
+    reseed,
+    seed_action_space,
+)
 from muzero.envs.gym.internals import all_layers
 from muzero.envs.gym.rules import GymRules, GymState, Outcome
 

@@ -1,14 +1,11 @@
 """Compares the steps of a Gymnasium environment with those of its copies."""
 
-import random
-from collections.abc import Iterator
-from contextlib import contextmanager
 from typing import Any
 
 import numpy as np
 
 from muzero.envs.gym.adapter import Row
-from muzero.envs.gym.copies import derived_key
+from muzero.envs.gym.copies import derived_key, global_generators_restored
 from muzero.envs.gym.rules import COPY_ADVICE, GymRules, Outcome, StepResult
 
 SPOT_CHECK_INTERVAL = 16
@@ -68,14 +65,3 @@ def unlike_original(rules: GymRules, found: str) -> ValueError:
         f"search.dynamics=rules: a copy of {rules.spec.name} made with {rules.copier.method} does "
         f"not behave like the original: the same action gave {found}; {COPY_ADVICE}"
     )
-
-
-@contextmanager
-def global_generators_restored() -> Iterator[None]:
-    """Undoes all use of Python's and NumPy's global generators."""
-    python_state, numpy_state = random.getstate(), np.random.get_state()
-    try:
-        yield
-    finally:
-        random.setstate(python_state)
-        np.random.set_state(numpy_state)

@@ -82,13 +82,14 @@ class MaskReader:
             return "joint", array
         one_row_each = array.shape == (len(sizes), sizes[0]) and len(set(sizes)) == 1
         per_choice = array.shape == (sum(sizes),) or one_row_each
-        joint = array.shape == (math.prod(sizes),) and not self._form.is_row
+        is_table = array.shape == sizes and not one_row_each
+        joint = (is_table or array.shape == (math.prod(sizes),)) and not self._form.is_row
         if per_choice and joint:
             per_choice = self._resolve(source) == "per_choice"
         if per_choice and self.layout != "joint":
             return "per_choice", array.ravel()
         if joint and self.layout != "per_choice":
-            return "joint", array
+            return "joint", array.ravel()
         raise self._unfit(source, f"the shape {array.shape}")
 
     def _resolve(self, source: str) -> str:

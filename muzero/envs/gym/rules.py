@@ -17,6 +17,7 @@ from muzero.envs.base import BoolArray, EnvSpec, FloatArray
 from muzero.envs.gym.adapter import Row, make_row
 from muzero.envs.gym.copies import derived_key, make_copier
 from muzero.envs.gym.frames import MASK
+from muzero.envs.gym.game import GymPosition
 from muzero.envs.gym.wrappers import AnyEnv, Info
 from muzero.envs.states import STATE, Afterstates, Moves, RunningEnv
 
@@ -98,10 +99,12 @@ class GymRules:
     def _starter(self) -> Row:
         return make_row(self._config, 1)
 
-    def copy(self, state: GymState | RunningEnv) -> GymState:
+    def copy(self, state: GymState | RunningEnv | GymPosition) -> GymState:
         """Returns a snapshot of a running environment, or the given snapshot."""
         if isinstance(state, GymState):
             return state
+        if isinstance(state, GymPosition):
+            state = state.running()
         # Otherwise each step of a copy would copy these rules, and take another snapshot.
         env = state.env.env if isinstance(state.env, StateInInfo) else state.env
         try:

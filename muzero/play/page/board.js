@@ -17,6 +17,7 @@ function drawBoard() {
   place.replaceChildren();
   fillList();
   drawDiscCount(board);
+  if (game.picture) { place.append(make("img", {alt: "Position", src: game.picture})); return; }
   if (!board.cells.length) { place.append(make("pre", {"aria-label": "Position", tabindex: "0"}, board.text)); return; }
   const size = geometry(board), count = board.rows * board.columns;
   ui.cursor = Math.min(ui.cursor, count - 1);
@@ -36,6 +37,7 @@ function drawBoard() {
     }
   }
   drawLineSteps(svg, size);
+  if (board.caption) place.append(make("p", {class: "caption"}, board.caption));
   if (hadFocus) focusCell();
 }
 function drawDiscCount(board) {
@@ -78,7 +80,7 @@ function cellName(i) {
 }
 function pieceName([token, owner]) {
   const name = owner === null ? "" : game.game.players[owner];
-  return game.board.style === "chess" || !name ? `${name} ${token}`.trim() : name;
+  return ["chess", "planes"].includes(game.board.style) || !name ? `${name} ${token}`.trim() : name;
 }
 function drawCell(parent, size, i, {isLegal, isLanding, isHinted, number}) {
   const board = game.board, [x, y] = size.at(i), piece = board.cells[i], style = board.style, isWinner = game.winning_cells.includes(i);
@@ -90,7 +92,7 @@ function drawCell(parent, size, i, {isLegal, isLanding, isHinted, number}) {
   else if (style === "stones") draw(cell, "rect", {...square, fill: "transparent"});
   else if (style === "drop") { draw(cell, "rect", {...square, fill: "transparent"}); draw(cell, "circle", {cx: x, cy: y, r: 42, class: "hole"}); }
   else draw(cell, "rect", {...square, class: "base" + (style === "discs" ? " felt" : style === "chess" && (Math.floor(i / board.columns) + i % board.columns) % 2 ? " dark" : "")});
-  if (isLast && (style === "chess" || game.last_cells.length > 1 || !piece)) draw(cell, "rect", {...square, class: "last under"});
+  if (isLast && (style === "chess" || style === "planes" || game.last_cells.length > 1 || !piece)) draw(cell, "rect", {...square, class: "last under"});
   if (piece) drawPiece(draw(cell, "g", {class: "stone"}), style, piece, x, y);
   else if (isLanding && !number) drawPiece(draw(cell, "g", {class: "ghost"}), style, ["x", game.to_play], x, y);
   if (number) {
@@ -99,8 +101,9 @@ function drawCell(parent, size, i, {isLegal, isLanding, isHinted, number}) {
     draw(cell, "rect", {x: x - 38, y: y - 17 + down, width: 76, height: 34, rx: 8, class: "tag", "fill-opacity": 0.85});
     draw(cell, "text", {x, y: y + down, class: "number"}, number.text);
   } else if (isLegal && !piece && (ui.picked.length || style === "discs")) draw(cell, "circle", {cx: x, cy: y, r: 12, class: "dot"});
+  else if (isLegal && style === "planes" && ui.picked.length) draw(cell, "circle", {cx: x - 34, cy: y - 34, r: 9, class: "dot"});
   if (isWinner) for (const name of ["wonrim", "won"]) draw(cell, "circle", {cx: x, cy: y, r: 36, class: name});
-  else if (isLast && piece && style !== "chess" && !isWord(piece)) draw(cell, "circle", {cx: x, cy: y, r: 10, class: "lastdot"});
+  else if (isLast && piece && style !== "chess" && !isWord(piece) && !(style === "planes" && piece[0].length > 1)) draw(cell, "circle", {cx: x, cy: y, r: 10, class: "lastdot"});
   if (isHinted) draw(cell, "circle", {cx: x, cy: y, r: 40, class: "hint"});
   if (ui.picked.includes(i)) draw(cell, "circle", {cx: x, cy: y, r: 44, class: "picked"});
   if (style === "hex") draw(cell, "polygon", {points: hexPoints(x, y, 50), class: "cursor"});
@@ -126,7 +129,8 @@ function drawPiece(place, style, [token, owner], x, y) {
   else if (owner === null || !name) draw(place, "text", {x, y, class: "token"}, token);
   else {
     draw(place, "circle", {cx: x, cy: y, r: 40, class: "piece " + name});
-    if ("8*".includes(token)) draw(place, "text", {x, y, class: "crown"}, "♛");  // a king in checkers
+    if (style === "planes") draw(place, "text", {x, y, class: "token on " + name}, token.slice(1));
+    else if ("8*".includes(token)) draw(place, "text", {x, y, class: "crown"}, "♛");  // a king in checkers
   }
 }
 function drawLineSteps(svg, size) {
@@ -157,7 +161,7 @@ function choose(cell) {
   if (found.every((move) => move.cells.length === path.length)) { offer(found); return; }
   ui.picked = path;
   drawBoard();
-  say("From " + path.map(cellName).join(" to ") + ": choose a destination.");
+  say("From " + path.map(cellName).join(" to ") + (path.length > 1 ? ": choose the next cell." : ": choose a destination."));
 }
 function offer(moves) {
   $("choices").replaceChildren(...moves.map((move) => make("button", {type: "button", onclick: () => { $("choice-dialog").close(); play(move.action); }}, move.label)));

@@ -150,7 +150,7 @@ async function record() {
   try {
     const text = JSON.stringify(await ask("record"));
     $("record-area").value = text;
-    $("record-text").textContent = "The game's OpenSpiel actions, in order.";
+    $("record-text").textContent = "The game's actions, in order.";
     $("record-dialog").showModal();
     $("record-area").select();
     await navigator.clipboard.writeText(text);

@@ -10,10 +10,10 @@ from typing import Any
 import numpy as np
 from torch import Tensor
 
-from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
+from muzero.config.environments import EnvConfig, OpenSpielConfig
 from muzero.config.schema import Config, EvaluationConfig
 from muzero.envs.interface import saved_interface
-from muzero.envs.registry import make_env
+from muzero.envs.registry import make_env, make_game, why_no_matches
 from muzero.envs.resizing import with_current_size
 from muzero.envs.seats import STEPS_PER_ROUND
 from muzero.envs.whole_batches import simulator_size, whole_batch
@@ -61,7 +61,9 @@ class RunEvaluator:
     def __init__(self, builder: Builder) -> None:
         builder = for_evaluation(builder)
         config, self._builder = builder.config, builder
-        rows = MAX_ROWS if _is_board(builder) else min(max(config.evaluation.games, 1), MAX_ROWS)
+        rows = min(max(config.evaluation.games, 1), MAX_ROWS)
+        if isinstance(config.env, OpenSpielConfig) and builder.spec.num_players == 2:
+            rows = MAX_ROWS  # for exhaustive play
         self._agent = builder.agent(whole_batch(rows, simulator_size(config.env, builder.spec)))
         self._reports: Reports = builder.algorithm.make(
             "evaluator", builder, self._agent, limited_env(builder)
@@ -110,10 +112,9 @@ def for_evaluation(builder: Builder) -> Builder:
     own = config.evaluation.env_kwargs
     if not own:
         return builder
-    assert isinstance(config.env, GymConfig)
     evaluation = replace(config.evaluation, env_kwargs={})
     try:
-        env = with_current_size(replace(config.env, kwargs=config.env.kwargs | own))
+        env = with_current_size(config.evaluation.environment(config.env))
         changed = Builder.of(replace(config, env=env, evaluation=evaluation))
     except ValueError as error:
         raise ValueError(f"evaluation.env_kwargs={own} cannot be used: {error}") from error
@@ -131,13 +132,11 @@ def with_short_plans(builder: Builder) -> Builder:
 
 def make_reports(builder: Builder, agent: Agent, env: EnvConfig) -> Reports:
     """Returns the evaluation of an agent that searches: matches, or else episodes of `env`."""
-    config, trained = builder.config.evaluation, builder.config.env
-    if not _is_board(builder):
+    config = builder.config.evaluation
+    if not _plays_matches(builder):
         return partial(_episodes, builder, agent, env)
-    from muzero.envs.open_spiel.batched import load_game  # other games need no OpenSpiel
-
-    assert isinstance(trained, OpenSpielConfig)
-    game, player = load_game(trained), agent_player(builder, agent)
+    game = make_game(env)
+    player = agent_player(builder, agent)
     opponents = {
         name: make_opponent(name, game, load_player, engine_timeout=config.engine_timeout_seconds)
         for name in config.opponents
@@ -155,8 +154,11 @@ def make_reports(builder: Builder, agent: Agent, env: EnvConfig) -> Reports:
     )
 
 
-def _is_board(builder: Builder) -> bool:
-    return isinstance(builder.config.env, OpenSpielConfig) and builder.spec.num_players == 2
+def _plays_matches(builder: Builder) -> bool:
+    """Without opponents, a Gymnasium game is played against random moves in a batch."""
+    config = builder.config
+    has_opponents = isinstance(config.env, OpenSpielConfig) or bool(config.evaluation.opponents)
+    return has_opponents and why_no_matches(config.env, builder.spec) is None
 
 
 def _episodes(
@@ -201,15 +203,14 @@ def unfit_settings(builder: Builder) -> str | None:
         )
     if spec.num_seats > 1:  # validation checks the opponents
         return None
-    if others := [name for name in config.evaluation.opponents if name != "random"]:
-        reason, fix = "has one player, and no opponents", "[]"
-        if spec.num_players == 2:
-            reason = (
-                "can only be played against random moves: other opponents need an OpenSpiel game"
-            )
-            fix = "[random]"
-        return f"evaluation.opponents has {', '.join(others)}, but {spec.name} {reason}; use {fix}"
-    return None
+    reason = why_no_matches(config.env, spec)
+    others = [name for name in config.evaluation.opponents if name != "random"]
+    if reason is None or not others:
+        return None
+    problem = "has one player, and no opponents; use []"
+    if spec.num_players == 2:
+        problem = f"can only be played against random moves, because {reason}; use [random]"
+    return f"evaluation.opponents has {', '.join(others)}, but {spec.name} {problem}"
 
 
 def evaluated_env(config: Config) -> EnvConfig:

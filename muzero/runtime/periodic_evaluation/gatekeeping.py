@@ -7,7 +7,7 @@ candidate must win more than 55 %.
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 
-from muzero.config.environments import OpenSpielConfig
+from muzero.envs.registry import make_game, why_no_matches
 from muzero.evaluation.arena import GameRecord, MatchResult, draw_setups, play_games
 from muzero.runtime.assembly.components import Builder
 from muzero.runtime.assembly.seeds import Role, role_number
@@ -167,20 +167,18 @@ class Gatekeeper:
         >>> verdict.is_accepted, verdict.score
 
     Raises:
-        ValueError: The game is not a two-player OpenSpiel game.
+        ValueError: The game is not a two-player game with discrete actions.
     """
 
     def __init__(self, builder: Builder) -> None:
         config = builder.config
         self._config, self._run = config.gatekeeping, config
-        if not isinstance(config.env, OpenSpielConfig) or builder.spec.num_players != 2:
+        if reason := why_no_matches(config.env, builder.spec):
             raise ValueError(
-                f"gatekeeping.interval={self._config.interval} needs a two-player OpenSpiel game, "
-                f"but the run plays {builder.spec.name}; set it to 0"
+                f"gatekeeping and evaluation.elo need matches, which {builder.spec.name} cannot "
+                f"play, because {reason}; set gatekeeping.interval=0 and evaluation.elo=false"
             )
-        from muzero.envs.open_spiel.batched import load_game  # other games need no OpenSpiel
-
-        self._game = load_game(config.env)
+        self._game = make_game(config.env)
         simulations = self._config.num_simulations
         if simulations is None:
             simulations = config.search.num_simulations

@@ -4,6 +4,7 @@ from muzero.config.environments import GymConfig, OpenSpielConfig
 from muzero.config.networks import MLPConfig
 from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
+from muzero.envs.registry import why_no_matches
 from muzero.envs.task.description import TaskDescription
 from muzero.layouts.registry import network_layout
 from muzero.train.resolve.budget import fit_muzero_budget, reanalyze_share
@@ -33,6 +34,11 @@ STORED_PER_LEGAL = 4
 LEAST_STORED = 128
 ROUNDS_PER_BUDGET, FEWEST_GAMES = 500, 16
 """With a budget, few games run at once, so that most are played with trained weights."""
+MATCHES: Settings = {
+    "evaluation.opponents": ["random"],
+    "evaluation.games": 40,
+    "evaluation.max_opening_moves": 4,
+}
 
 
 def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Command:
@@ -63,10 +69,21 @@ def fit_training(command: Command, spec: EnvSpec, task: TaskDescription) -> Comm
     if not follows_rule:
         return command
     command = _fit_ownership(command, spec)
-    if config.env.kind == "open_spiel" and config.evaluation.opponents == ["random"]:
+    command = _fit_matches(command, spec)
+    if command.config.evaluation.opponents == ["random"] and not why_no_matches(config.env, spec):
         command = command.choose({"evaluation.elo": True}, "random play is soon always beaten")
     squares = task.found.num_cells if task.found else 1
     return fit_data_flow(fit_simulations(command), spec, _played_length(command, task), squares)
+
+
+def _fit_matches(command: Command, spec: EnvSpec) -> Command:
+    """Evaluates a Gymnasium game as an OpenSpiel game is, but with fewer of its slower games."""
+    env = command.config.env
+    if not isinstance(env, GymConfig) or why_no_matches(env, spec) or "evaluation" in command.given:
+        return command
+    if env.vectorization == "async":  # its games may be unable to share a process
+        return command
+    return command.choose(MATCHES, "the game has two players")
 
 
 def _opening_moves(config: Config, task: TaskDescription, follows_rule: bool) -> int:

@@ -6,17 +6,17 @@ are chosen from a list.
 """
 
 import re
-from dataclasses import dataclass, field
+from collections.abc import Sequence
 from typing import Any
 
 import numpy as np
 
+from muzero.envs.display import LETTERS, Board, Cell, MoveText, column_label
 from muzero.envs.states import State
 
 _ANSI = re.compile(r"\x1b\[[0-9;]*m")
 _SQUARE = re.compile(r"([a-z])(\d+)")
 _OTHER_SQUARES = re.compile(r"\d+[a-z]")  # in shogi, 7g does not mean column g, row 7
-_LETTERS = "abcdefghijklmnopqrstuvwxyz"
 # Tokens for player 0, player 1 and empty cells. Unlisted games use `_USUAL_PIECES`.
 _PIECES = {
     "breakthrough": ("b", "w", "."),
@@ -37,61 +37,6 @@ _STYLES = {
     "chess": "chess",
     "antichess": "chess",
 }
-
-
-@dataclass(frozen=True, slots=True)
-class Cell:
-    """The piece on a cell."""
-
-    token: str
-    """The piece in OpenSpiel's notation."""
-    player: int | None
-    """The owner; None if neutral or unknown."""
-
-
-@dataclass(frozen=True, slots=True)
-class Board:
-    """One position, prepared for display."""
-
-    style: str
-    """`square`, `drop` (pieces fall), `hex`, `stones`, `discs`, `chess` or `text` (no cells)."""
-    text: str
-    """OpenSpiel's text of the position."""
-    rows: int = 0
-    columns: int = 0
-    cells: list[Cell | None] = field(default_factory=list)
-    """`[rows * columns]` in row-major order from the top; None for an empty cell."""
-    row_labels: list[str] = field(default_factory=list)
-    column_labels: list[str] = field(default_factory=list)
-
-    def as_dict(self) -> dict[str, Any]:
-        """Returns the board as JSON data, in which a cell is `[token, player]` or null."""
-        return {
-            "style": self.style,
-            "text": self.text,
-            "rows": self.rows,
-            "columns": self.columns,
-            "cells": [cell and [cell.token, cell.player] for cell in self.cells],
-            "row_labels": self.row_labels,
-            "column_labels": self.column_labels,
-        }
-
-    def as_text(self) -> str:
-        """Formats the labeled grid for a terminal; returns OpenSpiel's text if there is no grid."""
-        if not self.cells:
-            return self.text
-        width = max(len(cell.token) if cell else 1 for cell in self.cells)
-        width = max(width, *map(len, self.column_labels))
-        margin = max(map(len, self.row_labels))
-        lines = [
-            " " * margin + "".join(f" {label:>{width}}" for label in self.column_labels),
-        ]
-        for row, label in enumerate(self.row_labels):
-            cells = self.cells[row * self.columns : (row + 1) * self.columns]
-            drawn = "".join(f" {cell.token if cell else '.':>{width}}" for cell in cells)
-            shift = " " * row if self.style == "hex" else ""
-            lines.append(f"{shift}{label:>{margin}}{drawn}")
-        return "\n".join(lines)
 
 
 class BoardReader:
@@ -144,8 +89,32 @@ class BoardReader:
             columns,
             [cell(token) for token in tokens],
             row_labels or [str(row + 1) for row in range(rows)],
-            column_labels or [_letter(column) for column in range(columns)],
+            column_labels or [column_label(column) for column in range(columns)],
         )
+
+    def describe(self, state: State, board: Board, action: int) -> MoveText:
+        """Describes a legal action of `state`, whose board is `board`."""
+        name = state.action_to_string(action)
+        if board.style == "chess":  # chess notation omits the origin square
+            cells = _moved_piece(board, self.read(state.child(action)), state.current_player())
+        else:
+            cells = self.cells_of(board, action, name)
+        return MoveText(name, self._label(board, name, cells), cells)
+
+    def label(self, start: Board, action: int) -> str:
+        """Names an action whose position is unknown, given the game's first board."""
+        return self._label(start, f"#{action}", self.cells_of(start, action, ""))
+
+    def _label(self, board: Board, name: str, cells: Sequence[int]) -> str:
+        """Returns a move's displayed column or cell, or `name` if one cell does not identify it."""
+        if "pass" in name.lower():
+            return "pass"
+        if board.style == "drop" and cells:
+            return str(cells[0] % board.columns + 1)
+        if len(cells) != 1 or not self.plays_cells:
+            return name
+        row, column = divmod(cells[0], board.columns)
+        return f"{board.column_labels[column]}{board.row_labels[row]}"
 
     def cells_of(self, board: Board, action: int, name: str) -> list[int]:
         """Returns the cells that a move touches, in order (from, to); empty if unknown.
@@ -219,13 +188,22 @@ class BoardReader:
     def _grid_of_planes(self, state: State) -> list[str]:
         """Returns one token per cell. The fullest plane of the initial position means "empty"."""
         empty = int(self._planes(state.get_game().new_initial_state()).sum(axis=1).argmax())
-        names = iter("xo" + _LETTERS[:14].replace("o", ""))
+        names = iter("xo" + LETTERS[:14].replace("o", ""))
         tokens = ["." if plane == empty else next(names, "?") for plane in range(self._num_planes)]
         return [tokens[plane] for plane in self._planes(state).argmax(axis=0).tolist()]
 
 
-def _letter(column: int) -> str:
-    return _LETTERS[column] if column < 26 else str(column + 1)
+def _moved_piece(before: Board, after: Board, player: int) -> list[int]:
+    """Return the origin and destination of the piece that moved (the king when castling)."""
+    ends = []
+    for board, other in ((before, after), (after, before)):
+        cells = [
+            (cell.token.lower() != "k", number)
+            for number, cell in enumerate(board.cells)
+            if cell is not None and cell.player == player and cell != other.cells[number]
+        ]
+        ends.append(min(cells)[1])
+    return ends
 
 
 def _is_header(parts: list[str], columns: int) -> bool:

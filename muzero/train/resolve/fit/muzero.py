@@ -49,6 +49,8 @@ def fit(command: Command, *, borrows: bool = False) -> Command:
 
     env = describe_env(command.config.env)
     spec = make_spec(env)
+    if getattr(command.composed.env, "num_players", 2) == 1:
+        command = command.note("Using env.num_players=2: two players take turns in random play")
     task = command.describe("any")
     if file := command.custom_file:
         command = command.note(

@@ -1,0 +1,102 @@
+"""The interface of a game, for matches, opponents, ratings and the play page.
+
+It is a small part of OpenSpiel's, so OpenSpiel's games need no adapter. `GymGame` implements it for
+Gymnasium and PettingZoo.
+"""
+
+from collections.abc import Sequence
+from typing import Any, Protocol, Self
+
+import numpy.typing as npt
+
+from muzero.envs.base import BoolArray, EnvSpec
+from muzero.envs.numbering import Numbering
+
+
+class GameState(Protocol):
+    """A position, with the actions that led to it."""
+
+    def get_game(self) -> "Game":
+        """Returns the game that it belongs to."""
+
+    def current_player(self) -> int:
+        """Returns 0 or 1, or a negative number at a chance node and at the end."""
+
+    def legal_actions(self) -> list[int]:
+        """Returns the legal actions in ascending order."""
+
+    def is_terminal(self) -> bool:
+        """Returns whether the game is over."""
+
+    def is_chance_node(self) -> bool:
+        """Returns whether the next action is a chance outcome."""
+
+    def chance_outcomes(self) -> Sequence[tuple[int, float]]:
+        """Returns the actions of a chance node with their probabilities."""
+
+    def apply_action(self, action: int) -> None:
+        """Plays a move in place."""
+
+    def child(self, action: int) -> Self:
+        """Returns the position after a move, to look ahead."""
+
+    def clone(self) -> Self:
+        """Returns a copy that later moves do not change."""
+
+    def returns(self) -> list[float]:
+        """Returns each player's sum of rewards so far."""
+
+    def history(self) -> list[int]:
+        """Returns the actions that lead from the initial state to this one."""
+
+    def move_number(self) -> int:
+        """Returns the number of moves so far."""
+
+    def action_to_string(self, action: int) -> str:
+        """Returns the name of a legal action."""
+
+
+class Game(Protocol):
+    """The rules of a game."""
+
+    def new_initial_state(self) -> GameState:
+        """Returns the start of a game, which may be a chance node."""
+
+    def num_players(self) -> int:
+        """Returns 1 or 2."""
+
+    def min_utility(self) -> float:
+        """Returns the lowest possible return."""
+
+    def max_utility(self) -> float:
+        """Returns the highest possible return."""
+
+    def max_chance_outcomes(self) -> int:
+        """Returns 0 if equal actions always give equal games."""
+
+    def get_type(self) -> Any:
+        """Returns an object whose `short_name` selects the extras of a particular game."""
+
+    def get_parameters(self) -> dict[str, Any]:
+        """Returns the arguments that the game was created with."""
+
+
+class GameFrames(Protocol):
+    """Converts `n` positions to the input of one run's network."""
+
+    @property
+    def spec(self) -> EnvSpec:
+        """Describes the frames."""
+
+    @property
+    def numbering(self) -> Numbering:
+        """Converts between the game's actions and the network's."""
+
+    def frames(self, states: Sequence[Any]) -> npt.NDArray[Any]:
+        """Returns `[n, *F]`."""
+
+    def legal(self, states: Sequence[Any]) -> BoolArray:
+        """Returns the `[n, A]` masks, in the network's numbering."""
+
+    def to_play(self, states: Sequence[Any]) -> npt.NDArray[Any]:
+        """Returns the `[n]` players to move."""
