@@ -1,0 +1,148 @@
+"""How the trainer reads a game as it is written, and how it draws that for a person."""
+
+from functools import cache
+
+import numpy as np
+import pytest
+import torch
+
+from muzero.cli.check_env import main as check_env
+from muzero.config.compose import compose
+from muzero.envs.gym.check_game import game_warnings, random_games
+from muzero.envs.gym.game import GymPosition
+from muzero.envs.registry import describe_env, make_reader
+from muzero.envs.task.probe import Probe
+from muzero.layouts.board.view import ActionSquares, BoardView
+from tests.own_games.games import Cram, after, game_of, id_of
+
+
+@cache
+def task_of(name):
+    config = compose(["env=gym", f"env.id={id_of(name)}", "targets.discount=1.0"])
+    config.env = describe_env(config.env)
+    return Probe().describe(config, "any")
+
+
+def reader_of(name):
+    game = game_of(name, task_of(name))
+    return game, make_reader(game)
+
+
+def positions(game, seed=0):
+    """Returns the positions of a random game, with the action that followed."""
+    line = game.random_game(seed, 100).line()
+    return [(GymPosition(game, each.parent), each.action) for each in line[1:]]
+
+
+@pytest.mark.parametrize(
+    ("name", "side", "options", "symmetries"),
+    [
+        ("Isolation", 6, 8, 8),
+        ("Climb", 4, 16, 8),
+        ("FlatClimb", 4, 16, 8),
+        ("Boxes", 4, 2, 8),
+        ("Cram", 5, 2, 8),
+        ("Pawns", 7, None, 2),
+    ],
+)
+@pytest.mark.medium
+def test_board_and_symmetries_are_found(name, side, options, symmetries):
+    task = task_of(name)
+    assert (task.layout, task.found.height, task.found.width) == ("board", side, side)
+    assert options in (None, task.found.num_square_options)
+    assert len(task.symmetries.actions) == symmetries
+
+
+@pytest.mark.medium
+def test_actions_of_a_piece_are_played_on_its_square():
+    game, _ = reader_of("Climb")
+    board = game.spec.state_layout
+    view, squares = BoardView(board), ActionSquares(board)
+    for state, action in positions(game):
+        row, column = game.row_at(state.node).unwrapped.squares(action)[0]
+        frame = torch.tensor(state.node.frame[None]).float() * game.spec.observation_scale
+        assert squares(*view(frame), torch.tensor([action])).item() == 4 * row + column
+
+
+@pytest.mark.medium
+@pytest.mark.parametrize("name", ["Climb", "FlatClimb"])
+def test_pieces_keep_their_colour_and_moves_are_clicked_in_order(name):
+    game, reader = reader_of(name)
+    for state, _ in positions(game):
+        env = game.row_at(state.node).unwrapped
+        workers, heights = list(env.workers), env.heights.ravel().copy()
+        expected = {x: [4 * r + c for r, c in env.squares(x)] for x in state.legal_actions()}
+        board = reader.read(state)
+        assert [board.cells[4 * r + c].player for r, c in workers] == [0, 0, 1, 1]
+        digits = [x.token.lstrip("XOAB") if x else "" for x in board.cells]
+        assert digits == [str(height or "") for height in heights]
+        paths = {x: reader.describe(state, board, x).cells for x in expected}
+        assert all(len(path) > 1 and path == expected[x][: len(path)] for x, path in paths.items())
+        assert len(set(map(tuple, paths.values()))) == len(paths)
+
+
+@pytest.mark.medium
+def test_edges_and_scores_are_shown_and_moves_have_distinct_names():
+    game, reader = reader_of("Boxes")
+    state = after(game, 0, 0, 3, 12, 13)  # the second player closes a box
+    board = reader.read(state)
+    assert board.as_text().splitlines() == [
+        "   a  b  c  d",
+        "1 ab  b  .  .",
+        "2  a  .  .  .",
+        "3  .  .  .  .",
+        "4  .  .  .  .",
+        "scores: 0 1; a = across; b = down",
+    ]
+    names = {reader.describe(state, board, x).name for x in state.legal_actions()}
+    assert len(names) == 20 and {"b2=a", "b2=b", "d1"} <= names
+
+
+@pytest.mark.medium
+def test_placements_are_clicked_on_their_squares():
+    game, reader = reader_of("Cram")
+    state = after(game, 0, 3)
+    for action in state.legal_actions():
+        cells = reader.describe(state, reader.read(state), action).cells
+        assert cells and cells == list(Cram.PLACES[action][: len(cells)])
+
+
+def test_last_position_is_drawn_from_the_same_side():
+    game, reader = reader_of("Isolation")
+    end = game.random_game(1, 100)
+    knights = game.row_at(end).unwrapped.knights
+    cells = reader.read(GymPosition(game, end)).cells
+    assert [cells[6 * row + column].token for row, column in knights] == ["X", "O"]
+
+
+def test_a_game_without_a_board_shows_its_own_text_and_names(capsys):
+    game = game_of("Race")
+    reader = make_reader(game)
+    state = after(game, 0, 0, 0, 0)
+    board = reader.read(state)
+    assert board.as_text() == "<i>2</i> to 1"
+    assert reader.describe(state, board, 1) == ("<b>roll</b>", "<b>roll</b>", [])
+    assert capsys.readouterr().out == ""
+
+
+@pytest.mark.parametrize(
+    ("name", "message"),
+    [
+        ("LosersReward", "the last move had a negative reward"),
+        ("FirstPlayersWins", "only the last moves of player 0"),
+        ("Locked", "need copies"),
+    ],
+)
+def test_usual_mistakes_are_reported(name, message):
+    game = game_of(name)
+    (warning,) = game_warnings(game, random_games(game))
+    assert message in warning
+
+
+@pytest.mark.medium
+def test_check_env_shows_how_the_game_was_read(capsys):
+    check_env(["env=gym", f"env.id={id_of('Isolation')}"])
+    printed = capsys.readouterr().out
+    assert "has 2 player(s)" in printed and "a = blocked" in printed
+    assert " to move after " in printed and printed.endswith("no problem found\n")
+    assert np.char.count(printed.partition("a = blocked")[0][-110:], ["X", "O"]).tolist() == [1, 1]
