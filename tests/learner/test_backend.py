@@ -20,5 +20,5 @@ def test_torch_backend_gives_the_same_gradients_without_kernels(
     plain, _ = learner_of(config, spec, backend="torch").gradients(make_batch(spec))
     assert set(used) <= {"_Moments"}  # written in PyTorch
     fused, _ = learner_of(config, spec).gradients(make_batch(spec))
-    assert "FusedCrossEntropy" in used and {"FusedUnroll", "FusedNorm"} & set(used)
+    assert "FusedCrossEntropy" in used and {"FusedScaling", "FusedNorm"} & set(used)
     torch.testing.assert_close(plain, fused, atol=1e-5, rtol=1e-4)

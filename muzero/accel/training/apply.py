@@ -12,14 +12,13 @@ from muzero.accel.training.glimpses import KernelGlimpseEncoder, has_plain_glimp
 from muzero.accel.training.modules import (
     KernelConvNorm,
     KernelHead,
-    KernelMLP,
     KernelScaling,
     KernelTrunk,
 )
 from muzero.layouts.grid.network import GridPrediction
 from muzero.network.encoders.observation import ObservationEncoder
 from muzero.network.layers import ConvNorm, LatentScaling
-from muzero.network.mlp import MLPNetwork, Trunk
+from muzero.network.mlp import Trunk
 from muzero.network.row_actions import RowInput
 from muzero.network.step_norm import StepNorm1d, StepNorm2d
 from muzero.network.towers import Head
@@ -29,7 +28,6 @@ _SUBSTITUTES: dict[type[nn.Module], type[nn.Module]] = {
     ConvNorm: KernelConvNorm,
     Head: KernelHead,
     Trunk: KernelTrunk,
-    MLPNetwork: KernelMLP,
     ObservationEncoder: KernelGlimpseEncoder,
     **GRID_SUBSTITUTES,
 }

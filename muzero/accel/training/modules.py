@@ -3,23 +3,18 @@
 They add no state. `TrainingKernels` substitutes them for the plain classes during a learner step.
 Each falls back to PyTorch for inputs that its kernel does not support.
 
-Shapes: `B` batch size, `K` unroll steps, `C` channels, `H, W` image size.
+Shapes: `B` batch size, `C` channels, `H, W` image size.
 """
 
-import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.accel.training.convolution import convolve
-from muzero.accel.training.fusing import fuses, fuses_layer
+from muzero.accel.training.fusing import fuses_layer
 from muzero.accel.training.norm import FusedNorm
 from muzero.accel.training.scaling import FusedScaling
-from muzero.accel.training.trunk import FusedTrunk
-from muzero.accel.training.unroll import FusedUnroll
-from muzero.network.base import Unrolled
 from muzero.network.layers import ConvNorm, LatentScaling
-from muzero.network.mlp import MLPNetwork, Trunk
-from muzero.network.row_actions import RowInput, read_policy
+from muzero.network.mlp import Trunk
 from muzero.network.step_norm import StepNorm1d, StepNorm2d, norm_relu
 from muzero.network.towers import Head
 
@@ -72,45 +67,3 @@ class KernelTrunk(Trunk):
     def activate(self, norm: nn.Module, x: Tensor) -> Tensor:
         """Compute `relu(norm(x))`."""
         return fused_norm_relu(norm, x)
-
-
-class KernelMLP(MLPNetwork):
-    """`MLPNetwork` whose whole unroll is one autograd node."""
-
-    def unroll(self, observation: Tensor, action: Tensor) -> Unrolled:
-        """Unroll from observations along actions `[K, B]` or `[K, B, D]`."""
-        is_supported = fuses(self.dynamics_output.weight)
-        if isinstance(self.dynamics.norms[0], StepNorm1d):
-            # A batch of one has no variance. The plain path raises the error for it.
-            is_supported = is_supported and self.training and len(observation) > 1
-        if not is_supported:
-            return super().unroll(observation, action)
-        embeddings = self.action.weight
-        if isinstance(self.action, RowInput):
-            # Vector actions have no table, so build one with an entry for each step and sample.
-            embeddings = self.action(action.flatten(0, 1))
-            action = torch.arange(len(embeddings)).view(action.shape[:2])
-        (num_steps, batch_size), functions = action.shape, []
-        parameters: list[Tensor] = []
-        for trunk, output, num_calls in (
-            (self.representation, self.representation_output, 1),
-            (self.dynamics, self.dynamics_output, num_steps),
-            (self.prediction, self.prediction_output, num_steps + 1),
-        ):
-            functions.append(
-                FusedTrunk(trunk.layers, trunk.norms, output, num_calls * batch_size, batch_size)
-            )
-            parameters += [*trunk.parameters(), *output.parameters()]
-        latents, predictions, outputs = FusedUnroll.apply(
-            self.features(observation),
-            action,
-            self.residual_dynamics,
-            tuple(functions),
-            embeddings,
-            *parameters,
-        )
-        policy_logits, value_logits = torch.split(predictions, self.prediction_splits, dim=2)
-        _, reward_logits, turn_logits = torch.split(outputs, self.dynamics_splits, dim=2)
-        turn = turn_logits.squeeze(2) if self.spec.has_turn_head else None
-        policy = read_policy(self.spec.actions, policy_logits)
-        return Unrolled(latents, policy, value_logits, reward_logits, turn)
