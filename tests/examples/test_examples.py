@@ -56,6 +56,15 @@ def test_training_example_plots_its_curves(tmp_path: Path) -> None:
 
 
 @pytest.mark.medium
+def test_board_game_example_meets_its_opponents(tmp_path: Path) -> None:
+    few = ("learner.num_steps=2", "evaluation.games=2", "run_dir=run")
+    run("own_board_game.py", *SMALL, *few, folder=tmp_path)
+    last = json.loads((tmp_path / "run" / "metrics.jsonl").read_text().splitlines()[-1])
+    assert "evaluation/python_own_board_game_first_jump/win_rate" in last
+    assert len((FOLDER / "own_board_game.py").read_text().splitlines()) < 100
+
+
+@pytest.mark.medium
 def test_custom_layout_trains_with_muzero(tmp_path: Path) -> None:
     run("custom_layout.py", *SMALL, "learner.num_steps=8", "run_dir=run", folder=tmp_path)
     last = json.loads((tmp_path / "run" / "metrics.jsonl").read_text().splitlines()[-1])
