@@ -31,6 +31,7 @@ import numpy as np
 import torch
 from torch.utils.flop_counter import FlopCounterMode
 
+from muzero.accel.training.panel_products import multiply_with_tiles
 from muzero.config.compose import compose
 from muzero.config.environments import AtariConfig
 from muzero.config.schema import Config
@@ -119,6 +120,7 @@ def matmul_flops(dtype: torch.dtype) -> float:
     if dtype == torch.float32:
         x, y, out = a.numpy(), b.numpy(), np.empty((size, size), np.float32)
         products.append(lambda: np.matmul(x, y, out=out))
+        products.append(lambda: multiply_with_tiles(x, y, out))
     return max(2.0 * size**3 / seconds_of(product, 0.1) for product in products)
 
 

@@ -55,12 +55,15 @@ def test_every_package_is_in_a_layer() -> None:
         contract["layers"] for contract in contracts["contracts"] if contract["type"] == "layers"
     ]
     named = {name.strip(" ()") for layer in layers for name in layer.replace(":", "|").split("|")}
+    # A layout has parts for all layers, so other contracts bind the built-in ones.
+    named |= {name for each in contracts["contracts"] for name in each.get("protected_modules", ())}
     found = {
-        f"muzero.{path.stem}"
-        for path in (ROOT / "muzero").iterdir()
+        f"{package}.{path.stem}"
+        for package in ("muzero", "muzero.layouts")
+        for path in (ROOT / package.replace(".", "/")).iterdir()
         if (path.suffix == ".py" and path.stem != "__init__") or (path / "__init__.py").is_file()
     }
-    assert found <= named
+    assert found - {"muzero.layouts"} <= named
 
 
 @pytest.mark.medium

@@ -69,15 +69,18 @@ def test_scan_detects_global_randomness(line: str) -> None:
 
 HARMLESS = {
     # Only reads their positions, to notice an environment that draws from them.
-    "muzero/envs/task/draws.py": ["random", "np.random.get_state", "np.random.RandomState"],
+    "muzero/envs/task/draws.py": ["random", "np.random.RandomState", "np.random.RandomState"],
     # A loaded agent must be unpredictable until it is reseeded. Training never samples with it.
     "muzero/evaluation/seats/agent.py": ["np.random.default_rng"],
     "muzero/envs/open_spiel/batched.py": ["np.random.default_rng"],  # its state is set before use
     "muzero/learner/augment.py": ["torch.Generator", "torch.Generator"],  # seeded as it is made
     "muzero/learner/step.py": ["torch.Generator"],  # likewise
+    "muzero/evaluation/rollouts.py": ["random"],  # a seeded `Random`, which is faster than NumPy's
     # These seed the generators that a user's environment may use.
     "muzero/envs/gym/check_copies.py": ["random", "np.random.seed"],
-    "muzero/envs/gym/compare_copies.py": ["random", "np.random.get_state", "np.random.set_state"],
+    "muzero/envs/global_generators.py": [
+        *("random", "np.random.get_state", "np.random.set_state", "np.random.seed")
+    ],
     "muzero/envs/gym/copies.py": ["random", "np.random.RandomState"],
     "muzero/envs/gym/internals.py": ["random", "np.random.RandomState"],
     # Names and tokens, on which no result depends

@@ -78,7 +78,7 @@ def problems(config: Config, facts: Facts | None = None) -> list[Problem]:
     found.extend(data_problems(config))
     found.extend(runtime_problems(config))
     found.extend(evaluation_problems(config))
-    found.extend(gatekeeping_problems(config, facts.num_players))
+    found.extend(gatekeeping_problems(config, facts))
     found.extend(league_problems(config, facts.num_players))
     return found
 

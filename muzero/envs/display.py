@@ -111,3 +111,18 @@ def format_action(action: Any) -> str:
     if isinstance(action, tuple):
         return ", ".join(map(format_action, action))
     return " ".join(str(x) if isinstance(x, int) else f"{x:.3g}" for x in np.ravel(action).tolist())
+
+
+def as_image(array: npt.NDArray[Any]) -> npt.NDArray[np.uint8]:
+    """Converts a grayscale, RGB or RGBA result of `render()` to `[H, W, 3]`.
+
+    Raises ValueError if the array is not an image.
+    """
+    if array.ndim == 2:
+        array = np.repeat(array[:, :, None], 3, axis=2)
+    if array.ndim != 3 or array.shape[2] not in (3, 4):
+        raise ValueError(
+            f"render() gave an array of the shape {array.shape}; a picture is [height, width, 3] "
+            "with numbers from 0 to 255"
+        )
+    return np.ascontiguousarray(array[:, :, :3].astype(np.uint8))

@@ -5,12 +5,18 @@ Gymnasium and PettingZoo.
 """
 
 from collections.abc import Sequence
-from typing import Any, Protocol, Self
+from typing import TYPE_CHECKING, Any, Protocol, Self, TypeGuard
 
 import numpy.typing as npt
 
 from muzero.envs.base import BoolArray, EnvSpec
 from muzero.envs.numbering import Numbering
+
+if TYPE_CHECKING:
+    from muzero.envs.gym.game import GymGame, GymPosition
+
+GYMNASIUM = "gymnasium"
+"""The `short_name` of a `GymGame`, which no OpenSpiel game has."""
 
 
 class GameState(Protocol):
@@ -100,3 +106,13 @@ class GameFrames(Protocol):
 
     def to_play(self, states: Sequence[Any]) -> npt.NDArray[Any]:
         """Returns the `[n]` players to move."""
+
+
+def is_gym_game(game: Game) -> TypeGuard["GymGame"]:
+    """Returns whether it is a `GymGame`, without importing Gymnasium."""
+    return bool(game.get_type().short_name == GYMNASIUM)
+
+
+def is_gym_position(state: GameState) -> TypeGuard["GymPosition"]:
+    """Returns whether it belongs to a `GymGame`."""
+    return is_gym_game(state.get_game())

@@ -8,7 +8,7 @@ from muzero.config.checks.single import field_problems
 from muzero.config.environments import AtariConfig, EnvConfig, GymConfig, OpenSpielConfig
 from muzero.envs.base import BatchedEnv, EnvSpec
 from muzero.envs.display import Reader
-from muzero.envs.game import Game, GameFrames
+from muzero.envs.game import Game, GameFrames, is_gym_game
 from muzero.envs.interface import (
     INHERITED,
     AnyConfig,
@@ -175,9 +175,7 @@ def make_game_frames(config: EnvConfig) -> GameFrames:
 
 def make_reader(game: Game) -> Reader:
     """Returns what prepares the positions of a result of `make_game` for display."""
-    from muzero.envs.gym.game import GymGame
-
-    if isinstance(game, GymGame):
+    if is_gym_game(game):
         from muzero.envs.gym.display import GymReader
 
         return GymReader(game)

@@ -14,7 +14,7 @@ import numpy.typing as npt
 
 from muzero.config.environments import AtariConfig, EnvConfig, GymConfig
 from muzero.envs.base import BoolArray, EnvSpec, TimeStep
-from muzero.envs.display import format_action
+from muzero.envs.display import as_image, format_action
 from muzero.envs.states import State
 from muzero.envs.whole_games import whole_games
 from muzero.layouts.registry import tracked_layout
@@ -342,18 +342,3 @@ def make_stage(config: EnvConfig, spec: EnvSpec) -> Stage:
         return GymStage(config, spec)
     assert isinstance(config, AtariConfig), f"{config.kind} is played, not watched"
     return AtariStage(config, spec)
-
-
-def as_image(array: npt.NDArray[Any]) -> Image:
-    """Converts a grayscale, RGB or RGBA result of `render()` to `[H, W, 3]`.
-
-    Raises ValueError if the array is not an image.
-    """
-    if array.ndim == 2:
-        array = np.repeat(array[:, :, None], 3, axis=2)
-    if array.ndim != 3 or array.shape[2] not in (3, 4):
-        raise ValueError(
-            f"render() gave an array of the shape {array.shape}; a picture is [height, width, 3] "
-            "with numbers from 0 to 255"
-        )
-    return np.ascontiguousarray(array[:, :, :3].astype(np.uint8))

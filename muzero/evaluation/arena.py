@@ -16,8 +16,7 @@ from typing import Any
 
 import numpy as np
 
-from muzero.envs.game import Game, GameState
-from muzero.envs.gym.game import GymGame, GymPosition
+from muzero.envs.game import Game, GameState, is_gym_game, is_gym_position
 from muzero.envs.open_spiel.games.go_scoring import ends_by_repetition
 from muzero.envs.open_spiel.loading import sample_chance
 from muzero.envs.open_spiel.returns import returns_of
@@ -203,7 +202,7 @@ def draw_setups(
 
 def can_replay(game: Game) -> bool:
     """Return whether the actions of a record lead to the same positions again."""
-    return not isinstance(game, GymGame) or game.is_reproducible
+    return not is_gym_game(game) or game.is_reproducible
 
 
 def _draw_pair(
@@ -217,7 +216,7 @@ def _draw_pair(
 
     def draw(seats: tuple[int, ...], fresh: bool) -> GameState | None:
         # Each try resets an environment, and without moves there may be only one opening.
-        for _ in range(_MAX_TRIES if max_moves or not isinstance(game, GymGame) else 2):
+        for _ in range(_MAX_TRIES if max_moves or not is_gym_game(game) else 2):
             state = _random_opening(game, int(rng.integers(max_moves + 1)), rng)
             if state.is_terminal() or (fresh and position_key(state) in taken):
                 continue
@@ -341,7 +340,7 @@ def _record(state: GameState, setup: Setup, judges: Sequence[ExternalPlayer]) ->
         return GameRecord(setup=setup, actions=actions, score=0.0, cut=True)
     returns = returns_of(state)
     score = returns[setup.first_seat] - returns[1 - setup.first_seat]
-    if isinstance(state, GymPosition):
+    if is_gym_position(state):
         is_cut = state.node.is_truncated
         identity = state.fingerprint()
         return GameRecord(

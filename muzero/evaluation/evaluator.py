@@ -5,8 +5,7 @@ from pathlib import Path
 from typing import Any
 
 from muzero.config.schema import EvaluationConfig
-from muzero.envs.game import Game
-from muzero.envs.gym.game import GymGame
+from muzero.envs.game import Game, is_gym_game
 from muzero.envs.open_spiel.games.chess_moves import is_chess
 from muzero.evaluation.arena import (
     MatchResult,
@@ -69,7 +68,7 @@ def make_opponent(
         return RandomPlayer()
     if name.startswith(PYTHON):
         return FunctionPlayer(name)
-    if isinstance(game, GymGame):
+    if is_gym_game(game):
         if name == "perfect" or name.startswith((UCI, GTP)) or is_gnubg(name):
             raise ValueError(
                 f"{_SETTING}: {name!r} plays only OpenSpiel's games. For {game}, use random, "
@@ -151,7 +150,7 @@ def evaluate_opponents(
             if is_chess(game):
                 write_pgn(folder / file, result.records, game, names=("muzero", name))
         report = {"opponent": name, **result.summary()}
-        if isinstance(game, GymGame):
+        if is_gym_game(game):
             report["at_step_limit"] = sum(
                 record.cut and len(record.actions) > game.max_moves for record in result.distinct()
             )

@@ -20,9 +20,8 @@ import pyspiel
 from mcts.base import BoolArray, IntArray
 from muzero.config.environments import OpenSpielConfig
 from muzero.envs.actions import ActionArray
-from muzero.envs.game import Game, GameFrames, GameState
-from muzero.envs.gym.copies import seeded_globals
-from muzero.envs.gym.game import GymGame, GymPosition
+from muzero.envs.game import Game, GameFrames, GameState, is_gym_game, is_gym_position
+from muzero.envs.global_generators import seeded_globals
 from muzero.envs.interface import saved_interface, takes_single_frames
 from muzero.envs.named_objects import load_named
 from muzero.envs.open_spiel.frames import OpenSpielFrames
@@ -33,7 +32,6 @@ from muzero.envs.open_spiel.returns import returns_of
 from muzero.envs.stacking import as_stacks
 from muzero.evaluation.agent import BatchedAgent
 from muzero.evaluation.exact import TOLERANCE, ExactValues, check_kind
-from muzero.evaluation.rollouts import uct_move
 from muzero.evaluation.translator import Positions, action_key
 from muzero.host.engine_command import PYTHON
 
@@ -88,7 +86,9 @@ class RolloutPlayer(_SamplingPlayer):
         self.num_simulations = num_simulations
 
     def _good_moves(self, state: GameState, seed: int) -> list[int]:
-        if isinstance(state, GymPosition):
+        if is_gym_position(state):
+            from muzero.evaluation.rollouts import uct_move  # other games need no Gymnasium
+
             own_seed = _move_seed(seed, state, _PLAYER_STREAM)
             game = state.get_game()
             count = self.num_simulations
@@ -120,7 +120,7 @@ class AlphaBetaPlayer(_SamplingPlayer):
         """
         if depth < 1:
             raise ValueError(f"alphabeta:{depth} must see at least 1 move ahead")
-        if isinstance(game, GymGame):
+        if is_gym_game(game):
             game.require_copies(f"alphabeta:{depth}")
             if game.lookahead.has_chance:
                 raise ValueError(
@@ -185,7 +185,7 @@ class FunctionPlayer:
         legal = state.legal_actions()
         allowed: list[Any] = legal
         arguments: tuple[Any, ...] = (state.clone(),)
-        if isinstance(state, GymPosition):
+        if is_gym_position(state):
             allowed = list(map(state.get_game().scratch.actions.to_env, legal))
             arguments = deepcopy(state.node.observation), dict(state.node.info)
         with seeded_globals(_move_seed(seed, state, _PLAYER_STREAM)):
@@ -324,9 +324,8 @@ def recent_positions(state: pyspiel.State, count: int) -> list[pyspiel.State]:
 
     If there are fewer, the first one is repeated.
     """
-    if isinstance(state, GymPosition):
-        line = [GymPosition(state.get_game(), node) for node in state.node.line()[-count:]]
-        return line[:1] * (count - len(line)) + line
+    if is_gym_position(state):
+        return state.recent(count)
     game = state.get_game()
     past = game.new_initial_state(state.start_fen()) if is_chess(game) else game.new_initial_state()
     kept: deque[pyspiel.State] = deque(maxlen=count)

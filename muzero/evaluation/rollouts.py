@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 
 import numpy as np
 
-from muzero.envs.gym.copies import seeded_globals
+from muzero.envs.global_generators import seeded_globals
 from muzero.envs.gym.game import GymGame, Node
 
 MAX_ROLLOUT = 1_000

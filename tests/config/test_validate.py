@@ -462,9 +462,10 @@ def test_gatekeeping_needs_a_match_in_either_runtime() -> None:
         (problem,) = problems(config, Facts(num_players=1))
         assert "one player" in problem
     config = make_config(gatekeeping={"interval": 100})
-    config.env = GymConfig(id="CartPole-v1", name="x")
-    (problem,) = problems(config)
-    assert "env.kind is 'gym'" in problem and "set the interval to 0" in problem
+    config.env = GymConfig(id="my_games:Duel-v0", name="x")
+    assert problems(config, Facts(num_players=2)) == []
+    (problem,) = problems(config, Facts(num_players=2, has_action_rows=True))
+    assert "the actions are vectors" in problem and "set the interval to 0" in problem
     config.gatekeeping.interval = 0
     assert problems(config) == []
 

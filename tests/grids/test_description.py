@@ -4,8 +4,9 @@ import numpy as np
 import pytest
 
 from muzero.envs.layout import FrameLayout, ObservationPart
+from muzero.layouts.grid.cells import grid_channels
 from muzero.layouts.grid.detection import find_grid
-from muzero.layouts.grid.layout import grid_channels
+from muzero.layouts.grid.layout import Grid
 
 
 def described(frames, layout=None, actions=None, after=None, num_actions=2):
@@ -13,7 +14,7 @@ def described(frames, layout=None, actions=None, after=None, num_actions=2):
     after = values if after is None else after.reshape(values.shape)
     actions = np.zeros(len(values), int) if actions is None else actions
     channels = grid_channels(frames.shape[1:], layout)
-    return find_grid(channels, values, actions, after, num_actions)
+    return find_grid(Grid, channels, values, actions, after, num_actions)
 
 
 @pytest.mark.parametrize("unit", [1.0, 1e-6, 255.0])

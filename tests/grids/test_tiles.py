@@ -5,7 +5,8 @@ import pytest
 import torch
 
 from muzero.layouts.grid.layers import TileCodes
-from muzero.layouts.grid.tiles import TiledGrid, find_tiled_grid, tile_sides
+from muzero.layouts.grid.layout import TiledGrid
+from muzero.layouts.grid.tiles import find_tiled_grid, tile_sides
 from muzero.layouts.plain import from_plain, to_plain
 from tests.grids.games import draw
 
@@ -24,7 +25,9 @@ def images(codes, sprites):
 
 def find(frames):
     values = frames.reshape(len(frames), -1)
-    return find_tiled_grid(frames.shape[1:], values[:-1], np.zeros(40, int), values[1:], 4)
+    return find_tiled_grid(
+        TiledGrid, frames.shape[1:], values[:-1], np.zeros(40, int), values[1:], 4
+    )
 
 
 def planes(grid, frames):

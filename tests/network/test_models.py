@@ -14,6 +14,7 @@ from muzero.config.limits import choices_of
 from muzero.config.networks import MLPConfig, NetworkConfig, ResNetConfig
 from muzero.envs.layout import FrameLayout, ObservationPart
 from muzero.layouts.grid.detection import find_grid
+from muzero.layouts.grid.layout import Grid
 from muzero.network import NetworkSpec, StructuredSpec, make_network
 from muzero.network.checks import network_problems
 from muzero.network.encoders.choice import choose_encoder, suited_encoder
@@ -60,7 +61,7 @@ def test_every_combination_builds_its_class_or_gets_advice_that_works(backbone):
     layouts = {"BoardNetwork": of_game("tic_tac_toe").found, "CountNetwork": nim.found}
     frames = np.eye(18)
     layouts["GridNetwork"] = find_grid(
-        np.arange(18).reshape(2, 3, 3), frames, np.zeros(18, int), frames, 9
+        Grid, np.arange(18).reshape(2, 3, 3), frames, np.zeros(18, int), frames, 9
     )
     for encoder, transition, options in product(ENCODERS, TRANSITIONS, ({}, extra)):
         config = backbone(encoder=encoder, transition=transition, **options, **SMALL)

@@ -5,6 +5,7 @@ import pytest
 from muzero.config.algorithms import algorithm_of
 from muzero.config.environments import GymConfig
 from muzero.layouts.sprites.detection import find_sprites
+from muzero.layouts.sprites.layout import Sprites
 from tests.sprites.games import TASK
 from tests.train import layouts
 from tests.train.test_algorithm import adapted
@@ -19,7 +20,7 @@ PONG = "env=atari env.game=pong replay.min_size=32 runtime.device=cpu"
 )
 def test_the_avatar_is_what_the_actions_move(name, arguments, colour):
     config = GymConfig(id=f"tests.sprites.games:{name}-v0", name=name, kwargs=arguments)
-    sprites, has_moved = find_sprites(config, 600)
+    sprites, has_moved = find_sprites(Sprites, config, 600)
     assert has_moved and sprites.avatar_colour == colour
 
 

@@ -4,6 +4,7 @@ import difflib
 from collections.abc import Iterator
 from pathlib import Path
 
+from muzero.config.checks.facts import Facts
 from muzero.config.checks.problem import Problem
 from muzero.config.schema import Config
 from muzero.host import engine_command
@@ -69,33 +70,26 @@ def evaluation_problems(config: Config) -> Iterator[Problem]:
             )
 
 
-def gatekeeping_problems(config: Config, num_players: int | None) -> Iterator[Problem]:
-    """Yields each problem with the matches between a run's own weights.
-
-    Args:
-        num_players: The environment's number of players; None if unknown.
-    """
-    is_game = config.env.kind != "atari" and not config.env.seats
-    if config.evaluation.elo and not (is_game and num_players != 1):
-        yield Problem("evaluation.elo", "is true, which needs a two-player game", "set it to false")
+def gatekeeping_problems(config: Config, facts: Facts) -> Iterator[Problem]:
+    """Yields each problem with the matches between a run's own weights."""
+    lack = None
+    if config.env.kind == "atari":
+        lack = f"env.kind is {config.env.kind!r}"
+    elif facts.num_players == 1:
+        lack = "this environment has one player"
+    elif facts.has_action_rows:
+        lack = "the actions are vectors"
+    need = "matches need a two-player game with discrete actions"
+    if config.evaluation.elo and (lack or config.env.seats):
+        lack_of_elo = lack or "env.seats is true"
+        yield Problem("evaluation.elo", f"is true, but {lack_of_elo}: {need}", "set it to false")
     gate = config.gatekeeping
     if gate.interval == 0:
         return
     name = f"gatekeeping.interval is {gate.interval}"
-    if config.env.kind == "atari":
-        yield Problem(
-            "gatekeeping.interval",
-            f"is {gate.interval}, but env.kind is {config.env.kind!r}: gatekeeping matches need a "
-            "two-player game",
-            "set the interval to 0",
-        )
-    elif num_players == 1:
-        yield Problem(
-            "gatekeeping.interval",
-            f"is {gate.interval}, but this environment has one player, and gatekeeping matches "
-            "need two",
-            "set the interval to 0",
-        )
+    if lack:
+        problem = f"is {gate.interval}, but {lack}: gatekeeping {need}"
+        yield Problem("gatekeeping.interval", problem, "set the interval to 0")
     if gate.games % 2 == 1:
         yield Problem(
             "gatekeeping.games",

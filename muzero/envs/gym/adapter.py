@@ -370,7 +370,7 @@ class Row(gymnasium.Wrapper[Observation, Any, Any, Any]):
         player = info.get("to_play")
         if player is not None:
             if int(player) not in range(1 + self._two_players):
-                hint = "must be 0 or 1" if self._two_players else "needs env.num_players=2"
+                hint = "needs env.num_players=2" if player == 1 else "must be 0 or 1"
                 raise ValueError(f'{self.name}: info["to_play"]={player} {hint}')
             kept["to_play"] = int(player)
         elif self._two_players and not terminated:

@@ -9,12 +9,12 @@ from typing import Any, NamedTuple
 import numpy as np
 
 from muzero.config.environments import GymConfig
+from muzero.envs.global_generators import global_generators_restored
 from muzero.envs.gym.adapter import Row, make_row
 from muzero.envs.gym.batched import make_spec
 from muzero.envs.gym.compare_copies import difference, unlike_original
 from muzero.envs.gym.copies import (
     StateMethods,
-    global_generators_restored,
     reseed,
     seed_action_space,
 )

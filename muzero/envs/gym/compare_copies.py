@@ -4,8 +4,9 @@ from typing import Any
 
 import numpy as np
 
+from muzero.envs.global_generators import global_generators_restored
 from muzero.envs.gym.adapter import Row
-from muzero.envs.gym.copies import derived_key, global_generators_restored
+from muzero.envs.gym.copies import derived_key
 from muzero.envs.gym.rules import COPY_ADVICE, GymRules, Outcome, StepResult
 
 SPOT_CHECK_INTERVAL = 16

@@ -8,8 +8,6 @@ import hashlib
 import io
 import pickle
 import random
-from collections.abc import Iterator
-from contextlib import contextmanager
 from copy import deepcopy
 from operator import attrgetter
 from types import FunctionType
@@ -38,26 +36,6 @@ def reseed(generators: list[Any], key: int) -> None:
             generator.seed(seed % 2**32)
         else:
             generator.manual_seed(seed)
-
-
-@contextmanager
-def global_generators_restored() -> Iterator[None]:
-    """Undoes all use of Python's and NumPy's global generators."""
-    python_state, numpy_state = random.getstate(), np.random.get_state()
-    try:
-        yield
-    finally:
-        random.setstate(python_state)
-        np.random.set_state(numpy_state)
-
-
-@contextmanager
-def seeded_globals(key: int) -> Iterator[None]:
-    """Seeds Python's and NumPy's global generators for a while, since many games use them."""
-    with global_generators_restored():
-        random.seed(key)
-        np.random.seed(key % 2**32)
-        yield
 
 
 def _copy_generator(source: Any, target: Any) -> None:

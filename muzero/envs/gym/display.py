@@ -17,11 +17,10 @@ import numpy.typing as npt
 from gymnasium import spaces
 from gymnasium.error import DependencyNotInstalled
 
-from muzero.envs.display import Board, MoveText
+from muzero.envs.display import Board, MoveText, as_image
 from muzero.envs.gym.adapter import Row, make_row
 from muzero.envs.gym.game import GymGame, GymPosition, Node
 from muzero.envs.layout import frame_values
-from muzero.envs.rendering import as_image
 from muzero.envs.task.games import Games, value_scales
 
 _SAMPLED_GAMES = 4

@@ -23,8 +23,10 @@ import numpy.typing as npt
 from muzero.config.environments import GymConfig
 from muzero.envs.base import BoolArray, EnvSpec
 from muzero.envs.display import format_action
+from muzero.envs.game import GYMNASIUM
+from muzero.envs.global_generators import seeded_globals
 from muzero.envs.gym.adapter import Info, Row, make_row, not_deterministic
-from muzero.envs.gym.copies import Copier, derived_key, make_copier, reseed, seeded_globals
+from muzero.envs.gym.copies import Copier, derived_key, make_copier, reseed
 from muzero.envs.gym.frames import MASK
 from muzero.envs.gym.internals import generator_paths
 from muzero.envs.gym.parts import encode_action
@@ -92,7 +94,7 @@ class Lookahead(NamedTuple):
 
 
 class _Type(NamedTuple):
-    short_name: str = "gymnasium"
+    short_name: str = GYMNASIUM
 
 
 class GymGame:
@@ -419,6 +421,11 @@ class GymPosition:
             return f"seed {action}"
         own = self._game.scratch.actions.to_env(action)
         return self._game.name_of(action) or format_action(own)
+
+    def recent(self, count: int) -> list["GymPosition"]:
+        """Returns the last `count` positions, oldest first. The first is repeated if necessary."""
+        line = [GymPosition(self._game, node) for node in self.node.line()[-count:]]
+        return line[:1] * (count - len(line)) + line
 
     def fingerprint(self) -> str:
         """Returns a hash of the moves and positions so far, which equal games of any seed share."""

@@ -3,12 +3,14 @@
 Shapes: `T` moves, `P` planes, `N` squares, `A` actions.
 """
 
+from __future__ import annotations
+
 import logging
 from collections.abc import Iterator
 from contextlib import closing
 from dataclasses import replace
 from math import prod
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 
@@ -21,13 +23,12 @@ from muzero.envs.task.declaration import declaration
 from muzero.envs.task.detection import Sample
 from muzero.envs.task.games import Games, play_games, with_rare_actions
 from muzero.envs.task.passes import hides_state, passes_to_end
-from muzero.layouts.arrays import MIN_SIDE, arrays_of
 from muzero.layouts.base import Match
 from muzero.layouts.board import action_layouts
 from muzero.layouts.board.action_layouts import ActionLayout, Moves
+from muzero.layouts.board.arrays import MIN_SIDE, arrays_of
 from muzero.layouts.board.effects import Changes, Observed, observed_layout
 from muzero.layouts.board.known_games import known_board
-from muzero.layouts.board.layout import Board
 from muzero.layouts.board.planes import (
     MAX_FLAT_SIDE,
     Mirror,
@@ -41,6 +42,9 @@ from muzero.layouts.board.planes import (
     with_constants,
 )
 from muzero.layouts.board.symmetries import find_symmetries, why_untested
+
+if TYPE_CHECKING:
+    from muzero.layouts.board.layout import Board
 
 logger = logging.getLogger(__name__)
 
@@ -75,7 +79,7 @@ class _Reading(NamedTuple):
         return round(self.hit_rate * self.observed.explained**0.5, 1), -self.observed.reach
 
 
-def detect(sample: Sample) -> Match | str:
+def detect(sample: Sample, kind: type[Board]) -> Match | str:
     """Describes a game with two players and discrete actions. The result is deterministic.
 
     Raises:
@@ -109,7 +113,7 @@ def detect(sample: Sample) -> Match | str:
     view = Mirror(*(np.arange(len(each)) for each in handover))
     if handover.is_identity:
         view = handover = find_opposite(planes, boards, games)
-    board = _board(planes, view, handover, layout)
+    board = _board(kind, planes, view, handover, layout)
     board = replace(board, counter_steps=_counter_steps(planes, view, handover, games))
     if num_frames > 1:
         board = replace(board, counts_passes=True, pays_only_at_end=_pays_only_at_end(config))
@@ -326,7 +330,9 @@ def _counter_steps(planes: Planes, view: Mirror, handover: Mirror, games: Games)
     return find_counter_steps(boards[games.continued], _results(boards, handover, games))
 
 
-def _board(planes: Planes, view: Mirror, handover: Mirror, layout: ActionLayout) -> Board:
+def _board(
+    kind: type[Board], planes: Planes, view: Mirror, handover: Mirror, layout: ActionLayout
+) -> Board:
     """Returns the description in which player 1 sees the planes through `view`."""
     size = len(view.squares)
     squares = np.stack([layout.squares[0], np.append(view.squares, size)[layout.squares[1]]])
@@ -337,7 +343,7 @@ def _board(planes: Planes, view: Mirror, handover: Mirror, layout: ActionLayout)
     if options.any() and is_shared and (squares[0] != squares[1]).any():
         options[1] += options.max() + 1  # a direction means another one on the mirrored board
     options[:, ~is_placed] = options[:, is_placed].max() + 1 + np.arange((~is_placed).sum())
-    return Board(
+    return kind(
         height=planes.height,
         width=planes.width,
         entries=np.stack([planes.entries, view.apply(planes.entries)]),

@@ -6,17 +6,22 @@ a cell, or numbers in the caption if they are the same on all cells.
 Shapes: `T` positions, `P` planes, `N` squares, `V` numbers in a frame.
 """
 
+from __future__ import annotations
+
 from collections.abc import Sequence
 from string import ascii_uppercase
+from typing import TYPE_CHECKING
 
 import numpy as np
 
 from muzero.envs import display
-from muzero.envs.base import FloatArray
+from muzero.envs.base import BoolArray, FloatArray
 from muzero.envs.symmetry import IndexArray
 from muzero.envs.task.games import Games
-from muzero.layouts.board.layout import Board
 from muzero.layouts.board.planes import Planes
+
+if TYPE_CHECKING:
+    from muzero.layouts.board.layout import Board
 
 _TOKENS = "XO"
 
@@ -39,11 +44,12 @@ class BoardDiagram:
 
         # A plane of the empty cells, or of the player to move, shows nothing new.
         occupied = seen[:, self._pieces.ravel()].any(1)
-        is_shown = np.asarray((seen != ~occupied[:, None]).any((0, 2)))
+        is_shown: BoolArray = np.asarray((seen != ~occupied[:, None]).any((0, 2)))
         is_shown &= ~((seen == seen[..., :1]).all((0, 2)) & seen.any((0, 2)))
         is_shown[self._pieces] = False
         channels = self._views[0].channels
-        self._is_unknown = is_shown & np.isin(channels, channels[self._pieces]) & ~seen.any((0, 2))
+        is_unseen = np.asarray(~seen.any((0, 2)))
+        self._is_unknown = is_shown & is_unseen & np.isin(channels, channels[self._pieces])
         is_shown &= ~self._is_unknown
         self._marks = _grouped(channels, is_shown & ~is_number)
         self._numbers = _grouped(channels, is_number)

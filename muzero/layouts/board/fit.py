@@ -1,15 +1,21 @@
 """The settings of a board that depend on the game and the budget."""
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
 import numpy as np
 
 from muzero.envs.base import EnvSpec
 from muzero.envs.registry import describe_env
 from muzero.envs.task.description import TaskDescription
 from muzero.layouts.board.detection import find_channels
-from muzero.layouts.board.layout import Board
 from muzero.train.resolve.command import Command, block, source_config
 from muzero.train.resolve.games import fit_returns
 from muzero.train.resolve.sizes import core_minutes
+
+if TYPE_CHECKING:
+    from muzero.layouts.board.layout import Board
 
 SHORT_RUN = 3.0
 """In core minutes. Less gets two residual blocks."""
@@ -57,10 +63,9 @@ def fit_network(command: Command) -> Command:
     return command.choose({"network": "board"} | widths, reason)
 
 
-def fit_transition(command: Command, task: TaskDescription) -> Command:
+def fit_transition(command: Command, task: TaskDescription, board: Board) -> Command:
     """Selects the pooled transition, which takes twice as long, for the rules that need it."""
-    board = task.found
-    if not isinstance(board, Board) or not Board.has_network(command.config.network):
+    if not board.has_network(command.config.network):
         return command
     has_counter = board.counter_steps is not None and board.counter_steps[~board.is_binary].any()
     needs = {

@@ -119,7 +119,7 @@ class Board(Layout):
         """Finds the planes, the action layout and the symmetries."""
         from muzero.layouts.board.detection import detect
 
-        return detect(sample)
+        return detect(sample, cls)
 
     @classmethod
     def fit_env(cls, command: Command) -> Command:
@@ -133,7 +133,8 @@ class Board(Layout):
         """Adds the network and its transition."""
         from muzero.layouts.board.fit import fit_network, fit_transition
 
-        return fit_transition(fit_network(command), task)
+        command = fit_network(command)
+        return fit_transition(command, task, task.found) if isinstance(task.found, cls) else command
 
     @classmethod
     def fit_training(cls, command: Command, spec: EnvSpec, task: TaskDescription) -> Command:

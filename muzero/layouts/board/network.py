@@ -4,14 +4,16 @@ Shapes: `B` batch size, `A` actions, `P` planes, `C` channels, `N = H W` squares
 A position is `[B, N, P]` in the mover's view, and `player` is `[B]` (int64).
 """
 
+from __future__ import annotations
+
 from dataclasses import replace
+from typing import TYPE_CHECKING, cast
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.config.networks import ResNetConfig
-from muzero.layouts.board.layout import Board
 from muzero.layouts.board.pooled_transition import PooledTransition
 from muzero.layouts.board.transition import ChangeTransition
 from muzero.layouts.board.view import ActionSlots, BoardView
@@ -24,6 +26,9 @@ from muzero.network.squares import to_image, to_squares
 from muzero.network.structured import StructuredSpec
 from muzero.network.support import Support
 from muzero.network.towers import Towers
+
+if TYPE_CHECKING:
+    from muzero.layouts.board.layout import Board
 
 SQUARE_GAIN = 16.0
 """Factor of the outputs that all squares share, whose few weights read small features."""
@@ -84,7 +89,7 @@ class BoardNetwork(CategoricalNetwork):
         pooled_legality: bool = False,
         pooled_transition: bool = False,
     ) -> None:
-        board = Board.of(spec)
+        board = cast("Board", spec.state_layout)
         channels = towers.num_channels
         self._remembers = spec.num_stacked_frames > 1
         self._counts_passes = self._remembers and board.counts_passes

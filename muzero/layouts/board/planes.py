@@ -12,7 +12,7 @@ import numpy.typing as npt
 from muzero.envs.base import BoolArray, FloatArray
 from muzero.envs.symmetry import IndexArray, dihedral
 from muzero.envs.task.games import Games
-from muzero.layouts.arrays import MIN_SIDE, Array, aligned, folded
+from muzero.layouts.board.arrays import MIN_SIDE, Array, aligned, folded
 
 MAX_FLAT_SIDE = 19
 MAX_FLAT_PLANES = 16

@@ -3,12 +3,15 @@
 Shapes: `B` batch size, `P` planes, `N` squares, `A` actions, `M` squares of one action.
 """
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
 import numpy as np
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from muzero.layouts.board.layout import Board
 from muzero.layouts.board.regions import RegionPooling
 from muzero.layouts.board.transition import (
     HIDDEN_SIZE,
@@ -21,6 +24,9 @@ from muzero.network.changes.categorical import Change
 from muzero.network.layers import zero_init
 from muzero.network.squares import to_image, to_squares
 from muzero.network.transition import Outcome
+
+if TYPE_CHECKING:
+    from muzero.layouts.board.layout import Board
 
 WINDOW_FEATURES = 3
 """The MLP reads a projection of the planes, since its first layer is slow to train."""

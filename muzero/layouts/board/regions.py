@@ -3,13 +3,18 @@
 Shapes: `B` batch size, `N` squares, `P` planes, `C` channels.
 """
 
+from __future__ import annotations
+
 import math
+from typing import TYPE_CHECKING
 
 import numpy as np
 import torch
 from torch import Tensor, nn
 
-from muzero.layouts.board.layout import Board
+if TYPE_CHECKING:
+    from muzero.layouts.board.layout import Board
+
 
 _KEY_BITS = 24
 """Sums of this many powers of two are exact in float32. Further planes share them."""

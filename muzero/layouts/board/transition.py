@@ -4,16 +4,22 @@ Shapes: `B` batch size, `P` planes, `N` squares, `V` squares of a window. A posi
 and the index `N` or `V` stands for a square that does not exist.
 """
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
 import numpy as np
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from muzero.layouts.board.layout import Board
 from muzero.layouts.board.view import ActionSquares
 from muzero.network.changes.categorical import Change
 from muzero.network.layers import zero_init
 from muzero.network.transition import Outcome
+
+if TYPE_CHECKING:
+    from muzero.layouts.board.layout import Board
 
 MAX_RADIUS = 8
 """The window reaches this many squares from the move in each direction."""

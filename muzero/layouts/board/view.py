@@ -4,13 +4,19 @@ Shapes: `B` batch size, `P` planes, `N` squares, `A` actions, `M` squares of one
 of a square, `*O` observation shape. A position is `[B, N, P]`, and `player` is `[B]` (int64).
 """
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
 import numpy as np
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from muzero.layouts.board.layout import Board
 from muzero.layouts.board.planes import LEVEL_STEPS
+
+if TYPE_CHECKING:
+    from muzero.layouts.board.layout import Board
 
 
 class BoardView(nn.Module):

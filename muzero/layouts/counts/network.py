@@ -4,8 +4,11 @@ Shapes: `B` batch size, `F` counts, `E` entries of a frame without the player, `
 position is `[B, F, 1]`, and `player` is `[B]`.
 """
 
+from __future__ import annotations
+
 from collections.abc import Sequence
 from dataclasses import replace
+from typing import TYPE_CHECKING, cast
 
 import numpy as np
 import torch
@@ -14,13 +17,15 @@ from torch.nn import functional as F
 
 from muzero.config.networks import MLPConfig
 from muzero.layouts.board.transition import COPY_LOGIT, GAIN, HIDDEN_SIZE
-from muzero.layouts.counts.layout import Counts
 from muzero.network.base import NetworkSpec
 from muzero.network.changes.categorical import RULE_GAIN, CategoricalNetwork, Change, Reading
 from muzero.network.layers import zero_init
 from muzero.network.mlp import Trunk
 from muzero.network.support import Support
 from muzero.network.transition import Outcome
+
+if TYPE_CHECKING:
+    from muzero.layouts.counts.layout import Counts
 
 MAX_LEVELS = 16
 """The lowest values of a count get a feature each, since rules depend on exact numbers."""
@@ -103,7 +108,7 @@ class CountNetwork(CategoricalNetwork):
         hidden_sizes: Sequence[int],
         norm: str,
     ) -> None:
-        counts = Counts.of(spec)
+        counts = cast("Counts", spec.state_layout)
         self._num_counts = len(counts.lowest)
         if counts.has_chance:  # one more count marks an afterstate
             lowest, highest = np.append(counts.lowest, 0), np.append(counts.highest, 1)

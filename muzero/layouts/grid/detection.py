@@ -3,6 +3,10 @@
 Shapes: `T` frames, `V` numbers in a frame, `C` channels, `H, W` grid size.
 """
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
 import numpy as np
 import numpy.typing as npt
 
@@ -10,15 +14,12 @@ from muzero.envs.symmetry import IndexArray
 from muzero.envs.task.description import MOST_SURPRISES
 from muzero.envs.task.detection import NO_STEPS, Sample
 from muzero.layouts.base import Match
-from muzero.layouts.grid.layout import (
-    FloatArray,
-    Grid,
-    action_layout,
-    code_intervals,
-    grid_channels,
-)
+from muzero.layouts.grid.cells import FloatArray, action_layout, code_intervals, grid_channels
 from muzero.layouts.grid.surprises import surprise_rate
-from muzero.layouts.grid.tiles import TiledGrid, find_tiled_grid, tile_sides
+from muzero.layouts.grid.tiles import find_tiled_grid, tile_sides
+
+if TYPE_CHECKING:
+    from muzero.layouts.grid.layout import Grid, TiledGrid
 
 MAX_PLANES = 64
 MAX_FEATURES = 512
@@ -30,7 +31,7 @@ NUM_QUANTILES = 8
 """Intervals of a number next to the grid, if it takes more than twice as many values."""
 
 
-def detect(sample: Sample) -> Match | str:
+def detect(sample: Sample, plain: type[Grid], tiled: type[TiledGrid]) -> Match | str:
     """Describes a grid of cells or of tiles, or returns why the task has none."""
     spec = sample.spec
     before, action, after = sample.steps
@@ -39,15 +40,17 @@ def detect(sample: Sample) -> Match | str:
     channels = grid_channels(spec.frame_shape, spec.layout)
     try:
         if channels is None:
-            grid: Grid = find_tiled_grid(spec.frame_shape, before, action, after, spec.num_actions)
+            grid: Grid = find_tiled_grid(
+                tiled, spec.frame_shape, before, action, after, spec.num_actions
+            )
         else:
-            grid = find_grid(channels, before, action, after, spec.num_actions)
+            grid = find_grid(plain, channels, before, action, after, spec.num_actions)
     except ValueError as error:
         return str(error)
 
     rate = surprise_rate(grid, grid.bits(before), action, grid.bits(after))
     is_doubtful = not grid.acts_on_cells  # the rows of a table can look like that
-    if isinstance(grid, TiledGrid):
+    if isinstance(grid, tiled):
         # Any image of very few colours has few tiles of the smallest size, which explain nothing.
         is_smallest = grid.tiles.shape[2] == tile_sides(spec.frame_shape, spec.layout)[-1]
         is_doubtful = is_smallest and rate > MOST_SURPRISES
@@ -55,6 +58,7 @@ def detect(sample: Sample) -> Match | str:
 
 
 def find_grid(
+    kind: type[Grid],
     channels: IndexArray,
     before: npt.NDArray[np.number],
     action: IndexArray,
@@ -90,7 +94,7 @@ def find_grid(
     bounds = [each for _, each in planes] * (height * width) + [each for _, each in features]
     changed = (before != after)[:, channels].any(1).reshape(-1, height, width)
     cells, options = action_layout(changed, action, num_actions)
-    return Grid(
+    return kind(
         height=height,
         width=width,
         num_planes=len(planes),

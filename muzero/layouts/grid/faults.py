@@ -9,8 +9,7 @@ import numpy.typing as npt
 from muzero.envs.task.conversion import Fault, Values
 
 if TYPE_CHECKING:
-    from muzero.layouts.grid.layout import Grid
-    from muzero.layouts.grid.tiles import TiledGrid
+    from muzero.layouts.grid.layout import Grid, TiledGrid
 
 
 class MergedValues:

@@ -3,12 +3,18 @@
 Shapes: `B` batch size, `H, W` grid size, `P` planes, `G` features, `C` channels.
 """
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from muzero.layouts.grid.layout import Grid
 from muzero.layouts.grid.tiles import TiledGrid
+
+if TYPE_CHECKING:
+    from muzero.layouts.grid.layout import Grid
 
 
 def split_state(grid: Grid, state: Tensor) -> tuple[Tensor, Tensor]:

@@ -12,7 +12,6 @@ from __future__ import annotations
 import colorsys
 from collections.abc import Iterator
 from dataclasses import dataclass
-from math import prod
 from typing import TYPE_CHECKING, Any
 
 import numpy as np
@@ -22,9 +21,21 @@ from muzero.envs.base import EnvSpec
 from muzero.envs.interface import saved_interface
 from muzero.envs.layout import FrameLayout, frame_values
 from muzero.envs.symmetry import IndexArray
+from muzero.envs.task.description import MOST_SURPRISES
 from muzero.envs.task.random_play import NUM_MOVES
 from muzero.layouts.base import Layout, Match, Model
-from muzero.layouts.grid.faults import MergedValues
+from muzero.layouts.grid.cells import MAX_SIDE, FloatArray, grid_channels
+from muzero.layouts.grid.faults import MergedTiles, MergedValues
+from muzero.layouts.grid.tiles import (
+    TOLERANCE,
+    Numbers,
+    as_bytes,
+    as_codebook,
+    as_patches,
+    nearest_tiles,
+    num_image_steps,
+    tile_sides,
+)
 from muzero.layouts.plain import from_plain
 from muzero.layouts.registry import register_layout
 
@@ -38,13 +49,6 @@ if TYPE_CHECKING:
     from muzero.network.support import Support
     from muzero.train.resolve.command import Command
 
-FloatArray = npt.NDArray[np.floating]
-
-MAX_SIDE = 32
-MAX_OPTIONS = 16
-"""Most actions per cell."""
-LOCAL_EFFECT = 0.2
-"""Actions are played on cells if they change theirs more often than others, by this fraction."""
 SMALL_GRID = 16
 FEW_PLANES = 8
 WIDE_CHANNELS = 32
@@ -126,8 +130,6 @@ class Grid(Layout):
     @classmethod
     def num_sample_steps(cls, spec: EnvSpec, values: Array) -> int:
         """Keeps fewer steps of images, and none once they have too many tiles."""
-        from muzero.layouts.grid.tiles import num_image_steps, tile_sides
-
         if tile_sides(spec.frame_shape, spec.layout):
             return num_image_steps(spec, values)
         return NUM_MOVES * (grid_channels(spec.frame_shape, spec.layout) is not None)
@@ -137,13 +139,11 @@ class Grid(Layout):
         """Finds the planes or the tiles, and measures how often they surprise."""
         from muzero.layouts.grid.detection import detect
 
-        return detect(sample)
+        return detect(sample, Grid, TiledGrid)
 
     @classmethod
     def from_plain(cls, plain: dict[str, Any]) -> Grid:
         """Reverses `to_plain`, also for tiles."""
-        from muzero.layouts.grid.tiles import TiledGrid
-
         return (TiledGrid if "tiles" in plain else Grid)(**from_plain(plain))
 
     @classmethod
@@ -208,47 +208,51 @@ class Grid(Layout):
         return np.where(is_marked[..., None], np.array(ERROR_COLOR, np.uint8), picture)
 
 
-def grid_channels(frame_shape: tuple[int, ...], layout: FrameLayout | None) -> IndexArray | None:
-    """Returns the indices `[C, H, W]` of a frame's grid among its numbers; None if it has none.
+@dataclass(frozen=True, eq=False, kw_only=True)
+class TiledGrid(Grid):
+    """A `Grid` whose `entries` index the `N` codes of an image, followed by its `N` flags."""
 
-    Parts with the height and width of the largest one are further channels.
-    """
-    shapes = [frame_shape] if layout is None else [part.shape for part in layout.parts]
-    sides = [shape[-2:] for shape in shapes if len(shape) > 1 and min(shape[-2:]) > 1]
-    if not sides or max(size := max(sides, key=prod)) > MAX_SIDE:
-        return None
-    ends = np.cumsum([prod(shape) for shape in shapes])
-    parts = zip(shapes, ends, strict=True)
-    indices = [np.arange(end - prod(shape), end) for shape, end in parts if shape[-2:] == size]
-    return np.concatenate(indices).reshape(-1, *size)
+    tiles: Numbers
+    """`[K, C, s, s]`."""
 
+    @property
+    def tolerance(self) -> float:
+        """The squared distance up to which a cell shows a known tile."""
+        return TOLERANCE * float(np.square(self.codebook).sum(1).max())
 
-def code_intervals(numbers: FloatArray, levels: FloatArray) -> list[tuple[float, float]]:
-    """Returns the numbers that are nearest to each level, except to the most common one."""
-    middles = (levels[1:] + levels[:-1]) / 2.0
-    common = np.bincount(np.searchsorted(middles, numbers.ravel())).argmax()
-    bounds = [-np.inf, *middles.tolist(), np.inf]
-    return [(bounds[i], bounds[i + 1]) for i in range(len(levels)) if i != common]
+    @property
+    def codebook(self) -> FloatArray:
+        """The tiles `[K, D]`."""
+        return as_codebook(self.tiles)
 
+    @property
+    def summary(self) -> str:
+        """Describes the grid for the log."""
+        count, _, side, _ = self.tiles.shape
+        size, actions = f"{self.height}x{self.width}", "; actions are played on cells"
+        tiles = f"a {size} grid of {count} different tiles with {side}x{side} pixels"
+        return tiles + actions * self.acts_on_cells
 
-def action_layout(
-    changed: npt.NDArray[np.bool_], action: IndexArray, num_actions: int
-) -> tuple[IndexArray, IndexArray]:
-    """Returns the cells and options `[A]` that best explain the `changed` cells `[T, H, W]`."""
-    size, index = changed[0].size, np.arange(num_actions)
-    best, most, count = (np.full(num_actions, size), index), LOCAL_EFFECT, num_actions // size
-    if not 1 <= count <= MAX_OPTIONS:
-        return best
-    flat, order = changed.reshape(len(changed), size), np.arange(size).reshape(changed.shape[1:])
-    is_placed, is_effective = index < count * size, flat.any(1)
-    for cell_of in (order.ravel(), order.T.ravel()):
-        for option, place in (np.divmod(index, size), np.divmod(index, count)[::-1]):
-            cells = np.where(is_placed, cell_of[place % size], size)
-            used = is_placed[action] & is_effective
-            effect = flat[used, cells[action[used]]].mean() - flat[used].mean() if used.any() else 0
-            if effect > most:
-                best, most = (
-                    (cells, np.where(is_placed, option, index - count * (size - 1))),
-                    effect,
-                )
-    return best
+    def bits(self, values: Numbers) -> npt.NDArray[np.bool_]:
+        """Converts the pixels `[T, V]` of frames to states."""
+        codes, distances = nearest_tiles(values, self.tiles, self.height)
+        return Grid.bits(self, np.concatenate([codes, distances > self.tolerance], 1))
+
+    def why_not_chosen(self, config: Config, task: TaskDescription) -> str | None:
+        """Returns a reason if tiles do not move predictably."""
+        if task.surprise_rate <= MOST_SURPRISES:
+            return None
+        return (
+            f"hidden state or chance decides {task.surprise_rate:.0%} of random moves between "
+            "its tiles; algorithm=muzero selects it anyway"
+        )
+
+    def fault_finder(self, spec: EnvSpec, *, has_learned_model: bool) -> MergedTiles:
+        """Checks for different tiles that get the same bits."""
+        return MergedTiles(self)
+
+    def cell_bytes(self, values: Numbers) -> list[list[bytes]]:
+        """Returns the pixels of each cell of the frames `[T, V]`."""
+        _, num_channels, side, _ = self.tiles.shape
+        values = values.astype(self.tiles.dtype, copy=False)
+        return as_bytes(as_patches(values, num_channels, self.height, side))

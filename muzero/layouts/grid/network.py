@@ -3,19 +3,25 @@
 Shapes: `B` batch size, `A` actions, `N = H W` cells, `P` planes, `S` bits of a state, `C` channels.
 """
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, cast
+
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.config.networks import ResNetConfig
 from muzero.layouts.grid.layers import GridTower, TileCodes, max_pool, split_state
-from muzero.layouts.grid.layout import Grid
 from muzero.layouts.grid.tiles import TiledGrid
 from muzero.layouts.grid.transition import GridTransition
 from muzero.network.base import NetworkSpec
 from muzero.network.changes.scalar import Prediction, ScalarNetwork
 from muzero.network.layers import zero_init
 from muzero.network.support import Support
+
+if TYPE_CHECKING:
+    from muzero.layouts.grid.layout import Grid
 
 NEIGHBORS = ((0, 0), (1, 0), (-1, 0), (0, 1), (0, -1))
 
@@ -88,7 +94,7 @@ class GridNetwork(ScalarNetwork):
         num_layers: int,
         hidden_size: int,
     ) -> None:
-        grid = Grid.of(spec)
+        grid = cast("Grid", spec.state_layout)
         prediction = GridPrediction(grid, num_channels, num_layers, hidden_size)
         transition = GridTransition(
             grid, reward_support, 3 * num_channels // 2, max(num_layers - 1, 1)

@@ -3,12 +3,18 @@
 Shapes: `T` moves, `H, W` grid size, `P` planes, `S` bits of a state.
 """
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
 import numpy as np
 from numpy.lib.stride_tricks import sliding_window_view
 
 from muzero.envs.base import BoolArray
 from muzero.envs.symmetry import IndexArray
-from muzero.layouts.grid.layout import Grid
+
+if TYPE_CHECKING:
+    from muzero.layouts.grid.layout import Grid
 
 MIN_EXPLAINED = 10
 """Surprises that must have recurred exactly before all of them are ascribed to distant cells."""

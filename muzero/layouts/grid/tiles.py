@@ -1,4 +1,4 @@
-"""The description of a grid whose frames are images, in which each cell shows one of a few tiles.
+"""Finds the tiles of a grid whose frames are images, in which each cell shows one of a few tiles.
 
 Each cell gets the code of its nearest tile, as in the tokenizer of Dedieu et al. (2025), and a flag
 if it differs from all of them. The grid's bits read those two channels instead of the pixels.
@@ -7,20 +7,22 @@ Shapes: `T` frames, `V` numbers in a frame, `N = H W` cells, `K` tiles, `C` chan
 tile, `D = C s s`.
 """
 
-from dataclasses import dataclass
+from __future__ import annotations
+
 from math import gcd, prod
+from typing import TYPE_CHECKING
 
 import numpy as np
 import numpy.typing as npt
 
-from muzero.config.schema import Config
 from muzero.envs.base import EnvSpec
 from muzero.envs.layout import FrameLayout
 from muzero.envs.symmetry import IndexArray
-from muzero.envs.task.description import MOST_SURPRISES, TaskDescription
 from muzero.envs.task.random_play import NUM_MOVES
-from muzero.layouts.grid.faults import MergedTiles
-from muzero.layouts.grid.layout import MAX_SIDE, FloatArray, Grid, action_layout, code_intervals
+from muzero.layouts.grid.cells import MAX_SIDE, FloatArray, action_layout, code_intervals
+
+if TYPE_CHECKING:
+    from muzero.layouts.grid.layout import TiledGrid
 
 Numbers = npt.NDArray[np.number]
 
@@ -29,56 +31,6 @@ IMAGE_BYTES = 10**8
 """Limits the images that random play keeps."""
 TOLERANCE = 1e-4
 """Squared distance from which a tile is new, relative to the largest squared norm of the known."""
-
-
-@dataclass(frozen=True, eq=False, kw_only=True)
-class TiledGrid(Grid):
-    """A `Grid` whose `entries` index the `N` codes of an image, followed by its `N` flags."""
-
-    tiles: Numbers
-    """`[K, C, s, s]`."""
-
-    @property
-    def tolerance(self) -> float:
-        """The squared distance up to which a cell shows a known tile."""
-        return TOLERANCE * float(np.square(self.codebook).sum(1).max())
-
-    @property
-    def codebook(self) -> FloatArray:
-        """The tiles `[K, D]`."""
-        return _codebook(self.tiles)
-
-    @property
-    def summary(self) -> str:
-        """Describes the grid for the log."""
-        count, _, side, _ = self.tiles.shape
-        size, actions = f"{self.height}x{self.width}", "; actions are played on cells"
-        tiles = f"a {size} grid of {count} different tiles with {side}x{side} pixels"
-        return tiles + actions * self.acts_on_cells
-
-    def bits(self, values: Numbers) -> npt.NDArray[np.bool_]:
-        """Converts the pixels `[T, V]` of frames to states."""
-        codes, distances = _nearest(values, self.tiles, self.height)
-        return Grid.bits(self, np.concatenate([codes, distances > self.tolerance], 1))
-
-    def why_not_chosen(self, config: Config, task: TaskDescription) -> str | None:
-        """Returns a reason if tiles do not move predictably."""
-        if task.surprise_rate <= MOST_SURPRISES:
-            return None
-        return (
-            f"hidden state or chance decides {task.surprise_rate:.0%} of random moves between "
-            "its tiles; algorithm=muzero selects it anyway"
-        )
-
-    def fault_finder(self, spec: EnvSpec, *, has_learned_model: bool) -> MergedTiles:
-        """Checks for different tiles that get the same bits."""
-        return MergedTiles(self)
-
-    def cell_bytes(self, values: Numbers) -> list[list[bytes]]:
-        """Returns the pixels of each cell of the frames `[T, V]`."""
-        _, num_channels, side, _ = self.tiles.shape
-        values = values.astype(self.tiles.dtype, copy=False)
-        return _as_bytes(_patches(values, num_channels, self.height, side))
 
 
 def tile_sides(frame_shape: tuple[int, ...], layout: FrameLayout | None) -> list[int]:
@@ -102,7 +54,12 @@ def num_image_steps(spec: EnvSpec, values: Numbers) -> int:
 
 
 def find_tiled_grid(
-    shape: tuple[int, ...], before: Numbers, action: IndexArray, after: Numbers, num_actions: int
+    kind: type[TiledGrid],
+    shape: tuple[int, ...],
+    before: Numbers,
+    action: IndexArray,
+    after: Numbers,
+    num_actions: int,
 ) -> TiledGrid:
     """Describes a task from the pixels `[T, V]` of its images before and after `T` actions.
 
@@ -121,13 +78,13 @@ def find_tiled_grid(
     if np.array_equal(before, after):
         raise ValueError("random moves do not change its image")
     height, width = (size // tiles.shape[2] for size in shape[1:])
-    first, second = (_nearest(each, tiles, height)[0] for each in (before, after))
+    first, second = (nearest_tiles(each, tiles, height)[0] for each in (before, after))
     levels = np.arange(len(tiles), dtype=np.float32)
     bounds = [*code_intervals(levels[first], levels), (0.5, np.inf)]
     is_flag = np.arange(len(bounds)) == len(bounds) - 1
     changed = (first != second).reshape(-1, height, width)
     cells, options = action_layout(changed, action, num_actions)
-    return TiledGrid(
+    return kind(
         height=height,
         width=width,
         num_planes=len(bounds),
@@ -139,13 +96,13 @@ def find_tiled_grid(
     )
 
 
-def _patches(values: Numbers, num_channels: int, height: int, side: int) -> Numbers:
+def as_patches(values: Numbers, num_channels: int, height: int, side: int) -> Numbers:
     """Splits images `[T, V]` with `height` rows of cells into `[T, N, D]`."""
     images = values.reshape(len(values), num_channels, height, side, -1, side)
     return images.transpose(0, 2, 4, 1, 3, 5).reshape(len(values), -1, num_channels * side * side)
 
 
-def _as_bytes(patches: Numbers) -> list[list[bytes]]:
+def as_bytes(patches: Numbers) -> list[list[bytes]]:
     """Converts patches `[T, N, D]` to values that can be hashed."""
     return list(np.ascontiguousarray(patches).view(f"V{patches[0, 0].nbytes}")[..., 0].tolist())
 
@@ -156,21 +113,22 @@ def _different_tiles(
     """Returns the tiles `[K, C, s, s]` of frames `[V]`; None if there are more than `most`."""
     seen: set[bytes] = set()
     for frame in frames:
-        seen.update(*_as_bytes(_patches(frame[None], shape[0], shape[1] // side, side)))
+        seen.update(*as_bytes(as_patches(frame[None], shape[0], shape[1] // side, side)))
         if len(seen) > most:
             return None
     tiles = np.frombuffer(b"".join(sorted(seen)), frames[0].dtype)
     return tiles.reshape(len(seen), shape[0], side, side).copy()
 
 
-def _codebook(tiles: Numbers) -> FloatArray:
+def as_codebook(tiles: Numbers) -> FloatArray:
+    """Flattens tiles to `[K, D]`."""
     return tiles.reshape(len(tiles), -1).astype(np.float32)
 
 
-def _nearest(values: Numbers, tiles: Numbers, height: int) -> tuple[IndexArray, FloatArray]:
+def nearest_tiles(values: Numbers, tiles: Numbers, height: int) -> tuple[IndexArray, FloatArray]:
     """Returns each cell's nearest tile `[T, N]`, and the squared distance from it."""
     _, num_channels, side, _ = tiles.shape
-    patches = _patches(values, num_channels, height, side).astype(np.float32)
-    codebook = _codebook(tiles)
+    patches = as_patches(values, num_channels, height, side).astype(np.float32)
+    codebook = as_codebook(tiles)
     distances = np.square(codebook).sum(1) - 2.0 * (patches @ codebook.T)
     return distances.argmin(2), distances.min(2) + np.einsum("tnd,tnd->tn", patches, patches)

@@ -4,14 +4,15 @@ Shapes: `B` batch size, `N = H W` cells, `P` planes, `G` features, `S = N P + G`
 `S_r` reward atoms.
 """
 
-from typing import NamedTuple
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.layouts.grid.layers import GridTower, max_pool, split_state
-from muzero.layouts.grid.layout import Grid
 from muzero.network.changes.sampling import (
     COPY_LOGIT,
     MEDIAN,
@@ -22,6 +23,9 @@ from muzero.network.changes.sampling import (
 from muzero.network.layers import zero_init
 from muzero.network.support import Support
 from muzero.network.transition import Outcome
+
+if TYPE_CHECKING:
+    from muzero.layouts.grid.layout import Grid
 
 SUMMARY_SIZE = 64
 

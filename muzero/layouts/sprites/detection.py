@@ -3,10 +3,12 @@
 Shapes: `T` steps, `H, W` screen size, `n` sightings, `D` measured quantities.
 """
 
+from __future__ import annotations
+
 from collections.abc import Iterator
 from contextlib import closing
 from dataclasses import replace
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 
@@ -17,11 +19,13 @@ from muzero.envs.symmetry import IndexArray
 from muzero.envs.task.detection import Sample
 from muzero.envs.whole_games import whole_games
 from muzero.layouts.base import Match
-from muzero.layouts.sprites.layout import Sprites
 from muzero.layouts.sprites.regions import Pixels, Regions, pack_colours
 from muzero.layouts.sprites.table import SCREEN_UNITS, FloatArray, Screens, as_screens, split_frames
 from muzero.layouts.sprites.tracker import SpriteTracker, first_avatar
 from muzero.layouts.sprites.tracking import follow_avatar
+
+if TYPE_CHECKING:
+    from muzero.layouts.sprites.layout import Sprites
 
 NUM_FLATNESS_STEPS = 64
 MEAN_HOLD = 5.0
@@ -52,7 +56,7 @@ class Recording(NamedTuple):
     """`[T, 2]`."""
 
 
-def detect(sample: Sample) -> Match | str:
+def detect(sample: Sample, kind: type[Sprites]) -> Match | str:
     """Describes the sprites of a screen. Unless they were asked for, they have to move."""
     config = sample.config.env
     is_required = sample.is_named or config.has_sprites or config.kind == "atari"
@@ -62,7 +66,9 @@ def detect(sample: Sample) -> Match | str:
 
     if not is_required and (reason := sample.once("flatness", check)):
         return reason
-    found, has_moved = sample.once("sprites", lambda: find_sprites(config, sample.take_steps()))
+    found, has_moved = sample.once(
+        "sprites", lambda: find_sprites(kind, config, sample.take_steps())
+    )
     if has_moved or is_required:
         return Match(found)
     return "no sprite moves in the random steps that the budget allows"
@@ -98,9 +104,9 @@ def _is_flat(pixels: Pixels) -> BoolArray:
     return np.asarray(horizontal & vertical)
 
 
-def find_sprites(config: EnvConfig, num_steps: int) -> tuple[Sprites, bool]:
+def find_sprites(kind: type[Sprites], config: EnvConfig, num_steps: int) -> tuple[Sprites, bool]:
     """Describes a task from random play. Also returns whether any sprite has moved."""
-    tracker = SpriteTracker(Sprites.unknown())
+    tracker = SpriteTracker(kind.unknown())
     regions = []
     frames = []
     with closing(make_screens(replace(whole_games(config), staggered=False), 1)) as env:
@@ -115,7 +121,7 @@ def find_sprites(config: EnvConfig, num_steps: int) -> tuple[Sprites, bool]:
     height, width = screens.shape[1:3]
     centre = np.ones((2, 4), np.float32)
     centre[0, :2] = np.array([width, height]) * SCREEN_UNITS / (2 * max(height, width))
-    best = Sprites(avatar_box=centre, background=parts.screen.mean(0))
+    best = kind(avatar_box=centre, background=parts.screen.mean(0))
     highest = LEAST_CONTROL * num_steps
     has_moved = False
     for candidate, copies in _candidates(recording, best):

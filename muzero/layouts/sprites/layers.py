@@ -3,15 +3,19 @@
 Shapes: `B` batch size, `N` rows, `R` packed rows, `C` channels of a row, `D` size of the summary.
 """
 
-from typing import NamedTuple
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.layouts.sprites import table
-from muzero.layouts.sprites.layout import Sprites
 from muzero.layouts.sprites.table import NEAR_SIDE, NUM_COLOURS, NUM_ROWS, SCREEN_SIDE, Parts
+
+if TYPE_CHECKING:
+    from muzero.layouts.sprites.layout import Sprites
 
 NUM_ROW_FEATURES = 36
 NUM_OWN_FEATURES = 22

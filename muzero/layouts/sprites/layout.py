@@ -10,7 +10,7 @@ import numpy as np
 
 from muzero.envs.base import EnvSpec
 from muzero.layouts.base import Defaults, Effort, Layout, Match, Model
-from muzero.layouts.grid.layout import MAX_SIDE
+from muzero.layouts.grid.cells import MAX_SIDE
 from muzero.layouts.registry import register_layout
 from muzero.layouts.sprites import table
 from muzero.layouts.sprites.drawing import LEGEND, draw_paths, draw_sprites
@@ -98,7 +98,7 @@ class Sprites(Layout):
         """Tests for flat colours, and finds the avatar."""
         from muzero.layouts.sprites.detection import detect  # imports Numba, which is slow
 
-        return detect(sample)
+        return detect(sample, cls)
 
     @classmethod
     def fit(cls, command: Command, task: TaskDescription) -> Command:

@@ -3,18 +3,24 @@
 Shapes: `B` batch size, `A` actions, `S` numbers of a state.
 """
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, cast
+
 import torch
 from torch import Tensor, nn
 
 from muzero.config.networks import SpritesConfig
 from muzero.layouts.sprites.layers import SpriteEncoder
-from muzero.layouts.sprites.layout import Sprites
 from muzero.layouts.sprites.table import split_frames
 from muzero.layouts.sprites.transition import SpriteTransition
 from muzero.network.base import NetworkSpec
 from muzero.network.changes.scalar import Prediction, ScalarNetwork
 from muzero.network.layers import zero_init
 from muzero.network.support import Support
+
+if TYPE_CHECKING:
+    from muzero.layouts.sprites.layout import Sprites
 
 
 class SpritePrediction(Prediction):
@@ -60,7 +66,7 @@ class SpriteNetwork(ScalarNetwork):
 
 def build(config: SpritesConfig, spec: NetworkSpec, **supports: Support) -> SpriteNetwork:
     """Builds the network from its settings."""
-    sprites = Sprites.of(spec)
+    sprites = cast("Sprites", spec.state_layout)
     arguments = sprites, spec.num_actions, config
     return SpriteNetwork(
         spec,

@@ -3,15 +3,15 @@
 Shapes: `H, W` screen size, `K` screens of one step.
 """
 
+from __future__ import annotations
+
 import base64
 from collections.abc import Mapping
-from dataclasses import replace
-from typing import Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import numpy as np
 import numpy.typing as npt
 
-from muzero.layouts.sprites.layout import Sprites
 from muzero.layouts.sprites.regions import REGION, Regions, coarse_view, find_regions, pack_colours
 from muzero.layouts.sprites.rows import sprite_rows
 from muzero.layouts.sprites.table import (
@@ -25,8 +25,11 @@ from muzero.layouts.sprites.table import (
 )
 from muzero.layouts.sprites.tracking import find_scroll, follow_avatar, track, with_flickering
 
+if TYPE_CHECKING:
+    from muzero.layouts.sprites.layout import Sprites
 
-def first_avatar(sprites: Sprites) -> Regions:
+
+def first_avatar(sprites: Sprites | _Exported) -> Regions:
     """Returns the region `[1]` that stands for the avatar until it has been seen."""
     avatar = np.zeros(1, REGION)
     for name, value in zip(("x", "y", "width", "height"), sprites.avatar_box[0], strict=True):
@@ -34,19 +37,26 @@ def first_avatar(sprites: Sprites) -> Regions:
     return avatar
 
 
+class _Exported(NamedTuple):
+    """The fields of `Sprites` that a tracker reads."""
+
+    avatar_colour: int
+    avatar_box: FloatArray
+
+
 class SpriteTracker:
     """The regions and the avatar of an episode. Pass every step to `see`."""
 
-    def __init__(self, sprites: Sprites) -> None:
+    def __init__(self, sprites: Sprites | _Exported) -> None:
         self._sprites = sprites
         self.reset()
 
     @classmethod
-    def from_export(cls, description: Mapping[str, Any]) -> "SpriteTracker":
+    def from_export(cls, description: Mapping[str, Any]) -> SpriteTracker:
         """Returns the tracker of an ONNX export, given the contents of its `agent.json`."""
         saved = description["sprites"]
         box = np.array(saved["avatar_box"], np.float32)
-        return cls(replace(Sprites.unknown(), avatar_colour=saved["avatar_colour"], avatar_box=box))
+        return cls(_Exported(saved["avatar_colour"], box))
 
     def reset(self) -> None:
         """Starts an episode."""

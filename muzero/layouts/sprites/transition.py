@@ -3,7 +3,9 @@
 Shapes: `B` batch size, `N` rows, `S` numbers of a state, `M` predicted columns.
 """
 
-from typing import NamedTuple
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
 
 import torch
 from torch import Tensor, nn
@@ -12,11 +14,13 @@ from torch.nn import functional as F
 from muzero.config.networks import SpritesConfig
 from muzero.layouts.sprites import table
 from muzero.layouts.sprites.layers import SpriteEncoder
-from muzero.layouts.sprites.layout import Sprites
 from muzero.layouts.sprites.table import NEAR_SIDE, NUM_ROWS, split_frames
 from muzero.network.changes.sampling import COPY_LOGIT
 from muzero.network.layers import zero_init
 from muzero.network.transition import Outcome
+
+if TYPE_CHECKING:
+    from muzero.layouts.sprites.layout import Sprites
 
 PREDICTED = slice(table.VX, table.LEAN + 1)
 """The velocity, the size and the lean. The position follows from the velocity."""

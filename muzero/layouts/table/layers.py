@@ -4,13 +4,17 @@ Shapes: `B` batch size, `N` rows, `F` columns, `K` of them flags, `G` features, 
 channels, `S` numbers of a state.
 """
 
-from typing import NamedTuple
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
 
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from muzero.layouts.table.layout import Table
+if TYPE_CHECKING:
+    from muzero.layouts.table.layout import Table
+
 
 NUM_HEADS = 2
 

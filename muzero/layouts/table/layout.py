@@ -25,7 +25,7 @@ from muzero.envs.task.conversion import third_values
 from muzero.envs.task.detection import NO_STEPS
 from muzero.envs.task.random_play import NUM_MOVES
 from muzero.layouts.base import Defaults, Layout, Match, Model
-from muzero.layouts.grid.layout import LOCAL_EFFECT, MAX_OPTIONS, FloatArray
+from muzero.layouts.grid.cells import LOCAL_EFFECT, MAX_OPTIONS, FloatArray
 from muzero.layouts.registry import register_layout
 
 if TYPE_CHECKING:

@@ -3,18 +3,24 @@
 Shapes: `B` batch size, `A` actions, `N` rows, `S` numbers of a state, `C` channels.
 """
 
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, cast
+
 import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.config.networks import TableConfig
 from muzero.layouts.table.layers import Block, RowEncoder, split_state
-from muzero.layouts.table.layout import Table
 from muzero.layouts.table.transition import TableTransition
 from muzero.network.base import NetworkSpec
 from muzero.network.changes.scalar import Prediction, ScalarNetwork
 from muzero.network.layers import zero_init
 from muzero.network.support import Support
+
+if TYPE_CHECKING:
+    from muzero.layouts.table.layout import Table
 
 VALUE_PER_ROW = 0.1
 """Scales each row's term of the value. A sum suits returns that grow with the rows that remain."""
@@ -73,7 +79,7 @@ class TableNetwork(ScalarNetwork):
     def __init__(
         self, spec: NetworkSpec, *, reward_support: Support, num_channels: int, num_blocks: int
     ) -> None:
-        table = Table.of(spec)
+        table = cast("Table", spec.state_layout)
         prediction = TablePrediction(table, num_channels, num_blocks)
         transition = TableTransition(table, num_channels)
         super().__init__(

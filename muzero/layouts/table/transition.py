@@ -4,7 +4,9 @@ Shapes: `B` batch size, `N` rows, `F` columns, `G` features, `E = N F + G` entri
 `S` numbers of a state, `C` channels.
 """
 
-from typing import NamedTuple
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
 
 import numpy as np
 import torch
@@ -12,7 +14,6 @@ from torch import Tensor, nn
 from torch.nn import functional as F
 
 from muzero.layouts.table.layers import RowEncoder, split_state
-from muzero.layouts.table.layout import Table
 from muzero.network.changes.sampling import (
     COPY_LOGIT,
     MEDIAN,
@@ -22,6 +23,9 @@ from muzero.network.changes.sampling import (
 )
 from muzero.network.layers import zero_init
 from muzero.network.transition import Outcome
+
+if TYPE_CHECKING:
+    from muzero.layouts.table.layout import Table
 
 REWARD_UNIT = 0.25
 """The reward that an output of 1 stands for. Returns of random play reach about 1."""

@@ -40,7 +40,7 @@ def test_repeated_turns_are_detected():
 @pytest.mark.parametrize(
     ("settings", "info", "message"),
     [
-        ({}, {"to_play": 1}, r'info\["to_play"\]=1 needs env.num_players=2'),
+        ({}, {"to_play": -1}, r'info\["to_play"\]=-1 must be 0 or 1'),
         ({"num_players": 2}, {"to_play": 2}, r'info\["to_play"\]=2 must be 0 or 1'),
         ({"num_players": 2}, {}, r'env.num_players=2 needs info\["to_play"\]'),
         (
