@@ -11,10 +11,8 @@ import torch
 from torch import Tensor, nn
 from torch.nn import functional as F
 
-from muzero.layouts.grid.tiles import TiledGrid
-
 if TYPE_CHECKING:
-    from muzero.layouts.grid.layout import Grid
+    from muzero.layouts.grid.layout import Grid, TiledGrid
 
 
 def split_state(grid: Grid, state: Tensor) -> tuple[Tensor, Tensor]:

@@ -13,7 +13,6 @@ from torch.nn import functional as F
 
 from muzero.config.networks import ResNetConfig
 from muzero.layouts.grid.layers import GridTower, TileCodes, max_pool, split_state
-from muzero.layouts.grid.tiles import TiledGrid
 from muzero.layouts.grid.transition import GridTransition
 from muzero.network.base import NetworkSpec
 from muzero.network.changes.scalar import Prediction, ScalarNetwork
@@ -21,7 +20,7 @@ from muzero.network.layers import zero_init
 from muzero.network.support import Support
 
 if TYPE_CHECKING:
-    from muzero.layouts.grid.layout import Grid
+    from muzero.layouts.grid.layout import Grid, TiledGrid
 
 NEIGHBORS = ((0, 0), (1, 0), (-1, 0), (0, 1), (0, -1))
 
@@ -108,7 +107,7 @@ class GridNetwork(ScalarNetwork):
         )
         self.register_buffer("entries", torch.tensor(grid.entries), persistent=False)
         self.register_buffer("intervals", torch.tensor(grid.intervals), persistent=False)
-        self.tiles = TileCodes(grid) if isinstance(grid, TiledGrid) else None
+        self.tiles = TileCodes(cast("TiledGrid", grid)) if hasattr(grid, "tiles") else None
 
     def to_state(self, observation: Tensor) -> Tensor:
         """Converts observations `[B, *O]` to states `[B, S]`."""
