@@ -149,9 +149,7 @@ def solve(
 
     if plan is not None:
         search.run(1, by_value=False, is_due=is_due, waits=True)
-        # A plan in a wrong model must not take the time of the beams.
-        halfway = deadline - seconds / 2
-        search.follow(plan(lambda: clock() >= halfway, must_finish=False).actions)
+        search.follow(plan(is_due, must_finish=False).actions)
 
     exhaustive = ExhaustiveSearch(
         cast("GymRules", rules), max_moves, MAX_WIDTH, lambda: clock() >= deadline

@@ -61,7 +61,7 @@ def write_video(path: Path, config: EnvConfig, agent: Agent, *, seed: int) -> Ep
         stack = FrameStack(spec, 1)
         scene = stage.reset(seed)
         judge = agent.judge
-        if agent.actor.planner is not None:
+        if isinstance(agent, Agent) and agent.actor.planner is not None:
             agent.reset()
             judge = partial(agent.judge, episodes=[0])
         stack.reset_rows(np.ones(1, np.bool_), scene.frame[None])

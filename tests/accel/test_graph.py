@@ -57,8 +57,8 @@ def test_replayed_step_matches_modules(config, spec):
         mine, expected = (model.recurrent(first_rows(selection, count)) for model in (graph, plain))
         assert mine.value.shape == (count,)
         assert_alike(mine, expected, **CLOSE)
-    assert recordings.num_captures == 2
-    assert recordings.num_replays == 4
+    assert recordings.num_captures == 3  # the roots, and two sizes of steps
+    assert recordings.num_replays == 5
     torch.testing.assert_close(graph.slab[:-1], plain.slab, rtol=1e-4, atol=1e-5)
 
 
@@ -77,7 +77,7 @@ def test_new_weights_are_used_without_another_capture(config, spec):
     after, expected = graph.recurrent(selection), fresh.recurrent(selection)
     assert not np.allclose(before, after.prior_logits, atol=1e-3)
     assert_alike(after, expected, **CLOSE)
-    assert recordings.num_captures == 1
+    assert recordings.num_captures == 2  # the roots and the step
 
 
 def test_padding_writes_only_the_spare_row():

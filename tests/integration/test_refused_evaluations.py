@@ -31,9 +31,9 @@ def own_game(tmp_path_factory: pytest.TempPathFactory) -> Path:
     ).folder
 
 
-@pytest.mark.parametrize("opponent", ["rollout:50", "perfect", "alphabeta:2"])
+@pytest.mark.parametrize("opponent", ["perfect", "gnubg"])
 def test_unsupported_opponent_is_rejected(own_game: Path, opponent: str) -> None:
-    with pytest.raises(ValueError, match=f"has {opponent}, but .* only be played against random"):
+    with pytest.raises(ValueError, match=f"'{opponent}' plays only OpenSpiel's games"):
         evaluate(EvaluateArguments(run=str(own_game), opponent=opponent, games=2), [])
 
 

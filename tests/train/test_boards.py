@@ -170,8 +170,20 @@ def test_both_players_see_the_same_position_in_their_own_view():
     opposite = torch.cat((-frame[:, :1].flip(2), torch.ones_like(frame[:, 1:])), 1)
     position, player = network.observe(torch.cat((frame, opposite)))
     assert player.tolist() == [0, 1] and torch.equal(position[0], position[1])
-    frame[0, 0, 2, 2] = 0.5  # no random game showed this value
-    assert network.observe(frame)[0][0, 2 * 4 + 2].tolist() == [0.0, 0.0, 0.0, 0.5]
+
+
+@pytest.mark.parametrize("has_room", [True, False])
+def test_value_that_no_random_game_showed_is_kept_or_reported(has_room):
+    built = builder(PAWNS.replace(":Pawns", ":WidePawns") if has_room else PAWNS)
+    frame = make_env(built.config.env, 1).reset(0).frame.copy()
+    find = built.spec.state_layout.fault_finder(built.spec, has_learned_model=True)
+    assert find is None or not list(find(frame.reshape(1, -1)))
+    frame[0, 0, 2, 2] = 0.25
+    if has_room:
+        position, _ = built.network().observe(torch.tensor(frame))
+        assert position[0, 2 * 4 + 2].tolist() == [0.0, 0.0, 0.25]
+    else:
+        assert [fault.entry for fault in find(frame.reshape(1, -1))] == [2 * 4 + 2]
 
 
 @pytest.mark.parametrize("command", [PAWNS, "env=open_spiel env.game=dots_and_boxes"])

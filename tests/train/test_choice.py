@@ -81,4 +81,5 @@ def test_muzero_rejects_one_player_with_advice_that_works(task):
     with pytest.raises(ValueError, match="needs two players, a grid, a table or sprites") as error:
         adapted(f"{task} algorithm=muzero")
     advice = str(error.value).rpartition("use ")[2]
-    assert values(f"{task} {advice}") == values(task)
+    # Only the automatic choice saves why it is a fallback.
+    assert values(f"{task} {advice}") == values(task) | {"env.interface": None}

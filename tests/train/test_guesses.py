@@ -76,7 +76,9 @@ class Named(Claims):
     def __init__(self):
         super().__init__()
         self.board_space = self.observation_space
-        self.observation_space = spaces.Dict(board=self.board_space, bank=spaces.Box(0, 1, (1,)))
+        self.observation_space = spaces.Dict(
+            mix=spaces.Box(-1, 1, (2,)), bank=spaces.Box(0, 1, (1,))
+        )
 
     def reset(self, *, seed=None, options=None):
         self.cells = np.zeros((2, *self.board_space.shape), np.float32)
@@ -85,7 +87,8 @@ class Named(Claims):
 
     def observe(self):
         board, info = super().observe()
-        return {"board": board, "bank": np.float32([0.37 * self.passes % 1])}, info
+        mix = np.sin(np.array([1.0, 2.0]) * (board.ravel() @ np.sqrt(np.arange(board.size) + 2)))
+        return {"mix": np.float32(mix), "bank": np.float32([0.37 * self.passes % 1])}, info
 
 
 LAMPS = f"env=gym env.id=lamps env.factory={__name__}:Lamps replay.min_size=100"
@@ -102,7 +105,7 @@ def fallbacks(task, settings=""):
     [
         (f"{LAMPS} env.kwargs.shape=[64]", "", "algorithm=muzero is not used", "reshape"),
         ("env=gym env.id=Pendulum-v1", "replay.min_size=64", "are continuous", "Discrete"),
-        (NAMED, "", "no board was found", "constant planes"),
+        (NAMED, "", "no board was found", "two axes"),
         (TASK, "evaluation.num_simulations=8", "in evaluation", "graph_simulations=100000"),
         (TASK, "search.revisit_cost=0", "no graph search", "remove that setting"),
         ("env=open_spiel env.game=checkers", "", "no symmetries", "initial position"),

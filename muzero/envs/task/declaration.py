@@ -2,9 +2,11 @@
 
 from collections.abc import Mapping
 from contextlib import closing
+from dataclasses import fields
 from typing import Any
 
 from muzero.config.environments import EnvConfig, GymConfig, OpenSpielConfig
+from muzero.envs.task.description import Properties
 from muzero.layouts.released import former_declarations
 
 METADATA_KEY = "muzero"
@@ -40,9 +42,9 @@ def _declared(name: str, owners: list[Any]) -> dict[str, Any]:
         metadata = getattr(owner, "metadata", None) or {}
         own = metadata.get(METADATA_KEY, {})
         if not isinstance(own, Mapping):
+            known = ", ".join(each.name for each in fields(Properties))
             raise ValueError(
-                f'{name}: metadata["{METADATA_KEY}"] is {own!r}; make it a dict, as '
-                "docs/environments.md describes"
+                f'{name}: metadata["{METADATA_KEY}"] is {own!r}; make it a dict with any of {known}'
             )
         declared |= former_declarations(owner, metadata) | dict(own)
     return declared

@@ -1,5 +1,6 @@
 """The description of a task, from which a new run chooses its algorithm and settings."""
 
+import difflib
 import math
 from collections.abc import Mapping
 from dataclasses import dataclass, field, fields
@@ -121,7 +122,11 @@ def declared_properties(name: str, entries: Mapping[str, Any]) -> dict[str, Any]
             raise ValueError(f"{where}: {key} is {given!r}; give it the type {wanted}")
         values[key] = value
     if values.get("layout", "none") not in (names := [*all_layouts(), "none"]):
-        raise ValueError(f"{where}: layout is {values['layout']!r}; it must be one of {names}")
+        near = difflib.get_close_matches(values["layout"], names, n=1)
+        hint = f"; did you mean {near[0]}?" if near else ""
+        raise ValueError(
+            f"{where}: layout is {values['layout']!r}; it must be one of {', '.join(names)}{hint}"
+        )
     if problems := list(field_problems(Properties(**values))):
         raise ValueError(f"{where}: {problems[0]}")
     return values

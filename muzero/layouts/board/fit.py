@@ -43,7 +43,7 @@ def fit_network(command: Command) -> Command:
     """Adds the board network, with the widths that suit the budget or `init_from`."""
     config = command.composed
     source = source_config(config)
-    if command.named_layout is Board:
+    if command.named_layout and command.named_layout.name == "board":
         pooling = {f"network.{x}": getattr(source and source.network, x, True) for x in _POOLING}
         return command.choose(pooling, "the network reads a board")
     if "network" in command.given:

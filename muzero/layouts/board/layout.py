@@ -16,7 +16,7 @@ import numpy.typing as npt
 from muzero.envs.base import EnvSpec
 from muzero.envs.interface import saved_interface, saved_layout
 from muzero.envs.symmetry import IndexArray
-from muzero.envs.task.conversion import third_values
+from muzero.envs.task.conversion import TOLERANCE, Fault, third_values
 from muzero.envs.task.games import value_scales
 from muzero.layouts.base import Layout, Match, Model
 from muzero.layouts.registry import register_layout
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from muzero.envs.task.description import TaskDescription
     from muzero.envs.task.detection import Sample
     from muzero.envs.task.games import Games
-    from muzero.layouts.base import Diagram, FaultFinder
+    from muzero.layouts.base import Array, Diagram, FaultFinder
     from muzero.network.base import MuZeroNetwork, NetworkSpec
     from muzero.network.support import Support
     from muzero.train.resolve.command import Command
@@ -191,14 +191,31 @@ class Board(Layout):
         return build(config, spec, **supports)
 
     def fault_finder(self, spec: EnvSpec, *, has_learned_model: bool) -> FaultFinder | None:
-        """Checks the planes that are binary only as far as random games have shown."""
-        if not has_learned_model:
-            return None
-        entries = self.entries[0, self.is_binary & np.isnan(self.levels[0]).all(1)].ravel()
+        """Checks for values that no plane shows, or that a binary plane cannot predict."""
         scales = value_scales(spec)
-        entries = entries[entries < (len(scales) if len(scales) > 1 else prod(spec.frame_shape))]
-        scale = scales[entries] if len(scales) > 1 else scales
-        return lambda values: third_values(values[:, entries] * scale, entries)
+        size = len(scales) if len(scales) > 1 else prod(spec.frame_shape)
+        scales = np.broadcast_to(scales, size)
+        entries = self.entries[0]
+        has_levels = ~np.isnan(self.levels[0]).all(1)
+        bits = entries[self.is_binary & ~has_levels & has_learned_model].ravel()
+        bits = bits[bits < size]
+
+        # A board of codes has no plane for other values if its space allows none.
+        is_number = (entries == entries[:, :1]).all(1)
+        codes = []
+        for own in np.unique(entries[has_levels & ~is_number], axis=0):
+            planes = (entries == own).all(1)
+            if self.is_binary[planes].all():
+                codes.append((own[own < size], np.append(self.levels[0, planes, 0], 0.0)))
+
+        def find(values: Array) -> Iterator[Fault]:
+            yield from third_values(values[:, bits] * scales[bits], bits)
+            for own, levels in codes:
+                distances = np.abs((values[:, own] * scales[own])[..., None] - levels).min(2)
+                for entry in own[(distances > TOLERANCE).any(0)].tolist():
+                    yield Fault(entry, "has a value outside of its space, which is read as 0")
+
+        return find if len(bits) or codes else None
 
     def diagram(self, games: Games, names: Sequence[str]) -> Diagram:
         """Returns the board on which a person plays."""

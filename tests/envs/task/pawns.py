@@ -65,3 +65,11 @@ class SlipperyPawns(Pawns):
             self.sign = -self.sign
             info = self.info()
         return observation, reward, ended, False, info
+
+
+class WidePawns(Pawns):
+    """Its space allows codes that never occur."""
+
+    def __init__(self):
+        super().__init__()
+        self.observation_space = spaces.Box(-2, 2, (ROWS, COLUMNS), np.int8)

@@ -144,7 +144,7 @@ def test_evaluator_plots_only_with_tensorboard(tmp_path, is_on):
         saver = make_saver(tmp_path, actors, checkpoints, metrics)
         save(saver, actors, 40, evaluates=True)
         ((task,),) = evaluator.handle.evaluate.calls
-        assert task == (40, WEIGHTS, tmp_path / "evaluation" / "step_00000040", is_on, False, ())
+        assert task == (40, WEIGHTS, tmp_path / "evaluation" / "step_00000040", is_on, None, ())
         actors.answer(Evaluated([REPORT], IMAGE if is_on else None))
         saver.poll()
     assert saver.evaluations.newest_step == 40

@@ -254,7 +254,5 @@ def test_gatekeeping_can_be_toggled_on_resume(tmp_path):
 def test_other_games_are_rejected():
     config = compose(["experiment=cartpole", "debug=smoke"])
     config.gatekeeping.interval = 5
-    with pytest.raises(
-        ValueError, match=r"gatekeeping\.interval=5 needs a two-player OpenSpiel game"
-    ):
+    with pytest.raises(ValueError, match=r"it has one player; set gatekeeping\.interval=0"):
         Gatekeeper(Builder.of(config))

@@ -5,6 +5,7 @@ import pytest
 
 from muzero.config.compose import compose
 from muzero.config.store import save_config
+from muzero.config.validate import check
 from muzero.evaluation import elo
 from muzero.metrics import read_rows
 from muzero.runtime.periodic_evaluation.gatekeeping import Gatekeeper, Verdict
@@ -57,8 +58,8 @@ def test_resumed_run_has_the_same_ratings(tmp_path):
 
 
 def test_rating_needs_a_board_game():
-    with pytest.raises(ValueError, match=r"evaluation\.elo is true, which needs a two-player"):
-        compose(["experiment=cartpole", "evaluation.elo=true"])
+    with pytest.raises(ValueError, match=r"evaluation\.elo is true, but .* has one player"):
+        check(compose(["experiment=cartpole", "evaluation.elo=true"]), num_players=1)
 
 
 def test_queued_weights_play_those_before_them(tmp_path, monkeypatch):
