@@ -56,7 +56,10 @@ def test_training_example_plots_its_curves(tmp_path: Path) -> None:
 
 
 @pytest.mark.medium
-def test_board_game_example_meets_its_opponents(tmp_path: Path) -> None:
+def test_board_game_example_meets_its_opponents(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.delitem(gymnasium.registry, "Isolation-v0", raising=False)  # other tests import it
     few = ("learner.num_steps=2", "evaluation.games=2", "run_dir=run")
     run("own_board_game.py", *SMALL, *few, folder=tmp_path)
     last = json.loads((tmp_path / "run" / "metrics.jsonl").read_text().splitlines()[-1])

@@ -32,10 +32,10 @@ def report(run_dir: Path, capsys: pytest.CaptureFixture[str], *arguments: str) -
 @pytest.mark.medium
 def test_report_states_the_number_of_simulations(run_dir, capsys, monkeypatch):
     """0 simulations means no search, and the report says which was evaluated."""
-    import muzero.evaluation.agent as agent
+    from mcts import Search
 
-    searches, run = [], agent.run
-    monkeypatch.setattr(agent, "run", lambda *a: searches.append(1) or run(*a))
+    searches, begin = [], Search.begin
+    monkeypatch.setattr(Search, "begin", lambda *a: searches.append(1) or begin(*a))
     alone, printed = report(run_dir, capsys, "games=6", "simulations=0")
     assert not searches
     assert alone["simulations"] == 0 and " 0 simulations per move" in printed

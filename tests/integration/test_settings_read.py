@@ -12,6 +12,7 @@ import muzero.runtime.assembly.components as build
 from mcts import SearchSettings
 from muzero.config.compose import compose
 from muzero.config.environments import AtariConfig
+from muzero.config.graph import GraphConfig
 from muzero.config.networks import ResNetConfig
 from muzero.config.schema import Config
 from muzero.envs.registry import make_env
@@ -78,6 +79,8 @@ ELSEWHERE = {
     "LearnerConfig.imagination_weight",  # with action values: test_action_values
     "LearnerConfig.end_priority",  # on a grid: tests/planning
     "ReanalyzeConfig.graph_simulations",  # likewise
+    "SelfPlayConfig.familiar_count",
+    *(f"GraphConfig.{field.name}" for field in dataclasses.fields(GraphConfig)),
     "LearnerConfig.novelty_bonus",
     "LearnerConfig.reweights_imagination",
     "LearnerConfig.clipped_double_q",

@@ -44,10 +44,10 @@ def batch_of_squares(seed: int):
 def test_training_matches_the_views_of_an_image() -> None:
     learner = make_learner()
     accuracy = [
-        learner.step(batch_of_squares(step)).metrics["contrastive_accuracy"] for step in range(150)
+        learner.step(batch_of_squares(step)).metrics["contrastive_accuracy"] for step in range(210)
     ]
     assert np.mean(accuracy[:5]) < 0.3
-    assert np.mean(accuracy[-20:]) > 0.5
+    assert np.mean(accuracy[-20:]) > 0.55
 
 
 def test_loss_matches_infonce_without_duplicates_or_importance_weights() -> None:

@@ -95,9 +95,7 @@ def test_atari_agent_plays_in_the_environments_of_both_releases(tmp_path, caplog
     assert "env.sprites=false" in caplog.text  # the export's input differs from that of 3e454a0
     screens, info = agent.make_env().reset(seed=1)
     tracker = SpriteTracker.from_export(json.loads((models / "agent.json").read_text()))
-    value = infer(
-        models / "policy.onnx", "expected_return", observation=tracker.see(screens, None)[0]
-    )
+    value = infer(models / "policy.onnx", "expected_return", observation=tracker.see(screens, None))
     assert value == pytest.approx(agent.choose(screens, info).value, rel=0.01, abs=1e-5)
 
     env = muzero.make_env("atari", "env.game=pong", "env.screen_size=64")
