@@ -109,7 +109,7 @@ class Actor:
         self._actions = actions
         self._repeat_cost = revisit_cost if self._revisits is None else 0.0
         self._limits_cost = idle_reward is not None
-        self._check_observation = check_observation
+        self.check_observation = check_observation
 
     @property
     def follows_plans(self) -> bool:
@@ -140,8 +140,8 @@ class Actor:
                 "a position without a legal action cannot be played; the environment's `legal` is "
                 "all False"
             )
-        if self._check_observation is not None:
-            self._check_observation(observation)
+        if self.check_observation is not None:
+            self.check_observation(observation)
         actions = self._actions.zeros(len(legal))
         values = np.zeros(len(legal), np.float32)
         visited = np.stack([x.visited for x in memories]) if memories else no_memories(len(legal))

@@ -125,7 +125,6 @@ class Agent:
             check_observation=check_observation,
         )
         self.model = model
-        self.check_observation = check_observation
         self.settings = settings
         self.batch_size = batch_size
         self.num_actions = num_actions
@@ -148,6 +147,15 @@ class Agent:
         self._memories: dict[Hashable, Memory] = {}
         self._actions = actions
         self._has_warned = False
+
+    @property
+    def check_observation(self) -> Callable[[npt.NDArray[Any]], None] | None:
+        """Receives each batch of observations before it is searched."""
+        return self.actor.check_observation
+
+    @check_observation.setter
+    def check_observation(self, check: Callable[[npt.NDArray[Any]], None] | None) -> None:
+        self.actor.check_observation = check
 
     def make_env(self, *, render_mode: str | None = None) -> "gymnasium.Env[Any, Any]":
         """Creates the environment with the arguments, action repeat and time limit of training.

@@ -9,8 +9,6 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, Protocol, Self
 
-from muzero.layouts.plain import from_plain, to_plain
-
 if TYPE_CHECKING:
     import numpy as np
     import numpy.typing as npt
@@ -171,11 +169,15 @@ class Layout:
 
     def to_plain(self) -> dict[str, Any]:
         """Returns the fields as JSON types."""
+        from muzero.layouts.plain import to_plain  # a command's --help needs no NumPy
+
         return to_plain(self)
 
     @classmethod
     def from_plain(cls, plain: dict[str, Any]) -> Layout:
         """Reverses `to_plain`."""
+        from muzero.layouts.plain import from_plain
+
         return cls(**from_plain(plain))
 
     @classmethod

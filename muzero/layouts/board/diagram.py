@@ -43,7 +43,7 @@ class BoardDiagram:
         self._worth = self._find_worth(seen, is_number)
 
         # A plane of the empty cells, or of the player to move, shows nothing new.
-        occupied = seen[:, self._pieces.ravel()].any(1)
+        occupied = np.asarray(seen[:, self._pieces.ravel()].any(1))
         is_shown: BoolArray = np.asarray((seen != ~occupied[:, None]).any((0, 2)))
         is_shown &= ~((seen == seen[..., :1]).all((0, 2)) & seen.any((0, 2)))
         is_shown[self._pieces] = False
