@@ -99,7 +99,7 @@ def test_other_commands_keep_the_plain_defaults(command):
         ("runtime.minutes=60 runtime.learner_threads=4", 8, (48, 6)),
         ("runtime.minutes=60 runtime=ray learner.replicas=2", 8, (48, 6)),
         ("runtime.minutes=60 runtime.device=cuda", 1, (80, 8)),
-        ("runtime.device=cuda", 1, (48, 6)),
+        ("runtime.device=cuda", 1, (32, 4)),  # the default budget is small
         ("runtime.device=cuda network=board network.num_blocks=3", 1, (16, 3)),
     ],
 )
@@ -264,7 +264,7 @@ def test_resumed_run_is_exact_and_derives_nothing_again(tmp_path, monkeypatch, c
     settings += ["learner.schedule=constant", "logger.tensorboard=false"]
     whole = muzero.train(*settings, f"run_dir={tmp_path / 'whole'}")
     part = muzero.train(*settings, "learner.num_steps=10", f"run_dir={tmp_path / 'part'}")
-    monkeypatch.setattr("muzero.envs.task.probe.derive", None)
+    monkeypatch.setattr("muzero.envs.task.probe.select_layout", None)
     muzero.train(f"resume={part.folder}", "learner.num_steps=20")
     spec = make_spec(load_config(part.folder).env)
     assert spec.board.height == 5 if command == PAWNS else len(spec.counts.factors) == 16

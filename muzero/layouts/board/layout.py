@@ -153,8 +153,8 @@ class Board(Layout):
             getattr(source.env, x, None) == getattr(config.env, x, None) for x in of_frames
         )
         shapes = [(each.entries.shape, each.squares.shape) for each in (self, theirs)]
-        specs = [saved_interface(each.env).get("spec", {}) for each in (source, config)]
-        has_same_sizes = all(specs[0].get(x) == specs[1].get(x) for x in _SIZES)
+        specs = [saved_interface(each.env).get("spec") or {} for each in (source, config)]
+        has_same_sizes = all(specs) and all(specs[0].get(x) == specs[1].get(x) for x in _SIZES)
         if not is_same or not (shapes[0] == shapes[1] or has_same_sizes):
             return replace(self, counts_passes=theirs.counts_passes)
         return replace(

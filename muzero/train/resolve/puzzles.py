@@ -69,14 +69,20 @@ def fit_graph_search(command: Command, task: TaskDescription, num_actions: int) 
     settings = block("puzzles")
     if config.reanalyze.imagines and num_actions <= MOST_REANALYZED_ACTIONS:
         settings["reanalyze.graph_simulations"] = REANALYZED_NODES * num_actions
+    causes = {}
+    remedies = []
     for role in _ROLES:
         name = f"{role}.graph_simulations"
         changed = command.trigger(f"{role}_tree")
         if changed and (count := settings.pop(name, None)) and role in automatic:
-            command = command.fall_back(
-                f"no graph search in {role}, because the command changes the tree search "
-                f"({changed}); add {name}={count} to keep it"
-            )
+            causes[role] = changed
+            remedies.append(f"{name}={count}")
+    if causes:
+        command = command.fall_back(
+            f"no graph search in {' or '.join(causes)}, because the command changes the tree "
+            f"search ({', '.join(dict.fromkeys(causes.values()))}); add {' '.join(remedies)} to "
+            "keep it"
+        )
     command = command.choose(settings, "random play shows no chance, so plans can be followed")
     is_small = config.runtime.kind == "local" and size_level(config) == 0
     if is_small and searching_gpus(config) and command.config.selfplay.graph_simulations:
