@@ -153,9 +153,7 @@ class Board(Layout):
             getattr(source.env, x, None) == getattr(config.env, x, None) for x in of_frames
         )
         shapes = [(each.entries.shape, each.squares.shape) for each in (self, theirs)]
-        specs = [saved_interface(each.env).get("spec") or {} for each in (source, config)]
-        has_same_sizes = all(specs) and all(specs[0].get(x) == specs[1].get(x) for x in _SIZES)
-        if not is_same or not (shapes[0] == shapes[1] or has_same_sizes):
+        if not is_same or not (shapes[0] == shapes[1] or _has_same_sizes(source, config)):
             return replace(self, counts_passes=theirs.counts_passes)
         return replace(
             theirs,
@@ -222,3 +220,11 @@ class Board(Layout):
         from muzero.layouts.board.diagram import BoardDiagram
 
         return BoardDiagram(self, games, names)
+
+
+def _has_same_sizes(source: Config, config: Config) -> bool:
+    """Whether a source's board fits, although its version of the detection found other planes."""
+    from muzero.envs.registry import describe_env
+
+    theirs, own = (saved_interface(x).get("spec") for x in (source.env, describe_env(config.env)))
+    return bool(theirs and own and all(theirs[name] == own[name] for name in _SIZES))
