@@ -4,6 +4,7 @@ import pytest
 
 from muzero.config.checks.single import settings
 from muzero.config.compose import compose_unchecked
+from muzero.envs.interface import FALLBACKS, NO_CHANCE, saved_interface
 from muzero.envs.task.probe import Probe
 from muzero.train.resolve import order
 from muzero.train.resolve.command import as_overrides
@@ -22,7 +23,11 @@ def resolved(words):
     config = resolver.adapt(
         compose_unchecked(words), words, lambda more: compose_unchecked([*more, *words])
     )
-    return {name: value for name, value, _ in settings(resolver.complete(config))}
+    config = resolver.complete(config)
+    # These two say which choices were automatic: a run explains those, and may withdraw them.
+    saved = saved_interface(config.env).items()
+    interface = {name: value for name, value in saved if name not in (FALLBACKS, NO_CHANCE)}
+    return {name: value for name, value, _ in settings(config)} | {"env.interface": interface}
 
 
 def changes_by_restating(task, group_size, monkeypatch):
