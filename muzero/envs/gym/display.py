@@ -20,8 +20,7 @@ from gymnasium.error import DependencyNotInstalled
 from muzero.envs.display import Board, MoveText, as_image
 from muzero.envs.gym.adapter import Row, make_row
 from muzero.envs.gym.game import GymGame, GymPosition, Node
-from muzero.envs.layout import frame_values
-from muzero.envs.task.games import Games, value_scales
+from muzero.envs.task.games import Games, flat_frame
 
 _SAMPLED_GAMES = 4
 _SAMPLED_MOVES = 200
@@ -89,9 +88,7 @@ class GymReader:
         return {each: MoveText(names[each], names[each], paths[each]) for each in alike}
 
     def _values(self, node: Node) -> npt.NDArray[np.float32]:
-        spec = self._game.spec
-        values = frame_values(spec.layout, node.frame[None]).astype(np.float32).ravel()
-        return np.asarray(values * value_scales(spec), np.float32)
+        return flat_frame(self._game.spec, node.frame[None])
 
     def _position(self, node: Node) -> npt.NDArray[Any]:
         assert self._diagram is not None

@@ -53,10 +53,10 @@ def value_scales(spec: EnvSpec) -> FloatArray:
     return np.repeat([x.scale for x in parts], [x.size for x in parts]).astype(np.float32)
 
 
-def flat_frame(env: BatchedEnv, frames: npt.NDArray[np.generic]) -> FloatArray:
+def flat_frame(spec: EnvSpec, frames: npt.NDArray[np.generic]) -> FloatArray:
     """Converts the frames of a batch of one game to a row of `Games.frames`."""
-    values: FloatArray = frame_values(env.spec.layout, frames).astype(np.float32).ravel()
-    return values * value_scales(env.spec)
+    values: FloatArray = frame_values(spec.layout, frames).astype(np.float32).ravel()
+    return values * value_scales(spec)
 
 
 def play_game(
@@ -66,7 +66,7 @@ def play_game(
     moves: list[tuple[object, ...]] = []
     now = env.reset(seed=seed)
     for _ in range(MAX_GAME_LENGTH):
-        position = flat_frame(env, now.frame), now.legal[0], int(now.to_play[0])
+        position = flat_frame(env.spec, now.frame), now.legal[0], int(now.to_play[0])
         action = int(choose(np.flatnonzero(now.legal[0])))
         now = env.step(np.array([action]))
         count_moves(purpose)

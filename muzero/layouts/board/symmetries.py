@@ -163,7 +163,9 @@ class _Evidence:
     @cached_property
     def _starts(self) -> dict[bytes, int]:
         """A seed for each first frame."""
-        frames = (flat_frame(self.env, self.env.reset(seed).frame) for seed in range(NUM_STARTS))
+        frames = (
+            flat_frame(self.env.spec, self.env.reset(seed).frame) for seed in range(NUM_STARTS)
+        )
         return {frame.tobytes(): seed for seed, frame in enumerate(frames)}
 
     def pairs(self, entries: IndexArray) -> Iterator[tuple[Games, int]]:
@@ -313,7 +315,9 @@ class _Replay:
         return now
 
     def _shows(self, now: TimeStep, game: Games, move: int) -> bool:
-        return np.array_equal(flat_frame(self._env, now.frame), game.frames[move, self._entries])
+        return np.array_equal(
+            flat_frame(self._env.spec, now.frame), game.frames[move, self._entries]
+        )
 
     def _ends(self, now: TimeStep, game: Games, move: int) -> bool:
         """Whether `now` is the transformed result of `move`."""
