@@ -27,15 +27,6 @@ COUPLINGS = {
         "no graph search in selfplay",
         needs_change=True,
     ),
-    "reanalyze_tree": Coupling(
-        (
-            *("search", "search.kind", "reanalyze.horizon", "reanalyze.max_depth"),
-            *("reanalyze.num_simulations", "reanalyze.imagined_lambda"),
-            *("reanalyze.imagined_epsilon", "reanalyze.imagined_revisit_cost"),
-        ),
-        "no graph search in reanalyze",
-        needs_change=True,
-    ),
     "evaluation_tree": Coupling(
         (
             *("search", "search.kind", "search.max_depth", "search.max_num_considered_actions"),

@@ -119,7 +119,8 @@ class Builder:
             network.auxiliary_losses["ownership"] = OwnershipLoss(
                 network.feature_shape, board, weight
             )
-        if isinstance(network, ScalarNetwork) and self.config.reanalyze.graph_simulations:
+        roles = (self.config.selfplay, self.config.reanalyze)
+        if isinstance(network, ScalarNetwork) and any(x.graph_simulations for x in roles):
             # With a cost per move, a value of 0 would draw the searches into every dead end.
             network.start_values_at(
                 idle_value(self.config.search.idle_reward, self.config.targets.gamma)

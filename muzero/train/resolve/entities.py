@@ -91,7 +91,7 @@ def fit(command: Command) -> Command:
     command = command.choose(settings, "training tries actions once each, in many positions")
     command = fit_data_flow(fit_simulations(command), spec)
     if layout.has_binary_states:
-        command = fit_graph_search(command, task, spec.num_actions)
+        command = fit_graph_search(command, task)
 
     # A graph search explores by its plans, which held actions would override.
     may_hold = defaults.holds_actions and not command.config.selfplay.graph_simulations

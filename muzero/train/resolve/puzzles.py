@@ -6,11 +6,7 @@ from muzero.runtime.hardware import searching_gpus
 from muzero.train.resolve.command import Command, block
 from muzero.train.resolve.sizes import size_level
 
-REANALYZED_NODES = 4
-"""Per graph. The states of one graph are so alike that many small graphs teach more."""
-MOST_REANALYZED_ACTIONS = 16
-"""A graph tries all actions of a node. With more, imagined episodes are far cheaper."""
-_ROLES = ("selfplay", "reanalyze", "evaluation")
+_ROLES = ("selfplay", "evaluation")
 
 
 def why_no_puzzle(config: Config, task: TaskDescription) -> str | None:
@@ -56,8 +52,8 @@ def _pays_most_moves(task: TaskDescription) -> bool:
     return task.mean_reward > 0.5 * task.largest_reward
 
 
-def fit_graph_search(command: Command, task: TaskDescription, num_actions: int) -> Command:
-    """Lets each role search a graph, or notes why it does not."""
+def fit_graph_search(command: Command, task: TaskDescription) -> Command:
+    """Lets self-play and evaluation search a graph, or notes why they do not."""
     config = command.config
     automatic = [role for role in _ROLES if f"{role}.graph_simulations" not in command.stated]
     if reason := why_no_puzzle(config, task):
@@ -67,8 +63,6 @@ def fit_graph_search(command: Command, task: TaskDescription, num_actions: int) 
         )
 
     settings = block("puzzles")
-    if config.reanalyze.imagines and num_actions <= MOST_REANALYZED_ACTIONS:
-        settings["reanalyze.graph_simulations"] = REANALYZED_NODES * num_actions
     causes = {}
     remedies = []
     for role in _ROLES:
