@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from statistics import mean
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import numpy as np
 
@@ -16,6 +16,9 @@ from muzero.config.store import load_config
 from muzero.runs import Run
 from suite.task import Result, RunDirs
 from suite.trial import Step, Trial, summary
+
+if TYPE_CHECKING:
+    from muzero.evaluation.base import Player
 
 OPPONENTS = ("rollout:100", "rollout:1000")
 MATCH_SIMULATIONS, MAX_OPENING_MOVES, MAX_ROUNDS = 64, 4, 20
@@ -99,33 +102,63 @@ def evaluated(trial: Trial, run: Run) -> Result:
 
 def matches(trial: Trial, run: Run) -> Result:
     """Plays distinct games against each opponent, and against the first also without search."""
-    from muzero.envs.open_spiel.loading import load_game
-    from muzero.evaluation.arena import MatchResult, draw_setups, play_games
+    from muzero.envs.registry import make_game
     from muzero.evaluation.evaluator import make_opponent
-    from muzero.runtime.assembly.components import Builder
-    from muzero.runtime.players import agent_player
 
-    config: Any = load_config(run.folder)
-    game, opponents = load_game(config.env), trial.job.opponents or OPPONENTS
+    game = make_game(load_config(run.folder).env)
+    return _matches(trial, run, lambda name: make_opponent(name, game))
 
-    def play(opponent: str, num_simulations: int) -> Result:
-        player = agent_player(Builder.of(config), run.agent(num_simulations=num_simulations))
-        match = MatchResult([])
-        for seed in range(MAX_ROUNDS):
-            if (missing := trial.episodes - len(match.distinct())) <= 0:
-                break
-            setups = draw_setups(
-                game, games=missing + missing % 2, max_opening_moves=MAX_OPENING_MOVES, seed=seed
-            )
-            match.records.extend(play_games(player, make_opponent(opponent, game), game, setups))
-        return match.summary()
 
-    played = {name: play(name, MATCH_SIMULATIONS) for name in opponents}
-    played[f"{opponents[0]} without search"] = play(opponents[0], 0)
+def compiled_matches(trial: Trial, run: Run) -> Result:
+    """Plays `matches` in one of `suite.own_games`, whose opponents are compiled."""
+    from suite.rollouts import CompiledRollouts
+
+    return _matches(trial, run, lambda name: CompiledRollouts(int(name.removeprefix("rollout:"))))
+
+
+def _matches(trial: Trial, run: Run, make_rival: Callable[[str], "Player"]) -> Result:
+    opponents = trial.job.opponents or OPPONENTS
+    played = {name: _match(run, make_rival(name), trial.episodes) for name in opponents}
+    alone = _match(run, make_rival(opponents[0]), trial.episodes, num_simulations=0)
+    played[f"{opponents[0]} without search"] = alone
     return {
         "points": {name: round(_points(match), 3) for name, match in played.items()},
         "games": {name: match["games"] for name, match in played.items()},
     }
+
+
+def against_prepared(runs: RunDirs, games: int) -> Iterator[str]:
+    """Yields the points of each form of a game against the prepared form of the same seed."""
+    from suite.rollouts import OtherForm
+
+    for (agent, seed), run_dir in runs.items():
+        if agent != "prepared" and (prepared := runs.get(("prepared", seed))):
+            rival = OtherForm(Run(prepared).agent(num_simulations=MATCH_SIMULATIONS))
+            report = _match(Run(run_dir), rival, games)
+            yield f"{agent}_{seed}: {_points(report):.0%} of {report['games']} distinct games"
+
+
+def _match(
+    run: Run, rival: "Player", games: int, num_simulations: int = MATCH_SIMULATIONS
+) -> Result:
+    from muzero.envs.registry import make_game
+    from muzero.evaluation.arena import MatchResult, draw_setups, play_games
+    from muzero.runtime.assembly.components import Builder
+    from muzero.runtime.players import agent_player
+
+    config = load_config(run.folder)
+    game = make_game(config.env)
+    agent = run.agent(num_simulations=num_simulations)
+    player = agent_player(Builder.of(config), agent)
+    match = MatchResult([])
+    for seed in range(MAX_ROUNDS):
+        if (missing := games - len(match.distinct())) <= 0:
+            break
+        setups = draw_setups(
+            game, games=missing + missing % 2, max_opening_moves=MAX_OPENING_MOVES, seed=seed
+        )
+        match.records.extend(play_games(player, rival, game, setups))
+    return match.summary()
 
 
 def against_reference(runs: RunDirs, games: int) -> Iterator[str]:
